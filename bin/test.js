@@ -5,7 +5,7 @@
 
     node bin/test.js [all | changed] [part of a path]... [--node-flag]...
 
-    npm test                                        all but the slow ones: see SLOW in testing/plan.js
+    npm test                                        all but the slow ones, which are named *.slow.test.ts
     npm test -- all                                 with them, as .ci/run does
     npm test -- ring settings                       tests with such a path
     npm test -- changed                             what differs from the main branch: tests that import or start one of these files

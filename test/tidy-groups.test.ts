@@ -7,9 +7,15 @@ import { listFiles, readSource } from './source-files.js';
 const SOURCES = ['src/broker', 'src/protocols', 'src/connectors'].flatMap((folder) => listFiles(folder, '.ts')).map(readSource);
 
 /** These files put a shard together from what the runtime gives them. Paths are below src; one that ends with a slash is a folder. */
-const WIRING = ['broker/context.ts', 'broker/engine.ts'];
-const LINKS = ['broker/peers/', 'broker/peer-messages.ts', 'broker/ports.ts', 'broker/model.ts'];
-const FAN_OUT = ['broker/routes/', 'broker/pushes/', 'broker/publish/spread.ts', 'broker/shard-broker.ts'];
+const WIRING = ['broker/topics/context.ts', 'broker/engine.ts'];
+const LINKS = [
+  'broker/core/peers/',
+  'broker/topics/links/',
+  'broker/topics/peer-messages.ts',
+  'broker/topics/ports.ts',
+  'broker/core/model.ts',
+];
+const FAN_OUT = ['broker/topics/routes/', 'broker/topics/pushes/', 'broker/topics/publish/spread.ts', 'broker/topics/shard-broker.ts'];
 
 function filesWith(pattern: RegExp, allowed: readonly string[]): string[] {
   const isAllowed = (path: string): boolean => allowed.some((place) => (place.endsWith('/') ? path.startsWith(place) : path === place));
@@ -23,7 +29,7 @@ test('tidy: only the roles and services of a group, and the servers of its reque
   const wholeJournal =
     /(?<!Pick<|[{,]\s*(?:type )?)\bJournal\b|Pick<Journal,[^>]*'(?:groups?|partition|find|truncate|trim)'|BrokerParts\['journal'\]/;
   assert.deepEqual(
-    filesWith(wholeJournal, [...WIRING, 'broker/peers/peers.ts']),
+    filesWith(wholeJournal, [...WIRING, 'broker/core/peers/peers.ts']),
     [],
     'use the log of a role (leadership.add) or of a request (call.log)',
   );

@@ -253,7 +253,7 @@ test('tidy: every file is reached from an entry', () => {
 
 test('tidy: names are kebab-case nouns of the domain', () => {
   const files = [...WRITTEN.map(({ path }) => path), ...listFiles('native-bindings/src', '.cc'), ...listFiles('native-bindings/src', '.h')];
-  const isOdd = (path: string): boolean => !/^[a-z0-9]+(-[a-z0-9]+)*(\.test)?\.(tsx?|cc|h)$/.test(basename(path));
+  const isOdd = (path: string): boolean => !/^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?\.(tsx?|cc|h)$/.test(basename(path));
   expectNone(files.filter(isOdd), 'file names are kebab-case');
   const isVague = (path: string): boolean => FORBIDDEN_WORDS.test(basename(path)) || basename(path) === 'index.ts';
   expectNone(files.filter(isVague), 'say what it does: no util, helper, manager, handler, service, common, index');

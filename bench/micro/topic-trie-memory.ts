@@ -1,6 +1,6 @@
-import { SharedGroups } from '../../src/broker/routes/shared-groups.js';
-import { Subscriptions } from '../../src/broker/routes/subscriptions.js';
-import { TopicTrie } from '../../src/broker/routes/topic-trie.js';
+import { SharedGroups } from '../../src/broker/topics/routes/shared-groups.js';
+import { Subscriptions } from '../../src/broker/topics/routes/subscriptions.js';
+import { TopicTrie } from '../../src/broker/topics/routes/topic-trie.js';
 
 /* Bytes per filter: `node --expose-gc dist/bench/micro/topic-trie-memory.js [filters]`. Strings of the filters are counted in the last column only. */
 

@@ -1,6 +1,6 @@
-import type { PeerLinks } from '../../src/broker/ports.js';
-import { TopicTrie } from '../../src/broker/routes/topic-trie.js';
-import { ShardBroker } from '../../src/broker/shard-broker.js';
+import type { PeerLinks } from '../../src/broker/topics/ports.js';
+import { TopicTrie } from '../../src/broker/topics/routes/topic-trie.js';
+import { ShardBroker } from '../../src/broker/topics/shard-broker.js';
 import type { MicroSuite, MicroTask } from './suite.js';
 
 const FILTERS = 100_000;

@@ -1,6 +1,6 @@
 /*
   The entries of the broker: every way by which a message or a change of a tenant's data comes in. Each says which checks it takes, and
-  gives the reason for each one that it skips. The gate (broker/gate) reads this list, and test/auth/entries.test.ts tries each of its
+  gives the reason for each one that it skips. The gate (broker/topics/gate) reads this list, and test/auth/entries.slow.test.ts tries each of its
   cells on a running broker. A listener that no entry names fails that test.
 */
 

@@ -2,7 +2,7 @@ import type { ConnectionId, ConnectionOptions } from '../transport/ports.js';
 
 /*
   The wire of one protocol on one shard, as the runtime sees it. The runtime owns transport, rings and timers and calls the engine; the engine owns
-  connections. What the broker asks of a protocol stands in broker/clients/protocol.ts. All calls come on the shard's thread, within a turn.
+  connections. What the broker asks of a protocol stands in broker/topics/clients/protocol.ts. All calls come on the shard's thread, within a turn.
 */
 export interface ProtocolEngine {
   readonly name: string;

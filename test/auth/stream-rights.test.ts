@@ -14,7 +14,7 @@ import { sharedNode } from '../runtime/shared-node.js';
 import { hasHeard, SCENE_SETTINGS, Scene, subscribe } from './operations/scene.js';
 import { Operator } from './operator.js';
 
-/* Stream rules and MQTT clients: what changes while clients are connected, and who keeps access. operations.test.ts has the rest. */
+/* Stream rules and MQTT clients: what changes while clients are connected, and who keeps access. operations.slow.test.ts has the rest. */
 
 const NOT_AUTHORIZED = 0x87;
 const TOPIC_AUTHORIZATION_FAILED = 29;

@@ -10,7 +10,7 @@ import {
   splitSessionKey,
   tenantOf,
 } from '../../src/base/tenant-names.js';
-import { TopicTrie } from '../../src/broker/routes/topic-trie.js';
+import { TopicTrie } from '../../src/broker/topics/routes/topic-trie.js';
 
 const TENANTS = ['default', 'acme', 'acme2', 'a.b-c_d'];
 const TOPICS = ['a', 'a/b', '/', '//x', '$SYS/up', '$', 'tenant/acme', 'acme', 'a$/b'];

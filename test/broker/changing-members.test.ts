@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { PeerMessage } from '../../src/broker/peer-messages.js';
-import type { PeerLinks } from '../../src/broker/ports.js';
-import { ShardBroker } from '../../src/broker/shard-broker.js';
+import type { PeerMessage } from '../../src/broker/topics/peer-messages.js';
+import type { PeerLinks } from '../../src/broker/topics/ports.js';
+import { ShardBroker } from '../../src/broker/topics/shard-broker.js';
 import { optionsOf } from './naive-matcher.js';
 
 const LANE = 0;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { SubscriptionOptions } from '../../src/broker/model.js';
+import type { SubscriptionOptions } from '../../src/broker/core/model.js';
 
 /** MQTT 5.0 §4.7 as it is written, slow and plain: what the trie is compared with. */
 export function matches(filter: string, topic: string): boolean {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import type { SeededRandom } from '../../src/base/random.js';
-import type { ShardId, StoredMessage } from '../../src/broker/model.js';
-import type { PeerMessage } from '../../src/broker/peer-messages.js';
-import type { PeerLinks } from '../../src/broker/ports.js';
-import type { RetainedLimits, RetainedStore } from '../../src/broker/retained/retained.js';
-import { ownerOf } from '../../src/broker/routes/level-hash.js';
-import { ShardBroker } from '../../src/broker/shard-broker.js';
+import type { ShardId, StoredMessage } from '../../src/broker/core/model.js';
+import type { PeerMessage } from '../../src/broker/topics/peer-messages.js';
+import type { PeerLinks } from '../../src/broker/topics/ports.js';
+import type { RetainedLimits, RetainedStore } from '../../src/broker/topics/retained/retained.js';
+import { ownerOf } from '../../src/broker/topics/routes/level-hash.js';
+import { ShardBroker } from '../../src/broker/topics/shard-broker.js';
 import { matches } from './naive-matcher.js';
-import { EasyChoice } from './shared/easy-choice.js';
+import { EasyChoice } from './topics/shared/easy-choice.js';
 
 /** A publish on its way to another shard: it shares the ring with the messages of the brokers. */
 export interface Run {

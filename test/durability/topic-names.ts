@@ -1,4 +1,4 @@
-import { ownerOf } from '../../src/broker/routes/level-hash.js';
+import { ownerOf } from '../../src/broker/topics/routes/level-hash.js';
 
 /** Of each broker that is killed. */
 export const SHARDS = 3;

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { ConsumerKind, ConsumerSort } from '../../broker/consumers/ports.js';
+import type { ConsumerKind, ConsumerSort } from '../../broker/operator/consumers/ports.js';
 import { type CountedPage, type PageAsk, pageAsk, type Question } from './question.js';
 
 /* Consumers of all protocols in one list, with their lag. */

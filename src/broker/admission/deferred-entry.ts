@@ -1,8 +1,8 @@
 import { type Identity, identityIn, type Origin } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
-import type { Connection } from '../clients/connection.js';
-import type { ShardContext } from '../context.js';
-import { pauseByMeter } from '../flow/throttle.js';
+import type { Connection } from '../topics/clients/connection.js';
+import type { ShardContext } from '../topics/context.js';
+import { pauseByMeter } from '../topics/flow/throttle.js';
 import type { DeferredEntry } from './ports.js';
 
 /** The steps that a deferred entry shares with every login. */

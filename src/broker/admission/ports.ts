@@ -1,6 +1,6 @@
 import type { Identity, Origin } from '../../auth/ports.js';
 import type { ConnectionId } from '../../transport/ports.js';
-import type { Connection } from '../clients/connection.js';
+import type { Connection } from '../topics/clients/connection.js';
 
 /*
   How a protocol without sessions lets its clients in. The protocol carries the bytes of SASL in its own frames; the broker does the rest:

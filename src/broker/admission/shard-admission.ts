@@ -3,9 +3,9 @@ import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
 import { PROTOCOL_SLOTS } from '../../telemetry/metrics/protocol-slots.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId } from '../../transport/ports.js';
-import type { Connection } from '../clients/connection.js';
-import type { ShardContext } from '../context.js';
-import { leaveQuotas } from '../gate/connections.js';
+import type { Connection } from '../topics/clients/connection.js';
+import type { ShardContext } from '../topics/context.js';
+import { leaveQuotas } from '../topics/gate/connections.js';
 import { ConnectionLogin } from './login.js';
 import type { Admission, Login } from './ports.js';
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import type { GroupId, JournalView } from '../../journal/ports.js';
-import type { GroupRequests, RequestKind } from '../peers/ports.js';
+import type { GroupRequests, RequestKind } from '../core/peers/ports.js';
 
 const IS_DISK_FULL: RequestKind<null, boolean> = { name: 'is-disk-full', whenLeadEnds: 'unknown' };
 const INTERVAL_MS = 1000;

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { ConnectionId, PeerAddress, Transport } from '../../transport/ports.js';
 import type { Login } from '../admission/ports.js';
-import type { Connection } from '../clients/connection.js';
+import type { Connection } from '../topics/clients/connection.js';
 
 /* What a protocol without sessions needs of its shard to run connections. Call everything within a turn. */
 

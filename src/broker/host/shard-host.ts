@@ -4,11 +4,11 @@ import type { ProtocolName } from '../../base/protocols.js';
 import { LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, PeerAddress, Transport } from '../../transport/ports.js';
 import { ShardAdmission } from '../admission/shard-admission.js';
-import type { Cause } from '../cause.js';
-import { Connection } from '../clients/connection.js';
-import type { ShardContext } from '../context.js';
-import { pause, resume } from '../flow/throttle.js';
-import { isTurnSpent } from '../turn-budget.js';
+import { isTurnSpent } from '../core/turn-budget.js';
+import type { Cause } from '../topics/cause.js';
+import { Connection } from '../topics/clients/connection.js';
+import type { ShardContext } from '../topics/context.js';
+import { pause, resume } from '../topics/flow/throttle.js';
 import type { DiskWatch } from './disk-watch.js';
 import type { Hosted, HostedClient, ProtocolHost, Shortage } from './ports.js';
 

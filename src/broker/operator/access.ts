@@ -1,11 +1,11 @@
 import type { Decision, Identity } from '../../auth/ports.js';
 import { type AccessAction, isTopicAction, type TopicAction } from '../../base/access-actions.js';
 import { sessionKey } from '../../base/tenant-names.js';
-import type { ShardContext } from '../context.js';
-import { topicToAsk } from '../delayed/delayed-topic.js';
-import { targetFor } from '../rewrite/rewrite-rule.js';
-import type { HeldTopics } from '../streams/held-topics.js';
-import { filterToMatch, fullFilter } from '../topics/topic-syntax.js';
+import type { ShardContext } from '../topics/context.js';
+import { topicToAsk } from '../topics/delayed/delayed-topic.js';
+import { filterToMatch, fullFilter } from '../topics/names/topic-syntax.js';
+import { targetFor } from '../topics/rewrite/rewrite-rule.js';
+import type { HeldTopics } from '../topics/streams/held-topics.js';
 import { decideOnName } from './named-access.js';
 
 /* What the rules come to, as this shard has them: for somebody who is not there, or for a client that is. */

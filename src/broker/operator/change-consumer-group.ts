@@ -1,7 +1,7 @@
 import { sessionKey } from '../../base/tenant-names.js';
-import type { ShardContext } from '../context.js';
-import { isGroupId } from '../groups/group-offsets.js';
-import type { ConsumerGroups } from '../groups/ports.js';
+import type { ShardContext } from '../topics/context.js';
+import { isGroupId } from '../topics/groups/group-offsets.js';
+import type { ConsumerGroups } from '../topics/groups/ports.js';
 import { groupsOf } from './list-consumer-groups.js';
 import type { GroupAsk } from './show-consumer-group.js';
 

@@ -1,7 +1,7 @@
-import { keepAliveMsOf } from '../clients/keep-alive.js';
-import { TopicConnection } from '../clients/topic-connection.js';
-import type { ShardContext } from '../context.js';
-import type { HeldTopics } from '../streams/held-topics.js';
+import { keepAliveMsOf } from '../topics/clients/keep-alive.js';
+import { TopicConnection } from '../topics/clients/topic-connection.js';
+import type { ShardContext } from '../topics/context.js';
+import type { HeldTopics } from '../topics/streams/held-topics.js';
 import { addClient, addUse } from './client-sums.js';
 import { trafficOf } from './client-traffic.js';
 import { summaryOf } from './connected-clients.js';

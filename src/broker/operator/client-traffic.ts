@@ -1,7 +1,7 @@
 import { TRAFFIC, TRAFFIC_CELLS } from '../../transport/ports.js';
-import type { Connection } from '../clients/connection.js';
-import { MS_PER_TICK } from '../clients/keep-alive.js';
-import type { ShardContext } from '../context.js';
+import type { Connection } from '../topics/clients/connection.js';
+import { MS_PER_TICK } from '../topics/clients/keep-alive.js';
+import type { ShardContext } from '../topics/context.js';
 import type { ClientTraffic } from './ports.js';
 
 /** The traffic of a connection of any protocol. The transport counts all bytes, but only MQTT's messages. */

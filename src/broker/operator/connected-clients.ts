@@ -1,6 +1,6 @@
-import { CAUSE } from '../cause.js';
-import type { Connection } from '../clients/connection.js';
-import type { ShardContext } from '../context.js';
+import { CAUSE } from '../topics/cause.js';
+import type { Connection } from '../topics/clients/connection.js';
+import type { ShardContext } from '../topics/context.js';
 import { addClient, addRanks } from './client-sums.js';
 import { trafficOf } from './client-traffic.js';
 import { dropsNow } from './drops-now.js';

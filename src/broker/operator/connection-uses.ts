@@ -1,14 +1,14 @@
 import type { Rights } from '../../auth/ports.js';
 import type { NamedAction, TopicAction } from '../../base/access-actions.js';
 import { plainFilter } from '../../base/tenant-names.js';
-import type { Connection } from '../clients/connection.js';
-import type { UsedStream } from '../clients/ports.js';
-import type { ShardContext } from '../context.js';
-import { topicToAsk } from '../delayed/delayed-topic.js';
-import type { ActivityKind } from '../observe/client-activity.js';
-import type { RateCounter } from '../observe/rate-counter.js';
-import { may } from '../streams/rights.js';
-import { filterToMatch } from '../topics/topic-syntax.js';
+import type { Connection } from '../topics/clients/connection.js';
+import type { UsedStream } from '../topics/clients/ports.js';
+import type { ShardContext } from '../topics/context.js';
+import { topicToAsk } from '../topics/delayed/delayed-topic.js';
+import { filterToMatch } from '../topics/names/topic-syntax.js';
+import type { ActivityKind } from '../topics/observe/client-activity.js';
+import type { RateCounter } from '../topics/observe/rate-counter.js';
+import { may } from '../topics/streams/rights.js';
 import type { ClientConnection } from './matching-connections.js';
 
 /* What a connection does, in the terms of access rules. */

@@ -1,10 +1,10 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import type { RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
-import type { ShardContext } from '../context.js';
-import { delayedBytesOf } from '../messages/append-record.js';
-import { messageOf, readMessage } from '../messages/record.js';
-import { readLater } from '../read-later.js';
+import { readLater } from '../core/read-later.js';
+import type { ShardContext } from '../topics/context.js';
+import { delayedBytesOf } from '../topics/messages/append-record.js';
+import { messageOf, readMessage } from '../topics/messages/record.js';
 import type { DelayedFacts } from './ports.js';
 
 /* Messages that wait on this shard to be published, as operators see and cancel them. They are looked through piece by piece, each in a turn of its own. */

@@ -1,6 +1,6 @@
-import type { Session } from '../clients/session.js';
-import type { ShardContext } from '../context.js';
-import { dropCountOf } from '../observe/session-drops.js';
+import type { Session } from '../topics/clients/session.js';
+import type { ShardContext } from '../topics/context.js';
+import { dropCountOf } from '../topics/observe/session-drops.js';
 
 /** Messages that a session did not get, with what the transport has passed it over with since somebody looked. */
 export function dropsNow(context: ShardContext, session: Session): number {

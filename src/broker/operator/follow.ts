@@ -1,11 +1,11 @@
 import { routingName } from '../../base/tenant-names.js';
 import type { GroupId } from '../../journal/ports.js';
-import type { Session } from '../clients/session.js';
-import type { ShardContext } from '../context.js';
-import type { Receiver } from '../model.js';
-import { type DeliveryReport, reportOf } from '../observe/delivery-report.js';
-import { FOLLOWED_RECEIVERS_MAX, FollowedMessage, type FollowedReceiver } from '../observe/followed-message.js';
-import { FOLLOWS_MAX, Follows } from '../observe/follows.js';
+import type { Receiver } from '../core/model.js';
+import type { Session } from '../topics/clients/session.js';
+import type { ShardContext } from '../topics/context.js';
+import { type DeliveryReport, reportOf } from '../topics/observe/delivery-report.js';
+import { FOLLOWED_RECEIVERS_MAX, FollowedMessage, type FollowedReceiver } from '../topics/observe/followed-message.js';
+import { FOLLOWS_MAX, Follows } from '../topics/observe/follows.js';
 import { type OperatorMessage, type OperatorPublished, publishMessage } from './publish.js';
 
 /*

@@ -2,8 +2,8 @@ import { assert } from '../../base/assert.js';
 import { matchesGlob } from '../../base/glob.js';
 import { splitSessionKey } from '../../base/tenant-names.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
-import type { ShardContext } from '../context.js';
-import type { CommittedPlace, ConsumerGroups, GroupFacts, GroupTopic } from '../groups/ports.js';
+import type { ShardContext } from '../topics/context.js';
+import type { CommittedPlace, ConsumerGroups, GroupFacts, GroupTopic } from '../topics/groups/ports.js';
 import { FirstKeys } from './first-keys.js';
 
 /** Empty: anything. */

@@ -1,7 +1,7 @@
 import { type Identity, identityIn, type Origin, type Verdict } from '../../auth/ports.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
-import type { ShardContext } from '../context.js';
-import { chooseTenant } from '../tenants/tenant-choice.js';
+import type { ShardContext } from '../topics/context.js';
+import { chooseTenant } from '../topics/tenants/tenant-choice.js';
 
 export interface LogInAsk {
   /** Its chain of sources is asked. */

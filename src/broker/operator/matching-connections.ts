@@ -1,8 +1,8 @@
 import type { Identity } from '../../auth/ports.js';
 import { matchesGlob } from '../../base/glob.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
-import type { Connection } from '../clients/connection.js';
-import type { ShardContext } from '../context.js';
+import type { Connection } from '../topics/clients/connection.js';
+import type { ShardContext } from '../topics/context.js';
 import type { ClientFilter } from './ports.js';
 
 /** A scan gives up its turn after this time. It reads the clock once for every `CLOCK_STEP` connections. */

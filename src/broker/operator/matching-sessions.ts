@@ -1,8 +1,8 @@
 import { matchesGlob } from '../../base/glob.js';
 import { sessionKey } from '../../base/tenant-names.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
-import type { Session } from '../clients/session.js';
-import type { ShardContext } from '../context.js';
+import type { Session } from '../topics/clients/session.js';
+import type { ShardContext } from '../topics/context.js';
 
 /** Of one turn. */
 const SESSIONS_STEP = 5000;

@@ -1,8 +1,8 @@
 import type { Decision, Identity, Rights, Ruling } from '../../auth/ports.js';
 import { ACCESS_ACTIONS, type NamedAction } from '../../base/access-actions.js';
-import type { ShardContext } from '../context.js';
-import type { HeldTopics } from '../streams/held-topics.js';
-import { may } from '../streams/rights.js';
+import type { ShardContext } from '../topics/context.js';
+import type { HeldTopics } from '../topics/streams/held-topics.js';
+import { may } from '../topics/streams/rights.js';
 
 /** Whether somebody may do something with a stream, group or transactional id, and why, in words. */
 export function decideOnName(

@@ -2,17 +2,17 @@ import { isRoutingName } from '../../base/tenant-names.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { buildPublish } from '../../wire/frame/build-frame.js';
 import { FIELD_BYTES_MAX, PROPERTY } from '../../wire/frame/constants.js';
-import type { ShardContext } from '../context.js';
-import { callerIn } from '../gate/ports.js';
-import { isKept } from '../gate/storage.js';
-import { faultOfFrame, isForgedEvent } from '../intake/frame-checks.js';
-import { intakeOn } from '../intake/ports.js';
-import { APPENDED } from '../publish/appended.js';
-import { logFrame } from '../publish/log-publish.js';
-import { isSetApart } from '../publish/set-apart.js';
-import { retainLast, spread, takeFrame } from '../publish/spread.js';
-import { logOfFrame, routeOf } from '../routes/route.js';
-import { isTopicName } from '../topics/topic-syntax.js';
+import type { ShardContext } from '../topics/context.js';
+import { callerIn } from '../topics/gate/ports.js';
+import { isKept } from '../topics/gate/storage.js';
+import { faultOfFrame, isForgedEvent } from '../topics/intake/frame-checks.js';
+import { intakeOn } from '../topics/intake/ports.js';
+import { isTopicName } from '../topics/names/topic-syntax.js';
+import { APPENDED } from '../topics/publish/appended.js';
+import { logFrame } from '../topics/publish/log-publish.js';
+import { isSetApart } from '../topics/publish/set-apart.js';
+import { retainLast, spread, takeFrame } from '../topics/publish/spread.js';
+import { logOfFrame, routeOf } from '../topics/routes/route.js';
 
 /* A message that an operator publishes: it has no session and needs no access rule, but the quotas of its tenant apply. */
 

@@ -1,10 +1,10 @@
-import { ConsumerQuestions } from '../consumers/questions.js';
-import type { ShardContext } from '../context.js';
-import { explain } from '../observe/explain.js';
+import type { ShardContext } from '../topics/context.js';
+import { explain } from '../topics/observe/explain.js';
 import { testAccess } from './access.js';
 import { describeClient } from './client-details.js';
 import { disconnectClient, listClients, showClient } from './clients.js';
 import { disconnectConnections, rankClients, sumClients } from './connected-clients.js';
+import { ConsumerQuestions } from './consumers/questions.js';
 import { cancelDelayed, clearDelayed, listDelayed } from './delayed.js';
 import { beginFollow, lookAtFollowed, publishFollowed } from './follow.js';
 import { logIn } from './log-in.js';

@@ -1,5 +1,5 @@
 import type { Identity, Rights } from '../../auth/ports.js';
-import type { ShardContext } from '../context.js';
+import type { ShardContext } from '../topics/context.js';
 import type { QueueImpact } from './ports.js';
 
 /* Predicts which queues a change of access rules cuts off from MQTT topics. Their declarers need not be connected, or even exist. */

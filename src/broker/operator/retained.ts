@@ -1,7 +1,7 @@
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
-import type { ShardContext } from '../context.js';
-import type { RetainedPlace, StoredMessage } from '../model.js';
-import { retainDirectly } from '../retained/retain.js';
+import type { RetainedPlace, StoredMessage } from '../core/model.js';
+import type { ShardContext } from '../topics/context.js';
+import { retainDirectly } from '../topics/retained/retain.js';
 import { FirstKeys, firstRows } from './first-keys.js';
 
 /*

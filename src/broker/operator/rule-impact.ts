@@ -1,6 +1,6 @@
 import type { AccessRule, Rights, RuleChanges } from '../../auth/ports.js';
-import { TopicConnection } from '../clients/topic-connection.js';
-import type { ShardContext } from '../context.js';
+import { TopicConnection } from '../topics/clients/topic-connection.js';
+import type { ShardContext } from '../topics/context.js';
 import { type ConnectionUse, usesOf, verdictOn } from './connection-uses.js';
 import { ANY_CLIENT, type ClientConnection, clientKeyOf, forEachConnection } from './matching-connections.js';
 import type { AffectedClient, LostUse, QueueImpact } from './ports.js';

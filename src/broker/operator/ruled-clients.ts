@@ -1,4 +1,4 @@
-import type { ShardContext } from '../context.js';
+import type { ShardContext } from '../topics/context.js';
 
 /**
  * Counts the connected clients of a tenant, of any protocol, that its first rule would restrict. No rule applies to superusers, and

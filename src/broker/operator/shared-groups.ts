@@ -1,9 +1,9 @@
 import { matchesGlob } from '../../base/glob.js';
 import { plainFilter, tenantOfFilter } from '../../base/tenant-names.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
-import type { ShardContext } from '../context.js';
-import type { QueueView } from '../shared/ports.js';
-import { parseShared } from '../topics/topic-syntax.js';
+import type { ShardContext } from '../topics/context.js';
+import { parseShared } from '../topics/names/topic-syntax.js';
+import type { QueueView } from '../topics/shared/ports.js';
 import { FirstKeys } from './first-keys.js';
 import type { SharedGroupFacts } from './ports.js';
 

@@ -1,7 +1,7 @@
 import { matchesGlob } from '../../base/glob.js';
 import { sessionKey } from '../../base/tenant-names.js';
-import type { ShardContext } from '../context.js';
-import type { ConsumerGroups, GroupMember, GroupPartitionFacts, GroupTopic, GroupView, MemberFacts } from '../groups/ports.js';
+import type { ShardContext } from '../topics/context.js';
+import type { ConsumerGroups, GroupMember, GroupPartitionFacts, GroupTopic, GroupView, MemberFacts } from '../topics/groups/ports.js';
 import { groupsOf, topicsOf } from './list-consumer-groups.js';
 
 /* Members and partitions of one group, in pages. */

@@ -1,5 +1,5 @@
-import type { ShardContext } from '../context.js';
-import type { SlowSubscription } from '../observe/slow-subscriptions.js';
+import type { ShardContext } from '../topics/context.js';
+import type { SlowSubscription } from '../topics/observe/slow-subscriptions.js';
 
 export interface SlowAsk {
   readonly limit: number;

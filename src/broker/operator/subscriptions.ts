@@ -1,11 +1,11 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { matchesGlob } from '../../base/glob.js';
 import { isRoutingName, plainFilter, routingFilter, sessionKey } from '../../base/tenant-names.js';
-import type { Session } from '../clients/session.js';
-import type { ShardContext } from '../context.js';
-import type { SubscribeRequest, SubscriptionOptions } from '../model.js';
-import { subscribeSession, unsubscribeSession } from '../sessions/subscribe.js';
-import { checkFilter, parseShared } from '../topics/topic-syntax.js';
+import type { SubscribeRequest, SubscriptionOptions } from '../core/model.js';
+import type { Session } from '../topics/clients/session.js';
+import type { ShardContext } from '../topics/context.js';
+import { checkFilter, parseShared } from '../topics/names/topic-syntax.js';
+import { subscribeSession, unsubscribeSession } from '../topics/sessions/subscribe.js';
 import { FirstKeys } from './first-keys.js';
 import { forEachSession, type SessionPatterns } from './matching-sessions.js';
 

@@ -1,6 +1,6 @@
 import { matchesGlob } from '../../base/glob.js';
 import { routingName } from '../../base/tenant-names.js';
-import type { ShardContext } from '../context.js';
+import type { ShardContext } from '../topics/context.js';
 import { ANY_CLIENT, forEachConnection } from './matching-connections.js';
 import type { TopicClient, TopicRates } from './ports.js';
 import { forEachRecentTopic } from './topics.js';

@@ -1,7 +1,7 @@
 import { matchesFilter } from '../../base/filter-match.js';
-import { MS_PER_TICK } from '../clients/keep-alive.js';
-import type { ShardContext } from '../context.js';
-import type { TopicRates } from '../observe/topic-traffic.js';
+import { MS_PER_TICK } from '../topics/clients/keep-alive.js';
+import type { ShardContext } from '../topics/context.js';
+import type { TopicRates } from '../topics/observe/topic-traffic.js';
 import { FirstKeys } from './first-keys.js';
 
 /*

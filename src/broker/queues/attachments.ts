@@ -1,4 +1,4 @@
-import type { Front } from '../peers/ports.js';
+import type { Front } from '../core/peers/ports.js';
 import type { Hold } from './level.js';
 import type { ConsumerOptions } from './ports.js';
 

@@ -1,5 +1,5 @@
 import type { GroupLog } from '../../journal/ports.js';
-import type { ShardContext } from '../context.js';
+import type { ShardContext } from '../topics/context.js';
 import type { Attachment } from './attachments.js';
 
 /**

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../journal/ports.js';
-import type { ShardContext } from '../context.js';
+import type { ShardContext } from '../topics/context.js';
 import type { Consumer, ConsumerEnd, ConsumerEvents, ConsumerOptions, Delivery, QueueName, Settlement } from './ports.js';
 import { ATTACH, COMMAND, type Command, type CommandAnswer, groupOfQueue } from './requests.js';
 

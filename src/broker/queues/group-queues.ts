@@ -1,11 +1,11 @@
 import type { BufferPool } from '../../base/buffer-pool.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { GroupLog } from '../../journal/ports.js';
-import type { ShardContext } from '../context.js';
-import type { GroupRole } from '../leadership/ports.js';
-import type { Front } from '../peers/ports.js';
-import { readLater } from '../read-later.js';
-import { isTurnSpent } from '../turn-budget.js';
+import type { GroupRole } from '../core/leadership/ports.js';
+import type { Front } from '../core/peers/ports.js';
+import { readLater } from '../core/read-later.js';
+import { isTurnSpent } from '../core/turn-budget.js';
+import type { ShardContext } from '../topics/context.js';
 import { Attachment } from './attachments.js';
 import { Commits } from './commits.js';
 import { packDeliveries } from './packing.js';

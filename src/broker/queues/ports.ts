@@ -1,5 +1,5 @@
 import type { GroupId, GroupLog } from '../../journal/ports.js';
-import type { OutboxKind, OutboxOutcome } from '../outbox/ports.js';
+import type { OutboxKind, OutboxOutcome } from '../core/outbox/ports.js';
 
 /*
   Queues, for protocols whose consumers compete for messages and settle them one by one. A queue lives in the log group that its name hashes

@@ -1,7 +1,7 @@
 import type { GroupId, JournalView } from '../../journal/ports.js';
-import { homeOf } from '../leadership/ports.js';
-import type { OutboxKind } from '../outbox/ports.js';
-import type { FrontKind, RequestKind } from '../peers/ports.js';
+import { homeOf } from '../core/leadership/ports.js';
+import type { OutboxKind } from '../core/outbox/ports.js';
+import type { FrontKind, RequestKind } from '../core/peers/ports.js';
 import type {
   ConsumerEnd,
   ConsumerOptions,

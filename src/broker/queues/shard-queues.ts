@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
-import type { ShardContext } from '../context.js';
-import type { OutboxOutcome } from '../outbox/ports.js';
-import type { RequestKind } from '../peers/ports.js';
+import type { OutboxOutcome } from '../core/outbox/ports.js';
+import type { RequestKind } from '../core/peers/ports.js';
+import type { ShardContext } from '../topics/context.js';
 import { FrontConsumer } from './front-consumer.js';
 import type { GroupQueues } from './group-queues.js';
 import { packMessages, unpackDeliveries } from './packing.js';

@@ -1,16 +1,24 @@
 import type { Loan } from '../../journal/ports.js';
-import type { Connection } from '../clients/connection.js';
-import type { ShardContext } from '../context.js';
-import type { LogTarget } from '../model.js';
-import type { BatchRequest, StoredBatch } from '../publish/ports.js';
-import { publishBatch } from '../publish/publish-batch.js';
-import { readLater } from '../read-later.js';
-import { DefinedTopic } from './defined-topic.js';
-import type { StreamDefinition } from './definition.js';
-import { topicsOfName } from './held-topics.js';
-import type { Partitions, StreamRegistry, Streams, StreamTopic, TopicAllowance, TopicChanges, TopicFault } from './ports.js';
-import type { StreamResolver } from './stream-resolver.js';
-import { clusterHashOf, streamIdOf, topicIdOf } from './topic-id.js';
+import type { LogTarget } from '../core/model.js';
+import { readLater } from '../core/read-later.js';
+import type { Connection } from '../topics/clients/connection.js';
+import type { ShardContext } from '../topics/context.js';
+import type { BatchRequest, StoredBatch } from '../topics/publish/ports.js';
+import { publishBatch } from '../topics/publish/publish-batch.js';
+import { DefinedTopic } from '../topics/streams/defined-topic.js';
+import type { StreamDefinition } from '../topics/streams/definition.js';
+import { topicsOfName } from '../topics/streams/held-topics.js';
+import type {
+  Partitions,
+  StreamRegistry,
+  Streams,
+  StreamTopic,
+  TopicAllowance,
+  TopicChanges,
+  TopicFault,
+} from '../topics/streams/ports.js';
+import type { StreamResolver } from '../topics/streams/stream-resolver.js';
+import { clusterHashOf, streamIdOf, topicIdOf } from '../topics/streams/topic-id.js';
 
 /** Data derived from the streams of one tenant, computed at first use. */
 interface TenantIndex {

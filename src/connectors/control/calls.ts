@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { GateRefusal } from '../../base/entries.js';
 import { BrokerError } from '../../base/errors.js';
-import { callerIn } from '../../broker/gate/ports.js';
+import { callerIn } from '../../broker/topics/gate/ports.js';
 import { ownerOfPlan } from '../delivery/connector-run.js';
 import { deadLetterCursor } from '../delivery/cursors.js';
 import { DEAD_LETTERS_PREFIX, openDeadLetter } from '../delivery/dead-letters.js';

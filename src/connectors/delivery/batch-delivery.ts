@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { MemoryChange } from '../../broker/connectors/ports.js';
+import type { MemoryChange } from '../../broker/queues/connectors/ports.js';
 import { type Refusal, Refused, type Row, type SinkWriter, type TargetPosition } from '../ports.js';
 import type { Collected, Item } from './collector.js';
 import type { Offsets, PendingBatch, Progress } from './progress.js';

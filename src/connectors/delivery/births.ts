@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BadValue } from '../../base/values.js';
-import type { MemoryChange } from '../../broker/connectors/ports.js';
+import type { MemoryChange } from '../../broker/queues/connectors/ports.js';
 import { isBirth } from '../../rules/input.js';
 import type { DecoderMemory } from '../../rules/ports.js';
 import { TrackedMemory } from './decoder-memory.js';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Value } from '../../base/values.js';
 import { BadValue } from '../../base/values.js';
-import type { MemoryChange } from '../../broker/connectors/ports.js';
+import type { MemoryChange } from '../../broker/queues/connectors/ports.js';
 import type { RuleSchemas, StoredRecord } from '../../rules/ports.js';
 import type { ConnectorPlan } from '../control/ports.js';
 import type { BatchLimits, Row } from '../ports.js';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ConnectorOwner } from '../../broker/connectors/ports.js';
+import type { ConnectorOwner } from '../../broker/queues/connectors/ports.js';
 import type { ConnectorPlan, ConnectorReport, ConnectorState, TimedSentence } from '../control/ports.js';
 import { Unavailable } from '../ports.js';
 import { deadLetterCursor, followDeadLetters } from './cursors.js';

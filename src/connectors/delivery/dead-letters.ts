@@ -1,5 +1,5 @@
-import type { OutgoingRecord } from '../../broker/connectors/ports.js';
-import type { Header } from '../../broker/records/ports.js';
+import type { OutgoingRecord } from '../../broker/queues/connectors/ports.js';
+import type { Header } from '../../broker/streams/records/ports.js';
 import type { StoredRecord } from '../../rules/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { headersOfConnector } from './outgoing.js';

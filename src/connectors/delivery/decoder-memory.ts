@@ -1,5 +1,5 @@
 import { BadValue } from '../../base/values.js';
-import type { MemoryChange } from '../../broker/connectors/ports.js';
+import type { MemoryChange } from '../../broker/queues/connectors/ports.js';
 import type { DecoderMemory } from '../../rules/ports.js';
 
 /** The limit of keys and texts together, in characters. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ReadPlace, RecordPage } from '../../broker/connectors/ports.js';
+import type { ReadPlace, RecordPage } from '../../broker/queues/connectors/ports.js';
 import { BatchError } from '../../journal/batch/batch-error.js';
 import { BatchView } from '../../journal/batch/batch-view.js';
 import { AT, LENGTH_EXCLUDES, readI32 } from '../../journal/batch/layout.js';

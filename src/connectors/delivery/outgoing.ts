@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EntryName, GateRefusal } from '../../base/entries.js';
-import type { OutgoingRecord, SaveOutcome } from '../../broker/connectors/ports.js';
-import { CONNECTOR_HEADER } from '../../broker/connectors/ports.js';
-import type { Caller } from '../../broker/gate/ports.js';
-import type { Header } from '../../broker/records/ports.js';
+import type { OutgoingRecord, SaveOutcome } from '../../broker/queues/connectors/ports.js';
+import { CONNECTOR_HEADER } from '../../broker/queues/connectors/ports.js';
+import type { Header } from '../../broker/streams/records/ports.js';
+import type { Caller } from '../../broker/topics/gate/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { type NewMessage, Unavailable } from '../ports.js';
 import { answersOfAll, cursorOf, placeOfCursor } from './log-reader.js';

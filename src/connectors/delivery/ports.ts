@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.js';
-import type { ConnectorRequests } from '../../broker/connectors/ports.js';
-import type { Header } from '../../broker/records/ports.js';
+import type { ConnectorRequests } from '../../broker/queues/connectors/ports.js';
+import type { Header } from '../../broker/streams/records/ports.js';
 import type { RecordBatch } from '../../journal/ports.js';
 import type { RuleSchemas, StoredRecord } from '../../rules/ports.js';
 import type { NewMessage } from '../ports.js';

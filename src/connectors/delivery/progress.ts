@@ -1,4 +1,4 @@
-import type { ConnectorOwner, ConnectorRequests, MemoryChange, OutgoingRecord } from '../../broker/connectors/ports.js';
+import type { ConnectorOwner, ConnectorRequests, MemoryChange, OutgoingRecord } from '../../broker/queues/connectors/ports.js';
 import type { StoredRecord } from '../../rules/ports.js';
 import type { ConnectorCounts, ConnectorName, TimedSentence } from '../control/ports.js';
 import { deadLetterOf } from './dead-letters.js';

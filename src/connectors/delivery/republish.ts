@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { BadValue } from '../../base/values.js';
-import type { OutgoingRecord } from '../../broker/connectors/ports.js';
+import type { OutgoingRecord } from '../../broker/queues/connectors/ports.js';
 import type { NewMessage, Row, SinkType, SinkWriter } from '../ports.js';
 import { bodyOfRow, convertRows } from '../rows/row.js';
 import { compileTemplate, pathReader } from '../rows/template.js';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { callerIn } from '../../broker/gate/ports.js';
+import { callerIn } from '../../broker/topics/gate/ports.js';
 import type { StoredRecord } from '../../rules/ports.js';
 import type { ConnectorReport } from '../control/ports.js';
 import type { NewMessage, SourceInlet } from '../ports.js';

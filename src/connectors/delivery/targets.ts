@@ -1,5 +1,5 @@
 import type { ZodType } from 'zod';
-import type { OutgoingRecord } from '../../broker/connectors/ports.js';
+import type { OutgoingRecord } from '../../broker/queues/connectors/ports.js';
 import type { ConnectorPlan } from '../control/ports.js';
 import type { SinkType, SinkWriter, SourceReader, Target } from '../ports.js';
 import { reachOf } from '../reach/allow-list.js';

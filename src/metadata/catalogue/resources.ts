@@ -129,7 +129,7 @@ export interface StreamSettings {
   readonly tombstoneMs: number;
 }
 
-/** As StreamDefinition of broker/streams/definition.ts, without the number, and of a tenant. */
+/** As StreamDefinition of broker/topics/streams/definition.ts, without the number, and of a tenant. */
 export interface StreamWish {
   readonly tenant: string;
   readonly name: string;

@@ -1,10 +1,10 @@
 import type { Rights, RightsBook } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import type { Admission, Login } from '../../broker/admission/ports.js';
-import type { Cause } from '../../broker/cause.js';
-import { Connection } from '../../broker/clients/connection.js';
-import type { ShardContext } from '../../broker/context.js';
-import { isTurnSpent } from '../../broker/turn-budget.js';
+import { isTurnSpent } from '../../broker/core/turn-budget.js';
+import type { Cause } from '../../broker/topics/cause.js';
+import { Connection } from '../../broker/topics/clients/connection.js';
+import type { ShardContext } from '../../broker/topics/context.js';
 import type { CommandSink, ConnectionId } from '../../transport/ports.js';
 import { type Client, KnownRights, tenantOf } from './client.js';
 import type { RefusedSequences } from './refused-sequences.js';

@@ -1,4 +1,4 @@
-import type { ShardContext } from '../../broker/context.js';
+import type { ShardContext } from '../../broker/topics/context.js';
 import type { GroupLog } from '../../journal/ports.js';
 import { CONSUMER_GROUP_HEARTBEAT } from './messages/consumer-groups.js';
 import { HEARTBEAT } from './messages/groups.js';

@@ -1,7 +1,7 @@
 import { LOGIN_BYTES_MAX, LoginDeadlines } from '../../base/before-login.js';
 import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
-import type { Streams } from '../../broker/streams/ports.js';
+import type { Streams } from '../../broker/topics/streams/ports.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import {
   type ConnectionId,

@@ -1,4 +1,4 @@
-import { whenTurnAllows } from '../../broker/turn-budget.js';
+import { whenTurnAllows } from '../../broker/core/turn-budget.js';
 import type { KafkaConnection } from './connection.js';
 import type { Exchange } from './route.js';
 import { RESPONSE_ELEMENTS_MAX } from './wire/budget.js';

@@ -1,9 +1,9 @@
 import type { Identity, Rights, RightsBook } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { sessionKey } from '../../base/tenant-names.js';
-import { homeOf } from '../../broker/leadership/ports.js';
-import type { Call, Front, RequestKind } from '../../broker/peers/ports.js';
-import { PacedQueue, whenTurnAllows } from '../../broker/turn-budget.js';
+import { homeOf } from '../../broker/core/leadership/ports.js';
+import type { Call, Front, RequestKind } from '../../broker/core/peers/ports.js';
+import { PacedQueue, whenTurnAllows } from '../../broker/core/turn-budget.js';
 import type { GroupId } from '../../journal/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { type Client, KnownRights, tenantOf } from './client.js';

@@ -1,4 +1,4 @@
-import { type SequencedBatch, sequenceOf } from '../../broker/publish/checked-batch.js';
+import { type SequencedBatch, sequenceOf } from '../../broker/topics/publish/checked-batch.js';
 
 const REMEMBERED_MAX = 1024;
 /** No topic has a longer name. */

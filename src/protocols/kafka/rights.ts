@@ -1,6 +1,6 @@
 import type { Client } from './client.js';
 
-/* What clients may do with topics, groups and transactional ids is the same for all protocols: broker/streams/rights.ts. */
+/* What clients may do with topics, groups and transactional ids is the same for all protocols: broker/topics/streams/rights.ts. */
 
 /** Passwords, rules and quotas of a tenant are seen and changed by its superusers. */
 export function isSuperuser({ identity }: Client): boolean {

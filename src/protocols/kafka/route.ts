@@ -1,5 +1,5 @@
-import type { ShardContext } from '../../broker/context.js';
-import type { Streams } from '../../broker/streams/ports.js';
+import type { ShardContext } from '../../broker/topics/context.js';
+import type { Streams } from '../../broker/topics/streams/ports.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Client } from './client.js';
 import type { KafkaCatalogue, KafkaNode } from './ports.js';

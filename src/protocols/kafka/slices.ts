@@ -1,4 +1,4 @@
-import type { ShardContext } from '../../broker/context.js';
+import type { ShardContext } from '../../broker/topics/context.js';
 import type { Client } from './client.js';
 import type { Exchange } from './route.js';
 import type { Codec } from './wire/codecs.js';

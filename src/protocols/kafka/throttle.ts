@@ -1,5 +1,5 @@
-import type { ShardContext } from '../../broker/context.js';
-import { meterBatches } from '../../broker/flow/batch-rates.js';
+import type { ShardContext } from '../../broker/topics/context.js';
+import { meterBatches } from '../../broker/topics/flow/batch-rates.js';
 import type { KafkaConnection } from './connection.js';
 import type { FetchRoom } from './fetch-room.js';
 import { FETCH, PRODUCE } from './messages/records.js';

@@ -1,4 +1,4 @@
-import type { TopicConfig } from '../../broker/streams/ports.js';
+import type { TopicConfig } from '../../broker/topics/streams/ports.js';
 import type { CleaningPace } from '../../journal/ports.js';
 
 /** As Kafka has it where nothing is said. */

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
-import type { Cause } from '../../broker/cause.js';
-import type { PendingRun } from '../../broker/clients/pending-runs.js';
-import { answerInLine } from '../../broker/publish/answer-run.js';
+import type { Cause } from '../../broker/topics/cause.js';
+import type { PendingRun } from '../../broker/topics/clients/pending-runs.js';
+import { answerInLine } from '../../broker/topics/publish/answer-run.js';
 import { endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';
 import { FIRST_BYTE, REASON } from './constants.js';

@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.js';
-import { MS_PER_TICK } from '../../broker/clients/keep-alive.js';
-import type { FanOut, Protocol } from '../../broker/clients/protocol.js';
-import type { Session } from '../../broker/clients/session.js';
+import type { Receiver } from '../../broker/core/model.js';
 import type { BrokerEngine } from '../../broker/engine.js';
-import type { Receiver } from '../../broker/model.js';
+import { MS_PER_TICK } from '../../broker/topics/clients/keep-alive.js';
+import type { FanOut, Protocol } from '../../broker/topics/clients/protocol.js';
+import type { Session } from '../../broker/topics/clients/session.js';
 import { REFUSAL } from '../../telemetry/metrics/refusals.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import { type ConnectionId, type ConnectionOptions, FRAMING } from '../../transport/ports.js';

@@ -1,4 +1,4 @@
-import { parseShared } from '../../broker/topics/topic-syntax.js';
+import { parseShared } from '../../broker/topics/names/topic-syntax.js';
 import type { ProtocolVersion } from '../../wire/frame/constants.js';
 import type { SubscribePacket } from './packets.js';
 

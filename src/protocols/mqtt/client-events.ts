@@ -1,8 +1,8 @@
 import { NAME_BYTES_MAX } from '../../base/name-length.js';
 import { plainFilter } from '../../base/tenant-names.js';
-import type { SubscribeRequest } from '../../broker/model.js';
-import { publishServerMessage } from '../../broker/observe/server-message.js';
-import { isTopicName } from '../../broker/topics/topic-syntax.js';
+import type { SubscribeRequest } from '../../broker/core/model.js';
+import { isTopicName } from '../../broker/topics/names/topic-syntax.js';
+import { publishServerMessage } from '../../broker/topics/observe/server-message.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { MqttConnection } from './connection.js';
 import type { MqttContext } from './context.js';

@@ -1,8 +1,8 @@
 import type { AuthExchange, ExchangeStep } from '../../auth/ports.js';
-import { CAUSE, type Cause } from '../../broker/cause.js';
-import type { PendingRun } from '../../broker/clients/pending-runs.js';
-import { TopicConnection } from '../../broker/clients/topic-connection.js';
-import type { Stranger } from '../../broker/observe/turned-away.js';
+import { CAUSE, type Cause } from '../../broker/topics/cause.js';
+import type { PendingRun } from '../../broker/topics/clients/pending-runs.js';
+import { TopicConnection } from '../../broker/topics/clients/topic-connection.js';
+import type { Stranger } from '../../broker/topics/observe/turned-away.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import { acknowledgeRun, answerRun, refusePending } from './acknowledge.js';
 import { endConnection, refuseConnect } from './close.js';

@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.js';
 import type { Logger } from '../../base/logger.js';
 import { TimingWheel } from '../../base/timing-wheel.js';
-import type { Protocol } from '../../broker/clients/protocol.js';
-import type { ShardContext } from '../../broker/context.js';
-import type { RunView } from '../../broker/messages/run-view.js';
+import type { Protocol } from '../../broker/topics/clients/protocol.js';
+import type { ShardContext } from '../../broker/topics/context.js';
+import type { RunView } from '../../broker/topics/messages/run-view.js';
 import type { CommandSink, ConnectionId, ListId, Transport } from '../../transport/ports.js';
 import type { AutoSubscription } from './auto-subscribe.js';
 import type { ClientEvents } from './client-events.js';

@@ -1,6 +1,6 @@
 import { type IConnectPacket, type ISubscribePacket, type Packet, parser } from 'mqtt-packet';
 import { assert } from '../../base/assert.js';
-import { checkFilter, fullFilter, isTopicName } from '../../broker/topics/topic-syntax.js';
+import { checkFilter, fullFilter, isTopicName } from '../../broker/topics/names/topic-syntax.js';
 import { PACKET, PROPERTY, type ProtocolVersion } from '../../wire/frame/constants.js';
 import type { PropertyScan } from '../../wire/frame/properties.js';
 import { malformed, protocolError } from '../../wire/frame/violation.js';

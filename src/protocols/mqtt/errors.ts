@@ -1,4 +1,4 @@
-import { CAUSE, type Cause } from '../../broker/cause.js';
+import { CAUSE, type Cause } from '../../broker/topics/cause.js';
 import { FAULT } from '../../transport/ports.js';
 import type { ProtocolVersion } from '../../wire/frame/constants.js';
 import { REASON, type ReasonName } from './constants.js';

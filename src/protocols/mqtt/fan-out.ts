@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.js';
 import { compactList } from '../../base/compact-list.js';
-import type { FanOut } from '../../broker/clients/protocol.js';
-import type { Session } from '../../broker/clients/session.js';
-import type { Receiver } from '../../broker/model.js';
+import type { Receiver } from '../../broker/core/model.js';
+import type { FanOut } from '../../broker/topics/clients/protocol.js';
+import type { Session } from '../../broker/topics/clients/session.js';
 import type { ListId } from '../../transport/ports.js';
 import type { MqttContext } from './context.js';
 import { deliverBatchToAll, deliverToAll, deliverToOne } from './deliver.js';

@@ -1,5 +1,5 @@
-import type { Receiver } from '../../broker/model.js';
-import { type Way, wayOf } from '../../broker/routes/way.js';
+import type { Receiver } from '../../broker/core/model.js';
+import { type Way, wayOf } from '../../broker/topics/routes/way.js';
 import type { ListId } from '../../transport/ports.js';
 import type { MqttSession } from './session.js';
 

@@ -1,5 +1,5 @@
 import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
-import type { ShardLimits } from '../../broker/limits.js';
+import type { ShardLimits } from '../../broker/topics/limits.js';
 import type { MqttOffer } from './offer.js';
 
 /** What one shard grants its MQTT clients. Times in milliseconds, sizes in bytes, unless the name says otherwise. */

@@ -1,4 +1,4 @@
-import { isTopicName } from '../../broker/topics/topic-syntax.js';
+import { isTopicName } from '../../broker/topics/names/topic-syntax.js';
 import { PUBLISH_QOS_SHIFT, PUBLISH_RETAIN } from '../../wire/frame/constants.js';
 import { endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';

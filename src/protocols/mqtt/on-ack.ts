@@ -1,7 +1,14 @@
-import { onDurablePubrel } from '../../broker/cursors/received-ids.js';
-import { holdRelease } from '../../broker/cursors/turn.js';
-import { dropFor } from '../../broker/observe/drop-for.js';
-import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC, FREE, nextPacketIdAfter, type Outbound } from '../../broker/sessions/outbound.js';
+import { onDurablePubrel } from '../../broker/topics/cursors/received-ids.js';
+import { holdRelease } from '../../broker/topics/cursors/turn.js';
+import { dropFor } from '../../broker/topics/observe/drop-for.js';
+import {
+  AWAITS_PUBACK,
+  AWAITS_PUBCOMP,
+  AWAITS_PUBREC,
+  FREE,
+  nextPacketIdAfter,
+  type Outbound,
+} from '../../broker/topics/sessions/outbound.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { protocolError } from '../../wire/frame/violation.js';
 import { endConnection, refuseViolation } from './close.js';

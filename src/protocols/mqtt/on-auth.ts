@@ -1,4 +1,4 @@
-import { takeIdentity } from '../../broker/sessions/rights.js';
+import { takeIdentity } from '../../broker/topics/sessions/rights.js';
 import { beginExchange, continueExchange, factsOf, sayAuth } from './authenticate.js';
 import { endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';

@@ -1,4 +1,4 @@
-import { EXPIRY_NEVER } from '../../broker/clients/session.js';
+import { EXPIRY_NEVER } from '../../broker/topics/clients/session.js';
 import { closeConnection, endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';
 import { REASON } from './constants.js';

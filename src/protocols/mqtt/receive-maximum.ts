@@ -1,4 +1,4 @@
-import { throttleByAnswers } from '../../broker/flow/throttle.js';
+import { throttleByAnswers } from '../../broker/topics/flow/throttle.js';
 import { endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';
 import { REASON } from './constants.js';

@@ -1,7 +1,7 @@
-import { noteProgress, whenSaved } from '../../broker/cursors/turn.js';
-import { agedFrame } from '../../broker/messages/stored-run.js';
-import { dropFor } from '../../broker/observe/drop-for.js';
-import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC } from '../../broker/sessions/outbound.js';
+import { noteProgress, whenSaved } from '../../broker/topics/cursors/turn.js';
+import { agedFrame } from '../../broker/topics/messages/stored-run.js';
+import { dropFor } from '../../broker/topics/observe/drop-for.js';
+import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC } from '../../broker/topics/sessions/outbound.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { frameLength } from '../../wire/frame/frame.js';

@@ -1,4 +1,4 @@
-import type { BrokerRules } from '../../broker/rules.js';
+import type { BrokerRules } from '../../broker/topics/rules.js';
 import type { ConnectionOptions } from '../../transport/ports.js';
 import type { ClientEvents } from './client-events.js';
 import type { MqttContext } from './context.js';

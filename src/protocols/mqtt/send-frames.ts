@@ -1,4 +1,4 @@
-import type { Delivery } from '../../broker/messages/stored-run.js';
+import type { Delivery } from '../../broker/topics/messages/stored-run.js';
 import type { MqttContext } from './context.js';
 import type { MqttSession } from './session.js';
 import { shapeOf } from './shapes.js';

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.js';
-import type { Protocol } from '../../broker/clients/protocol.js';
-import { Session } from '../../broker/clients/session.js';
-import type { Delivery } from '../../broker/messages/stored-run.js';
-import { drainSession } from '../../broker/sessions/drain.js';
+import type { Protocol } from '../../broker/topics/clients/protocol.js';
+import { Session } from '../../broker/topics/clients/session.js';
+import type { Delivery } from '../../broker/topics/messages/stored-run.js';
+import { drainSession } from '../../broker/topics/sessions/drain.js';
 import type { MqttConnection } from './connection.js';
 import { FIRST_BYTE } from './constants.js';
 import type { MqttContext } from './context.js';

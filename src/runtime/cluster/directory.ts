@@ -1,5 +1,5 @@
 import { frontNumber } from '../../base/shard-numbers.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { NodeId } from '../../raft/messages.js';
 import { ALL_THREADS } from '../hub/packet.js';
 import type { Channel } from './channel.js';

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { GateRefusal } from '../../base/entries.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type {
   ConnectorCalls,
   ConnectorName,

@@ -1,7 +1,7 @@
 import { SystemClock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import { MOVED_TABLES, movedRows } from '../../broker/sessions/lane-rows.js';
+import { MOVED_TABLES, movedRows } from '../../broker/topics/sessions/lane-rows.js';
 import { BLOCK, footerPrefix } from '../../journal/keeper.js';
 import { checkEntry } from '../../journal/log/entry.js';
 import { formerGroupOfLane, groupsOfLane, type JournalShape } from '../../journal/placement.js';
@@ -12,7 +12,7 @@ import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import { type SegmentStore, StoreError, type TableChange } from '../../storage/ports.js';
 
 /*
-  Format 9 has no lane groups. Their rows are copied to groups with records before any shard starts (broker/sessions/lane-rows.ts):
+  Format 9 has no lane groups. Their rows are copied to groups with records before any shard starts (broker/topics/sessions/lane-rows.ts):
 
     1. empty the tables that the copies go to. They have rows only if an earlier try was interrupted
     2. copy, in commits of a few MiB. The lane groups are only read

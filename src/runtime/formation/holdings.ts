@@ -1,5 +1,5 @@
 import { BrokerError } from '../../base/errors.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { Enquiries } from '../operators/enquiries.js';
 
 /** Sessions that are looked at on each shard. A node with more is assumed to have persistent ones among them. */

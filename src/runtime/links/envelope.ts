@@ -1,7 +1,7 @@
 import { Packr } from 'msgpackr';
 import { assert } from '../../base/assert.js';
 import { lengthOf } from '../../base/byte-pieces.js';
-import type { PeerMessage } from '../../broker/peer-messages.js';
+import type { PeerMessage } from '../../broker/topics/peer-messages.js';
 
 /*
   What crosses rings: a closed catalogue. Numbers are 32-bit, in the machine's order (both ends are this process).

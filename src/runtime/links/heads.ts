@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
-import type { AppendRequest, ForwardedRun } from '../../broker/ports.js';
-import { newAppendRequest, newForwardedRun } from '../../broker/ports.js';
+import type { AppendRequest, ForwardedRun } from '../../broker/topics/ports.js';
+import { newAppendRequest, newForwardedRun } from '../../broker/topics/ports.js';
 import type { SpaceId } from '../../transport/ports.js';
 import {
   APPEND_IS_FOR_OWN,

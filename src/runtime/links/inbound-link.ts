@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
 import type { BufferPool } from '../../base/buffer-pool.js';
-import type { AppendRequest, ForwardedRun } from '../../broker/ports.js';
-import type { Appended } from '../../broker/publish/appended.js';
+import type { AppendRequest, ForwardedRun } from '../../broker/topics/ports.js';
+import type { Appended } from '../../broker/topics/publish/appended.js';
 import { NO_RECORD, RingConsumer } from '../../ring/ring-consumer.js';
 import type { SpaceId } from '../../transport/ports.js';
 import { isLater, kindOf, type SendStamps } from './causal-order.js';

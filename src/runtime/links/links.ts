@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.js';
 import { BufferPool } from '../../base/buffer-pool.js';
-import type { ShardId } from '../../broker/model.js';
-import type { PeerMessage } from '../../broker/peer-messages.js';
-import { type AppendRequest, type ForwardedRun, NOT_LOGGED } from '../../broker/ports.js';
-import { APPENDED, type Appended } from '../../broker/publish/appended.js';
+import type { ShardId } from '../../broker/core/model.js';
+import type { PeerMessage } from '../../broker/topics/peer-messages.js';
+import { type AppendRequest, type ForwardedRun, NOT_LOGGED } from '../../broker/topics/ports.js';
+import { APPENDED, type Appended } from '../../broker/topics/publish/appended.js';
 import { type CellWaits, ringDoorbell } from '../../ring/doorbell.js';
 import { NO_RECORD } from '../../ring/ring-consumer.js';
 import type { ThreadCells } from '../threads/thread-cells.js';

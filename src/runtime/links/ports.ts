@@ -1,6 +1,6 @@
 import type { BufferPool } from '../../base/buffer-pool.js';
-import type { ShardId } from '../../broker/model.js';
-import type { AppendRequest, ForwardedRun, PeerLinks, RunLinks } from '../../broker/ports.js';
+import type { ShardId } from '../../broker/core/model.js';
+import type { AppendRequest, ForwardedRun, PeerLinks, RunLinks } from '../../broker/topics/ports.js';
 
 /** The way from one shard to all others: rings within a node that is a broker by itself, or the links of a cluster. */
 export interface ShardLinks extends PeerLinks, RunLinks {

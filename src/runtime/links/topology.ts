@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import { createRing, RING_CAPACITY_DEFAULT } from '../../ring/layout.js';
 import type { PeerRings } from './links.js';
 

@@ -1,4 +1,4 @@
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import { ringDoorbell } from '../../ring/doorbell.js';
 import { RingConsumer } from '../../ring/ring-consumer.js';
 import { NO_SPACE, RingProducer } from '../../ring/ring-producer.js';

@@ -2,7 +2,7 @@ import { authorityOf } from '../../base/authority.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { PROTOCOLS } from '../../base/protocols.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
 import {
   HTTP_TAG,

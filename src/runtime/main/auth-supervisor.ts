@@ -5,7 +5,7 @@ import type { ConnectFacts } from '../../auth/ports.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import { takesAnonymous } from '../../settings/auth-chain.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuthHandOver, AuthNotice, AuthOrder, AuthStatus } from '../auth/orders.js';

@@ -1,6 +1,6 @@
 import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';

@@ -1,5 +1,5 @@
-import type { ShardId } from '../../broker/model.js';
-import { QuotaTable } from '../../broker/quotas/quota-table.js';
+import type { ShardId } from '../../broker/core/model.js';
+import { QuotaTable } from '../../broker/topics/quotas/quota-table.js';
 
 /** Addresses, users and tenants that are counted at a time. */
 const ROWS = 16_384;

@@ -7,7 +7,7 @@ import { PasswordFile } from '../../auth/sources/password-file.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
 import { textOf } from '../../base/file-text.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
-import { faultOfTemplate } from '../../broker/streams/key-template.js';
+import { faultOfTemplate } from '../../broker/topics/streams/key-template.js';
 import { isLoopback } from '../../settings/contradictions.js';
 import {
   httpTlsOf,

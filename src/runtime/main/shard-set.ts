@@ -5,7 +5,7 @@ import { describeError } from '../../base/errors.js';
 import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { JournalShape } from '../../journal/placement.js';
 import { allowsLevel, LEVEL_AMQP, LEVEL_BATCHES, LEVEL_CONNECTORS, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';

@@ -1,6 +1,6 @@
 import { describeError } from '../../base/errors.js';
-import type { ConfigChange, TopicChange, TopicFault } from '../../broker/streams/ports.js';
-import { streamIdOf } from '../../broker/streams/topic-id.js';
+import type { ConfigChange, TopicChange, TopicFault } from '../../broker/topics/streams/ports.js';
+import { streamIdOf } from '../../broker/topics/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
 import type { StreamWish } from '../../metadata/catalogue/resources.js';
 import { intakeOptionsOf, withIntake } from '../../metadata/catalogue/stream-intake.js';

@@ -1,6 +1,6 @@
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import { CATCH_ALL } from '../../broker/streams/definition.js';
+import { CATCH_ALL } from '../../broker/topics/streams/definition.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { Propose } from '../operators/stream-catalogue.js';

@@ -1,6 +1,6 @@
 import { faultOfNamePattern } from '../../base/name-pattern.js';
 import { isSeparateTenantName } from '../../base/tenant-names.js';
-import { faultOfRewrite } from '../../broker/rewrite/rewrite-rule.js';
+import { faultOfRewrite } from '../../broker/topics/rewrite/rewrite-rule.js';
 import { patternsOf } from '../../metadata/catalogue/apply-amqp.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 

@@ -1,4 +1,4 @@
-import { CATCH_ALL, RETAINED } from '../../broker/streams/definition.js';
+import { CATCH_ALL, RETAINED } from '../../broker/topics/streams/definition.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';

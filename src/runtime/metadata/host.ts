@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { BrokerError } from '../../base/errors.js';
-import { CATCH_ALL } from '../../broker/streams/definition.js';
+import { CATCH_ALL } from '../../broker/topics/streams/definition.js';
 import type { Command, CommandEnvelope } from '../../metadata/catalogue/commands.js';
 import type { Delta } from '../../metadata/catalogue/delta.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';

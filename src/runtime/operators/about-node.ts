@@ -1,7 +1,7 @@
 import type { NodePage } from '../../admin/questions/node.js';
 import type { SourceTested } from '../../auth/chain/test-source.js';
 import type { ConnectFacts } from '../../auth/ports.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { EncryptionStatus } from '../../metadata/ports.js';
 import type { Settings } from '../../settings/schema.js';

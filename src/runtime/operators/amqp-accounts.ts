@@ -1,6 +1,6 @@
 import { ANONYMOUS, GUEST } from '../../auth/ports.js';
 import { DEFAULT_TENANT, isSeparateTenantName } from '../../base/tenant-names.js';
-import { CATCH_ALL } from '../../broker/streams/definition.js';
+import { CATCH_ALL } from '../../broker/topics/streams/definition.js';
 import type { PermissionValue } from '../../metadata/catalogue/amqp-resources.js';
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import { type CatalogueReader, isGuestRetired } from '../../metadata/ports.js';

@@ -1,5 +1,5 @@
 import { frontNumber, isClusterFront, nodeOfFront, threadOfFront } from '../../base/shard-numbers.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import { groupOf, type JournalShape, shardOf } from '../../journal/placement.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { NodeId } from '../../raft/messages.js';

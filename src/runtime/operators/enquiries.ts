@@ -1,5 +1,5 @@
 import { BrokerError } from '../../base/errors.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { ClusterView } from '../cluster/ports.js';
 import type { ShardAnswer, ShardOrder } from '../shard/orders.js';
 import type { ShardAnswers, ShardQuestion } from '../shard/questions.js';

@@ -1,10 +1,10 @@
 import type { NodeSample } from '../../admin/ports.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { SessionPosition, SessionSummary, SessionsAsk } from '../../broker/operator/inspection.js';
 import type { LoggedIn, LogInAsk } from '../../broker/operator/log-in.js';
-import type { StreamDefinition } from '../../broker/streams/definition.js';
+import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
 import type { JournalShape } from '../../journal/placement.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';

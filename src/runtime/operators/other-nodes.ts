@@ -1,6 +1,6 @@
 import type { Question } from '../../admin/questions/question.js';
 import { BrokerError, ERROR_TABLE, type ErrorCode } from '../../base/errors.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { ClusterView } from '../cluster/ports.js';
 import type { PlanNode } from '../formation/ports.js';
 import { callNode, otherNodes } from '../watch/node-calls.js';

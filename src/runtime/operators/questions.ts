@@ -1,6 +1,6 @@
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { SessionDetails, SessionSummary, SessionsAsk } from '../../broker/operator/inspection.js';
-import type { StreamDefinition } from '../../broker/streams/definition.js';
+import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { StreamChanges, StreamSettings } from '../../settings/journal-schema.js';
 import type { ClusterQuestion } from '../metadata/orders.js';

@@ -1,6 +1,6 @@
 import { BrokerError } from '../../base/errors.js';
 import { isClusterFront } from '../../base/shard-numbers.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../broker/operator/questions.js';
 import type { ShardAnswers, ShardQuestion } from '../shard/questions.js';
 import type { BrokerShards } from './broker-shards.js';

@@ -1,10 +1,10 @@
 import { BrokerError } from '../../base/errors.js';
 import { INVALID_PREFIX } from '../../base/stream-intake.js';
-import type { StreamDefinition } from '../../broker/streams/definition.js';
-import { RETAINED } from '../../broker/streams/definition.js';
-import { faultOfTemplate } from '../../broker/streams/key-template.js';
-import { isStreamName } from '../../broker/streams/topic-name.js';
-import { checkFilter } from '../../broker/topics/topic-syntax.js';
+import { checkFilter } from '../../broker/topics/names/topic-syntax.js';
+import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
+import { RETAINED } from '../../broker/topics/streams/definition.js';
+import { faultOfTemplate } from '../../broker/topics/streams/key-template.js';
+import { isStreamName } from '../../broker/topics/streams/topic-name.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../metadata/catalogue/stream-intake.js';

@@ -1,6 +1,6 @@
 import type { RestoredPartition, RestoredStream, RestoreReport } from '../../admin/restore-report.js';
-import { movedOffsetRow, OFFSET_TABLE } from '../../broker/groups/group-offsets.js';
-import { clusterHashOf, streamIdOf, topicIdOf } from '../../broker/streams/topic-id.js';
+import { movedOffsetRow, OFFSET_TABLE } from '../../broker/topics/groups/group-offsets.js';
+import { clusterHashOf, streamIdOf, topicIdOf } from '../../broker/topics/streams/topic-id.js';
 import type { GroupCheckpoint, TableRow } from '../../journal/checkpoints/group-checkpoint.js';
 import { type RestoredSpan, spansOf } from '../../journal/checkpoints/seed-group.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';

@@ -1,7 +1,7 @@
 import type { RegistryRequest } from '../../admin/ports.js';
 import type { Identity } from '../../auth/ports.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
-import { heldTopics } from '../../broker/streams/held-topics.js';
+import { heldTopics } from '../../broker/topics/streams/held-topics.js';
 import type { RegistryChange } from '../../schemas/registry/confluent-routes.js';
 import { RegistryError } from '../../schemas/registry/registry-error.js';
 import type { TenantSchemas } from '../../schemas/tenant-schemas.js';

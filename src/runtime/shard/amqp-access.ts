@@ -1,8 +1,8 @@
-import type { ShardContext } from '../../broker/context.js';
-import { tickOf } from '../../broker/flow/meter.js';
 import type { ShardQueues } from '../../broker/queues/shard-queues.js';
-import { METERS_COUNT } from '../../broker/quotas/ports.js';
-import { CATCH_ALL } from '../../broker/streams/definition.js';
+import type { ShardContext } from '../../broker/topics/context.js';
+import { tickOf } from '../../broker/topics/flow/meter.js';
+import { METERS_COUNT } from '../../broker/topics/quotas/ports.js';
+import { CATCH_ALL } from '../../broker/topics/streams/definition.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { Vhosts } from '../../protocols/amqp/access/ports.js';
 import { ShardAccess } from '../../protocols/amqp/access/shard-access.js';

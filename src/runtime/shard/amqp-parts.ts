@@ -1,12 +1,12 @@
 import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Login } from '../../broker/admission/ports.js';
-import type { Connection } from '../../broker/clients/connection.js';
-import type { ShardContext } from '../../broker/context.js';
 import type { DeadLetterRouter } from '../../broker/queues/ports.js';
+import { ShardRelays } from '../../broker/queues/relays/shard-relays.js';
 import { ShardQueues } from '../../broker/queues/shard-queues.js';
-import type { ShardRecords } from '../../broker/records/shard-records.js';
-import { ShardRelays } from '../../broker/relays/shard-relays.js';
-import type { Streams } from '../../broker/streams/ports.js';
+import type { ShardRecords } from '../../broker/streams/records/shard-records.js';
+import type { Connection } from '../../broker/topics/clients/connection.js';
+import type { ShardContext } from '../../broker/topics/context.js';
+import type { Streams } from '../../broker/topics/streams/ports.js';
 import { allowsLevel, LEVEL_AMQP } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';

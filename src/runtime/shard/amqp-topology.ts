@@ -1,4 +1,4 @@
-import type { ShardContext } from '../../broker/context.js';
+import type { ShardContext } from '../../broker/topics/context.js';
 import type { TopologyHost } from '../../protocols/amqp/topology/requests.js';
 import { ShardTopology } from '../../protocols/amqp/topology/shard-topology.js';
 

@@ -1,6 +1,6 @@
 import type { BrokerEngine } from '../../broker/engine.js';
 import { isOperatorQuestion } from '../../broker/operator/questions.js';
-import { isOfCopies } from '../../broker/publish/copies.js';
+import { isOfCopies } from '../../broker/topics/publish/copies.js';
 import type { Lane } from '../../journal/log/lane.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
 import { lanesOf } from '../../journal/placement.js';

@@ -3,7 +3,7 @@ import { assert } from '../../base/assert.js';
 import { hashOfText } from '../../base/fnv.js';
 import { SystemRandom } from '../../base/random.js';
 import { threadOfFront } from '../../base/shard-numbers.js';
-import { homeOf } from '../../broker/leadership/ports.js';
+import { homeOf } from '../../broker/core/leadership/ports.js';
 import { Bridge, type BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { TopicRule } from '../../connectors/mqtt/topic-rules.js';
 import type { BridgeSettings, BridgeTopicSettings } from '../../settings/bridge-schema.js';

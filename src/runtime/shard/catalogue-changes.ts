@@ -1,6 +1,6 @@
-import { METER, METERS_COUNT, type TenantLimits } from '../../broker/quotas/ports.js';
-import { ResolvedStreams } from '../../broker/streams/stream-index.js';
-import type { TenantFacts } from '../../broker/tenants/tenants.js';
+import { METER, METERS_COUNT, type TenantLimits } from '../../broker/topics/quotas/ports.js';
+import { ResolvedStreams } from '../../broker/topics/streams/stream-index.js';
+import type { TenantFacts } from '../../broker/topics/tenants/tenants.js';
 import { NO_QUOTAS, type TenantQuotas } from '../../metadata/catalogue/resources.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { applySettings } from './journal-parts.js';

@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads';
-import { homeOf } from '../../broker/leadership/ports.js';
+import { homeOf } from '../../broker/core/leadership/ports.js';
 import { BufferGarbage } from '../threads/buffer-garbage.js';
 import { onPacked, postPacked } from '../threads/gateway-wire.js';
 import { bridgeHostOf } from './bridge-host.js';

@@ -1,4 +1,4 @@
-import type { IsConnectorDeleted } from '../../broker/connectors/ports.js';
+import type { IsConnectorDeleted } from '../../broker/queues/connectors/ports.js';
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 

@@ -3,7 +3,7 @@ import { ShardAdmission } from '../../broker/admission/shard-admission.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { DiskWatch } from '../../broker/host/disk-watch.js';
 import { ShardHost } from '../../broker/host/shard-host.js';
-import type { Streams } from '../../broker/streams/ports.js';
+import type { Streams } from '../../broker/topics/streams/ports.js';
 import { AmqpEngine } from '../../protocols/amqp/engine.js';
 import type { WireParts } from '../../protocols/amqp/ports.js';
 import { KafkaEngine } from '../../protocols/kafka/engine.js';

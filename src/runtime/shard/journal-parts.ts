@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import type { StorageUse } from '../../broker/context.js';
-import { isOfCopies, settingsOfCopies } from '../../broker/publish/copies.js';
-import { RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
-import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
+import type { StorageUse } from '../../broker/topics/context.js';
+import { isOfCopies, settingsOfCopies } from '../../broker/topics/publish/copies.js';
+import { RETAINED, type StreamDefinition } from '../../broker/topics/streams/definition.js';
+import type { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import type { JournalLimits, LaneParts, ShardJournalOptions } from '../../journal/journal-options.js';
 import { checkEntry } from '../../journal/log/entry.js';
 import type { LaneLimits } from '../../journal/log/lane.js';

@@ -1,4 +1,4 @@
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { NodeId } from '../../raft/messages.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { ClusterLinks } from '../cluster/cluster-links.js';

@@ -1,8 +1,8 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { Logger } from '../../base/logger.js';
 import { frontNumber } from '../../base/shard-numbers.js';
-import type { ShardId } from '../../broker/model.js';
-import type { EventWants } from '../../broker/observe/live-events.js';
+import type { ShardId } from '../../broker/core/model.js';
+import type { EventWants } from '../../broker/topics/observe/live-events.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { CopyStatus } from '../../journal/replication/ports.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';

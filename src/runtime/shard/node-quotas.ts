@@ -1,6 +1,6 @@
-import type { OverloadLimits } from '../../broker/flow/overload.js';
-import { METER, METERS_COUNT, type NodeQuotas, type Rates, type SharedLimits } from '../../broker/quotas/ports.js';
-import { QuotaTable } from '../../broker/quotas/quota-table.js';
+import type { OverloadLimits } from '../../broker/topics/flow/overload.js';
+import { METER, METERS_COUNT, type NodeQuotas, type Rates, type SharedLimits } from '../../broker/topics/quotas/ports.js';
+import { QuotaTable } from '../../broker/topics/quotas/quota-table.js';
 import type { RateSettings, SharedLimitSettings } from '../../settings/limits-schema.js';
 import type { Settings } from '../../settings/schema.js';
 import { residentBytes } from '../threads/resident-memory.js';

@@ -1,4 +1,4 @@
-import type { CoordinatedTransaction } from '../../broker/groups/ports.js';
+import type { CoordinatedTransaction } from '../../broker/topics/groups/ports.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import type { ShardTransactions, TransactionPart } from './questions.js';

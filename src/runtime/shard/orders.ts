@@ -1,9 +1,9 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { AccessReport } from '../../auth/audit/access-events.js';
 import type { ClockAnchor } from '../../base/arrival-clock.js';
-import type { ShardId } from '../../broker/model.js';
-import type { EventPart, EventWants } from '../../broker/observe/live-events.js';
-import type { ServerMessage } from '../../broker/observe/server-message.js';
+import type { ShardId } from '../../broker/core/model.js';
+import type { EventPart, EventWants } from '../../broker/topics/observe/live-events.js';
+import type { ServerMessage } from '../../broker/topics/observe/server-message.js';
 import type { BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { JournalShape } from '../../journal/placement.js';
 import type { TracePart, TraceSpec } from '../../protocols/mqtt/trace/trace.js';

@@ -1,6 +1,6 @@
-import type { CoordinatedTransaction } from '../../broker/groups/ports.js';
 import type { Backlog, SessionDetails, SessionPosition, SessionsAsk, SessionsFound } from '../../broker/operator/inspection.js';
 import type { OperatorQuestionName } from '../../broker/operator/questions.js';
+import type { CoordinatedTransaction } from '../../broker/topics/groups/ports.js';
 import type { GroupId, JournalState, Offset, StreamId } from '../../journal/ports.js';
 import type { TieringStatus } from '../../journal/tiering/ports.js';
 import type { OperatorReply, RequestName } from '../../protocols/amqp/operator/ports.js';
@@ -114,7 +114,7 @@ export interface StreamTotals {
 export interface StreamCounts extends StreamTotals {
   /** Records that were ever appended: the sum of the end offsets. */
   readonly appended: number;
-  /** Bytes of the copies that are kept for MQTT sessions (broker/publish/copies.ts). Counted only when all streams are asked for. */
+  /** Bytes of the copies that are kept for MQTT sessions (broker/topics/publish/copies.ts). Counted only when all streams are asked for. */
   readonly copyBytes: number;
 }
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { topicHeaderOf } from '../../broker/messages/record.js';
+import { topicHeaderOf } from '../../broker/topics/messages/record.js';
 import { BatchError } from '../../journal/batch/batch-error.js';
 import type { BatchView } from '../../journal/batch/batch-view.js';
 import type { FieldText, PageRecord } from './questions.js';

@@ -1,4 +1,4 @@
-import { HEADER } from '../../broker/messages/header-names.js';
+import { HEADER } from '../../broker/topics/messages/header-names.js';
 import type { BatchView } from '../../journal/batch/batch-view.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import type { RecordLook } from './questions.js';

@@ -1,10 +1,10 @@
 import { partitionOfKey } from '../../base/murmur2.js';
 import { routingName } from '../../base/tenant-names.js';
-import { isOfCopies } from '../../broker/publish/copies.js';
-import type { ReplayLog, ReplayLogs } from '../../broker/replay/ports.js';
-import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/streams/definition.js';
-import { ownTopicOf } from '../../broker/streams/held-topics.js';
-import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
+import { isOfCopies } from '../../broker/topics/publish/copies.js';
+import type { ReplayLog, ReplayLogs } from '../../broker/topics/replay/ports.js';
+import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/topics/streams/definition.js';
+import { ownTopicOf } from '../../broker/topics/streams/held-topics.js';
+import type { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
 import type { PartitionLog } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
@@ -38,7 +38,7 @@ export function replayLogs(journal: ShardJournal, resolver: StreamResolver): Rep
   };
 }
 
-/** A topic that the broker wrote holds, wherever it goes by now. One of a producer is judged as for subscribers (broker/publish/hand-out.ts). */
+/** A topic that the broker wrote holds, wherever it goes by now. One of a producer is judged as for subscribers (broker/topics/publish/hand-out.ts). */
 function sourceOf(resolver: StreamResolver, { id, tenant, name }: StreamDefinition, log: PartitionLog): ReplayLog {
   if (name === CATCH_ALL || !log.hasWholeBatches) return { log, topicOf: (named) => named };
   const own = ownTopicOf(name);

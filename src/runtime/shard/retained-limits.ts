@@ -1,4 +1,4 @@
-import type { RetainedLimitsOf } from '../../broker/retained/retained-messages.js';
+import type { RetainedLimitsOf } from '../../broker/topics/retained/retained-messages.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
 const NO_LIMITS = { messagesMax: 0, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 } as const;

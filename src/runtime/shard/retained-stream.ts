@@ -1,6 +1,6 @@
-import type { LogTarget } from '../../broker/model.js';
-import type { RetainedStream } from '../../broker/retained/outgoing-batches.js';
-import type { StreamResolver } from '../../broker/streams/stream-resolver.js';
+import type { LogTarget } from '../../broker/core/model.js';
+import type { RetainedStream } from '../../broker/topics/retained/outgoing-batches.js';
+import type { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import { allowsLevel, LEVEL_BATCHES } from '../../metadata/feature-level.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 

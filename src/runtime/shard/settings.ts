@@ -1,5 +1,5 @@
-import type { SlowSettings } from '../../broker/observe/slow-subscriptions.js';
-import type { BrokerLimits } from '../../broker/shard-broker-options.js';
+import type { SlowSettings } from '../../broker/topics/observe/slow-subscriptions.js';
+import type { BrokerLimits } from '../../broker/topics/shard-broker-options.js';
 import type { MqttLimits } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { Settings } from '../../settings/schema.js';

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { Timer } from '../../base/event-loop.js';
-import { whenDuePublished } from '../../broker/delayed/publish-due.js';
+import { whenDuePublished } from '../../broker/topics/delayed/publish-due.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';

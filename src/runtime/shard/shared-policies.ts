@@ -1,5 +1,5 @@
 import { plainFilter } from '../../base/tenant-names.js';
-import type { SharedPolicies } from '../../broker/shared/ports.js';
+import type { SharedPolicies } from '../../broker/topics/shared/ports.js';
 import type { MqttSettings } from '../../settings/schema.js';
 
 /**

@@ -1,4 +1,4 @@
-import type { StreamRegistry, TopicChanges, TopicFault } from '../../broker/streams/ports.js';
+import type { StreamRegistry, TopicChanges, TopicFault } from '../../broker/topics/streams/ports.js';
 import { topicIdSeedOf } from '../../metadata/topic-id-seed.js';
 import type { StreamLimits } from '../../settings/journal-schema.js';
 import { StreamAllowance } from '../threads/stream-allowance.js';

@@ -1,4 +1,4 @@
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import { Doorbell } from '../../ring/doorbell.js';
 import type { ShardParts } from './parts.js';
 

@@ -1,4 +1,4 @@
-import { OFFSET_TABLE } from '../../broker/groups/group-offsets.js';
+import { OFFSET_TABLE } from '../../broker/topics/groups/group-offsets.js';
 import type { CheckpointTarget } from '../../journal/checkpoints/ports.js';
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import type { ClusterValue } from '../../metadata/catalogue/resources.js';

@@ -3,7 +3,7 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import type { CheckpointStatus } from '../../journal/checkpoints/ports.js';
 import type { RemoteStorage } from '../../storage/objects/ports.js';
 import type { ProbeResult } from '../../storage/objects/probe.js';

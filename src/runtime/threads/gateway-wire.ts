@@ -1,6 +1,6 @@
 import type { MessagePort } from 'node:worker_threads';
 import { Packr } from 'msgpackr';
-import type { ConnectorRequests } from '../../broker/connectors/ports.js';
+import type { ConnectorRequests } from '../../broker/queues/connectors/ports.js';
 
 /*
   The port between a connector thread and a shard. Messages are packed, because a structured clone of a record would copy the whole buffer

@@ -1,4 +1,4 @@
-import type { ShardId } from '../../broker/model.js';
+import type { ShardId } from '../../broker/core/model.js';
 import { namedCounts, ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
 import { COUNTER, COUNTERS_COUNT } from '../../transport/ports.js';
 

@@ -1,4 +1,4 @@
-import type { StreamDefinition } from '../../broker/streams/definition.js';
+import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
 import { PARTITIONS_MAX } from '../../metadata/catalogue/limits.js';
 import type { StreamLimits } from '../../settings/journal-schema.js';
 import type { ThreadCatalogue } from './thread-catalogue.js';

@@ -1,4 +1,4 @@
-import { CATCH_ALL, type StreamDefinition } from '../../broker/streams/definition.js';
+import { CATCH_ALL, type StreamDefinition } from '../../broker/topics/streams/definition.js';
 import type { StreamId } from '../../journal/ports.js';
 import type { ResourceKind, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';

@@ -1,6 +1,6 @@
 import type { EventSource, NodeEvent } from '../../admin/questions/events.js';
-import { EventBudget, MESSAGE_BYTES_EACH_SECOND, MESSAGES_EACH_SECOND } from '../../broker/observe/event-budget.js';
-import type { MessageTap } from '../../broker/observe/live-events.js';
+import { EventBudget, MESSAGE_BYTES_EACH_SECOND, MESSAGES_EACH_SECOND } from '../../broker/topics/observe/event-budget.js';
+import type { MessageTap } from '../../broker/topics/observe/live-events.js';
 
 /** What one channel remembers, for who comes back. */
 const BYTES_MAX = 512 * 1024;

@@ -4,8 +4,8 @@ import type { RefusalNote } from '../../auth/audit/access-events.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
-import type { EventPart, EventWants, MessageTap } from '../../broker/observe/live-events.js';
-import { checkFilter } from '../../broker/topics/topic-syntax.js';
+import { checkFilter } from '../../broker/topics/names/topic-syntax.js';
+import type { EventPart, EventWants, MessageTap } from '../../broker/topics/observe/live-events.js';
 import { EventChannel } from './event-channel.js';
 import { messageData } from './message-data.js';
 

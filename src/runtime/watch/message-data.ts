@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import type { TappedMessage } from '../../broker/observe/live-events.js';
+import type { TappedMessage } from '../../broker/topics/observe/live-events.js';
 
 /** A message as listeners get it, as JSON. */
 export function messageData({ taps: _, payload, ...message }: TappedMessage): string {

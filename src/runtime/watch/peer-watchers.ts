@@ -1,7 +1,7 @@
 import type { NodeEvent } from '../../admin/questions/events.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
-import { checkFilter } from '../../broker/topics/topic-syntax.js';
+import { checkFilter } from '../../broker/topics/names/topic-syntax.js';
 import type { TracePart, TraceSpec } from '../../protocols/mqtt/trace/trace.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterView } from '../cluster/ports.js';

@@ -6,7 +6,7 @@ import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import type { Role } from '../../../src/admin/questions/operators.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
-import { RETAINED } from '../../../src/broker/streams/definition.js';
+import { RETAINED } from '../../../src/broker/topics/streams/definition.js';
 import { memorySessions, StubAccess } from './stub-access.js';
 
 /* Walks through every operation that the API describes, so that one that is new is looked at, too. */

@@ -1,4 +1,4 @@
-import { RecordHeaders } from '../../../src/broker/messages/record-headers.js';
+import { RecordHeaders } from '../../../src/broker/topics/messages/record-headers.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { DESCRIBE_LOG_DIRS, ELECT_LEADERS } from '../../../src/protocols/kafka/messages/cluster.js';
 import {

@@ -1,6 +1,6 @@
-import type { ShardContext } from '../../../src/broker/context.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
 import type { ConsumerOptions, DeadLetterRouter, QueueMessage, QueueRecord, Queues } from '../../../src/broker/queues/ports.js';
+import type { ShardContext } from '../../../src/broker/topics/context.js';
 import type { ProtocolEngine } from '../../../src/protocols/ports.js';
 import type { OpenProtocol } from '../../../src/runtime/shard/parts.js';
 import { type ConnectionOptions, FRAMING } from '../../../src/transport/ports.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { IPublishPacket } from 'mqtt-packet';
 import { pack } from 'msgpackr';
-import { homeOf } from '../../../src/broker/leadership/ports.js';
+import { homeOf } from '../../../src/broker/core/leadership/ports.js';
 import { askControl } from '../../../src/launcher/control-client.js';
 import { RawClient } from '../../clients/raw-client.js';
 import { changeJournal } from '../offline-journal.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../src/broker/streams/definition.js';
+import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../src/broker/topics/streams/definition.js';
 import { type JournalShape, MEMORY_STREAMS_FROM as MEMORY_STREAMS_OF_JOURNAL } from '../../../src/journal/placement.js';
 import type { Command, RefusalCode } from '../../../src/metadata/catalogue/commands.js';
 import {

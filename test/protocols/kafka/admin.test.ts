@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { StreamTopic } from '../../../src/broker/streams/ports.js';
+import type { StreamTopic } from '../../../src/broker/topics/streams/ports.js';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { AT, CODEC } from '../../../src/journal/batch/layout.js';
 import { applyConfigChanges } from '../../../src/protocols/kafka/answers/topic-settings.js';

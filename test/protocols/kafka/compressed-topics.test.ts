@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { COMPRESSIONS } from '../../../src/broker/publish/checked-batch.js';
+import { COMPRESSIONS } from '../../../src/broker/topics/publish/checked-batch.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';

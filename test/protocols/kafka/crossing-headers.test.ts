@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import mqtt, { type IClientPublishOptions, type IPublishPacket } from 'mqtt';
-import { RecordHeaders } from '../../../src/broker/messages/record-headers.js';
+import { RecordHeaders } from '../../../src/broker/topics/messages/record-headers.js';
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { countRecords } from '../../../src/broker/flow/batch-rates.js';
+import { countRecords } from '../../../src/broker/topics/flow/batch-rates.js';
 import { DELETE_RECORDS, FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { DELETE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';

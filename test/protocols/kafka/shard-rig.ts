@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../../src/base/random.js';
-import type { ShardContext } from '../../../src/broker/context.js';
-import { Leadership } from '../../../src/broker/leadership/leadership.js';
-import type { Streams } from '../../../src/broker/streams/ports.js';
+import { Leadership } from '../../../src/broker/core/leadership/leadership.js';
+import type { ShardContext } from '../../../src/broker/topics/context.js';
+import type { Streams } from '../../../src/broker/topics/streams/ports.js';
 import type { KafkaContext } from '../../../src/protocols/kafka/route.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';

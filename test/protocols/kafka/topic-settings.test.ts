@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ConfigChange, StreamTopic } from '../../../src/broker/streams/ports.js';
+import type { ConfigChange, StreamTopic } from '../../../src/broker/topics/streams/ports.js';
 import { applyConfigChanges, showSettings, type TopicConfiguration } from '../../../src/protocols/kafka/answers/topic-settings.js';
 
 type Topic = Pick<StreamTopic, 'settings' | 'topicConfigs'>;

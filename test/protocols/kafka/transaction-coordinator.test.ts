@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sessionKey } from '../../../src/base/tenant-names.js';
-import { homeOf } from '../../../src/broker/leadership/ports.js';
-import { Outboxes } from '../../../src/broker/outbox/outboxes.js';
-import { Peers } from '../../../src/broker/peers/peers.js';
+import { homeOf } from '../../../src/broker/core/leadership/ports.js';
+import { Outboxes } from '../../../src/broker/core/outbox/outboxes.js';
+import { Peers } from '../../../src/broker/core/peers/peers.js';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { TransactionCoordinator } from '../../../src/protocols/kafka/transactions/coordinator.js';
 import { storedTransaction } from '../../../src/protocols/kafka/transactions/transaction.js';

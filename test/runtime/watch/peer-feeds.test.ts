@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EVENTS_READ } from '../../../src/admin/questions/events.js';
 import { TRACE_DELETE, TRACE_LIST, TRACE_READ, TRACE_START, TRACE_STOP } from '../../../src/admin/questions/mqtt-traces.js';
-import type { EventPart } from '../../../src/broker/observe/live-events.js';
+import type { EventPart } from '../../../src/broker/topics/observe/live-events.js';
 import { eventually } from '../../resilience/deadline.js';
 import { type FakeMember, fakeMembers } from '../fake-member.js';
 

@@ -1,4 +1,4 @@
-import { GAUGE, NO_ROW } from '../../../broker/quotas/ports.js';
+import { GAUGE, NO_ROW } from '../../../broker/topics/quotas/ports.js';
 import { Refusal } from '../message/refusal.js';
 import type { AccessParts } from './parts.js';
 import type { Vhost } from './ports.js';

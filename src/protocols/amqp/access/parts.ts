@@ -1,6 +1,6 @@
 import type { AccessEvents, RightsBook } from '../../../auth/ports.js';
-import type { Gate } from '../../../broker/gate/ports.js';
-import type { QuotaRows } from '../../../broker/quotas/ports.js';
+import type { Gate } from '../../../broker/topics/gate/ports.js';
+import type { QuotaRows } from '../../../broker/topics/quotas/ports.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 
 /** What the runtime gives to the access control of one shard. */

@@ -1,5 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import type { Destination, Grants, Records } from '../../../broker/records/ports.js';
+import type { Destination, Grants, Records } from '../../../broker/streams/records/ports.js';
 import type { Vhost } from '../access/ports.js';
 import type { Message } from '../message/ports.js';
 import { messageOf, toQueueMessage } from '../message/record.js';

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/logger.js';
-import type { Records } from '../../../broker/records/ports.js';
-import type { Relays } from '../../../broker/relays/ports.js';
-import type { Streams } from '../../../broker/streams/ports.js';
+import type { Relays } from '../../../broker/queues/relays/ports.js';
+import type { Records } from '../../../broker/streams/records/ports.js';
+import type { Streams } from '../../../broker/topics/streams/ports.js';
 import type { Vhosts } from '../access/ports.js';
 import type { Topology } from '../topology/ports.js';
 

@@ -1,5 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
-import type { Grants, Records } from '../../../broker/records/ports.js';
+import type { Grants, Records } from '../../../broker/streams/records/ports.js';
 import { declarersIn, type StoredIdentity } from '../topology/declarers.js';
 import type { QueueEntry } from '../topology/ports.js';
 

@@ -1,5 +1,5 @@
-import type { QueueSubscription } from '../../../broker/publish/ports.js';
-import type { Forwarder, RelayRouter, TopicMessage } from '../../../broker/relays/ports.js';
+import type { Forwarder, RelayRouter, TopicMessage } from '../../../broker/queues/relays/ports.js';
+import type { QueueSubscription } from '../../../broker/topics/publish/ports.js';
 import type { Vhost } from '../access/ports.js';
 import { openKeysOf } from '../message/dead-letter.js';
 import type { Message } from '../message/ports.js';

@@ -1,4 +1,4 @@
-import type { AppendOutcome } from '../../../broker/records/ports.js';
+import type { AppendOutcome } from '../../../broker/streams/records/ports.js';
 import type { Access, Vhost } from '../access/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';

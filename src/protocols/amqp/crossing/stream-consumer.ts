@@ -1,4 +1,4 @@
-import type { ReaderEvents, RecordReader } from '../../../broker/records/ports.js';
+import type { ReaderEvents, RecordReader } from '../../../broker/streams/records/ports.js';
 import type { Access } from '../access/ports.js';
 import type { Message } from '../message/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';

@@ -1,4 +1,4 @@
-import type { ReadStart } from '../../../broker/records/ports.js';
+import type { ReadStart } from '../../../broker/streams/records/ports.js';
 import type { Message } from '../message/ports.js';
 import { type FieldTable, type FieldValue, fieldOf, integerOf, textOf } from '../wire/fields.js';
 import { decodeProperties } from '../wire/properties.js';

@@ -1,4 +1,4 @@
-import type { ConfigChange, StreamTopic } from '../../../broker/streams/ports.js';
+import type { ConfigChange, StreamTopic } from '../../../broker/topics/streams/ports.js';
 import type { Vhost } from '../access/ports.js';
 import type { QueueEntry } from '../topology/ports.js';
 import type { CrossingParts } from './parts.js';

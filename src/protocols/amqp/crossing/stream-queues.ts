@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { Records } from '../../../broker/records/ports.js';
-import type { ConfigChange, TopicChange, TopicFault } from '../../../broker/streams/ports.js';
+import type { Records } from '../../../broker/streams/records/ports.js';
+import type { ConfigChange, TopicChange, TopicFault } from '../../../broker/topics/streams/ports.js';
 import type { Access, Vhost } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { Done } from '../model/ports.js';

@@ -1,4 +1,4 @@
-import type { Destination, Header, NewRecord } from '../../../broker/records/ports.js';
+import type { Destination, Header, NewRecord } from '../../../broker/streams/records/ports.js';
 import type { Message } from '../message/ports.js';
 import { toQueueMessage } from '../message/record.js';
 import { type FieldValue, fieldOf, type Properties, textOf } from '../wire/fields.js';

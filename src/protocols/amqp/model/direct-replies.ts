@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { FrontKind, FrontRequests } from '../../../broker/peers/ports.js';
+import type { FrontKind, FrontRequests } from '../../../broker/core/peers/ports.js';
 import type { QueueRecord } from '../../../broker/queues/ports.js';
 import type { Message } from '../message/ports.js';
 import { messageOf, toQueueMessage } from '../message/record.js';

@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.js';
-import type { FrontRequests } from '../../../broker/peers/ports.js';
+import type { FrontRequests } from '../../../broker/core/peers/ports.js';
 import type { Queues } from '../../../broker/queues/ports.js';
 import type { Vhosts } from '../access/ports.js';
 import type { Crossing } from '../crossing/ports.js';

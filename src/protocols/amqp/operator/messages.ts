@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type { GateRequest } from '../../../broker/gate/ports.js';
 import type { Settlement } from '../../../broker/queues/ports.js';
+import type { GateRequest } from '../../../broker/topics/gate/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import { Refusal } from '../message/refusal.js';
 import type { Channel, ChannelReport, Delivery } from '../model/ports.js';

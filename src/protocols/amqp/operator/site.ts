@@ -1,6 +1,6 @@
 import { matchesTenant } from '../../../base/tenant-patterns.js';
-import type { Gate } from '../../../broker/gate/ports.js';
 import type { Queues } from '../../../broker/queues/ports.js';
+import type { Gate } from '../../../broker/topics/gate/ports.js';
 import type { Access, Vhost, Vhosts } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { ChannelReport, Client, ClientReport, Done, Model, SubscribeOptions } from '../model/ports.js';

@@ -1,5 +1,5 @@
-import type { GroupRole } from '../../../broker/leadership/ports.js';
-import type { Call, Front } from '../../../broker/peers/ports.js';
+import type { GroupRole } from '../../../broker/core/leadership/ports.js';
+import type { Call, Front } from '../../../broker/core/peers/ports.js';
 import type { QueueName } from '../../../broker/queues/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { Refusal } from '../message/refusal.js';

@@ -1,4 +1,4 @@
-import type { Front } from '../../../broker/peers/ports.js';
+import type { Front } from '../../../broker/core/peers/ports.js';
 import type { OwnerId } from './ports.js';
 import { INCARNATION, type TopologyHost } from './requests.js';
 

@@ -1,9 +1,9 @@
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/logger.js';
 import type { Random } from '../../../base/random.js';
-import type { Leads } from '../../../broker/leadership/ports.js';
-import type { Outbox } from '../../../broker/outbox/ports.js';
-import type { FrontKind, FrontRequests, GroupRequests, RequestKind } from '../../../broker/peers/ports.js';
+import type { Leads } from '../../../broker/core/leadership/ports.js';
+import type { Outbox } from '../../../broker/core/outbox/ports.js';
+import type { FrontKind, FrontRequests, GroupRequests, RequestKind } from '../../../broker/core/peers/ports.js';
 import type { Queues } from '../../../broker/queues/ports.js';
 import type { JournalView } from '../../../journal/ports.js';
 import type { Vhosts } from '../access/ports.js';

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.js';
-import { type GroupRole, homeOf } from '../../../broker/leadership/ports.js';
+import { type GroupRole, homeOf } from '../../../broker/core/leadership/ports.js';
 import { QUEUE_DELETED, type QueueName } from '../../../broker/queues/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { WireViolation } from '../../../wire/violation.js';

@@ -1,5 +1,5 @@
-import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
-import { mayDescribe } from '../../../broker/streams/rights.js';
+import { LEADER_EPOCH } from '../../../broker/topics/streams/ports.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_CLUSTER, LIST_PARTITION_REASSIGNMENTS } from '../messages/cluster.js';
 import { OFFSET_FOR_LEADER_EPOCH } from '../messages/records.js';

@@ -1,4 +1,4 @@
-import { mayDescribe } from '../../../broker/streams/rights.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_CONFIG_RESOURCES } from '../messages/configs.js';
 import { type Exchange, type Route, route } from '../route.js';

@@ -1,6 +1,6 @@
-import type { ConfigChange, StreamTopic } from '../../../broker/streams/ports.js';
-import { mayManage } from '../../../broker/streams/rights.js';
-import { isStreamName } from '../../../broker/streams/topic-name.js';
+import type { ConfigChange, StreamTopic } from '../../../broker/topics/streams/ports.js';
+import { mayManage } from '../../../broker/topics/streams/rights.js';
+import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../messages/configs.js';

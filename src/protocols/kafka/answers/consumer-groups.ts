@@ -1,8 +1,8 @@
 import { ExpressionFault } from '../../../base/expression-syntax.js';
 import { drawUuid } from '../../../base/random.js';
 import { sessionKey } from '../../../base/tenant-names.js';
-import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { mayDescribe, mayDescribeGroup, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
+import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
+import { mayDescribe, mayDescribeGroup, mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ASSIGNORS, isAssignor } from '../groups/assignors.js';

@@ -1,5 +1,5 @@
-import type { Partitions, StreamTopic } from '../../../broker/streams/ports.js';
-import { mayManage } from '../../../broker/streams/rights.js';
+import type { Partitions, StreamTopic } from '../../../broker/topics/streams/ports.js';
+import { mayManage } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';

@@ -1,4 +1,4 @@
-import { mayDescribe } from '../../../broker/streams/rights.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { ELECT_LEADERS } from '../messages/cluster.js';
 import { type Route, route } from '../route.js';

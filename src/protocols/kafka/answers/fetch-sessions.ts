@@ -1,4 +1,4 @@
-import { isStreamName } from '../../../broker/streams/topic-name.js';
+import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { FETCH } from '../messages/records.js';
 import { type Exchange, type Route, route } from '../route.js';

@@ -1,4 +1,4 @@
-import { countRecords } from '../../../broker/flow/batch-rates.js';
+import { countRecords } from '../../../broker/topics/flow/batch-rates.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import type { FETCH } from '../messages/records.js';

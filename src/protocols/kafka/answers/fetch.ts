@@ -1,8 +1,8 @@
 import type { BufferPool } from '../../../base/buffer-pool.js';
-import type { PartitionReader } from '../../../broker/streams/ports.js';
-import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
-import { mayRead } from '../../../broker/streams/rights.js';
-import { isTurnSpent } from '../../../broker/turn-budget.js';
+import { isTurnSpent } from '../../../broker/core/turn-budget.js';
+import type { PartitionReader } from '../../../broker/topics/streams/ports.js';
+import { LEADER_EPOCH } from '../../../broker/topics/streams/ports.js';
+import { mayRead } from '../../../broker/topics/streams/rights.js';
 import type { Loan, RecordBatch } from '../../../journal/ports.js';
 import { unlessBusy, unlessNotLoaded } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';

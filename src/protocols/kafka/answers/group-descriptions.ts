@@ -1,5 +1,5 @@
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
-import { mayDescribeGroup, mayManage, mayUseGroup } from '../../../broker/streams/rights.js';
+import { mayDescribeGroup, mayManage, mayUseGroup } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { ClassicGroup } from '../groups/classic-group.js';

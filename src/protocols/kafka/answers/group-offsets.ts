@@ -1,7 +1,7 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import type { StagedOffset } from '../../../broker/groups/staged-offsets.js';
-import { mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
+import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
+import type { StagedOffset } from '../../../broker/topics/groups/staged-offsets.js';
+import { mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';

@@ -1,7 +1,7 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { homeOf } from '../../../broker/leadership/ports.js';
-import { mayDescribeGroup, mayDescribeTransaction, mayRead, mayUseGroup } from '../../../broker/streams/rights.js';
+import { homeOf } from '../../../broker/core/leadership/ports.js';
+import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
+import { mayDescribeGroup, mayDescribeTransaction, mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { refused, unsynced } from '../groups/classic-group.js';
 import type { Coordinators } from '../groups/coordinators.js';

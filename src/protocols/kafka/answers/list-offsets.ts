@@ -1,6 +1,6 @@
-import type { PartitionReader } from '../../../broker/streams/ports.js';
-import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
-import { mayDescribe } from '../../../broker/streams/rights.js';
+import type { PartitionReader } from '../../../broker/topics/streams/ports.js';
+import { LEADER_EPOCH } from '../../../broker/topics/streams/ports.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { unlessBusy, unlessNotLoaded } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_OFFSETS } from '../messages/records.js';

@@ -1,6 +1,6 @@
-import type { LogTarget } from '../../../broker/model.js';
-import type { PartitionReader, Partitions, StreamTopic } from '../../../broker/streams/ports.js';
-import type { mayRead } from '../../../broker/streams/rights.js';
+import type { LogTarget } from '../../../broker/core/model.js';
+import type { PartitionReader, Partitions, StreamTopic } from '../../../broker/topics/streams/ports.js';
+import type { mayRead } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { KafkaContext } from '../route.js';

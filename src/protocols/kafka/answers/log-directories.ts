@@ -1,5 +1,5 @@
-import type { StreamTopic } from '../../../broker/streams/ports.js';
-import { mayDescribe } from '../../../broker/streams/rights.js';
+import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_LOG_DIRS } from '../messages/cluster.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';

@@ -1,7 +1,7 @@
-import type { StreamTopic } from '../../../broker/streams/ports.js';
-import { LEADER_EPOCH } from '../../../broker/streams/ports.js';
-import { mayCreate, mayDescribe, mayManage, mayRead, mayWrite } from '../../../broker/streams/rights.js';
-import { isStreamName } from '../../../broker/streams/topic-name.js';
+import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
+import { LEADER_EPOCH } from '../../../broker/topics/streams/ports.js';
+import { mayCreate, mayDescribe, mayManage, mayRead, mayWrite } from '../../../broker/topics/streams/rights.js';
+import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { METADATA } from '../messages/topics.js';

@@ -1,5 +1,5 @@
-import { heldTopics } from '../../../broker/streams/held-topics.js';
-import type { mayRead } from '../../../broker/streams/rights.js';
+import { heldTopics } from '../../../broker/topics/streams/held-topics.js';
+import type { mayRead } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import type { KafkaContext } from '../route.js';
 

@@ -1,6 +1,6 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { mayManage, mayRead } from '../../../broker/streams/rights.js';
+import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
+import { mayManage, mayRead } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { OF_CONSUMERS, subscribedTopics } from '../groups/classic-forms.js';
 import type { Coordinator } from '../groups/coordinator.js';

@@ -1,5 +1,5 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { mayDescribe, mayDescribeGroup } from '../../../broker/streams/rights.js';
+import { mayDescribe, mayDescribeGroup } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';

@@ -1,4 +1,4 @@
-import { mayRead } from '../../../broker/streams/rights.js';
+import { mayRead } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_PRODUCERS } from '../messages/transactions.js';

@@ -1,7 +1,7 @@
-import { heldTopics } from '../../../broker/streams/held-topics.js';
-import type { StreamTopic, TopicChange, TopicFault } from '../../../broker/streams/ports.js';
-import { mayDescribe } from '../../../broker/streams/rights.js';
-import { isStreamName } from '../../../broker/streams/topic-name.js';
+import { heldTopics } from '../../../broker/topics/streams/held-topics.js';
+import type { StreamTopic, TopicChange, TopicFault } from '../../../broker/topics/streams/ports.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
+import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { nameOf } from '../rights.js';

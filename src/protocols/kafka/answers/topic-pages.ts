@@ -1,4 +1,4 @@
-import { mayDescribe } from '../../../broker/streams/rights.js';
+import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS } from '../messages/topics.js';
 import { NO_TOPIC_ID } from '../ports.js';

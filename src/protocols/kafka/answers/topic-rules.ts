@@ -1,5 +1,5 @@
-import { type BatchRules, COMPRESSIONS } from '../../../broker/publish/checked-batch.js';
-import type { StreamTopic } from '../../../broker/streams/ports.js';
+import { type BatchRules, COMPRESSIONS } from '../../../broker/topics/publish/checked-batch.js';
+import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { defaultOf } from './topic-setting-table.js';
 
 /** The longest batch that is stored, even if `max.message.bytes` allows more. */

@@ -1,4 +1,4 @@
-import type { ConfigChange, StreamTopic, TopicConfig } from '../../../broker/streams/ports.js';
+import type { ConfigChange, StreamTopic, TopicConfig } from '../../../broker/topics/streams/ports.js';
 import type { KafkaCluster } from '../ports.js';
 import { CONFIG_TYPE, defaultOf, splitList, TOPIC_SETTINGS } from './topic-setting-table.js';
 

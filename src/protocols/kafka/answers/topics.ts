@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.js';
-import type { ConfigChange, TopicAllowance } from '../../../broker/streams/ports.js';
-import { mayCreate, mayDescribe, mayManage } from '../../../broker/streams/rights.js';
-import { isStreamName } from '../../../broker/streams/topic-name.js';
+import type { ConfigChange, TopicAllowance } from '../../../broker/topics/streams/ports.js';
+import { mayCreate, mayDescribe, mayManage } from '../../../broker/topics/streams/rights.js';
+import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import { ERROR } from '../error-codes.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS } from '../messages/topics.js';
 import { type KafkaCluster, NO_TOPIC_ID } from '../ports.js';

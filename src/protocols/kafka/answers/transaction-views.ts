@@ -1,6 +1,6 @@
 import { ExpressionFault } from '../../../base/expression-syntax.js';
-import type { Expression } from '../../../broker/rewrite/expression.js';
-import { mayDescribe, mayDescribeTransaction } from '../../../broker/streams/rights.js';
+import type { Expression } from '../../../broker/topics/rewrite/expression.js';
+import { mayDescribe, mayDescribeTransaction } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { wholeNameExpression } from '../groups/topic-patterns.js';
 import { DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS } from '../messages/transactions.js';

@@ -1,7 +1,7 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import type { ShardContext } from '../../../broker/context.js';
-import { isGroupId } from '../../../broker/groups/group-offsets.js';
-import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
+import type { ShardContext } from '../../../broker/topics/context.js';
+import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
+import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';

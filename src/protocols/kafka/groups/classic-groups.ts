@@ -1,5 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import type { ShardContext } from '../../../broker/context.js';
+import type { ShardContext } from '../../../broker/topics/context.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { ERROR } from '../error-codes.js';
 import { ClassicGroup, type Generation } from './classic-group.js';

@@ -1,10 +1,10 @@
 import { splitSessionKey } from '../../../base/tenant-names.js';
-import type { ShardContext } from '../../../broker/context.js';
-import { GroupOffsets } from '../../../broker/groups/group-offsets.js';
-import type { GroupView } from '../../../broker/groups/ports.js';
-import { StagedOffsets } from '../../../broker/groups/staged-offsets.js';
-import type { GroupRole } from '../../../broker/leadership/ports.js';
-import type { Streams } from '../../../broker/streams/ports.js';
+import type { GroupRole } from '../../../broker/core/leadership/ports.js';
+import type { ShardContext } from '../../../broker/topics/context.js';
+import { GroupOffsets } from '../../../broker/topics/groups/group-offsets.js';
+import type { GroupView } from '../../../broker/topics/groups/ports.js';
+import { StagedOffsets } from '../../../broker/topics/groups/staged-offsets.js';
+import type { Streams } from '../../../broker/topics/streams/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { type ClassicGroup, type MemberPlace, refused, type SyncPlace, unsynced } from './classic-group.js';

@@ -1,8 +1,8 @@
 import { assert } from '../../../base/assert.js';
-import type { ShardContext } from '../../../broker/context.js';
-import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/groups/ports.js';
-import { homeOf } from '../../../broker/leadership/ports.js';
-import type { Streams } from '../../../broker/streams/ports.js';
+import { homeOf } from '../../../broker/core/leadership/ports.js';
+import type { ShardContext } from '../../../broker/topics/context.js';
+import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/topics/groups/ports.js';
+import type { Streams } from '../../../broker/topics/streams/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { Coordinator } from './coordinator.js';
 import { TopicPatterns } from './topic-patterns.js';

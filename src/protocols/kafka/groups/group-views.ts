@@ -1,4 +1,4 @@
-import type { GroupTopic, GroupView } from '../../../broker/groups/ports.js';
+import type { GroupTopic, GroupView } from '../../../broker/topics/groups/ports.js';
 import { assignedTo, OF_CONSUMERS } from './classic-forms.js';
 import type { ClassicGroup } from './classic-group.js';
 import type { ConsumerGroup } from './consumer-group.js';

@@ -1,6 +1,6 @@
 import { ExpressionFault } from '../../../base/expression-syntax.js';
-import { EXPRESSION_LENGTH_MAX, Expression } from '../../../broker/rewrite/expression.js';
-import type { StreamTopic } from '../../../broker/streams/ports.js';
+import { EXPRESSION_LENGTH_MAX, Expression } from '../../../broker/topics/rewrite/expression.js';
+import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 
 /** Steps at a time: about a millisecond. The tick goes on with what is left. */
 const STEPS_MAX = 50_000;

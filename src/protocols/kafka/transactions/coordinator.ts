@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import { sessionKey } from '../../../base/tenant-names.js';
-import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
-import { homeOf } from '../../../broker/leadership/ports.js';
+import { homeOf } from '../../../broker/core/leadership/ports.js';
+import type { CoordinatedTransaction } from '../../../broker/topics/groups/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { KafkaContext } from '../route.js';
 import type { Transaction } from './transaction.js';

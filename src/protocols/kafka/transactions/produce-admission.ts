@@ -1,5 +1,5 @@
-import type { Producer } from '../../../broker/publish/transactions.js';
-import { mayUseTransaction, mayWrite } from '../../../broker/streams/rights.js';
+import type { Producer } from '../../../broker/topics/publish/transactions.js';
+import { mayUseTransaction, mayWrite } from '../../../broker/topics/streams/rights.js';
 import type { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { KafkaContext } from '../route.js';

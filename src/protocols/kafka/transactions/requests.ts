@@ -1,8 +1,8 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import type { ShardContext } from '../../../broker/context.js';
-import { homeOf } from '../../../broker/leadership/ports.js';
-import type { RequestKind } from '../../../broker/peers/ports.js';
-import type { Producer } from '../../../broker/publish/transactions.js';
+import { homeOf } from '../../../broker/core/leadership/ports.js';
+import type { RequestKind } from '../../../broker/core/peers/ports.js';
+import type { ShardContext } from '../../../broker/topics/context.js';
+import type { Producer } from '../../../broker/topics/publish/transactions.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { TransactionCoordinator } from './coordinator.js';
 import type { TopicPartitions } from './transaction.js';

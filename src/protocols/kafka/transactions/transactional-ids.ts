@@ -1,11 +1,11 @@
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
-import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
-import type { GroupRole } from '../../../broker/leadership/ports.js';
-import { homeOf } from '../../../broker/leadership/ports.js';
-import type { OutboxKind, OutboxOutcome } from '../../../broker/outbox/ports.js';
-import { awaitAll } from '../../../broker/publish/await-all.js';
-import type { RecordSource } from '../../../broker/publish/ports.js';
-import { groupOfMarks, type Producer, sendMarks } from '../../../broker/publish/transactions.js';
+import type { GroupRole } from '../../../broker/core/leadership/ports.js';
+import { homeOf } from '../../../broker/core/leadership/ports.js';
+import type { OutboxKind, OutboxOutcome } from '../../../broker/core/outbox/ports.js';
+import type { CoordinatedTransaction } from '../../../broker/topics/groups/ports.js';
+import { awaitAll } from '../../../broker/topics/publish/await-all.js';
+import type { RecordSource } from '../../../broker/topics/publish/ports.js';
+import { groupOfMarks, type Producer, sendMarks } from '../../../broker/topics/publish/transactions.js';
 import type { GroupLog, StateTable } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { KafkaContext } from '../route.js';

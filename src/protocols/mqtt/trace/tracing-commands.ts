@@ -1,4 +1,4 @@
-import { nextPacketIdAfter } from '../../../broker/sessions/outbound.js';
+import { nextPacketIdAfter } from '../../../broker/topics/sessions/outbound.js';
 import type { BlockId, BlockShape, CommandSink, ConnectionId, ListId, SpaceId } from '../../../transport/ports.js';
 import { SPACE_ARENA } from '../../../transport/ports.js';
 import { frameLength, packetIdOf } from '../../../wire/frame/frame.js';

@@ -1,6 +1,6 @@
 import { matchesFilter } from '../../../base/filter-match.js';
 import { matchesGlob } from '../../../base/glob.js';
-import { nextPacketIdAfter } from '../../../broker/sessions/outbound.js';
+import { nextPacketIdAfter } from '../../../broker/topics/sessions/outbound.js';
 import { EVENT, ROW_CONNECTION, ROW_COUNT, ROW_EXTRA, ROW_KIND, ROW_LENGTH, ROW_NUMBER, ROW_OFFSET } from '../../../transport/ports.js';
 import { frameLength, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { MqttContext } from '../context.js';

@@ -1,6 +1,6 @@
-import type { ConsumerGroups } from '../../../broker/groups/ports.js';
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
-import type { Front } from '../../../broker/peers/ports.js';
+import type { Front } from '../../../broker/core/peers/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
+import type { ConsumerGroups } from '../../../broker/topics/groups/ports.js';
 import type { GroupLog, Offset, StateTable } from '../../../journal/ports.js';
 import type { GroupConfig } from './group-config.js';
 import { GROUP_DEFAULTS } from './group-config.js';

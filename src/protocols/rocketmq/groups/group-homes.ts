@@ -1,9 +1,9 @@
 import { assert } from '../../../base/assert.js';
 import { groupBy } from '../../../base/group-by.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
-import type { GroupMember, GroupView, GuestGroups } from '../../../broker/groups/ports.js';
-import { answerWhenCommitted } from '../../../broker/leadership/ports.js';
-import type { RequestKind } from '../../../broker/peers/ports.js';
+import { answerWhenCommitted } from '../../../broker/core/leadership/ports.js';
+import type { RequestKind } from '../../../broker/core/peers/ports.js';
+import type { GroupMember, GroupView, GuestGroups } from '../../../broker/topics/groups/ports.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import type { RocketMqParts } from '../ports.js';
 import type { GroupConfig } from './group-config.js';

@@ -1,6 +1,6 @@
 import { groupBy } from '../../../base/group-by.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
-import type { Front, FrontKind, FrontRequests } from '../../../broker/peers/ports.js';
+import type { Front, FrontKind, FrontRequests } from '../../../broker/core/peers/ports.js';
 
 const MEMBERS_OF_GROUP_MAX = 4096;
 /** The memory for the members of all consumer groups whose homes one shard leads. */

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
-import type { GroupRole } from '../../../broker/leadership/ports.js';
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { GroupRole } from '../../../broker/core/leadership/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { GroupLog, StateTable } from '../../../journal/ports.js';
 
 /*

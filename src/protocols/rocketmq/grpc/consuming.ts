@@ -1,4 +1,4 @@
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import type { PopRequest, ReceiptHandle } from '../model/pops.js';
 import {

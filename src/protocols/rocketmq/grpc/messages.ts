@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { LeasedMessage } from '../../../broker/leases/ports.js';
+import type { LeasedMessage } from '../../../broker/queues/leases/ports.js';
 import type { MessageType, NewMessage, StoredMessage } from '../model/message.js';
 import { messageTypeOf, offsetIdOf } from '../model/message.js';
 import { plainBodyOf } from '../model/produce.js';

@@ -1,5 +1,5 @@
-import type { LeaseReceipt } from '../../../broker/leases/ports.js';
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { LeaseReceipt } from '../../../broker/queues/leases/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Session } from '../model/session.js';
 import type { Task } from '../model/task.js';
 import { runTask, shareTurn } from '../model/task.js';

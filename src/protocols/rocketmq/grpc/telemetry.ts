@@ -1,5 +1,5 @@
-import type { PreparedRecord } from '../../../broker/held/ports.js';
-import type { Position } from '../../../broker/partitions/ports.js';
+import type { PreparedRecord } from '../../../broker/queues/held/ports.js';
+import type { Position } from '../../../broker/streams/partitions/ports.js';
 import type { Membership } from '../groups/members.js';
 import type { Client, ClientLink, RelayedCommand } from '../model/clients.js';
 import { listingOf } from '../model/clients.js';

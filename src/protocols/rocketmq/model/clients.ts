@@ -1,7 +1,7 @@
 import { authorityOf } from '../../../base/authority.js';
-import type { PreparedName, PreparedRecord } from '../../../broker/held/ports.js';
-import type { Position } from '../../../broker/partitions/ports.js';
-import type { Front, FrontKind } from '../../../broker/peers/ports.js';
+import type { Front, FrontKind } from '../../../broker/core/peers/ports.js';
+import type { PreparedName, PreparedRecord } from '../../../broker/queues/held/ports.js';
+import type { Position } from '../../../broker/streams/partitions/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { ClientFacts, Membership } from '../groups/members.js';
 import type { RocketMqParts } from '../ports.js';

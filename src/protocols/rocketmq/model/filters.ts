@@ -1,5 +1,5 @@
 import { hashOfText } from '../../../base/fnv.js';
-import type { MessageCodec } from '../../../broker/partitions/ports.js';
+import type { MessageCodec } from '../../../broker/streams/partitions/ports.js';
 import type { Dialect } from '../../../wire/selector/selector.js';
 import { compileSelector } from '../../../wire/selector/selector.js';
 import { SelectorFault } from '../../../wire/selector/tokens.js';

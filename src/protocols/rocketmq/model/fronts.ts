@@ -1,4 +1,4 @@
-import type { Front, FrontKind } from '../../../broker/peers/ports.js';
+import type { Front, FrontKind } from '../../../broker/core/peers/ports.js';
 import type { RocketMqParts } from '../ports.js';
 import type { Task } from './task.js';
 import { mapEach, wait } from './task.js';

@@ -1,5 +1,5 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import { homeOf } from '../../../broker/leadership/ports.js';
+import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { GroupConfig } from '../groups/group-config.js';
 import type { GroupHome } from '../groups/group-home.js';

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type { Position } from '../../../broker/partitions/ports.js';
-import type { Header, NewRecord, ReadRecord } from '../../../broker/records/ports.js';
+import type { Position } from '../../../broker/streams/partitions/ports.js';
+import type { Header, NewRecord, ReadRecord } from '../../../broker/streams/records/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import { canBeProperty, PROPERTIES_BYTES_MAX, PROPERTY, propertyText, SYSTEM_PROPERTIES } from './properties.js';
 

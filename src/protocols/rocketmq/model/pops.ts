@@ -1,5 +1,5 @@
-import type { LeaseChange, LeasedMessage, LeasePoll, LeaseReceipt, Polled } from '../../../broker/leases/ports.js';
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { LeaseChange, LeasedMessage, LeasePoll, LeaseReceipt, Polled } from '../../../broker/queues/leases/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { GroupConfig } from '../groups/group-config.js';
 import { requireConsuming } from '../groups/group-config.js';
 import type { StoredMessage } from './message.js';

@@ -1,6 +1,6 @@
 import type { StreamIntake } from '../../../base/stream-intake.js';
-import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/held/ports.js';
-import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/partitions/ports.js';
+import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/queues/held/ports.js';
+import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/streams/partitions/ports.js';
 import type { BodyCodec } from '../ports.js';
 import type { NewMessage, StoredMessage } from './message.js';
 import { messageOf, recordOf, SENT_PROPERTIES_BYTES_MAX } from './message.js';

@@ -5,7 +5,7 @@ import type {
   OffsetRange,
   PartitionAddress,
   Position,
-} from '../../../broker/partitions/ports.js';
+} from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import { ALL_MESSAGES } from './filters.js';
 import type { StoredMessage } from './message.js';

@@ -1,4 +1,4 @@
-import type { AppendedRecord } from '../../../broker/partitions/ports.js';
+import type { AppendedRecord } from '../../../broker/streams/partitions/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { NewMessage, StoredMessage } from './message.js';
 import { offsetIdOf } from './message.js';

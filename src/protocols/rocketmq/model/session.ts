@@ -4,7 +4,7 @@ import type { NamedAction } from '../../../base/access-actions.js';
 import { assert } from '../../../base/assert.js';
 import type { DeferredEntry } from '../../../broker/admission/ports.js';
 import type { Connection, HostedClient } from '../../../broker/host/ports.js';
-import type { StreamTopic } from '../../../broker/streams/ports.js';
+import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { ConnectionId, PeerAddress } from '../../../transport/ports.js';
 import type { Client } from './clients.js';

@@ -1,6 +1,6 @@
 import { sessionKey } from '../../../base/tenant-names.js';
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
-import type { ConfigChange, Streams, StreamTopic, TopicChange, TopicFault } from '../../../broker/streams/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
+import type { ConfigChange, Streams, StreamTopic, TopicChange, TopicFault } from '../../../broker/topics/streams/ports.js';
 import { findStreamName, RETRY_PREFIX, streamNameOf, topicNameOf } from './names.js';
 import { quoted, Refusal } from './refusal.js';
 import type { Session } from './session.js';

@@ -1,4 +1,4 @@
-import type { FrontKind } from '../../../broker/peers/ports.js';
+import type { FrontKind } from '../../../broker/core/peers/ports.js';
 import type { RocketMqParts } from '../ports.js';
 import { askEveryFront } from './fronts.js';
 import type { Task } from './task.js';

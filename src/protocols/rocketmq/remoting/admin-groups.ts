@@ -1,4 +1,4 @@
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import type { GroupConfig } from '../groups/group-config.js';
 import { GROUP_DEFAULTS } from '../groups/group-config.js';

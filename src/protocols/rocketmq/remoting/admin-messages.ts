@@ -1,4 +1,4 @@
-import type { OffsetRange, PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { OffsetRange, PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import { keyFilter } from '../model/filters.js';
 import { sizeOfMessage } from '../model/message.js';
 import { PROPERTIES_BYTES_MAX } from '../model/properties.js';

@@ -1,5 +1,5 @@
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
-import type { ConfigChange } from '../../../broker/streams/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
+import type { ConfigChange } from '../../../broker/topics/streams/ports.js';
 import { streamNameOf } from '../model/names.js';
 import { rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';

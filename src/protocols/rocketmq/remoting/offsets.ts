@@ -1,4 +1,4 @@
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import { fetchMessages, ONE_MESSAGE, offsetAtTime, rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';

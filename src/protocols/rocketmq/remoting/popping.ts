@@ -1,5 +1,5 @@
 import { groupBy } from '../../../base/group-by.js';
-import type { LeaseChange, LeaseReceipt, Polled } from '../../../broker/leases/ports.js';
+import type { LeaseChange, LeaseReceipt, Polled } from '../../../broker/queues/leases/ports.js';
 import type { StoredMessage } from '../model/message.js';
 import type { PopRequest } from '../model/pops.js';
 import { ANY_QUEUE, changeLeases, checkInvisibleTime, formatHandle, POP_MESSAGES_MAX, parseHandle, pop } from '../model/pops.js';

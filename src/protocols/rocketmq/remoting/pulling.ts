@@ -1,4 +1,4 @@
-import type { OffsetRange, PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { OffsetRange, PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import { requireConsuming } from '../groups/group-config.js';
 import type { Client } from '../model/clients.js';

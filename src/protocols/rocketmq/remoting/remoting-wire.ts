@@ -1,5 +1,5 @@
-import type { PreparedRecord } from '../../../broker/held/ports.js';
-import type { Position } from '../../../broker/partitions/ports.js';
+import type { PreparedRecord } from '../../../broker/queues/held/ports.js';
+import type { Position } from '../../../broker/streams/partitions/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { WireViolation } from '../../../wire/violation.js';
 import type { Client, RelayedCommand } from '../model/clients.js';

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto';
-import type { PartitionAddress } from '../../../broker/partitions/ports.js';
+import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Client, ClientLink } from '../model/clients.js';
 import type { RequestCredentials } from '../model/logins.js';
 import { isSameSignature } from '../model/logins.js';

@@ -1,5 +1,5 @@
 import { authorityOf } from '../../../base/authority.js';
-import type { PreparedRecord } from '../../../broker/held/ports.js';
+import type { PreparedRecord } from '../../../broker/queues/held/ports.js';
 import { CLIENT_ID_LENGTH_MAX, listingOf } from '../model/clients.js';
 import type { NewMessage } from '../model/message.js';
 import { offsetIdOf } from '../model/message.js';

@@ -9,8 +9,8 @@ import {
 import type { Identity } from '../../../auth/ports.js';
 import { ACCESS_ACTIONS } from '../../../base/access-actions.js';
 import { BrokerError } from '../../../base/errors.js';
-import { heldTopics } from '../../../broker/streams/held-topics.js';
-import { checkFilter, isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { checkFilter, isTopicName } from '../../../broker/topics/names/topic-syntax.js';
+import { heldTopics } from '../../../broker/topics/streams/held-topics.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { hasRuleAbout } from './resource-answers.js';
 

@@ -1,7 +1,7 @@
 import type { AnyQuestion } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
-import { parseShared } from '../../../broker/topics/topic-syntax.js';
+import { parseShared } from '../../../broker/topics/names/topic-syntax.js';
 import { CONNECTOR_DEFINITION_ANSWERS } from '../connectors/definition-answers.js';
 import { SQL_RULE_ANSWERS } from '../connectors/rule-answers.js';
 import { SECRET_ANSWERS } from '../connectors/secret-answers.js';

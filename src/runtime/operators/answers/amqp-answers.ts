@@ -31,7 +31,7 @@ import {
 } from '../../../admin/questions/amqp-routing.js';
 import type { Done, Page, PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import { counted } from '../../../broker/observe/sentences.js';
+import { counted } from '../../../broker/topics/observe/sentences.js';
 import type { ClientTotals, KeyedRows, OfConnection, QueueRow, RequestOf } from '../../../protocols/amqp/operator/ports.js';
 import type { Heard } from '../shard-poll.js';
 import { askAmqp, askAmqpFronts, pageOfKeyed, readQueues, withKey } from './amqp-requests.js';

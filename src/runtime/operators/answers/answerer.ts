@@ -1,7 +1,7 @@
 import type { DashboardLink } from '../../../admin/questions/dashboard.js';
 import type { AnyQuestion, Question } from '../../../admin/questions/question.js';
 import type { Clock } from '../../../base/clock.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
 import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../../broker/operator/questions.js';
 import type { NodeConnectors } from '../../../connectors/control/ports.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';

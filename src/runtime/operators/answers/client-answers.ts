@@ -9,7 +9,7 @@ import {
 import type { CountedPage, Done } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { sessionKey } from '../../../base/tenant-names.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
 import type { ClientFacts } from '../../../broker/operator/ports.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorInOrder, mergePages, placeInOrder } from './pages.js';

@@ -1,8 +1,8 @@
 import { CLIENTS, type ClientsAsk, type ConnectedClient, DISCONNECT, type DisconnectAsk } from '../../../admin/questions/clients.js';
 import type { CountedPage, Done } from '../../../admin/questions/question.js';
-import { counted } from '../../../broker/observe/sentences.js';
 import { addClient, addRanks } from '../../../broker/operator/client-sums.js';
 import { FirstKeys } from '../../../broker/operator/first-keys.js';
+import { counted } from '../../../broker/topics/observe/sentences.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { clientNotFound } from './client-details-answer.js';
 import { cursorInOrder, placeInOrder } from './pages.js';

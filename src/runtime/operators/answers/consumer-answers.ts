@@ -1,6 +1,6 @@
 import { CONSUMER_LIST, type ConsumerListAsk, type ConsumerPage, type ConsumerRow } from '../../../admin/questions/consumers.js';
-import { orderKeyOf, rankOf } from '../../../broker/consumers/consumer-order.js';
-import type { ConsumerFacts } from '../../../broker/consumers/ports.js';
+import { orderKeyOf, rankOf } from '../../../broker/operator/consumers/consumer-order.js';
+import type { ConsumerFacts } from '../../../broker/operator/consumers/ports.js';
 import { sinkConsumers } from '../connectors/sink-consumers.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { ageOf, earlierOf, type Lag, lagAt, RecordTimes, spansOf } from './consumer-lag.js';

@@ -1,6 +1,6 @@
-import type { ConsumerFacts, ConsumerPatterns, ReadPosition } from '../../../broker/consumers/ports.js';
-import type { PartitionPlace } from '../../../broker/groups/ports.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
+import type { ConsumerFacts, ConsumerPatterns, ReadPosition } from '../../../broker/operator/consumers/ports.js';
+import type { PartitionPlace } from '../../../broker/topics/groups/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import type { AskedNode } from './answerer.js';
 import { PartitionSpans } from './partition-spans.js';

@@ -2,8 +2,8 @@ import type { ExplainAnswer, ExplainAsk } from '../../../admin/questions/mqtt-ex
 import { PAGE_MAX } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { patternOfTenant } from '../../../base/tenant-patterns.js';
-import type { Findings } from '../../../broker/observe/findings.js';
-import { counted } from '../../../broker/observe/sentences.js';
+import type { Findings } from '../../../broker/topics/observe/findings.js';
+import { counted } from '../../../broker/topics/observe/sentences.js';
 import type { ConnectionRights, ConsumerRow, QueueRow } from '../../../protocols/amqp/operator/ports.js';
 import { askAmqp, askAmqpFronts } from './amqp-requests.js';
 import type { AskedNode } from './answerer.js';

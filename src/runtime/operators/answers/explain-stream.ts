@@ -1,10 +1,10 @@
 import { CONSUMER_LIST } from '../../../admin/questions/consumers.js';
 import type { ExplainAsk } from '../../../admin/questions/mqtt-explain.js';
 import { TRANSACTION_LIST } from '../../../admin/questions/transactions.js';
-import type { Findings } from '../../../broker/observe/findings.js';
-import { counted, secondsText } from '../../../broker/observe/sentences.js';
 import type { ClientPart, Permission } from '../../../broker/operator/client-details.js';
-import type { StreamDefinition } from '../../../broker/streams/definition.js';
+import type { Findings } from '../../../broker/topics/observe/findings.js';
+import { counted, secondsText } from '../../../broker/topics/observe/sentences.js';
+import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import { findStreamName } from '../../../protocols/rocketmq/model/names.js';
 import type { AskedNode } from './answerer.js';
 import { askIfThere, type GroupOfClient, lagOfPartitions, readGroupsOf } from './client-parts.js';

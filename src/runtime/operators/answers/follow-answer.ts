@@ -9,9 +9,9 @@ import {
   MESSAGE_FOLLOW,
 } from '../../../admin/questions/mqtt-follow.js';
 import { BrokerError } from '../../../base/errors.js';
-import type { DeliveryReport } from '../../../broker/observe/delivery-report.js';
 import type { FollowPublished } from '../../../broker/operator/follow.js';
-import { isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { isTopicName } from '../../../broker/topics/names/topic-syntax.js';
+import type { DeliveryReport } from '../../../broker/topics/observe/delivery-report.js';
 import { testAccess } from './access-answer.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { askIfThere } from './client-parts.js';

@@ -1,4 +1,4 @@
-import type { ConsumerFacts } from '../../../broker/consumers/ports.js';
+import type { ConsumerFacts } from '../../../broker/operator/consumers/ports.js';
 import type { Subject } from '../../watch/subject-history.js';
 import type { AskedNode } from './answerer.js';
 import { ageOf, lagAt, RecordTimes, readGroupPositions, spansOf } from './consumer-lag.js';

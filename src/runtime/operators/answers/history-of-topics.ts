@@ -1,5 +1,5 @@
 import { isRoutingName } from '../../../base/tenant-names.js';
-import { isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { isTopicName } from '../../../broker/topics/names/topic-syntax.js';
 import type { SubjectSample } from '../../watch/subject-history.js';
 import type { HistorySource } from './history-source.js';
 import { showTopic } from './topic-tree-answers.js';

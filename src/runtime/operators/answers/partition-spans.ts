@@ -1,5 +1,5 @@
-import type { PartitionPlace } from '../../../broker/groups/ports.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
+import type { PartitionPlace } from '../../../broker/topics/groups/ports.js';
 import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { PartitionKey } from '../../../journal/ports.js';
 import type { PartitionName, PartitionSpan } from '../../shard/questions.js';

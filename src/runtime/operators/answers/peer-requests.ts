@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { z } from 'zod';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
 import { isObjectName } from '../../../storage/objects/object-names.js';
 import { WATCH_REQUEST } from '../../watch/watch-wire.js';
 import { OWN_REPORTS_ANSWER } from '../connectors/reports.js';

@@ -1,11 +1,11 @@
 import { type ProduceAsk, type Produced, STREAM_PRODUCE } from '../../../admin/questions/stream-records.js';
 import { BrokerError } from '../../../base/errors.js';
 import { partitionOfKey } from '../../../base/murmur2.js';
-import { APPENDED } from '../../../broker/publish/appended.js';
-import { checkBatch } from '../../../broker/publish/checked-batch.js';
-import type { StoredBatch } from '../../../broker/publish/ports.js';
-import { DefinedTopic } from '../../../broker/streams/defined-topic.js';
-import { batchOfRecords, type SingleRecord } from '../../../broker/streams/record-batch.js';
+import { APPENDED } from '../../../broker/topics/publish/appended.js';
+import { checkBatch } from '../../../broker/topics/publish/checked-batch.js';
+import type { StoredBatch } from '../../../broker/topics/publish/ports.js';
+import { DefinedTopic } from '../../../broker/topics/streams/defined-topic.js';
+import { batchOfRecords, type SingleRecord } from '../../../broker/topics/streams/record-batch.js';
 import { rulesOf } from '../../../protocols/kafka/answers/topic-rules.js';
 import { NO_TOPIC_ID } from '../../../protocols/kafka/ports.js';
 import { definitionOf } from '../../threads/thread-catalogue.js';

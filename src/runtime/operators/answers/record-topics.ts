@@ -1,14 +1,14 @@
 import { plainName, routingName } from '../../../base/tenant-names.js';
-import { HEADER } from '../../../broker/messages/header-names.js';
-import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../broker/streams/definition.js';
-import { StreamResolver } from '../../../broker/streams/stream-resolver.js';
-import { topicOfDottedName } from '../../../broker/streams/topic-name.js';
+import { HEADER } from '../../../broker/topics/messages/header-names.js';
+import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../broker/topics/streams/definition.js';
+import { StreamResolver } from '../../../broker/topics/streams/stream-resolver.js';
+import { topicOfDottedName } from '../../../broker/topics/streams/topic-name.js';
 import type { PageRecord } from '../../shard/questions.js';
 
 /** Where partitions are does not matter here. */
 const ANYWHERE = { groupOf: () => 0 };
 
-/** Topics of records, as broker/publish/hand-out.ts has them. */
+/** Topics of records, as broker/topics/publish/hand-out.ts has them. */
 export class RecordTopics {
   readonly #resolver: StreamResolver;
 

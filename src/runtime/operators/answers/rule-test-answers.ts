@@ -23,7 +23,7 @@ import { faultOfAclRule } from '../../../metadata/catalogue/apply-plain.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { hasRuleAbout } from './resource-answers.js';
 
-/** Without rules of their kind, these actions are open only while the tenant has no topic rules either (broker/streams/rights.ts). */
+/** Without rules of their kind, these actions are open only while the tenant has no topic rules either (broker/topics/streams/rights.ts). */
 const MANAGING: ReadonlySet<AccessAction> = new Set(['alter-stream', 'configure-stream', 'delete-stream', 'delete-group']);
 
 type Prediction = Pick<RuleTestAnswer, keyof Impact | 'connected' | 'idle' | 'silent'>;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { StreamActivity } from '../../../admin/questions/streams.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
 import type { StreamId } from '../../../journal/ports.js';
 import type { StreamCounts } from '../../shard/questions.js';
 import type { AskedNode } from './answerer.js';

@@ -12,7 +12,7 @@ import {
   type StreamRow,
 } from '../../../admin/questions/streams.js';
 import { matchesGlob } from '../../../base/glob.js';
-import type { StreamDefinition } from '../../../broker/streams/definition.js';
+import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import { doubtOfTier, usualRetentionBytes } from '../../../settings/journal-schema.js';
 import type { StreamTotals } from '../../shard/questions.js';
 import { settingsOf } from '../stream-catalogue.js';

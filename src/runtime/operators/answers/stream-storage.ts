@@ -1,8 +1,8 @@
 import { STORAGE_SHOW, type StorageUse } from '../../../admin/questions/stream-storage.js';
-import { DELAYED_STREAM } from '../../../broker/delayed/delay-classes.js';
-import { DELAYED_RECORDS_STREAM } from '../../../broker/held/delayed-records.js';
-import { PREPARED_RECORDS_STREAM } from '../../../broker/held/prepared-records.js';
-import { RELAY_STREAM } from '../../../broker/relays/line.js';
+import { DELAYED_RECORDS_STREAM } from '../../../broker/queues/held/delayed-records.js';
+import { PREPARED_RECORDS_STREAM } from '../../../broker/queues/held/prepared-records.js';
+import { RELAY_STREAM } from '../../../broker/queues/relays/line.js';
+import { DELAYED_STREAM } from '../../../broker/topics/delayed/delay-classes.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
 const EXPLANATION =

@@ -9,7 +9,7 @@ import {
 } from '../../../admin/questions/mqtt-subscriptions.js';
 import type { Done, Page } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, partsOf } from './pages.js';
 

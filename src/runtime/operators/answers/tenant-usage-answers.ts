@@ -1,7 +1,7 @@
 import type { Page } from '../../../admin/questions/question.js';
 import type { ResourceListAsk } from '../../../admin/questions/resources.js';
 import { TENANT_USAGE_LIST, type TenantUsageRow } from '../../../admin/questions/tenant-usage.js';
-import type { ShardUsage } from '../../../broker/consumers/tenant-usage.js';
+import type { ShardUsage } from '../../../broker/operator/consumers/tenant-usage.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { listOf } from './resource-answers.js';
 

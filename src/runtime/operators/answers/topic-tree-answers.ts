@@ -10,8 +10,8 @@ import { BrokerError } from '../../../base/errors.js';
 import { FirstKeys } from '../../../broker/operator/first-keys.js';
 import type { TopicClient } from '../../../broker/operator/ports.js';
 import { addNode, nodeNameOf, type TopicNode } from '../../../broker/operator/topic-tree.js';
-import { dottedName } from '../../../broker/streams/topic-name.js';
-import { isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { isTopicName } from '../../../broker/topics/names/topic-syntax.js';
+import { dottedName } from '../../../broker/topics/streams/topic-name.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorInOrder, placeInOrder } from './pages.js';
 

@@ -11,7 +11,7 @@ import {
 } from '../../../admin/questions/mqtt-traces.js';
 import { type Done, PAGE_MAX, type Page, type PageAsk, type Question } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import { checkFilter } from '../../../broker/topics/topic-syntax.js';
+import { checkFilter } from '../../../broker/topics/names/topic-syntax.js';
 import type { NodesHeard } from '../other-nodes.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { pageOfAll } from './pages.js';

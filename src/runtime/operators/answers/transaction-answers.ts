@@ -5,8 +5,8 @@ import {
   type TransactionRow,
 } from '../../../admin/questions/transactions.js';
 import { matchesGlob } from '../../../base/glob.js';
-import { rankOf } from '../../../broker/consumers/consumer-order.js';
-import type { ConsumerFacts } from '../../../broker/consumers/ports.js';
+import { rankOf } from '../../../broker/operator/consumers/consumer-order.js';
+import type { ConsumerFacts } from '../../../broker/operator/consumers/ports.js';
 import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { Offset, PartitionKey } from '../../../journal/ports.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';

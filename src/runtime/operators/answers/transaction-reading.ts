@@ -1,5 +1,5 @@
-import type { CoordinatedTransaction } from '../../../broker/groups/ports.js';
-import type { ShardId } from '../../../broker/model.js';
+import type { ShardId } from '../../../broker/core/model.js';
+import type { CoordinatedTransaction } from '../../../broker/topics/groups/ports.js';
 import type { TransactionPart } from '../../shard/questions.js';
 import type { AskedNode } from './answerer.js';
 import { earlierOf } from './consumer-lag.js';

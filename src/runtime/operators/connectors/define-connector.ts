@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import type { SaveAsk } from '../../../admin/questions/connectors.js';
 import { DEFAULT_TENANT, isRoutingName } from '../../../base/tenant-names.js';
-import { RETAINED } from '../../../broker/streams/definition.js';
-import { isStreamName } from '../../../broker/streams/topic-name.js';
-import { checkFilter } from '../../../broker/topics/topic-syntax.js';
+import { checkFilter } from '../../../broker/topics/names/topic-syntax.js';
+import { RETAINED } from '../../../broker/topics/streams/definition.js';
+import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../../connectors/control/ports.js';
 import { JSON_LENGTH_MAX } from '../../../metadata/catalogue/limits.js';
 import { EMPTY_DEFINITION, planOf } from '../../connectors/plans.js';

@@ -13,7 +13,7 @@ import {
   type RuleRow,
 } from '../../../admin/questions/sql-rules.js';
 import { BrokerError } from '../../../base/errors.js';
-import { isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { isTopicName } from '../../../broker/topics/names/topic-syntax.js';
 import type { ConnectorName, ConnectorPlan, DryRunRequest, InputFindings } from '../../../connectors/control/ports.js';
 import type { ResourceRecord, RuleValue } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';

@@ -1,7 +1,7 @@
 import type { ConnectorDetails } from '../../../admin/questions/connector-forms.js';
 import type { ConsumerListAsk } from '../../../admin/questions/consumers.js';
 import { matchesGlob } from '../../../base/glob.js';
-import type { ConsumerFacts } from '../../../broker/consumers/ports.js';
+import type { ConsumerFacts } from '../../../broker/operator/consumers/ports.js';
 import type { AskedNode } from '../answers/answerer.js';
 import { connectorRows } from './reports.js';
 

@@ -7,7 +7,7 @@ import {
   type SinkVerdict,
 } from '../../../admin/questions/sink-explain.js';
 import { BrokerError } from '../../../base/errors.js';
-import { isTopicName } from '../../../broker/topics/topic-syntax.js';
+import { isTopicName } from '../../../broker/topics/names/topic-syntax.js';
 import type { ConnectorCalls, DryRunRequest } from '../../../connectors/control/ports.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { findDeadLetter } from './dead-letter-search.js';

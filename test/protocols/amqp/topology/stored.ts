@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../../../src/base/random.js';
-import type { ShardContext } from '../../../../src/broker/context.js';
 import type { QueueOptions } from '../../../../src/broker/queues/ports.js';
 import { decodeJson } from '../../../../src/broker/queues/queue-rows.js';
+import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import type { VhostView } from '../../../../src/protocols/amqp/topology/ports.js';
 import { REVISION_KEY, TABLE } from '../../../../src/protocols/amqp/topology/rows.js';
 import { TopologyState } from '../../../../src/protocols/amqp/topology/state.js';

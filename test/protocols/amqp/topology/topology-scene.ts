@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { homeOf } from '../../../../src/broker/leadership/ports.js';
+import { homeOf } from '../../../../src/broker/core/leadership/ports.js';
 import type { QueueOptions } from '../../../../src/broker/queues/ports.js';
 import type { Vhost } from '../../../../src/protocols/amqp/access/ports.js';
 import { Refusal } from '../../../../src/protocols/amqp/message/refusal.js';

@@ -1,5 +1,5 @@
 import type { Random } from '../../../../src/base/random.js';
-import { countRecords } from '../../../../src/broker/flow/batch-rates.js';
+import { countRecords } from '../../../../src/broker/topics/flow/batch-rates.js';
 import { budgetOf } from '../../../../src/protocols/kafka/api-budgets.js';
 import { APIS } from '../../../../src/protocols/kafka/messages/all.js';
 import type { Api, ApiDefinition } from '../../../../src/protocols/kafka/wire/api.js';

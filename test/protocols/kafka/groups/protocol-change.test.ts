@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
-import type { Streams } from '../../../../src/broker/streams/ports.js';
+import type { Streams } from '../../../../src/broker/topics/streams/ports.js';
 import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
 import { encodeAssignment, readAssignment } from '../../../../src/protocols/kafka/groups/classic-forms.js';
 import type { Coordinator } from '../../../../src/protocols/kafka/groups/coordinator.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { INVALID_PREFIX } from '../../../../src/base/stream-intake.js';
-import type { ConnectorPort, ReadPlace } from '../../../../src/broker/connectors/ports.js';
+import type { ConnectorPort, ReadPlace } from '../../../../src/broker/queues/connectors/ports.js';
 import { outgoingOf } from '../../../../src/connectors/delivery/outgoing.js';
 import { BatchView } from '../../../../src/journal/batch/batch-view.js';
 import { AT, LENGTH_EXCLUDES, readI32 } from '../../../../src/journal/batch/layout.js';

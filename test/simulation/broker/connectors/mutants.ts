@@ -2,7 +2,7 @@ import type { BrokerMutant } from '../mutants.js';
 
 /* Planted bugs of the homes of connectors, of holds on retention and of diverted messages. They are hunted with `--connectors`. */
 
-const file = 'src/broker/connectors/connector-homes.js';
+const file = 'src/broker/queues/connectors/connector-homes.js';
 
 export const CONNECTOR_MUTANTS: readonly BrokerMutant[] = [
   {
@@ -49,7 +49,7 @@ export const CONNECTOR_MUTANTS: readonly BrokerMutant[] = [
     name: 'diverted message leaves no packet identifier',
     rule: 2,
     breaks: 'a repeated QoS 2 message is diverted twice',
-    file: 'src/broker/publish/group-appends.js',
+    file: 'src/broker/topics/publish/group-appends.js',
     find: 'this.#divert(pending, target, fault, id);',
     replace: 'this.#divert(pending, target, fault, null);',
     faults: ['kill-shard', 'kill-process'],

@@ -2,7 +2,7 @@ import type { BrokerMutant } from '../mutants.js';
 
 /* Planted bugs of the relays. They are hunted with `--crossing`. */
 
-const RELAYS = 'src/broker/relays';
+const RELAYS = 'src/broker/queues/relays';
 
 export const CROSSING_MUTANTS: readonly BrokerMutant[] = [
   {

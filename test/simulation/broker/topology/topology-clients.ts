@@ -1,4 +1,4 @@
-import { homeOf } from '../../../../src/broker/leadership/ports.js';
+import { homeOf } from '../../../../src/broker/core/leadership/ports.js';
 import { Refusal } from '../../../../src/protocols/amqp/message/refusal.js';
 import type { Change, OwnerId, Topology, VhostView } from '../../../../src/protocols/amqp/topology/ports.js';
 import { optionsOf } from '../../../../src/protocols/amqp/topology/queue-options.js';

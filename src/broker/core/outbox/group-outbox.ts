@@ -1,0 +1,261 @@
+import { pack } from 'msgpackr';
+import { assert } from '../../../base/assert.js';
+import type { Random } from '../../../base/random.js';
+import type { GroupId, GroupLog, StateTable } from '../../../journal/ports.js';
+import type { GroupRole, Leads } from '../leadership/ports.js';
+import type { GroupRequests } from '../peers/ports.js';
+import { DELIVER, type Receipt } from './delivery.js';
+import type { OutboxDraft, OutboxOutcome } from './ports.js';
+
+/*
+  The source's side of the outbox. A row is written in the entry of its cause, and deleted some time after the target has committed its effect:
+
+    outbox    target group . series . number -> the name of the kind and the message, packed
+
+    numbers for one target:    ... deleted | ... delivered | ... committed | ... written
+*/
+const TABLE = 'outbox';
+/** The limit of one group. */
+export const OUTBOX_BYTES_MAX: number = 16 * 1024 * 1024;
+/** What a message counts beside its own bytes, for its key and its place in the table. */
+const ROW_BYTES = 128;
+const DELIVERY_MESSAGES_MAX = 1024;
+const DELIVERY_BYTES_MAX = 256 * 1024;
+/** The row of a draft. It makes the log group part of the open commit, and is replaced before that is closed. */
+const UNFINISHED = new Uint8Array(0);
+
+export interface GroupOutboxParts {
+  readonly leads: Leads;
+  readonly peers: GroupRequests;
+  readonly random: Random;
+}
+
+/** The messages for one target group. At most one delivery is under way, which keeps them in order. */
+interface Line {
+  readonly target: GroupId;
+  readonly series: number;
+  deleted: number;
+  delivered: number;
+  committed: number;
+  written: number;
+  /** The message number `written` while it still grows. It is always of the open commit. */
+  draft: { readonly kind: string; readonly content: OutboxDraft<unknown> } | null;
+  isSending: boolean;
+  ticket: number;
+  /** The target has refused the next message. The next tick tries again. */
+  isRefused: boolean;
+  isStalled: boolean;
+  /** Those who wait for the outcome of a message, by rising number. */
+  readonly waiting: { readonly number: number; readonly done: (outcome: OutboxOutcome) => void }[];
+}
+
+export class GroupOutbox implements GroupRole {
+  readonly #parts: GroupOutboxParts;
+  readonly #log: GroupLog;
+  readonly #table: StateTable;
+  readonly #lines = new Map<GroupId, Line>();
+  /** The size of the messages that are not delivered yet. */
+  #bytes = 0;
+  #waitingForRoom: (() => void)[] = [];
+  #hasEnded = false;
+
+  /** Everything in the table is committed when a lead begins. The first tick sends it. */
+  constructor(parts: GroupOutboxParts, log: GroupLog) {
+    this.#parts = parts;
+    this.#log = log;
+    this.#table = log.table(TABLE);
+    for (const [key, packed] of this.#table.entries()) {
+      const [target, series, number] = key.split('.').map(Number);
+      const line = this.#lines.get(target) ?? this.#addLine(target, series, number - 1);
+      line.deleted = Math.min(line.deleted, number - 1);
+      line.delivered = line.deleted;
+      line.written = Math.max(line.written, number);
+      line.committed = line.written;
+      this.#bytes += packed.length + ROW_BYTES;
+    }
+  }
+
+  get hasRoom(): boolean {
+    return this.#bytes < OUTBOX_BYTES_MAX;
+  }
+
+  isStalled(target: GroupId | undefined): boolean {
+    if (target !== undefined) return this.#lines.get(target)?.isStalled ?? false;
+    for (const { isStalled } of this.#lines.values()) if (isStalled) return true;
+    return false;
+  }
+
+  whenSettled(done: () => void): void {
+    const busy = [...this.#lines.values()].filter((line) => (line.isStalled ? line.committed : line.delivered) < line.written);
+    let open = busy.length;
+    if (open === 0) done();
+    const onOutcome = (): void => {
+      open -= 1;
+      if (open === 0) done();
+    };
+    for (const line of busy) line.waiting.push({ number: line.written, done: onOutcome });
+  }
+
+  *undelivered(): Generator<Uint8Array> {
+    this.finishDrafts();
+    for (const line of this.#lines.values())
+      for (let number = line.delivered + 1; number <= line.written; number += 1) yield this.#packedAt(line, number);
+  }
+
+  whenRoom(resume: () => void): void {
+    this.#waitingForRoom.push(resume);
+  }
+
+  send(target: GroupId, packed: Uint8Array, onOutcome: ((outcome: OutboxOutcome) => void) | undefined): void {
+    assert(!this.#hasEnded, 'a message is written while the group has a lead');
+    const { leads } = this.#parts;
+    const line = this.#lineTo(target);
+    this.#finishDraft(line);
+    line.written += 1;
+    const number = line.written;
+    this.#table.put(keyOf(line, number), packed);
+    this.#bytes += packed.length + ROW_BYTES;
+    if (onOutcome !== undefined) line.waiting.push({ number, done: onOutcome });
+    const onCommitted = (): void => {
+      assert(line.draft === null || number < line.written, 'a draft is finished before its commit');
+      line.committed = number;
+    };
+    leads.whenCommitted(this.#log, onCommitted, () => {}); // After a loss `abandon` tells the outcome.
+  }
+
+  beginDraft(target: GroupId, kind: string, content: OutboxDraft<unknown>): void {
+    this.send(target, UNFINISHED, (outcome) => content.onOutcome(outcome));
+    this.#lineTo(target).draft = { kind, content };
+  }
+
+  draftOf(target: GroupId): OutboxDraft<unknown> | null {
+    return this.#lines.get(target)?.draft?.content ?? null;
+  }
+
+  finishDraft(target: GroupId): void {
+    this.#finishDraft(this.#lineTo(target));
+  }
+
+  finishDrafts(): void {
+    for (const line of this.#lines.values()) this.#finishDraft(line);
+  }
+
+  /** Sends what is committed, so that all messages of a commit leave together. @returns whether some are not committed yet. */
+  flush(): boolean {
+    for (const line of this.#lines.values()) {
+      if (line.isStalled) tell(line, line.committed, 'stalled');
+      this.#deliver(line);
+    }
+    for (const line of this.#lines.values()) if (line.committed < line.written) return true;
+    return false;
+  }
+
+  /** Delivered rows are deleted here and not at once, because each deletion would otherwise cost a flush of its own. */
+  onTick(): void {
+    for (const line of this.#lines.values()) {
+      for (; line.deleted < line.delivered; line.deleted += 1) this.#table.delete(keyOf(line, line.deleted + 1));
+      line.isRefused = false;
+      this.#deliver(line);
+    }
+    this.#offerRoom();
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    for (const line of this.#lines.values()) line.draft = null;
+    for (const line of this.#lines.values()) if (line.isSending) this.#parts.peers.forget(line.ticket);
+  }
+
+  /** Tells those who waited that the lead has ended. They may send again, so the next lead must have begun. */
+  abandon(): void {
+    for (const { waiting } of this.#lines.values()) for (const { done } of waiting.splice(0)) done('lost');
+    for (const resume of this.#waitingForRoom) resume();
+  }
+
+  #finishDraft(line: Line): void {
+    if (line.draft === null) return;
+    const packed = pack([line.draft.kind, line.draft.content.finish()]);
+    line.draft = null;
+    const key = keyOf(line, line.written);
+    // The row is gone if the log group has dropped its open entry while the shard was closing, when roles are no longer ended.
+    if (this.#table.get(key) === undefined) return;
+    this.#table.put(key, packed);
+    this.#bytes += packed.length;
+  }
+
+  #lineTo(target: GroupId): Line {
+    const { random } = this.#parts;
+    return this.#lines.get(target) ?? this.#addLine(target, random.nextU32() * 2 ** 16 + (random.nextU32() >>> 16), 0);
+  }
+
+  #addLine(target: GroupId, series: number, last: number): Line {
+    const line: Line = {
+      target,
+      series,
+      deleted: last,
+      delivered: last,
+      committed: last,
+      written: last,
+      draft: null,
+      isSending: false,
+      ticket: 0,
+      isRefused: false,
+      isStalled: false,
+      waiting: [],
+    };
+    this.#lines.set(target, line);
+    return line;
+  }
+
+  #deliver(line: Line): void {
+    if (line.isSending || line.isRefused || line.delivered === line.committed) return;
+    const first = line.delivered + 1;
+    const last = Math.min(line.committed, line.delivered + DELIVERY_MESSAGES_MAX);
+    const messages: Uint8Array[] = [];
+    for (let number = first, bytes = 0; number <= last && bytes < DELIVERY_BYTES_MAX; number += 1) {
+      const packed = this.#packedAt(line, number);
+      messages.push(packed);
+      bytes += packed.length;
+    }
+    line.isSending = true;
+    const delivery = { source: this.#log.id, series: line.series, first, messages };
+    line.ticket = this.#parts.peers.ask(DELIVER, line.target, delivery, (receipt) => this.#onReceipt(line, receipt));
+  }
+
+  #onReceipt(line: Line, receipt: Receipt | null): void {
+    assert(receipt !== null, 'a delivery is repeated until it is answered');
+    line.isSending = false;
+    line.isStalled = receipt.isStalled;
+    line.isRefused = receipt.isStalled || receipt.applied <= line.delivered;
+    while (line.delivered < Math.min(receipt.applied, line.committed)) {
+      line.delivered += 1;
+      this.#bytes -= this.#packedAt(line, line.delivered).length + ROW_BYTES;
+    }
+    tell(line, line.delivered, 'delivered');
+    if (line.isStalled) tell(line, line.committed, 'stalled');
+    this.#deliver(line);
+    this.#offerRoom();
+  }
+
+  #offerRoom(): void {
+    if (this.#waitingForRoom.length === 0 || !this.hasRoom) return;
+    const waiting = this.#waitingForRoom;
+    this.#waitingForRoom = [];
+    for (const resume of waiting) resume();
+  }
+
+  /** A row is missing only if its segment was damaged. The target then reports an unreadable message and goes on. */
+  #packedAt(line: Line, number: number): Uint8Array {
+    return this.#table.get(keyOf(line, number)) ?? new Uint8Array(0);
+  }
+}
+
+function tell({ waiting }: Line, upTo: number, outcome: OutboxOutcome): void {
+  let count = 0;
+  while (count < waiting.length && waiting[count].number <= upTo) count += 1;
+  for (const { done } of waiting.splice(0, count)) done(outcome);
+}
+
+function keyOf({ target, series }: Line, number: number): string {
+  return `${target}.${series}.${number}`;
+}

@@ -1,0 +1,133 @@
+import { assert } from '../../../base/assert.js';
+import { decodeHold, encodeHold, HOLDS_TABLE } from '../../../journal/log/retention-holds.js';
+import { partitionKeyOf } from '../../../journal/partition-key.js';
+import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import { homeOf } from '../../core/leadership/ports.js';
+import type { RequestKind } from '../../core/peers/ports.js';
+import type { ShardContext } from '../../topics/context.js';
+import type { Streams } from '../../topics/streams/ports.js';
+import { CLAIM, forgetDeletedStates, type HomeParts, PEEK, PUSH, SAVE, serveConnectorHomes } from './connector-homes.js';
+import type { ConnectorPort, ConnectorRequests, IsConnectorDeleted, PlacesRequest, ReadPlace } from './ports.js';
+import { LOCATE_PLACES, MEASURE_PLACES, PlaceServer, READ_PLACES, WAIT_FOR_PLACES } from './serve-places.js';
+
+const HOLD: RequestKind<Parameters<ConnectorRequests['hold']>[0], true> = { name: 'connector-hold', whenLeadEnds: 'ask-again' };
+/** The rows of deleted connectors are looked for every so many ticks. */
+const SWEEP_TICKS = 50;
+const LEADER_BYTES_MIN = 64 * 1024;
+
+export interface ConnectorParts extends HomeParts {
+  readonly streams: Streams;
+  readonly isDeleted: IsConnectorDeleted;
+}
+
+/** Opens both halves of the connectors' port. Every shard must do so before it starts. */
+export function openConnectors(parts: ConnectorParts): ConnectorPort {
+  const { context, streams, isDeleted } = parts;
+  const logs = context.leadership.addLasting((log) => log, 'on-disk');
+  const places = new PlaceServer(context, streams);
+  serveConnectorHomes(parts);
+  context.peers.serve(HOLD, (request, call) => {
+    for (const log of logs.values()) putHold(context, log, request);
+    call.answer(true); // A connector repeats its holds, so one that is lost with its commit comes again.
+  });
+  let ticks = 0;
+  context.extensions.push({
+    onTick: () => {
+      places.onTick();
+      ticks += 1;
+      if (ticks % SWEEP_TICKS === 0) for (const log of logs.values()) forgetDeleted(log, isDeleted);
+    },
+    endTurn: () => false,
+  });
+  return portOf(context, streams);
+}
+
+function putHold({ journal }: ShardContext, log: GroupLog, { owner, places, bytesMax }: Parameters<ConnectorRequests['hold']>[0]): void {
+  const offsets = places
+    .filter(({ streamId, partition }) => journal.groupOf(streamId, partition) === log.id)
+    .map(({ streamId, partition, from }) => [partitionKeyOf(streamId, partition), from] as const);
+  const table = log.table(HOLDS_TABLE);
+  const before = table.get(owner.id);
+  const row = encodeHold({ revision: owner.revision, bytesMax, offsets });
+  if (offsets.length === 0) {
+    if (before !== undefined) table.delete(owner.id);
+  } else if (before === undefined || Buffer.compare(before, row) !== 0) table.put(owner.id, row);
+}
+
+function forgetDeleted(log: GroupLog, isDeleted: IsConnectorDeleted): void {
+  const holds = log.table(HOLDS_TABLE);
+  for (const [id, bytes] of [...holds.entries()]) if (isDeleted(id, decodeHold(bytes).revision)) holds.delete(id);
+  forgetDeletedStates(log, isDeleted);
+}
+
+function portOf({ peers, journal, gate }: ShardContext, streams: Streams): ConnectorPort {
+  const groupOf = ({ streamId, partition }: ReadPlace): GroupId => journal.groupOf(streamId, partition);
+
+  function ask<Request, Answer>(
+    kind: RequestKind<Request, Answer>,
+    group: GroupId,
+    request: Request,
+    done: (answer: Answer) => void,
+  ): void {
+    peers.ask(kind, group, request, (answer) => {
+      assert(answer !== null, 'the request is repeated until it is answered');
+      done(answer);
+    });
+  }
+
+  /** Asks each leader about its places, and joins the answers. */
+  function gather<Request extends PlacesRequest, Answer>(
+    kind: RequestKind<Request, readonly (Answer | null)[]>,
+    request: Request,
+    done: (answers: readonly (Answer | null)[]) => void,
+  ): void {
+    const answers = request.places.map((): Answer | null => null);
+    const shares = peers.byLeader(request.places.keys(), (at) => groupOf(request.places[at]));
+    let open = shares.length;
+    if (open === 0) done(answers);
+    for (const share of shares) {
+      const places = share.map((at) => request.places[at]);
+      ask(kind, groupOf(places[0]), { ...request, places }, (ofLeader) => {
+        for (const [index, at] of share.entries()) answers[at] = ofLeader[index];
+        open -= 1;
+        if (open === 0) done(answers);
+      });
+    }
+  }
+
+  return {
+    claim: (owner, done) => ask(CLAIM, homeOf(journal, owner.id), owner, done),
+    peek: (owner, done) => ask(PEEK, homeOf(journal, owner.id), owner, done),
+    save: (save, done) => ask(SAVE, homeOf(journal, save.owner.id), save, done),
+    push: (push, done) => void peers.ask(PUSH, homeOf(journal, push.owner.id), push, (outcome) => done(outcome ?? 'unknown')),
+    admit: (request, done) => done({ refusal: gate.admit(request) }),
+    hold(request, done) {
+      let open = peers.leaders.length;
+      for (const leader of peers.leaders)
+        ask(HOLD, leader, { ...request, places: request.places.filter((place) => peers.leaderOf(groupOf(place)) === leader) }, () => {
+          open -= 1;
+          if (open === 0) done(true);
+        });
+    },
+    measure: (request, done) => gather(MEASURE_PLACES, request, done),
+    locate: (request, done) => gather(LOCATE_PLACES, request, done),
+    read(request, done) {
+      const leaders = peers.byLeader(request.places, groupOf).length;
+      gather(READ_PLACES, { ...request, bytesMax: Math.max(LEADER_BYTES_MIN, Math.ceil(request.bytesMax / leaders)) }, done);
+    },
+    wait(request, done) {
+      let isAnswered = request.places.length === 0;
+      if (isAnswered) done(true);
+      for (const places of peers.byLeader(request.places, groupOf))
+        ask(WAIT_FOR_PLACES, groupOf(places[0]), { ...request, places }, () => {
+          if (!isAnswered) done(true);
+          isAnswered = true;
+        });
+    },
+    createStream({ tenant, name, partitions, by }, done) {
+      streams.change({ tenant, by, changes: [{ kind: 'create', name, partitionCount: partitions, configs: [] }] }, ([fault]) =>
+        done({ fault: fault === null || fault.kind === 'exists' ? null : fault.message }),
+      );
+    },
+  };
+}

@@ -1,0 +1,58 @@
+import { sessionKey } from '../../../base/tenant-names.js';
+import type { Offset } from '../../../journal/ports.js';
+import { answerWhenCommitted } from '../../core/leadership/ports.js';
+import type { RequestKind } from '../../core/peers/ports.js';
+import { groupsOf } from '../../operator/list-consumer-groups.js';
+import type { ShardContext } from '../../topics/context.js';
+import type { OffsetsOfShard } from '../../topics/groups/ports.js';
+import type { CursorName } from './requests.js';
+
+/*
+  A cursor reports its floor to the home of its consumer group, which stores it as an ordinary offset with the metadata `lease:<epoch>`.
+  Whoever sets or deletes the offset in any other way removes that mark. The next report then gets a new epoch, and the cursor begins again
+  at that offset. So every tool that shows or resets offsets works for leases too.
+*/
+
+const MARK = /^lease:(\d{1,15})$/;
+const NO_LEADER_EPOCH = -1;
+export const NO_CURSOR_EPOCH = 0;
+
+export interface ProgressReport extends CursorName {
+  readonly epoch: number;
+  /** Everything before it is settled, durably. */
+  readonly floor: Offset;
+  /** Where a consumer group without an offset begins. Null: it is not created. */
+  readonly initial: Offset | null;
+  /** The partition is in memory, so the offset of an earlier cursor means nothing. */
+  readonly isVolatile: boolean;
+}
+
+/** `gone`: the consumer group has no offset for the partition. */
+export type ProgressVerdict = 'current' | 'gone' | { readonly epoch: number; readonly offset: Offset };
+
+export const REPORT_PROGRESS: RequestKind<ProgressReport, ProgressVerdict> = { name: 'lease-progress', whenLeadEnds: 'ask-again' };
+
+export function serveProgress(context: ShardContext): void {
+  context.peers.serve(REPORT_PROGRESS, (report, call) => {
+    const verdict = takeReport(groupsOf(context).offsets, report, context.nowMs);
+    if (verdict === 'current') call.answer(verdict);
+    else answerWhenCommitted(context.leadership, call, verdict);
+  });
+}
+
+function takeReport(offsets: OffsetsOfShard, report: ProgressReport, nowMs: number): ProgressVerdict {
+  const { tenant, topicId, partition } = report.address;
+  const key = sessionKey(tenant, report.group);
+  const store = (epoch: number, offset: Offset): ProgressVerdict => {
+    offsets.commit(key, topicId, partition, { offset, leaderEpoch: NO_LEADER_EPOCH, metadata: `lease:${epoch}` }, nowMs);
+    return { epoch, offset };
+  };
+  const nextEpoch = Math.max(nowMs, report.epoch + 1);
+  const stored = offsets.find(key, topicId, partition);
+  if (stored === null) return report.initial === null ? 'gone' : store(nextEpoch, report.initial);
+  const epoch = Number(MARK.exec(stored.metadata)?.[1] ?? NO_CURSOR_EPOCH);
+  if (epoch === NO_CURSOR_EPOCH) return store(nextEpoch, stored.offset);
+  if (epoch !== report.epoch) return report.isVolatile ? store(nextEpoch, 0) : { epoch, offset: stored.offset };
+  if (report.floor > stored.offset) store(epoch, report.floor);
+  return 'current';
+}

@@ -1,0 +1,181 @@
+import { describeError } from '../../../base/errors.js';
+import type { StreamIntake } from '../../../base/stream-intake.js';
+import { durableSiblingOf } from '../../../journal/placement.js';
+import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import { type GroupRole, homeOf } from '../../core/leadership/ports.js';
+import { readLater } from '../../core/read-later.js';
+import { OpenBatches } from '../../streams/records/open-batches.js';
+import type { Destination, NewRecord } from '../../streams/records/ports.js';
+import { DivertedWriter, divertedRecord } from '../../topics/intake/diverted-records.js';
+import { intakeOn } from '../../topics/intake/ports.js';
+import { appendMadeBatch } from '../../topics/publish/publish-batch.js';
+import { setAside } from '../../topics/sessions/set-aside.js';
+import type { QueueMessage, QueueName } from '../ports.js';
+import type { ShardQueues } from '../shard-queues.js';
+import { GroupLines, type Progress } from './group-lines.js';
+import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAYED } from './parcels.js';
+import type { RelayRouter } from './ports.js';
+import { decodeDeferred, encodeDeferred, topicMessageOf } from './topic-messages.js';
+
+/** The relay's share of the group's outbox. Beyond it messages wait in lines, so that wills and retained messages still find room. */
+const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
+const STEP_MS_MAX = 4;
+/** A stream that a parcel names may be so new that this shard has not heard of it. After this time it counts as deleted. */
+const NEW_STREAM_MS = 2000;
+
+export interface GroupRelayParts extends ParcelParts {
+  readonly queues: Pick<ShardQueues, 'appendIn'>;
+  readonly router: RelayRouter;
+  /** The relays that have open parcels. */
+  readonly unflushed: Set<Parcels>;
+}
+
+/** The relay of one log group on the disk, for one lead. */
+export class GroupRelay extends Parcels implements GroupRole {
+  readonly lines: GroupLines;
+  readonly #parts: GroupRelayParts;
+  readonly #log: GroupLog;
+  #isStepArranged = false;
+  #hasEnded = false;
+
+  constructor(parts: GroupRelayParts, log: GroupLog) {
+    super(parts);
+    this.#parts = parts;
+    this.#log = log;
+    this.lines = new GroupLines(parts.context, log);
+  }
+
+  end(): void {
+    this.#hasEnded = true;
+    this.#parts.unflushed.delete(this); // The causes of its open parcels are lost too.
+  }
+
+  hold(key: string, dueMs: number, bytes: Uint8Array): void {
+    this.addHeld(homeOf(this.#parts.context.journal, key), dueMs, bytes);
+  }
+
+  /** Takes a topic message whose record is in the open entry. */
+  takeFrame(tenant: string, topic: string, frame: Uint8Array, version: 4 | 5): void {
+    const { context, router } = this.#parts;
+    if (router.isReady && !this.lines.hasBacklog && this.hasRoom) {
+      router.onTopicMessage(topicMessageOf(tenant, topic, frame, version, context.nowMs), this);
+      return;
+    }
+    this.lines.defer(encodeDeferred(tenant, frame, version, context.nowMs));
+  }
+
+  /** See `OutboxReceiver`. */
+  apply({ madeAtMs, queued, records, held }: Parcel): boolean | 'soon' {
+    const { context, queues, drop } = this.#parts;
+    if (context.journal.state !== 'writable') return false;
+    if (records.length > 0) {
+      const places = records.map(([tenant, destination, { key }]) => this.#parts.records.placeOf(tenant, destination, key));
+      if (!context.broker.knowsLiveInterest) return 'soon'; // Subscribers on other shards would miss them.
+      if (places.includes(null) && Math.abs(context.nowMs - madeAtMs) < NEW_STREAM_MS) return 'soon';
+      const batches = new OpenBatches<null>((request) => appendMadeBatch(context, this.#log.holderOf(request.target.stream), request));
+      for (const [at, [tenant, destination, record]] of records.entries()) {
+        const place = places[at];
+        if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) this.toRecords(tenant, destination, record);
+        else if (place.target.intake === undefined || this.#admit(place.target.intake, destination, record))
+          batches.add(place, record, context.nowMs, null);
+      }
+      batches.flush();
+    }
+    const byQueue = new Map<QueueName, QueueMessage[]>();
+    for (const [{ key, headers, value, ttlMs }, targets] of queued)
+      for (const { queue, priority } of targets) {
+        const message = { key, headers, value, ttlMs, priority };
+        if (byQueue.get(queue)?.push(message) === undefined) byQueue.set(queue, [message]);
+      }
+    for (const [queue, messages] of byQueue)
+      for (const outcome of queues.appendIn(this.#log, queue, messages)) {
+        if (outcome === 'refused') drop('its queue is at its length limit, and refuses publishes', { queue });
+        else if (outcome === 'too-large') drop('it is too large for a queue', { queue });
+        else if (outcome === 'no-room') drop('its queue has no room for another priority', { queue });
+      }
+    for (const [dueMs, bytes] of held) {
+      this.lines.hold(dueMs, bytes);
+      context.gate.held.add(this.#log, this.#parts.router.tenantNumberOf(bytes), bytes.length, dueMs);
+    }
+    return true;
+  }
+
+  /** A relayed record has no publisher who could be refused, so an invalid one is diverted. @returns whether the stream takes it. */
+  #admit(intake: StreamIntake, { kind, name }: Destination, record: NewRecord): boolean {
+    const { context } = this.#parts;
+    const fault = intakeOn(context).faultOf(intake, record.value);
+    if (fault === null) return true;
+    const writer = new DivertedWriter(intake.stream, context.nowMs).add(divertedRecord(record, kind === 'topic' ? name : null, fault));
+    intakeOn(context).divertFrom(this.#log, intake.tenant, writer.finish());
+    return false;
+  }
+
+  onTick(): void {
+    this.lines.tidy();
+    this.#step();
+  }
+
+  protected onOpened(): void {
+    this.#parts.unflushed.add(this);
+  }
+
+  protected send(group: GroupId, { parcel }: OpenParcel, done: () => void): void {
+    this.#parts.context.outbox.send(this.#log, group, RELAYED, parcel, () => {
+      done();
+      if (!this.lines.isEmpty) this.#arrangeStep('more');
+    });
+  }
+
+  get hasRoom(): boolean {
+    return this.bytes < OUTBOX_BYTES_MAX && this.#parts.context.outbox.hasRoom(this.#log);
+  }
+
+  /** Routes what is due, and then what waits in the backlog. Each gets half of the time, so that neither starves. */
+  #step(): void {
+    const { context, router } = this.#parts;
+    const { lines } = this;
+    if (this.#hasEnded || lines.isEmpty || !router.isReady || context.journal.state !== 'writable') return;
+    const repeat = (work: (mayGoOn: () => boolean) => Progress): void => {
+      const endMs = context.clock.monotonicMs() + STEP_MS_MAX / 2;
+      const mayGoOn = (): boolean => this.hasRoom && context.clock.monotonicMs() < endMs;
+      if (!this.hasRoom) return;
+      let progress = work(mayGoOn);
+      while (progress === 'more' && mayGoOn()) progress = work(mayGoOn);
+      if (progress !== 'done' && this.hasRoom) this.#arrangeStep(progress);
+    };
+    repeat((mayGoOn) => lines.turn((bytes) => this.#guarded(() => this.#release(bytes)), mayGoOn));
+    repeat((mayGoOn) =>
+      lines.takeBacklog((bytes) => {
+        this.#guarded(() => router.onTopicMessage(decodeDeferred(bytes), this));
+        return mayGoOn();
+      }),
+    );
+    this.flush();
+  }
+
+  #release(bytes: Uint8Array): void {
+    const { context, router } = this.#parts;
+    context.gate.held.remove(this.#log, router.tenantNumberOf(bytes), bytes.length);
+    router.onDue(bytes, this);
+  }
+
+  /** Stored data must not end the thread, because every successor would end at it too. */
+  #guarded(route: () => void): void {
+    try {
+      route();
+    } catch (error) {
+      setAside(this.#parts.context, 'message between log groups', `in group ${this.#log.id}`, describeError(error));
+    }
+  }
+
+  #arrangeStep(why: 'more' | 'busy'): void {
+    if (this.#isStepArranged) return;
+    this.#isStepArranged = true;
+    const step = (): void => {
+      this.#isStepArranged = false;
+      this.#step();
+    };
+    if (why === 'busy') readLater(this.#parts.context, step);
+    else this.#parts.context.later(step);
+  }
+}

@@ -1,0 +1,213 @@
+import { assert } from '../../../base/assert.js';
+import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import { frameLength } from '../../../wire/frame/frame.js';
+import { homeOf } from '../../core/leadership/ports.js';
+import type { Call, RequestKind } from '../../core/peers/ports.js';
+import { PacedQueue } from '../../core/turn-budget.js';
+import type { ShardRecords } from '../../streams/records/shard-records.js';
+import type { ShardContext } from '../../topics/context.js';
+import type { FedFrames, FedTopic, QueueSubscription, TopicFeed } from '../../topics/publish/ports.js';
+import type { QueueName } from '../ports.js';
+import { groupOfQueue } from '../requests.js';
+import type { ShardQueues } from '../shard-queues.js';
+import { GroupRelay } from './group-relay.js';
+import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAY, RELAYED } from './parcels.js';
+import type { Forwarder, RelayRouter, Relays } from './ports.js';
+import { topicMessageOf } from './topic-messages.js';
+
+const ARM: RequestKind<null, true> = { name: 'relay-arm', whenLeadEnds: 'ask-again' };
+/** Unlogged messages are dropped while a shard has so many bytes of them on their way. */
+const UNLOGGED_BYTES_MAX = 16 * 1024 * 1024;
+/** One reason for dropping messages is logged once in this time. */
+const LOG_PAUSE_MS = 10_000;
+
+/** Parcels that no entry causes. They go as requests, and are lost with their target's lead. */
+class FrontParcels extends Parcels {
+  readonly #unflushed: Set<Parcels>;
+
+  constructor(parts: ParcelParts, unflushed: Set<Parcels>) {
+    super(parts);
+    this.#unflushed = unflushed;
+  }
+
+  hold(key: string, dueMs: number, bytes: Uint8Array, done?: (isStored: boolean) => void): void {
+    this.addHeld(homeOf(this.parts.context.journal, key), dueMs, bytes, done);
+  }
+
+  protected onOpened(): void {
+    this.#unflushed.add(this);
+  }
+
+  protected send(group: GroupId, { parcel, receipts, writes }: OpenParcel, done: () => void): void {
+    this.parts.context.peers.ask(RELAY, group, parcel, (isStored) => {
+      done();
+      for (const receipt of receipts) receipt(isStored === true);
+      for (let left = isStored === true ? 0 : writes - receipts.length; left > 0; left -= 1)
+        this.parts.drop('it has QoS 0, and its destination could not store it', {});
+    });
+  }
+}
+
+/** The relays of one shard. Every shard must open them before it starts. */
+export class ShardRelays implements Relays, TopicFeed {
+  readonly #context: ShardContext;
+  readonly #queues: Pick<ShardQueues, 'appendIn'>;
+  readonly #parts: ParcelParts;
+  readonly #unflushed = new Set<Parcels>();
+  readonly #unlogged: FrontParcels;
+  readonly #ofClients: FrontParcels;
+  readonly #loggedAtMs = new Map<string, number>();
+  #router: RelayRouter | null = null;
+  #groups: ReadonlyMap<GroupId, GroupRelay> = new Map();
+  #areAllArmed = false;
+  #isAnyArmed = false;
+  /** What the router said when it was last ready. */
+  #hasBindings = false;
+
+  constructor(context: ShardContext, records: ShardRecords, queues: Pick<ShardQueues, 'appendIn'>) {
+    this.#context = context;
+    this.#queues = queues;
+    this.#parts = { context, records, drop: (why, fields) => this.drop(why, fields) };
+    this.#unlogged = new FrontParcels(this.#parts, this.#unflushed);
+    this.#ofClients = new FrontParcels(this.#parts, this.#unflushed);
+  }
+
+  open(router: RelayRouter): void {
+    const context = this.#context;
+    const { peers, leadership } = context;
+    this.#router = router;
+    const parts = { ...this.#parts, queues: this.#queues, router, unflushed: this.#unflushed };
+    this.#groups = leadership.add((log) => new GroupRelay(parts, log), 'on-disk');
+    this.#isAnyArmed = [...this.#groups.values()].some(({ lines }) => lines.isArmed);
+    if (this.#isAnyArmed) context.feed = this;
+    const answerDurably = (log: GroupLog, answer: () => void): void => {
+      log.confirmLead();
+      leadership.whenCommitted(log, answer, () => {});
+    };
+    context.outbox.handle(RELAYED, (parcel, log) => this.#relayOf(log.id).apply(parcel));
+    const arrivals = new PacedQueue<readonly [Parcel, Call<boolean>]>(context, ([parcel, call]) => {
+      if (!call.isOpen) return;
+      if (this.#relayOf(call.log.id).apply(parcel) === true) answerDurably(call.log, () => call.answer(true));
+      else call.answer(false);
+    });
+    peers.serve(RELAY, (parcel, call) => arrivals.add([parcel, call]));
+    peers.serve(ARM, (_, call) => {
+      this.#isAnyArmed = true;
+      context.feed = this;
+      if (this.#relayOf(call.log.id).lines.arm()) call.answer(true);
+      else answerDurably(call.log, () => call.answer(true));
+    });
+    context.extensions.push({
+      onTick: () => {
+        this.onBindingsChanged();
+        for (const relay of this.#groups.values()) relay.onTick();
+      },
+      endTurn: () => this.#flush(),
+    });
+  }
+
+  onBindingsChanged(): void {
+    if (this.#router?.isReady !== true) return;
+    this.#hasBindings = this.#router.hasBindings();
+    this.#context.feed = this.#hasBindings || this.#isAnyArmed ? this : null;
+  }
+
+  subscriptions(tenant: string): Iterable<QueueSubscription> {
+    return this.#router?.isReady === true ? this.#router.subscriptions(tenant) : [];
+  }
+
+  arm(done: () => void): void {
+    const { peers, broker } = this.#context;
+    const groups = this.#areAllArmed ? [] : broker.filters.groupsOnDisk;
+    let open = groups.length;
+    if (open === 0) done();
+    for (const group of groups)
+      peers.ask(ARM, group, null, () => {
+        open -= 1;
+        if (open > 0) return;
+        this.#areAllArmed = true;
+        done();
+      });
+  }
+
+  hold(key: string, dueMs: number, bytes: Uint8Array, done: (isStored: boolean) => void): void {
+    this.#ofClients.hold(key, dueMs, bytes, done);
+  }
+
+  passesQuota(tenant: string): boolean {
+    const isFull = this.#context.gate.isStorageFull(tenant);
+    if (isFull) this.drop('the storage quota of its tenant is used up', { tenant });
+    return !isFull;
+  }
+
+  forwarderOf(queue: QueueName): Forwarder {
+    return this.#relayOf(groupOfQueue(this.#context.journal, queue));
+  }
+
+  /** What it is given commits with the open entry of the group, which is on the disk. */
+  forwarderIn(log: GroupLog): Forwarder {
+    return this.#relayOf(log.id);
+  }
+
+  hasRoomIn(log: GroupLog): boolean {
+    return this.#relayOf(log.id).hasRoom;
+  }
+
+  drop(why: string, fields: Readonly<Record<string, string>>): void {
+    const { counts, clock, log } = this.#context;
+    const nowMs = clock.monotonicMs();
+    counts[DROP.notRelayed] += 1;
+    if (nowMs < (this.#loggedAtMs.get(why) ?? Number.NEGATIVE_INFINITY) + LOG_PAUSE_MS) return;
+    this.#loggedAtMs.set(why, nowMs);
+    log.warn('relay.dropped', `a message was dropped on its way to a queue or stream: ${why}`, fields);
+  }
+
+  wants(tenant: string, topic: string | null): boolean {
+    const router = this.#router;
+    if (router === null || topic?.startsWith('$') === true) return false;
+    return !router.isReady || router.wants(tenant, topic);
+  }
+
+  takeLogged(log: GroupLog, { tenant, topic }: FedTopic, frames: FedFrames): void {
+    if (!this.wants(tenant, topic)) return;
+    const relay = this.#relayOf(log.onDisk.id);
+    eachFrame(frames, (frame) => relay.takeFrame(tenant, topic, frame, frames.version));
+  }
+
+  takeUnlogged({ tenant, topic }: FedTopic, frames: FedFrames): boolean {
+    const router = this.#router;
+    if (router === null || !(router.isReady || this.#hasBindings) || !this.wants(tenant, topic)) return false;
+    eachFrame(frames, (frame) => {
+      if (!router.isReady) this.drop('it has QoS 0, and cannot be routed at the moment', { tenant });
+      else if (this.#unlogged.bytes >= UNLOGGED_BYTES_MAX)
+        this.drop('it has QoS 0, and its queues are slower than its publishers', { tenant });
+      else if (this.passesQuota(tenant))
+        router.onTopicMessage(topicMessageOf(tenant, topic, frame, frames.version, this.#context.nowMs), this.#unlogged);
+    });
+    return true;
+  }
+
+  #flush(): boolean {
+    let hasSent = false;
+    for (const parcels of this.#unflushed) {
+      this.#unflushed.delete(parcels);
+      if (parcels.flush()) hasSent = true;
+    }
+    return hasSent;
+  }
+
+  #relayOf(group: GroupId): GroupRelay {
+    const relay = this.#groups.get(group);
+    assert(relay !== undefined, 'this shard leads the group, and it is on the disk');
+    return relay;
+  }
+}
+
+function eachFrame({ bytes, offset, count }: FedFrames, use: (frame: Uint8Array) => void): void {
+  for (let left = count, at = offset; left > 0; left -= 1) {
+    const end = at + frameLength(bytes, at);
+    use(bytes.subarray(at, end));
+    at = end;
+  }
+}

@@ -1,0 +1,82 @@
+import { BatchWriter } from '../../../journal/batch/batch-writer.js';
+import type { LogTarget } from '../../core/model.js';
+import type { BatchRequest, StreamTopics } from '../../topics/publish/ports.js';
+import { markAsTrusted } from '../../topics/publish/trusted-batch.js';
+import type { Destination, NewRecord } from './ports.js';
+import { writeRecord } from './record-fields.js';
+
+/** A batch is closed at these limits. Kafka's consumers expect batches of at most 1 MiB. */
+const RECORDS_MAX = 1024;
+const BYTES_MAX = 512 * 1024;
+/** The memory of the writers that are kept for later batches. */
+const SPARE_BYTES_MAX = 4 * 2 ** 20;
+
+/** Where one record goes. */
+export interface Place {
+  readonly tenant: string;
+  readonly kind: Destination['kind'] | 'partition';
+  readonly target: LogTarget;
+  readonly topics: StreamTopics;
+  /** The MQTT topic of a destination of that kind. */
+  readonly topic: Uint8Array | null;
+}
+
+interface OpenBatch<Receipt> {
+  readonly place: Place;
+  readonly writer: BatchWriter;
+  readonly receipts: Receipt[];
+  nowMs: number;
+}
+
+/** Collects records into one batch for each partition. */
+export class OpenBatches<Receipt> {
+  readonly #open = new Map<string, OpenBatch<Receipt>>();
+  readonly #spare: BatchWriter[] = [];
+  #spareBytes = 0;
+  readonly #send: (request: BatchRequest, receipts: Receipt[]) => void;
+
+  /** @param send the bytes of the request are valid during the call. */
+  constructor(send: (request: BatchRequest, receipts: Receipt[]) => void) {
+    this.#send = send;
+  }
+
+  get isEmpty(): boolean {
+    return this.#open.size === 0;
+  }
+
+  add(place: Place, record: NewRecord, nowMs: number, receipt: Receipt): void {
+    const key = `${place.target.stream} ${place.target.partition}`;
+    const earlier = this.#open.get(key);
+    if (earlier !== undefined && (earlier.place.kind !== place.kind || earlier.writer.length + record.value.length > BYTES_MAX))
+      this.#close(key, earlier);
+    let batch = this.#open.get(key);
+    if (batch === undefined) {
+      const spare = this.#spare.pop();
+      this.#spareBytes -= spare?.bytes.length ?? 0;
+      batch = { place, writer: spare ?? new BatchWriter(), receipts: [], nowMs };
+      batch.writer.begin(0, nowMs);
+      this.#open.set(key, batch);
+    }
+    writeRecord(batch.writer, place.target, place.topic, record, nowMs);
+    batch.nowMs = Math.max(batch.nowMs, nowMs);
+    if (batch.receipts.push(receipt) >= RECORDS_MAX) this.#close(key, batch);
+  }
+
+  flush(): void {
+    for (const [key, batch] of this.#open) this.#close(key, batch);
+  }
+
+  #close(key: string, { place: { tenant, target, topics, kind }, writer, receipts, nowMs }: OpenBatch<Receipt>): void {
+    this.#open.delete(key);
+    writer.finish();
+    const bytes = writer.bytes.subarray(0, writer.length);
+    markAsTrusted(bytes);
+    this.#send(
+      { tenant, target, bytes, recordCount: receipts.length, maxTimestampMs: nowMs, topics, mayRetain: false, madeFor: kind },
+      receipts,
+    );
+    if (writer.bytes.length > Math.min(2 * BYTES_MAX, SPARE_BYTES_MAX - this.#spareBytes)) return;
+    this.#spare.push(writer);
+    this.#spareBytes += writer.bytes.length;
+  }
+}

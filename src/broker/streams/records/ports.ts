@@ -1,0 +1,118 @@
+import type { Identity } from '../../../auth/ports.js';
+import type { NamedAction } from '../../../base/access-actions.js';
+import type { Offset } from '../../../journal/ports.js';
+import type { RecordOrigin } from '../../../rules/ports.js';
+
+/*
+  Streams and MQTT topics, for protocols that handle single messages instead of whole batches. Everything works from any shard of any node.
+  Call it within a turn. Callbacks come within a turn, possibly within the call.
+*/
+
+export type Header = readonly [name: string, value: Uint8Array];
+
+/** The properties of a message that all protocols understand. messages/header-names.ts says how they are stored. */
+export interface SharedFields {
+  readonly qos: 0 | 1 | 2;
+  /** Milliseconds since the epoch; 0: never. */
+  readonly expiresAtMs: number;
+  readonly contentType: Uint8Array | null;
+  readonly responseTopic: Uint8Array | null;
+  readonly correlationData: Uint8Array | null;
+  /** They may have any names. A reserved name has no effect here. */
+  readonly userHeaders: readonly Header[];
+}
+
+/** Relays store it with msgpackr, so its shape is part of the data format. */
+export interface NewRecord extends SharedFields {
+  /** Chooses the partition of a stream. The record of a topic gets the key that its stream prescribes instead. */
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array;
+  /** The protocol's own headers. Their names have its reserved prefix, such as `amqp:`. */
+  readonly ownHeaders: readonly Header[];
+}
+
+/** MQTT subscribers get the records of a `stream` as they get those of Kafka producers, and nothing of a `log`. None reaches a relay. */
+export interface Destination {
+  readonly kind: 'stream' | 'log' | 'topic';
+  readonly name: string;
+}
+
+/** `failed`: the record was not stored, or may not have been. `invalid`: the stream's schema refuses it. A diverted one is `stored`. */
+export type AppendOutcome = 'stored' | 'no-stream' | 'failed' | 'invalid';
+
+/** Its bytes are valid until the reader is used again. */
+export interface ReadRecord extends SharedFields {
+  readonly partition: number;
+  readonly offset: Offset;
+  readonly timestampMs: number;
+  /** The MQTT topic that the record names, if its stream holds that topic. */
+  readonly topic: string | null;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  /** The reserved headers without a field here. Empty unless the broker wrote the batch, so a Kafka producer cannot forge them. */
+  readonly ownHeaders: readonly Header[];
+  readonly isRetained: boolean;
+  /** Null unless the broker has stored who published the record. */
+  readonly origin: RecordOrigin | null;
+  /** The broker wrote the record about a client. No other record has a topic below `$events/`. */
+  readonly isEvent: boolean;
+}
+
+/** `last` is the beginning of the last batch. An offset or a time outside the log means its nearer end. */
+export type ReadStart = 'first' | 'last' | 'next' | { readonly offset: Offset } | { readonly timeMs: number };
+
+export interface ReaderEvents {
+  /** The starting offsets are fixed. */
+  onStarted(): void;
+  /** `next` may have a record again. It never comes within a call of the reader. */
+  onReadable(): void;
+  /** Every 100 ms. */
+  onTick(): void;
+  /** The stream was deleted, and the reader is closed. */
+  onDeleted(): void;
+}
+
+/** Reads committed records, in order within each partition. It outlives changes of leaders without skipping or repeating a record. */
+export interface RecordReader {
+  /** @returns null if no record is at hand. More are then fetched. */
+  next(): ReadRecord | null;
+  /** Finds the present end of the stream. `done` gets a function that says whether `next` has returned everything before that end. */
+  markEnd(done: (isReached: () => boolean) => void): void;
+  close(): void;
+}
+
+/** What the rules about streams and MQTT topics allow one identity. The answers follow the current rules. */
+export interface Grants {
+  may(action: NamedAction, stream: string): boolean;
+  /** Like `may`, but false for something that is open only because no rule is about its kind. */
+  isAllowedByRule(action: NamedAction, name: string): boolean;
+  mayPublish(topic: string, qos: 0 | 1): boolean;
+  /** Whether its messages may enter the stream of the topic without being routed to that stream. */
+  mayStore(topic: string): boolean;
+  /** Whether it may receive everything that the filter matches. */
+  maySubscribe(filter: string): boolean;
+  mayReceive(topic: string): boolean;
+  /** Audits a refusal. */
+  noteRefused(what: 'publish' | 'subscribe' | 'resource', name: string): void;
+}
+
+export interface Records {
+  /** Whether Kafka allows the name for a topic. */
+  isStreamName(name: string): boolean;
+  /** Whether MQTT allows the name, and gives it no special meaning. */
+  isPlainTopic(name: string): boolean;
+  /** Whether the topic may have an MQTT subscriber, or has a stream of its own. */
+  isHeard(tenant: string, topic: string): boolean;
+  /** The name of the stream that stores the topic. */
+  streamOfTopic(tenant: string, topic: string): string | null;
+  grantsOf(identity: Identity): Grants;
+  /** Copies the record. Those of one partition keep their order, and leave as one batch with `flush` or at the end of the turn. */
+  append(tenant: string, destination: Destination, record: NewRecord, done: (outcome: AppendOutcome) => void, publisher?: Identity): void;
+  flush(): void;
+  /** `done` gets the number of offsets that the stream has now. */
+  count(tenant: string, stream: string, done: (records: number) => void): void;
+  /** @param partition null for all partitions, also those that are added later. @returns null if the stream does not exist. */
+  read(tenant: string, stream: string, partition: number | null, start: ReadStart, events: ReaderEvents): RecordReader | null;
+  /** Runs work in a later turn. */
+  later(run: () => void): void;
+}

@@ -1,0 +1,48 @@
+import type { ConnectionId } from '../../../transport/ports.js';
+import type { Cause } from '../cause.js';
+import type { Will } from '../sessions/will.js';
+import { Connection } from './connection.js';
+import { type PendingRun, UnacknowledgedRuns } from './pending-runs.js';
+import type { Session } from './session.js';
+
+/** The connection of a client that has a session and publishes to topics. A session owns no sockets and no timers; this is where the two meet. */
+export abstract class TopicConnection extends Connection {
+  /** When it was opened (base/arrival-clock.ts). A run that came earlier is from a predecessor with the same `id`. */
+  openedUs: number = Number.POSITIVE_INFINITY;
+  /** 100 ms ticks of silence after which the client counts as dead; 0: it may be silent for ever. */
+  silenceTicksMax = 0;
+  /** Deliveries that the client takes before it acknowledges the first. */
+  receiveMaximum = 65535;
+  will: Will | null = null;
+  /** The rows of its session were committed before the client was let in. On a full disk they are not. */
+  wasSavedAtEntry = false;
+  readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();
+  isHeldByJournal = false;
+  /** The session this publisher waits for; null if none. */
+  heldBy: Session | null = null;
+  isHeldByLink = false;
+  /** Its receivers on other shards lag. */
+  isHeldByLag = false;
+  isHeldByAnswers = false;
+
+  /** Publishes that it may have unacknowledged. */
+  abstract get receiveMax(): number;
+
+  /** The run in `context.run` is taken and waits for nothing. @param isUnheard nobody is subscribed. */
+  abstract acceptRun(isUnheard: boolean): void;
+
+  /** Nothing of the run in `context.run` was taken. */
+  abstract refuseRun(cause: Cause): void;
+
+  /** The run is ours: durable, or taken where nothing is to be kept. */
+  abstract acknowledge(run: PendingRun): void;
+
+  /** The run was not taken. */
+  abstract refuse(run: PendingRun, cause: Cause): void;
+}
+
+/** Null if the number is unused, or has passed to a connection of another kind. */
+export function topicConnectionAt(connections: readonly (Connection | null)[], id: ConnectionId): TopicConnection | null {
+  const connection = connections[id];
+  return connection instanceof TopicConnection ? connection : null;
+}

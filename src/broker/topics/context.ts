@@ -1,0 +1,354 @@
+import { type AccessEvents, type Authenticator, type BanBook, NO_ACCESS_EVENTS, type Origin, type RightsBook } from '../../auth/ports.js';
+import type { ArrivalClock } from '../../base/arrival-clock.js';
+import { assert } from '../../base/assert.js';
+import { BufferPool } from '../../base/buffer-pool.js';
+import type { Clock } from '../../base/clock.js';
+import { DeadlineHeap } from '../../base/deadline-heap.js';
+import { describeError } from '../../base/errors.js';
+import type { Logger } from '../../base/logger.js';
+import type { Random } from '../../base/random.js';
+import type { GroupId, GroupLog, Journal, JournalView } from '../../journal/ports.js';
+import type { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
+import type { CommandSink, ConnectionId, Transport } from '../../transport/ports.js';
+import { Leadership } from '../core/leadership/leadership.js';
+import type { LogTarget } from '../core/model.js';
+import { Outboxes } from '../core/outbox/outboxes.js';
+import { Peers } from '../core/peers/peers.js';
+import type { Connection } from './clients/connection.js';
+import { PendingRuns } from './clients/pending-runs.js';
+import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
+import type { Session } from './clients/session.js';
+import type { TopicConnection } from './clients/topic-connection.js';
+import { LateProgress } from './cursors/late-progress.js';
+import { Pulls } from './cursors/pulls.js';
+import { BacklogSurvey } from './cursors/survey.js';
+import type { Delayed } from './delayed/ports.js';
+import type { DirectAppends } from './direct/ports.js';
+import { StreamChanges } from './filters/stream-changes.js';
+import { Watches } from './filters/watches.js';
+import { Overload, type OverloadLimits } from './flow/overload.js';
+import type { Gate } from './gate/ports.js';
+import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
+import type { Homes } from './homes/ports.js';
+import type { Intake } from './intake/ports.js';
+import type { ShardLimits } from './limits.js';
+import type { AppendLink, LinkThrottle } from './links/run-ports.js';
+import { RunView } from './messages/run-view.js';
+import type { StoredRun } from './messages/stored-run.js';
+import { ConnectionRates } from './observe/connection-rates.js';
+import type { Follows } from './observe/follows.js';
+import type { LiveEvents } from './observe/live-events.js';
+import { RecentEvents } from './observe/recent-events.js';
+import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptions.js';
+import { TurnedAwayClients } from './observe/turned-away.js';
+import type { Broker, ForwardedRun, RunLinks } from './ports.js';
+import { newForwardedRun } from './ports.js';
+import { CommitTimes } from './publish/commit-times.js';
+import type { BatchRequest, RunAppends, StoredBatch, TopicFeed } from './publish/ports.js';
+import { Staging } from './publish/staging.js';
+import { ClientQuotas } from './quotas/client-quotas.js';
+import type { NodeQuotas } from './quotas/ports.js';
+import type { ReplayLogs } from './replay/ports.js';
+import { OutgoingBatches, type RetainedStream } from './retained/outgoing-batches.js';
+import type { Deliveries, Plans, ReceiverLag } from './routes/ports.js';
+import type { Holder } from './sessions/ports.js';
+import { setAside } from './sessions/set-aside.js';
+import { DoneLines } from './shared/done-lines.js';
+import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
+import type { Share } from './shared/shares.js';
+import type { StreamDefinition } from './streams/definition.js';
+import type { Partitions } from './streams/ports.js';
+import { type Tenant, Tenants } from './tenants/tenants.js';
+import type { PatientAnswer } from './waiting.js';
+
+/** Where an open connection came from. Makes objects and asks the kernel: once for each connection, not more. */
+export type OriginOf = (connection: ConnectionId) => Origin;
+
+/** What `$SYS` says now, by topic. */
+export type CurrentValues = ReadonlyMap<string, StoredRun>;
+
+/** Bytes that this shard has in streams, by tenant. */
+export type StorageUse = () => ReadonlyMap<string, number>;
+
+/** What the broker of one shard is made of. */
+export interface BrokerParts {
+  readonly transport: Transport;
+  readonly broker: Broker<Session>;
+  readonly runLinks: RunLinks;
+  /** The pool that the links take the memory of bulk messages from. */
+  readonly buffers?: BufferPool;
+  readonly journal: Journal;
+  readonly clock: Clock;
+  readonly arrivals: ArrivalClock;
+  readonly random: Random;
+  readonly log: Logger;
+  readonly metrics: ShardMetrics;
+  /** The number of shards that lead log groups. */
+  readonly shardCount: number;
+  readonly originOf: OriginOf;
+  readonly authenticator: Authenticator;
+  readonly rights: RightsBook;
+  readonly bans: BanBook;
+  /** Hears of clients that were let in or refused; nothing does, unless said. */
+  readonly accessEvents?: AccessEvents;
+  readonly delayed: Delayed;
+  readonly replayLogs: ReplayLogs;
+  readonly streams: { readonly streams: Iterable<StreamDefinition> };
+  readonly storageUse: StorageUse;
+  /** Whether all nodes count held messages to the storage quotas. */
+  readonly countsHeldBytes: () => boolean;
+  /** Where the retained message of a topic is kept, and all those places. */
+  readonly retained: RetainedStream;
+  readonly limits: ShardLimits;
+  readonly quotas: NodeQuotas;
+  readonly overload: OverloadLimits;
+  /** Null: it is not measured how long deliveries take. */
+  readonly slow: SlowSettings | null;
+}
+
+/** The services of one log group that this shard leads, for callers on its thread. They keep its log to themselves. */
+export interface LedGroup {
+  readonly appends: RunAppends;
+  storeBatch(request: BatchRequest, done: (stored: StoredBatch) => void): void;
+  readonly partitions: Partitions;
+}
+
+/** A part of the broker that the runtime opens for a protocol. */
+export interface Extension {
+  /** Every 100 ms. */
+  onTick(): void;
+  /** Sends what the turn has collected. @returns whether there was anything. */
+  endTurn(): boolean;
+}
+
+/** The parts of the context that need the context themselves. The engine makes them. */
+export type ContextFeatures = Pick<
+  ShardContext,
+  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate'
+>;
+
+/** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
+export class ShardContext {
+  readonly transport: Transport;
+  /** The transport's; while there are traces one that notes what passes. */
+  commands: CommandSink;
+  readonly broker: Broker<Session>;
+  readonly runLinks: RunLinks;
+  readonly buffers: BufferPool;
+  readonly journal: JournalView;
+  readonly limits: ShardLimits;
+  readonly clock: Clock;
+  /** Stamps publishes: what waited in several logs goes out in that order. */
+  readonly arrivals: ArrivalClock;
+  readonly random: Random;
+  readonly log: Logger;
+  /** Of a connection that is open. */
+  readonly originOf: OriginOf;
+  readonly authenticator: Authenticator;
+  readonly rights: RightsBook;
+  readonly bans: BanBook;
+  readonly accessEvents: AccessEvents;
+  /** By name. */
+  readonly protocols: Map<string, Protocol> = new Map();
+  /** Null: no protocol has any. */
+  consumerGroups: ConsumerGroups | null = null;
+  guestGroups: GuestGroups | null = null;
+  /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
+  openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
+  readonly staging: Staging;
+  /** Runs in the commits of this shard, and those that other shards append. */
+  readonly pending: PendingRuns = new PendingRuns();
+  readonly remoteAppends: AppendLink;
+  readonly forwardedRun: ForwardedRun = newForwardedRun();
+  /** By number; null where there is none. */
+  readonly connections: (Connection | null)[] = [];
+  readonly sessions: Map<string, Session> = new Map();
+  readonly overload: Overload;
+  /** Why this shard serves no clients now, or null if it does. */
+  unavailable: string | null = null;
+  /** Null: it is not measured how long deliveries take. */
+  slow: SlowSubscriptions | null;
+  /** Null: no message is followed. */
+  follows: Follows | null = null;
+  readonly recentEvents: RecentEvents = new RecentEvents();
+  readonly turnedAway: TurnedAwayClients = new TurnedAwayClients();
+  readonly rates: ConnectionRates;
+  /** Null: nobody listens to events of clients, or to messages. */
+  live: LiveEvents | null = null;
+  /** Null while no queue is bound to a topic, and none has been. */
+  feed: TopicFeed | null = null;
+  /** Origins, stored events and bound schemas. The runtime sets it before the shard starts. */
+  intake: Intake | null = null;
+  readonly extensions: Extension[] = [];
+  readonly survey: BacklogSurvey = new BacklogSurvey();
+  /** What `$SYS` says now. */
+  currentValues: CurrentValues = new Map();
+  /** The tenants of the node. */
+  readonly tenants: Tenants;
+  readonly gate: Gate;
+  readonly quotas: NodeQuotas;
+  readonly clientQuotas: ClientQuotas = new ClientQuotas();
+  readonly plans: Plans;
+  readonly deliveries: Deliveries;
+  readonly receiverLag: ReceiverLag;
+  /** Milliseconds since the epoch as of the last tick or turn: exact enough for expiry. */
+  nowMs: number;
+  readonly run: RunView = new RunView();
+  readonly memberChoice: MemberChoice;
+  /** Members of shared subscriptions on this shard, by what owners of queues call them. */
+  readonly members: Map<number, { readonly session: Session; readonly share: Share }> = new Map();
+  memberLast = 0;
+  readonly doneLines: DoneLines;
+  /** Wills that wait and sessions that end. */
+  readonly deadlines: DeadlineHeap<Session> = new DeadlineHeap();
+  /** Where the look at credentials that end goes on: a number of a connection. */
+  expiryAt = 0;
+  /** Sessions whose publishers are held back. */
+  readonly throttling: Set<Session> = new Set();
+  readonly linkWaiters: LinkThrottle;
+  readonly direct: DirectAppends;
+  /** Connections held back by their rates, and when they are read again. */
+  readonly meterWaiters: DeadlineHeap<Connection> = new DeadlineHeap();
+  /** Sessions whose queue waits for their rate. */
+  readonly slowedSessions: Set<Session> = new Set();
+  /** Connections held back until the journal has caught up. */
+  readonly journalWaiters: ConnectionId[] = [];
+  /** Sessions whose progress is written now and then. */
+  readonly lateProgress: LateProgress = new LateProgress();
+  /** Answers to clients that wait for the disk, the oldest first. */
+  readonly lateAnswers: Set<PatientAnswer> = new Set();
+  /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
+  readonly leadership: Leadership;
+  readonly peers: Peers;
+  readonly outbox: Outboxes;
+  readonly led: ReadonlyMap<GroupId, LedGroup>;
+  /** The sessions whose homes this shard leads, and those that its front holds. */
+  readonly homes: Homes;
+  readonly holder: Holder;
+  /** Messages that wait here to be published. */
+  readonly delayed: Delayed;
+  storageUse: StorageUse;
+  /** The filters of the sessions whose homes are here, changes of streams, and the publishes that wait for those. */
+  readonly watches: Watches = new Watches(this);
+  readonly streamChanges: StreamChanges;
+  readonly heldRuns: Map<TopicConnection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
+  readonly resolveRetained: (topic: string) => LogTarget;
+  readonly retainedBatches: OutgoingBatches;
+  readonly pulls: Pulls = new Pulls(this);
+  /** Work that can wait, in pieces that are short: see `later`. */
+  readonly spare: (() => void)[] = [];
+  /** Set by the engine: there is some. */
+  onSpareWork: () => void = () => {};
+  readonly metrics: ShardMetrics;
+  /** A slot each, by COUNT, DROP and the others of telemetry/metrics: `counts[DROP.expired] += 1`. */
+  readonly counts: Float64Array;
+  readonly commitTimes: CommitTimes = new CommitTimes();
+  /** From anywhere: what a shard that died had asked may still be answered to this one. */
+  #ticketLast: number;
+
+  constructor(parts: BrokerParts, isKeptFrom: IsKeptFrom, openFeatures: (context: ShardContext) => ContextFeatures) {
+    this.transport = parts.transport;
+    this.commands = parts.transport.commands;
+    this.rates = new ConnectionRates(parts.transport);
+    this.broker = parts.broker;
+    this.runLinks = parts.runLinks;
+    this.buffers = parts.buffers ?? new BufferPool();
+    this.journal = parts.journal;
+    this.staging = new Staging(parts.transport);
+    this.limits = parts.limits;
+    this.clock = parts.clock;
+    this.arrivals = parts.arrivals;
+    this.random = parts.random;
+    this.#ticketLast = parts.random.nextU32() >>> 1;
+    this.log = parts.log;
+    this.metrics = parts.metrics;
+    this.counts = parts.metrics.counts;
+    this.originOf = parts.originOf;
+    this.authenticator = parts.authenticator;
+    this.rights = parts.rights;
+    this.bans = parts.bans;
+    this.accessEvents = parts.accessEvents ?? NO_ACCESS_EVENTS;
+    this.quotas = parts.quotas;
+    this.overload = new Overload(parts.overload, parts.clock.monotonicMs());
+    this.tenants = new Tenants(parts.quotas, parts.transport.topicGenerations, () => this.nowMs);
+    this.nowMs = parts.clock.nowMs();
+    this.slow = parts.slow === null ? null : new SlowSubscriptions(parts.slow);
+    this.delayed = parts.delayed;
+    this.storageUse = parts.storageUse;
+    this.resolveRetained = parts.retained.resolve;
+    this.memberChoice = new MemberChoice(isKeptFrom);
+    const { journal, broker, clock, random } = parts;
+    this.leadership = new Leadership(journal.groups);
+    this.peers = new Peers({
+      self: broker.shard,
+      members: () => broker.members,
+      isLinked: (shard) => parts.runLinks.isLinked?.(shard) !== false,
+      journal,
+      send: (to, message) => broker.sendRequestMessage(to, message),
+      takeTicket: () => this.takeTicket(),
+    });
+    this.doneLines = new DoneLines(this.peers);
+    const onUnreadable = (source: GroupId, error: unknown): void =>
+      setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
+    this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
+    const { inFlight } = broker.retained;
+    this.retainedBatches = new OutgoingBatches({ stream: parts.retained, outbox: this.outbox, peers: this.peers, inFlight });
+    const features = openFeatures(this);
+    this.gate = features.gate;
+    this.plans = features.plans;
+    this.deliveries = features.deliveries;
+    this.receiverLag = features.receiverLag;
+    this.homes = features.homes;
+    this.holder = features.holder;
+    this.led = features.led;
+    this.remoteAppends = features.remoteAppends;
+    this.linkWaiters = features.linkWaiters;
+    this.direct = features.direct;
+    this.streamChanges = new StreamChanges(this);
+  }
+
+  tenantOf(name: string): Tenant {
+    return this.tenants.of(name);
+  }
+
+  /** A session of an earlier process or another shard. @param protocol its name; not there in rows of earlier versions, which knew one. */
+  makeSession(key: string, protocol: string = DEFAULT_PROTOCOL): Session {
+    const known = this.protocols.get(protocol);
+    assert(known !== undefined, 'sessions are restored when their protocol is there');
+    return known.makeSession(key);
+  }
+
+  /** Runs a piece of work soon, in a turn in which other things may be done before and after it. */
+  later(run: () => void): void {
+    this.spare.push(run);
+    if (this.spare.length === 1) this.onSpareWork();
+  }
+
+  /**
+   * Calls `done` when it is certain that this shard still led the group at the time of this call. A deposed leader does not know that its
+   * tables are old, and never gets there. Outside a cluster `done` is called at once, and so it is on a full disk, where reading must go on.
+   */
+  whenLeadConfirmed(log: GroupLog, done: () => void): void {
+    if (!this.peers.isClustered || !this.journal.hasReserve) {
+      done();
+      return;
+    }
+    log.onDisk.confirmLead();
+    this.leadership.whenCommitted(log.onDisk, done, () => this.whenLeadConfirmed(log, done));
+  }
+
+  /** Work that commit callbacks pass to extensions must still join the open entries. @returns whether there may be more to do. */
+  endTurnOfLeads(): boolean {
+    for (const extension of this.extensions) extension.endTurn();
+    const wasAnyCalled = this.leadership.endTurn();
+    let hasSent = false;
+    for (const extension of this.extensions) if (extension.endTurn()) hasSent = true;
+    return wasAnyCalled || hasSent;
+  }
+
+  /** Names a request or a run that another shard answers. It has 31 bits, so that it is a small integer. */
+  takeTicket(): number {
+    this.#ticketLast = this.#ticketLast === 0x7fff_ffff ? 1 : this.#ticketLast + 1;
+    return this.#ticketLast;
+  }
+}

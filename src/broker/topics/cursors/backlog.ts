@@ -1,0 +1,206 @@
+import type { QueueLimits } from '../../../auth/ports.js';
+import type { GroupLog, RecordBatch } from '../../../journal/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import type { Call, RequestKind } from '../../core/peers/ports.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { dropFor } from '../observe/drop-for.js';
+import type { FilterPositions } from '../ports.js';
+import type { DurableSession } from '../sessions/durable-session.js';
+import type { GroupCursor } from './group-cursor.js';
+import { pull } from './pull.js';
+import { type Backlog, QueueRoom } from './queue-room.js';
+import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
+import { wantedOf } from './serve-pull.js';
+import { noteProgress } from './turn.js';
+
+/*
+  The limits of a session's queue, where the queue is the log: when the client is back, its groups are asked how much they have for it.
+
+    count-waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped
+    weigh-waiting     else, if the oldest go: exactly, so that the session begins where the limits allow
+
+  What is too much is then passed over one by one, in the order of publishing (queue-room.ts, merge.ts).
+*/
+
+/** Records that are looked at to know how long the others are. */
+const SAMPLE_RECORDS = 32;
+const SAMPLE_BYTES_MAX = 256 * 1024;
+/** From this share of the limit on an estimate is not good enough. */
+const DOUBTFUL_SHARE = 0.25;
+
+/** A bridge has its own. */
+function limitsOf({ limits }: ShardContext, { identity }: Session): QueueLimits {
+  return identity?.queueLimits ?? limits;
+}
+
+/** Asks; `pull` follows the last answer. */
+export function countBacklog(context: ShardContext, session: Session): void {
+  const { durable } = session;
+  if (durable === null) return;
+  const filters = durable.positions();
+  askLeaders(context, session, durable, {
+    kind: COUNT_WAITING,
+    weighed: null,
+    requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const) }),
+    take: (backlog, groups) => {
+      for (const [id, count, bytes, end] of groups) {
+        backlog.messages += count;
+        backlog.bytes += bytes;
+        const cursor = durable.cursors.get(id);
+        if (cursor !== undefined) cursor.waitedBelow = end;
+      }
+    },
+  });
+}
+
+function weighBacklog(context: ShardContext, session: Session, durable: DurableSession): void {
+  const { queueMessagesMax: messagesMax, queueBytesMax: bytesMax } = limitsOf(context, session);
+  const filters = durable.positions();
+  const weighed: WeighedGroup[] = [];
+  askLeaders(context, session, durable, {
+    kind: WEIGH_WAITING,
+    weighed,
+    requestOf: (cursors) => {
+      const stretches = cursors.map(({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
+      return { session: durable.uid, filters, stretches, messagesMax, bytesMax };
+    },
+    take: (_backlog, groups) => weighed.push(...groups),
+  });
+}
+
+/** One question to all groups of a session. */
+interface Round<Request, Answer> {
+  readonly kind: RequestKind<Request, Answer>;
+  readonly weighed: Backlog['weighed'];
+  requestOf(cursors: readonly GroupCursor[]): Request;
+  take(backlog: Backlog, answer: Answer): void;
+}
+
+function askLeaders<Request, Answer>(
+  context: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  round: Round<Request, Answer>,
+): void {
+  const batches = context.peers.byLeader(durable.cursors.values(), ({ group }) => group);
+  if (batches.length === 0) {
+    pull(context, session);
+    return;
+  }
+  const backlog: Backlog = { awaited: batches.length, messages: 0, bytes: 0, weighed: round.weighed };
+  durable.backlog = backlog;
+  for (const cursors of batches) {
+    const groups = cursors.map(({ group }) => group);
+    context.pulls.ask(durable, round.kind, groups, round.requestOf(cursors), (answer) => {
+      if (durable.backlog !== backlog) return;
+      // If a lead has ended, the messages of its groups are not counted.
+      if (answer !== null) round.take(backlog, answer);
+      backlog.awaited -= 1;
+      if (backlog.awaited === 0) onAllAnswered(context, session, durable, backlog);
+    });
+  }
+}
+
+/** On the shard that leads the groups. @throws StoreError busy. */
+export function countWaiting(call: Call<unknown>, { filters, from: positions }: CountRequest): CountedGroup[] {
+  const groups: CountedGroup[] = [];
+  for (const [id, start] of positions) {
+    const log = call.logOf(id);
+    if (log === undefined) continue;
+    let count = 0;
+    for (const [filter, since] of filters) {
+      const index = log.index(filter);
+      if (index === undefined) continue;
+      let first = start;
+      for (const [group, later] of since) if (group === id) first = Math.max(first, later);
+      if (index.last >= first) count += index.countFrom(first);
+    }
+    if (count > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence]);
+  }
+  return groups;
+}
+
+/** Of a record that the filters have. */
+function meanBytes(log: GroupLog, filters: FilterPositions, start: number): number {
+  const wanted = wantedOf(log, filters, start, SAMPLE_RECORDS);
+  let bytes = 0;
+  let count = 0;
+  log.readRecords(wanted.sequences, 0, wanted.count, SAMPLE_BYTES_MAX, (_sequence, _partition, batch: RecordBatch) => {
+    bytes += Math.max(0, batch.keyLength) + Math.max(0, batch.valueLength);
+    count += 1;
+    return true;
+  });
+  return count === 0 ? 0 : bytes / count;
+}
+
+function onAllAnswered(context: ShardContext, session: Session, durable: DurableSession, backlog: Backlog): void {
+  durable.backlog = null;
+  const { queueMessagesMax, queueBytesMax } = limitsOf(context, session);
+  const { queueDropsOldest } = context.limits;
+  const mayBeTooMuch = backlog.messages > queueMessagesMax || backlog.bytes > queueBytesMax * DOUBTFUL_SHARE;
+  if (backlog.weighed !== null) begin(context, session, durable, backlog.weighed);
+  else if (mayBeTooMuch && queueDropsOldest) {
+    weighBacklog(context, session, durable);
+    return;
+  } else if (mayBeTooMuch) durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+  // A backlog this short was just read for its sample. It leaves in the same write as CONNACK.
+  const isShort = backlog.messages > 0 && backlog.messages <= SAMPLE_RECORDS && backlog.bytes <= SAMPLE_BYTES_MAX;
+  if (isShort) context.pulls.atOnce(() => pull(context, session));
+  else pull(context, session);
+}
+
+/** Begins in each group with the newest stretches that the limits reach; the rest of what is too much goes one by one. */
+function begin(context: ShardContext, session: Session, durable: DurableSession, groups: readonly WeighedGroup[]): void {
+  const { queueMessagesMax, queueBytesMax } = limitsOf(context, session);
+  const reached = countReached(groups, queueMessagesMax, queueBytesMax);
+  if (reached === null) return;
+  let messages = 0;
+  let bytes = 0;
+  let dropped = 0;
+  for (const { group, count, stretches } of groups) {
+    const cursor = durable.cursors.get(group);
+    if (cursor === undefined) continue;
+    let start = cursor.next;
+    let older = count;
+    let weight = 0;
+    // Also the one that is partly older: it may have newer messages.
+    for (const stretch of stretches.slice(0, (reached.get(group) ?? 0) + 1)) {
+      start = stretch.first;
+      older -= stretch.messages;
+      weight += stretch.bytes;
+    }
+    const taken = cursor.countFrom(start); // In flight or settled already: they do not come again.
+    messages += count - older - taken;
+    bytes += weight * (1 - taken / Math.max(1, count - older));
+    dropped += older;
+    if (older > 0) cursor.passTo(start);
+  }
+  durable.room = new QueueRoom(true, messages - queueMessagesMax, bytes - queueBytesMax);
+  if (dropped === 0) return;
+  durable.gap += dropped;
+  dropFor(context, session, DROP.queueFull, dropped);
+  noteProgress(context, session);
+}
+
+/** How many of its newest stretches each group has within the limits; null: all. */
+export function countReached(groups: readonly WeighedGroup[], messagesMax: number, bytesMax: number): ReadonlyMap<number, number> | null {
+  const all = groups.flatMap(({ group, stretches }) => {
+    // Times are a producer's word: what comes later in a log is not older.
+    let order = Number.NEGATIVE_INFINITY;
+    const rising = stretches.toReversed().map((stretch) => {
+      order = Math.max(order, stretch.order);
+      return { ...stretch, group, order };
+    });
+    return rising.reverse();
+  });
+  const reached = new Map<number, number>();
+  let [messages, bytes] = [0, 0];
+  for (const stretch of all.sort((left, right) => right.order - left.order)) {
+    messages += stretch.messages;
+    bytes += stretch.bytes;
+    if (messages > messagesMax || bytes > bytesMax) return reached;
+    reached.set(stretch.group, (reached.get(stretch.group) ?? 0) + 1);
+  }
+  return null;
+}

@@ -1,0 +1,86 @@
+import type { GroupId, Sequence } from '../../../journal/ports.js';
+import type { GroupPositions } from '../../core/model.js';
+import type { RequestKind } from '../../core/peers/ports.js';
+import type { FilterPositions } from '../ports.js';
+
+/*
+  What a persistent session asks of the log groups that it reads. A request names all groups that have one leader (`Peers.byLeader`), so a
+  wildcard costs one request for each leader. Requests with positions are not repeated for a new leader, because the sequences of a group in
+  memory begin anew. Answers travel in order with the pushes of their groups.
+*/
+
+/** A request of a session that has no answer yet. */
+export interface OpenPull {
+  /** For `Peers.forget`; 0 until it is sent. */
+  ticket: number;
+}
+
+export interface PullRequest {
+  /** The session that asks. Records that are not for it are passed over. */
+  readonly session: number;
+  /** The indexes to read, and from where on if that is further than the group's own position. */
+  readonly filters: FilterPositions;
+  readonly from: GroupPositions;
+  /** The limits apply to each group. */
+  readonly messagesMax: number;
+  readonly bytesMax: number;
+}
+
+export interface Pulled {
+  /** In the order of the frames: how many are of this group, the position behind them, and whether nothing was left when it was read. */
+  readonly groups: readonly (readonly [group: GroupId, count: number, next: Sequence, isCaughtUp: boolean])[];
+  /** A 64-bit float, little-endian, for each frame: its sequence, and when it was published (base/arrival-clock.ts). */
+  readonly sequences: Uint8Array;
+  readonly orders: Uint8Array;
+  /** The numbers of frames that the session published itself, and gets only by its subscriptions without No Local. */
+  readonly own: readonly number[];
+  /** How many records are left out because they had expired. */
+  readonly expired: number;
+  /** PUBLISH packets of MQTT 5, one behind the other. */
+  readonly frames: Uint8Array;
+}
+
+export type CountRequest = Pick<PullRequest, 'filters' | 'from'>;
+
+/** A record that several filters match counts several times, and bytes are estimated. The next record gets at least the sequence `end`. */
+export type CountedGroup = readonly [group: GroupId, count: number, bytes: number, end: Sequence];
+
+export interface WeighRequest extends Omit<PullRequest, 'from'> {
+  /** Each ends where the count ended. Later messages did not wait, because the client is there. */
+  readonly stretches: readonly (readonly [group: GroupId, from: Sequence, end: Sequence])[];
+}
+
+/** The messages of a group that wait for a session: their number, and stretches of the newest, from the newest back. */
+export interface WeighedGroup {
+  readonly group: GroupId;
+  readonly count: number;
+  readonly stretches: readonly WeighedStretch[];
+}
+
+export interface WeighedStretch {
+  /** The sequence of the first message, and when it was published. */
+  readonly first: Sequence;
+  readonly order: number;
+  readonly messages: number;
+  readonly bytes: number;
+}
+
+/** `at` is the place of the session in the asker's list. */
+export type SurveyedSession = readonly [at: number, filters: FilterPositions, from: GroupPositions];
+/** `oldestMs` is in milliseconds since the epoch. */
+export type SurveyFinding = readonly [at: number, waiting: number, oldestMs: number];
+
+/** Asks for what the indexes of the filters have. */
+export const PULL: RequestKind<PullRequest, Pulled> = { name: 'pull', whenLeadEnds: 'unknown' };
+
+/** Asks for the records with exactly these sequences, which must rise. */
+export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = { name: 'fetch-records', whenLeadEnds: 'ask-again' };
+
+/** Asks how much waits at most. */
+export const COUNT_WAITING: RequestKind<CountRequest, readonly CountedGroup[]> = { name: 'count-waiting', whenLeadEnds: 'unknown' };
+
+/** Asks exactly how much waits, and how large the newest messages are, up to the limits. */
+export const WEIGH_WAITING: RequestKind<WeighRequest, readonly WeighedGroup[]> = { name: 'weigh-waiting', whenLeadEnds: 'unknown' };
+
+/** Asks about how much waits for several sessions, and since when. The answer has those for which something does. */
+export const SURVEY: RequestKind<readonly SurveyedSession[], readonly SurveyFinding[]> = { name: 'survey', whenLeadEnds: 'unknown' };

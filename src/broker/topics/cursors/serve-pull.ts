@@ -1,0 +1,120 @@
+import type { GroupLog, RecordBatch, RecordVisitor, Sequence } from '../../../journal/ports.js';
+import { NOT_LOADED, unlessNotLoaded } from '../../../storage/ports.js';
+import type { Call } from '../../core/peers/ports.js';
+import type { ShardContext } from '../context.js';
+import { addMessage, addPlainRecord, isPlainRecord, orderOf, readMessage } from '../messages/record.js';
+import type { FilterPositions } from '../ports.js';
+import { PullAnswer } from './pull-answer.js';
+import type { Pulled, PullRequest } from './requests.js';
+
+/** No session has this number. */
+const NOBODY = 0;
+
+/** Reads what the indexes of a session's filters have. A group whose records are not loaded gives none. @throws StoreError busy. */
+export function readPulled(context: ShardContext, call: Call<unknown>, answer: PullAnswer, message: PullRequest): Pulled {
+  const visit = collect(context, answer, message.session);
+  let isWaiting = false;
+  let hasProgress = false;
+  for (const [id, start] of message.from) {
+    const log = call.logOf(id);
+    if (log === undefined) continue;
+    const before = answer.count;
+    const wanted = wantedOf(log, message.filters, start, message.messagesMax);
+    const taken = unlessNotLoaded(() => log.readRecords(wanted.sequences, 0, wanted.count, message.bytesMax, visit), 0);
+    const isCaughtUp = taken === wanted.count && !wanted.isCut;
+    const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
+    isWaiting ||= taken === 0 && wanted.count > 0;
+    hasProgress ||= taken > 0 || isCaughtUp;
+    answer.groups.push([id, answer.count - before, next, isCaughtUp]);
+  }
+  // An answer without anything would be followed by the same request at once.
+  if (isWaiting && !hasProgress) throw NOT_LOADED;
+  return answer.take();
+}
+
+/** Reads exactly these records, as far as they are there. The function that it returns goes on where it was stopped by StoreError busy. */
+export function exactReader(context: ShardContext, log: GroupLog, wanted: readonly Sequence[]): () => Pulled {
+  const sequences = Float64Array.from(wanted);
+  const answer = new PullAnswer();
+  const add = collect(context, answer, NOBODY);
+  let at = 0;
+  const visit: RecordVisitor = (sequence, partition, batch) => {
+    while (sequences[at] <= sequence) at += 1;
+    return add(sequence, partition, batch);
+  };
+  return () => {
+    while (at < sequences.length) {
+      const from = at;
+      at = from + log.readRecords(sequences, from, sequences.length, Number.POSITIVE_INFINITY, visit);
+    }
+    return answer.take();
+  };
+}
+
+/** @param session for which they are. */
+function collect(
+  context: ShardContext,
+  answer: PullAnswer,
+  session: number,
+): (sequence: Sequence, partition: number, batch: RecordBatch) => boolean {
+  return (sequence, _partition, batch) => {
+    if (isPlainRecord(batch)) {
+      if (addPlainRecord(answer.frames, batch)) answer.added(sequence, orderOf(batch), false);
+      return true;
+    }
+    const message = readMessage(batch);
+    if (message === null || (message.notFor > 0 && message.notFor === session)) return true;
+    if (message.isExpired(context.nowMs)) {
+      answer.expired += 1;
+      return true;
+    }
+    addMessage(answer.frames, batch, message, context.nowMs);
+    answer.added(sequence, orderOf(batch), message.own > 0 && message.own === session);
+    return true;
+  };
+}
+
+export interface Wanted {
+  readonly sequences: Float64Array;
+  readonly count: number;
+  /** An index has more than was read. */
+  readonly isCut: boolean;
+}
+
+/** What the indexes of the filters have from `start` on, each record once, at most `limit`. */
+export function wantedOf(log: GroupLog, filters: FilterPositions, start: Sequence, limit: number): Wanted {
+  const lists: Float64Array[] = [];
+  let end = Number.POSITIVE_INFINITY;
+  for (const [filter, since] of filters) {
+    const index = log.index(filter);
+    if (index === undefined) continue;
+    let first = start;
+    for (const [group, from] of since) if (group === log.id) first = Math.max(first, from);
+    if (index.last < first) continue;
+    const list = new Float64Array(limit);
+    const count = index.read(first, list);
+    if (count === 0) continue;
+    // Beyond what was read of one, nothing of the others may be taken either.
+    if (count === limit) end = Math.min(end, list[count - 1]);
+    lists.push(list.subarray(0, count));
+  }
+  if (lists.length === 0) return { sequences: NOTHING, count: 0, isCut: false };
+  if (lists.length === 1) return { sequences: lists[0], count: lists[0].length, isCut: lists[0].length === limit };
+  const all = new Float64Array(lists.reduce((sum, list) => sum + list.length, 0));
+  let filled = 0;
+  for (const list of lists) {
+    all.set(list, filled);
+    filled += list.length;
+  }
+  all.sort();
+  let count = 0;
+  for (let i = 0; i < filled && all[i] <= end; i += 1) {
+    if (count > 0 && all[count - 1] === all[i]) continue;
+    if (count === limit) return { sequences: all, count, isCut: true };
+    all[count] = all[i];
+    count += 1;
+  }
+  return { sequences: all, count, isCut: end !== Number.POSITIVE_INFINITY };
+}
+
+const NOTHING = new Float64Array(0);

@@ -1,0 +1,190 @@
+import type { GroupLog } from '../../../journal/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import { buildPublish, rewritePublish, rewrittenLength } from '../../../wire/frame/build-frame.js';
+import { PUBLISH_DUPLICATE } from '../../../wire/frame/constants.js';
+import { frameLength, packetIdOf, topicBytesOf } from '../../../wire/frame/frame.js';
+import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
+import { WireWriter } from '../../../wire/writer.js';
+import { afterHomeHasAnswered } from '../../core/peers/round-trip.js';
+import { CAUSE, type Cause } from '../cause.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
+import type { ShardContext } from '../context.js';
+import { findRepeated } from '../cursors/repeated-ids.js';
+import { throttleByJournal } from '../flow/throttle.js';
+import { originFor } from '../intake/frame-checks.js';
+import { intakeOn } from '../intake/ports.js';
+import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
+import { APPENDED } from '../publish/appended.js';
+import { isHeld, openLine, releaseLine } from '../publish/held-runs.js';
+import { groupOfTopic } from '../publish/publish-in-group.js';
+import { finish } from '../publish/settle.js';
+import { rightsOf } from '../sessions/rights.js';
+import { dueMsOf, parseDelayed } from './delayed-topic.js';
+import { DELAY, DELAY_ONCE, DELAY_WILL, type DelayRequest } from './serve-delay.js';
+
+const view = new PublishView();
+const NOTHING = new Uint8Array(0);
+
+/**
+ * The run in `context.run`, of a client of this shard, to a topic with DELAYED_PREFIX: acknowledged when the shard of the inner topic's log has it.
+ * @returns why nothing of it was taken; CAUSE.none: it was.
+ */
+export function delayRun(context: ShardContext, connection: TopicConnection, session: Session, name: string): Cause {
+  const { run } = context;
+  const delayed = parseDelayed(name);
+  if (delayed === null) return CAUSE.topicInvalid;
+  const rights = rightsOf(context, session);
+  if (!rights.isUnlimited && !rights.mayPublish(delayed.topic, run.qos, run.retain === 1)) return CAUSE.notAuthorized;
+  const dueMs = dueMsOf(delayed.when, context.nowMs);
+  if (dueMs - context.nowMs > context.limits.delayedMaxMs) return CAUSE.topicInvalid;
+  const { bytes, offset, count } = run;
+  let position = offset;
+  for (let i = 0; i < count; i += 1) {
+    const length = frameLength(bytes, position);
+    takeFrame(context, connection, session, delayed.topic, dueMs, position, length);
+    position += length;
+  }
+  if (context.journal.pendingBytes > context.limits.journalPendingBytesMax) throttleByJournal(context, connection);
+  return CAUSE.none;
+}
+
+function takeFrame(
+  context: ShardContext,
+  connection: TopicConnection,
+  session: Session,
+  topic: string,
+  dueMs: number,
+  offset: number,
+  length: number,
+): void {
+  const { bytes, qos, version } = context.run;
+  const { durable } = session;
+  const packetId = qos === 2 ? packetIdOf(bytes, offset) : 0;
+  // The owner of the log knows what it has of a session that outlives its connection; of others we know it ourselves (§4.3.3).
+  const isKnown = qos === 2 && !session.openReceived().add(packetId);
+  if (isKnown && durable === null) {
+    acknowledgeRepeated(context, connection, session, offset, length);
+    return;
+  }
+  const frame = withTopic(bytes, offset, length, version, topic);
+  const group = groupOfTopic(context, session.tenant, topicBytesOf(frame, 0));
+  const pending = qos === 0 ? null : line(context, connection, session, offset, length);
+  if (group === null) {
+    onAnswer(context, pending, CAUSE.notStored);
+    return;
+  }
+  const isRepeated = isKnown || (bytes[offset] & PUBLISH_DUPLICATE) !== 0;
+  if (qos === 2) durable?.noteReceived(packetId, group, isRepeated);
+  const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
+  const origin = originFor(intakeOn(context).optionsOf(session.tenant, topic), session);
+  const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid, origin };
+  const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
+  const ask = (): void => {
+    const { peers } = context;
+    const isRepeatable = kind === DELAY || !peers.isReachable(group);
+    const onRefusal = (refusal: Cause | null): void => {
+      if (refusal === null && isRepeatable && peers.isClustered && connection.phase === 'connected') askIfStillHeld();
+      else onAnswer(context, pending, refusal ?? CAUSE.notStored);
+    };
+    peers.ask(kind, group, request, onRefusal, () => isRepeatable && !peers.isClustered);
+  };
+  const askIfStillHeld = (): void => {
+    let hasAnswer = false;
+    const maybeRelease = (): boolean => {
+      if (!hasAnswer) return false;
+      if (connection.phase === 'connected') ask();
+      else onAnswer(context, pending, CAUSE.notStored);
+      return true;
+    };
+    openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
+    afterHomeHasAnswered(context.peers, session.holding?.home, () => {
+      hasAnswer = true;
+      releaseLine(context, connection);
+    });
+  };
+  const mayBeStored = uid !== 0 && isRepeated;
+  if (!mayBeStored && !isHeld(context, connection)) {
+    ask();
+    return;
+  }
+  // It waits in the connection's line, so that later messages cannot overtake one that is being looked for.
+  let isStored = mayBeStored ? null : false;
+  const maybeRelease = (): boolean => {
+    if (isStored === null) return false;
+    if (isStored) onAnswer(context, pending, CAUSE.none);
+    else if (uid === 0 || connection.phase === 'connected') ask();
+    else onAnswer(context, pending, CAUSE.notStored); // The client sends it again, and may have finished it on another connection by now.
+    return true;
+  };
+  openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
+  if (!mayBeStored) return;
+  // A change of streams may have moved the topic since the first try.
+  findRepeated(context, uid, packetId, (isFound) => {
+    isStored = isFound;
+    releaseLine(context, connection);
+  });
+}
+
+/**
+ * Sends a will to a topic with DELAYED_PREFIX through the outbox of `home`.
+ * @param publisher its client identifier.
+ */
+export function delayWill(
+  context: ShardContext,
+  home: GroupLog,
+  tenant: string,
+  publisher: string,
+  name: string,
+  frame: Uint8Array,
+  origin: Uint8Array | null,
+): void {
+  const delayed = parseDelayed(name);
+  const group = delayed === null ? null : groupOfTopic(context, tenant, new TextEncoder().encode(delayed.topic));
+  if (delayed === null || group === null) {
+    context.counts[DROP.notStored] += 1;
+    return;
+  }
+  const dueMs = Math.min(dueMsOf(delayed.when, context.nowMs), context.nowMs + context.limits.delayedMaxMs);
+  const message = [tenant, publisher, dueMs, withTopic(frame, 0, frame.length, 5, delayed.topic)] as const;
+  context.outbox.send(home, group, DELAY_WILL, origin === null ? message : [...message, origin]);
+}
+
+function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4 | 5, topic: string): Uint8Array {
+  decodePublishProperties(bytes, offset, length, version, view);
+  const topicBytes = new TextEncoder().encode(topic);
+  if (version === 4) {
+    const { qos, isRetained, isDuplicate, packetId, payloadOffset, payloadLength } = view;
+    const payload = bytes.subarray(payloadOffset, payloadOffset + payloadLength);
+    return buildPublish({ version, topic: topicBytes, qos, isRetained, isDuplicate, packetId, properties: NOTHING, payload });
+  }
+  const writer = new WireWriter(new Uint8Array(rewrittenLength(view, topicBytes.length)));
+  rewritePublish(writer, bytes, view, topicBytes);
+  return writer.bytes;
+}
+
+/** The acknowledgement takes its place in the line of the connection. */
+function line(context: ShardContext, connection: TopicConnection, session: Session, offset: number, length: number): PendingRun {
+  const { qos } = context.run;
+  const pending = context.pending.take();
+  stage(context, pending, offset, length, 1);
+  pending.connection = connection;
+  pending.session = session;
+  pending.ackQos = qos;
+  pending.waits = 1;
+  pending.users = 2; // The line, and the question.
+  connection.unacknowledged.push(pending);
+  if (qos === 2) session.pendingQos2 += 1;
+  return pending;
+}
+
+/** @param pending null for QoS 0. */
+function onAnswer(context: ShardContext, pending: PendingRun | null, refusal: Cause): void {
+  if (pending === null) {
+    if (refusal !== CAUSE.none) context.counts[DROP.notStored] += 1;
+    return;
+  }
+  pending.refusal = refusal;
+  finish(context, pending, refusal === CAUSE.none ? APPENDED.durable : APPENDED.failed);
+}

@@ -1,0 +1,73 @@
+import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import type { Call } from '../../core/peers/ports.js';
+import type { ShardContext } from '../context.js';
+import { filterRows, isFilterRowSaved } from './filter-rows.js';
+import {
+  LIST_WATCHED,
+  PAGE_CHARACTERS_MAX,
+  PAGE_FILTERS_MAX,
+  UNWATCH,
+  WATCH,
+  type Watch,
+  type Watched,
+  type WatchedPage,
+} from './watch-requests.js';
+
+/** Has the groups of this shard answer the requests of homes. Called once, before the shard starts. */
+export function serveWatches(context: ShardContext): void {
+  const { peers, leadership, broker, nowMs: leadBeganMs } = context;
+  leadership.add((log) => {
+    broker.filters.indexed.load(log);
+    return { end: () => {} };
+  });
+  peers.serve(WATCH, (request, call) => {
+    if (request.awaitsUploads === true) context.direct.whenPassed(() => onWatch(context, request, call, leadBeganMs));
+    else onWatch(context, request, call, leadBeganMs);
+  });
+  peers.serve(UNWATCH, ({ home, filters }, call) => {
+    for (const filter of filters) broker.filters.indexed.unwatch(call.log, filter, home);
+    leadership.whenCommitted(call.log, () => call.answer(true), askedAgain);
+  });
+  peers.serve(LIST_WATCHED, ({ home, skip }, call) => call.answer(pageOf(call.log, home, skip)));
+}
+
+function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Call<Watched>, leadBeganMs: number): void {
+  const { home, filters, formerFilters, queues, awaitsCommit } = request;
+  const { indexed } = broker.filters;
+  const { log } = call;
+  const kept = formerFilters.filter((filter) => indexed.has(log, filter));
+  const watched = [...filters, ...kept];
+  for (const filter of watched) indexed.watch(log, filter, home);
+  for (const [key, group] of queues) broker.queues.extend(key, group);
+  const logs = indexed.withSibling(log);
+  const positions = logs.map(({ id, nextSequence }) => [id, nextSequence] as const);
+  if (!awaitsCommit) {
+    const isCommitted = queues.length === 0 && watched.every((filter) => isFilterRowSaved(log, filter));
+    call.answer({ positions, kept, isCommitted, leadBeganMs });
+    return;
+  }
+  let open = logs.length;
+  const settle = (): void => {
+    open -= 1;
+    if (open === 0) call.answer({ positions, kept, isCommitted: true, leadBeganMs });
+  };
+  // Only the loss of the group on disk repeats the request. Nothing of its sibling is promised to last.
+  for (const one of logs) leadership.whenCommitted(one, settle, one === log ? askedAgain : settle);
+}
+
+function pageOf(log: GroupLog, home: GroupId, skip: number): WatchedPage {
+  const filters: string[] = [];
+  let characters = 0;
+  let rows = 0;
+  for (const [filter, homes] of filterRows(log, skip)) {
+    if (filters.length === PAGE_FILTERS_MAX || characters >= PAGE_CHARACTERS_MAX) return { filters, next: skip + rows };
+    rows += 1;
+    if (!homes.includes(home)) continue;
+    filters.push(filter);
+    characters += filter.length;
+  }
+  return { filters, next: null };
+}
+
+/** The lead has ended, and its successor gets the request. */
+function askedAgain(): void {}

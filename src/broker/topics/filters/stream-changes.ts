@@ -1,0 +1,200 @@
+import { askAll } from '../../../base/ask-all.js';
+import type { GroupId, GroupLog, Journal } from '../../../journal/ports.js';
+import type { Leads } from '../../core/leadership/ports.js';
+import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
+import type { Homes } from '../homes/ports.js';
+import { DRAIN_PUSHES } from '../pushes/ports.js';
+import type { SharedQueueOwner } from '../shared/ports.js';
+import type { ShardFilters } from './shard-filters.js';
+import { Stalls } from './stalls.js';
+import { WATCH } from './watch-requests.js';
+import type { Watches } from './watches.js';
+
+/** The answer is the revision that the home has prepared: the one that was asked for, or a later one. */
+const PREPARE: RequestKind<{ readonly revision: number }, number> = { name: 'prepare-streams', whenLeadEnds: 'ask-again' };
+
+/* Table `streams` of each home: 'active' -> the revision that every home had prepared, as a big-endian 64-bit float. */
+const TABLE = 'streams';
+const ACTIVE = 'active';
+
+interface Host {
+  readonly broker: { readonly filters: ShardFilters; readonly queues: Pick<SharedQueueOwner, 'missingParts'> };
+  readonly journal: Pick<Journal, 'hasReserve'>;
+  readonly peers: GroupRequests;
+  readonly leadership: Leads;
+  readonly watches: Watches;
+  readonly homes: Pick<Homes, 'whenTold'>;
+  readonly nowMs: number;
+}
+
+/*
+  A stream that is created, changed or deleted exists at once, but topics move to it in two steps:
+
+    prepared   The catalogue has the change. Each shard holds publishes to the topics that move (publish/held-runs.ts), and the old groups
+               take what is already on its way. Each home has its filters and queues watched in the new groups.
+    active     Every home has reported that this is committed, and so are its shard's earlier appends. Then the fronts have delivered
+               those. The shard notes the revision, and the held publishes go to the new groups.
+
+  A shard that starts with another revision than the one it noted does not know which topics move, so all wait. That resumes a change after
+  a crash. It also gives data of format 8 and before its rows before the first append.
+*/
+export class StreamChanges {
+  /** Set once by the engine: a revision has become active, and held publishes may go on. */
+  onActive: () => void = () => {};
+  readonly stalls: Stalls;
+  /** A full disk keeps a change from becoming active, so publishes to moving topics are refused instead of held. */
+  isStalled = false;
+  readonly #context: Host;
+  #hasStarted = false;
+  /** Work that waits until this shard has heard of a revision. */
+  #unheard: { readonly revision: number; readonly run: () => void }[] = [];
+  readonly #awaitingActive: (() => void)[] = [];
+  /** The groups have committed what this shard appended before it heard of this revision, and the reports that wait for that. */
+  #flushedRevision = -1;
+  #unflushed: { readonly revision: number; readonly run: () => void }[] = [];
+  /** The homes that this shard leads. */
+  readonly #homes: readonly GroupLog[];
+
+  constructor(context: Host) {
+    this.#context = context;
+    this.#homes = [...context.leadership.addLasting((log) => log, 'on-disk').values()];
+    this.stalls = new Stalls(context);
+    const { versions } = context.broker.filters;
+    if (this.#homes.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
+    context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
+  }
+
+  /** No start has made any streams active yet, so the data is new or was just converted. */
+  get isFirstStart(): boolean {
+    return this.#homes.every((home) => readActive(home) === null);
+  }
+
+  /** The homes of this shard have opened their rows, and their filters are being watched. */
+  start(): void {
+    const { broker, watches } = this.#context;
+    this.#hasStarted = true;
+    if (!broker.filters.versions.hasActive) this.#extendQueues(() => true);
+    this.#onHeard();
+    this.#activate(() => {
+      broker.filters.indexed.dropUnclaimed();
+      for (const home of this.#homes) for (const group of broker.filters.groupsOnDisk) watches.sweep(home.id, group);
+    });
+  }
+
+  /** The streams have changed, and the homes of this shard are following their topics. */
+  onChange(): void {
+    if (!this.#hasStarted) return;
+    const { versions } = this.#context.broker.filters;
+    this.#extendQueues((filter) => versions.hasNewGroups(filter));
+    this.#onHeard();
+    this.#activate(() => {});
+  }
+
+  /** `done` when no shard publishes by streams that this one does not know. Only a start between the two steps makes it wait. */
+  whenActive(done: () => void): void {
+    if (this.#context.broker.filters.versions.hasActive) done();
+    else this.#awaitingActive.push(done);
+  }
+
+  onTick(): void {
+    this.stalls.onTick();
+  }
+
+  #extendQueues(isMeant: (filter: string) => boolean): void {
+    const { broker, watches } = this.#context;
+    for (const [home, key, group] of broker.queues.missingParts(isMeant)) watches.extendQueue(home, key, group);
+  }
+
+  /** Reports when the home's watches and starts are committed, and the holders of its sessions know the starts. */
+  #report(home: GroupLog, answer: (revision: number) => void): void {
+    const { broker, watches, homes, leadership } = this.#context;
+    const { revision } = broker.filters.versions;
+    // After a lost commit the request comes again.
+    const commit = (): void =>
+      leadership.whenCommitted(
+        home,
+        () => answer(revision),
+        () => {},
+      );
+    this.#whenFlushed(revision, () => watches.whenAllCommitted(() => homes.whenTold(home, commit)));
+  }
+
+  /** Makes the latest revision active when the homes have prepared it, and subscribers have what was appended before. */
+  #activate(done: () => void): void {
+    const { broker, peers } = this.#context;
+    const { versions } = broker.filters;
+    const { revision } = versions;
+    const endWait = this.stalls.wait(() => {
+      this.isStalled = true;
+    });
+    const activate = (): void => {
+      endWait();
+      if (versions.activate(revision)) {
+        if (versions.isSettled) this.isStalled = false;
+        for (const home of this.#homes) writeActive(home, revision);
+        this.onActive();
+        for (const run of this.#awaitingActive.splice(0)) run();
+      }
+      done();
+    };
+    const drain = (): void => askAll(peers.leaders, (leader, settle) => peers.ask(DRAIN_PUSHES, leader, null, settle), activate);
+    this.#flush(revision);
+    this.#askHomes(() => this.#whenFlushed(revision, drain));
+  }
+
+  #flush(revision: number): void {
+    const { broker, peers } = this.#context;
+    const { groupsOnDisk } = broker.filters;
+    const onFlushed = (): void => {
+      this.#flushedRevision = Math.max(this.#flushedRevision, revision);
+      for (const waiting of this.#unflushed.splice(0)) this.#whenFlushed(waiting.revision, waiting.run);
+    };
+    const nothing = { home: 0, filters: [], formerFilters: [], queues: [], awaitsCommit: true, awaitsUploads: true };
+    askAll(groupsOnDisk, (group, settle) => peers.ask(WATCH, group, nothing, settle), onFlushed);
+  }
+
+  #whenFlushed(revision: number, run: () => void): void {
+    if (this.#flushedRevision >= revision) run();
+    else this.#unflushed.push({ revision, run });
+  }
+
+  #askHomes(done: () => void): void {
+    const { broker, peers } = this.#context;
+    const { versions, groupsOnDisk: homes } = broker.filters;
+    const { revision } = versions;
+    let open = homes.length;
+    let latest = revision;
+    const ask = (home: GroupId): number =>
+      peers.ask(PREPARE, home, { revision }, (prepared) => {
+        latest = Math.max(latest, prepared ?? revision);
+        open -= 1;
+        // A home that began with a later revision has never prepared ours. What differs between the two must count as moving first.
+        if (open === 0) this.#whenHeard(latest, done);
+      });
+    if (open === 0) done();
+    for (const home of homes) ask(home);
+  }
+
+  #whenHeard(revision: number, run: () => void): void {
+    if (this.#hasStarted && this.#context.broker.filters.versions.revision >= revision) run();
+    else this.#unheard.push({ revision, run });
+  }
+
+  #onHeard(): void {
+    const waiting = this.#unheard;
+    this.#unheard = [];
+    for (const { revision, run } of waiting) this.#whenHeard(revision, run);
+  }
+}
+
+function readActive(home: GroupLog): number | null {
+  const value = home.table(TABLE).get(ACTIVE);
+  return value?.length === Float64Array.BYTES_PER_ELEMENT ? Buffer.from(value).readDoubleBE() : null;
+}
+
+function writeActive(home: GroupLog, revision: number): void {
+  if (readActive(home) === revision) return;
+  const value = Buffer.alloc(Float64Array.BYTES_PER_ELEMENT);
+  value.writeDoubleBE(revision);
+  home.table(TABLE).put(ACTIVE, value);
+}

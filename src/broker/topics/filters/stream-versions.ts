@@ -1,0 +1,109 @@
+import type { GroupId, StreamId } from '../../../journal/ports.js';
+import type { LogTarget } from '../../core/model.js';
+import type { StreamResolver } from '../streams/stream-resolver.js';
+
+/** Each version keeps the streams' lookup tables alive. Beyond this limit the older ones are forgotten, and every topic counts as moving. */
+const VERSIONS_MAX = 64;
+const WILDCARD = /[+#]/;
+const NO_GROUPS: readonly GroupId[] = [];
+
+/** The log groups with records, on all shards. */
+export interface RecordGroups {
+  readonly onDisk: readonly GroupId[];
+  /** The groups on disk and their siblings in memory. */
+  readonly all: readonly GroupId[];
+}
+
+interface Version {
+  /** The catalogue's revision of the last change of a stream. */
+  readonly revision: number;
+  readonly streams: StreamResolver;
+}
+
+/**
+ * The versions of the streams that some shard may still publish by, from the active one to the latest. A topic is moving while they
+ * disagree on its partition. stream-changes.ts says when a version becomes active.
+ */
+export class StreamVersions {
+  readonly resolver: StreamResolver;
+  readonly #groups: RecordGroups;
+  /** Oldest first, and never empty. */
+  #versions: Version[];
+  #hasActive = false;
+
+  constructor(resolver: StreamResolver, revision: number, groups: RecordGroups) {
+    this.resolver = resolver;
+    this.#groups = groups;
+    this.#versions = [{ revision, streams: resolver.snapshot() }];
+  }
+
+  get revision(): number {
+    return this.#latest.revision;
+  }
+
+  /** False after a start between the two steps of a change: the active version is older than all that this shard knows. */
+  get hasActive(): boolean {
+    return this.#hasActive;
+  }
+
+  /** No topic is moving. */
+  get isSettled(): boolean {
+    return this.#hasActive && this.#versions.length === 1;
+  }
+
+  /** The resolver has been updated. */
+  add(revision: number): void {
+    this.#versions.push({ revision, streams: this.resolver.snapshot() });
+    if (this.#versions.length <= VERSIONS_MAX) return;
+    this.#versions = this.#versions.slice(-2);
+    this.#hasActive = false;
+  }
+
+  /** Forgets the versions before this one. @returns false if it is forgotten itself. */
+  activate(revision: number): boolean {
+    const at = this.#versions.findLastIndex((version) => version.revision === revision);
+    if (at < 0) return false;
+    this.#versions = this.#versions.slice(at);
+    this.#hasActive = true;
+    return true;
+  }
+
+  /** @param log the topic's log by the latest version. */
+  isMoving(routing: string, log: LogTarget): boolean {
+    if (!this.#hasActive) return true;
+    for (let at = 0; at < this.#versions.length - 1; at += 1) {
+      const before = this.#versions[at].streams.resolve(routing);
+      if (before?.stream !== log.stream || before.partition !== log.partition) return true;
+    }
+    return false;
+  }
+
+  /** The log for a late append, whose publisher knew older streams. Null if its stream has been deleted. */
+  lateLog(routing: string, stream: StreamId, partition: number): LogTarget | null {
+    return this.resolver.resolveIn(routing, stream, partition);
+  }
+
+  /** The groups that may get messages for a filter, by any version. */
+  groupsOf(filter: string): readonly GroupId[] {
+    if (this.#versions.length === 1) return this.#groupsBy(this.#latest, filter);
+    return [...new Set(this.#versions.flatMap((version) => this.#groupsBy(version, filter)))];
+  }
+
+  /** Whether the latest version sends messages for the filter to a group that the version before it did not. */
+  hasNewGroups(filter: string): boolean {
+    const previous = this.#versions.at(-2);
+    if (previous === undefined) return false;
+    const [before, now] = [this.#groupsBy(previous, filter), this.#groupsBy(this.#latest, filter)];
+    return now !== before && now.some((group) => !before.includes(group));
+  }
+
+  get #latest(): Version {
+    return this.#versions[this.#versions.length - 1];
+  }
+
+  #groupsBy({ streams }: Version, filter: string): readonly GroupId[] {
+    if (WILDCARD.test(filter)) return streams.hasMemoryStreams ? this.#groups.all : this.#groups.onDisk;
+    const log = streams.resolve(filter);
+    return log === null ? NO_GROUPS : [log.group];
+  }
+}

@@ -1,0 +1,223 @@
+import type { Call, Front, FrontRequests } from '../../core/peers/ports.js';
+import type { HomeRows } from './home-rows.js';
+import { REFUSED } from './ports.js';
+import { type Claim, type Grant, type Hold, RESTORE, REVOKE, type ReportedHold, SURRENDER } from './requests.js';
+
+/** A holder that has not surrendered a session by then loses it. */
+const SURRENDER_MS_MAX = 10_000;
+/** Epochs follow the clock, so that a new leader does not repeat those that its predecessor had not stored. */
+const EPOCHS_PER_MS = 1000;
+
+export interface HoldersParts {
+  readonly rows: Pick<HomeRows, 'has' | 'read' | 'holderOf'>;
+  readonly fronts: FrontRequests;
+  nowMs(): number;
+  later(run: () => void): void;
+  /** Calls back when no will of the session is on its way to its log, which may be at once. */
+  whenWillsArrived(key: string, done: () => void): void;
+}
+
+interface Holder {
+  readonly front: Front;
+  readonly epoch: number;
+  /** Only the rows name this holder, and its report has not come. */
+  isPresumed: boolean;
+}
+
+interface WaitingClaim {
+  readonly claim: Claim;
+  readonly call: Pick<Call<Grant | typeof REFUSED>, 'from' | 'isOpen' | 'answer'>;
+}
+
+interface Asked {
+  readonly untilMs: number;
+  readonly giveUp: () => void;
+}
+
+/**
+ * Who holds the sessions of one home, and who is next. Claims of one key are served one after another. Like interest, this is knowledge about
+ * living fronts and not a copy of rows, so it outlives a lost commit. A clean session without a will is known only here.
+ */
+export class Holders {
+  readonly #parts: HoldersParts;
+  readonly #holders = new Map<string, Holder>();
+  /** The first claim of each list is being served. */
+  readonly #claims = new Map<string, WaitingClaim[]>();
+  /** Their rows stay on the disk until their client opens a new persistent session. */
+  readonly #unreadable = new Set<string>();
+  /** Unanswered surrenders, oldest first. */
+  readonly #asked = new Set<Asked>();
+  #epoch = 0;
+
+  constructor(parts: HoldersParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * The lead begins. Sessions whose holder cannot be alive are restored at once.
+   * @param mayBeAlive whether a front may have outlived the previous leader.
+   */
+  start(keys: readonly string[], mayBeAlive: (front: Front) => boolean): void {
+    const orphans: string[] = [];
+    for (const key of keys) {
+      const [front, epoch] = this.#parts.rows.holderOf(key) ?? [null, 0];
+      this.#epoch = Math.max(this.#epoch, epoch);
+      if (front !== null && mayBeAlive(front)) this.#holders.set(key, { front, epoch, isPresumed: true });
+      else orphans.push(key);
+    }
+    for (const key of orphans) this.#restore(key);
+  }
+
+  frontOf(key: string): Front | undefined {
+    return this.#holders.get(key)?.front;
+  }
+
+  isCurrent(front: Front, { key, epoch }: Hold): boolean {
+    const holder = this.#holders.get(key);
+    return holder !== undefined && holder.front === front && holder.epoch === epoch;
+  }
+
+  claim(claim: Claim, call: WaitingClaim['call']): void {
+    const waiting = this.#claims.get(claim.key);
+    if (waiting !== undefined) {
+      waiting.push({ claim, call });
+      return;
+    }
+    const first: WaitingClaim = { claim, call };
+    this.#claims.set(claim.key, [first]);
+    this.#serve(first);
+  }
+
+  /** The holder has given the session up. If it has rows and no claimant takes it, it is restored here. */
+  release(front: Front, hold: Hold): void {
+    if (!this.isCurrent(front, hold)) return;
+    this.#holders.delete(hold.key);
+    if (!this.#claims.has(hold.key)) this.#restore(hold.key);
+  }
+
+  /** The session has new rows. */
+  onSaved(key: string): void {
+    this.#unreadable.delete(key);
+  }
+
+  /** A front tells this new leader what it holds. Where the rows or a later claim say otherwise, they count. */
+  onReport(front: Front, holds: readonly ReportedHold[]): void {
+    const { rows, fronts } = this.#parts;
+    for (const hold of holds) {
+      const { key, epoch } = hold;
+      this.#epoch = Math.max(this.#epoch, epoch);
+      const isFree = !this.#holders.has(key) && (rows.has(key) ? this.#unreadable.has(key) : !hold.wasStored);
+      if (isFree) this.#holders.set(key, { front, epoch, isPresumed: false });
+      const holder = this.#holders.get(key);
+      if (holder !== undefined && this.isCurrent(front, hold)) holder.isPresumed = false;
+      else fronts.askFront(REVOKE, front, { key, epoch, isTakenBack: holder === undefined || holder.front === fronts.self });
+    }
+    if (holds.length === 0) this.#takeBack((holder) => holder.front === front && holder.isPresumed);
+  }
+
+  onFrontLost(front: Front): void {
+    this.#takeBack((holder) => holder.front === front);
+  }
+
+  onTick(nowMs: number): void {
+    for (const asked of this.#asked) {
+      if (nowMs < asked.untilMs) return;
+      this.#asked.delete(asked);
+      asked.giveUp();
+    }
+  }
+
+  #takeBack(isMeant: (holder: Holder) => boolean): void {
+    const keys: string[] = [];
+    for (const [key, holder] of this.#holders) if (isMeant(holder)) keys.push(key);
+    for (const key of keys) {
+      this.#holders.delete(key);
+      this.#restore(key);
+    }
+  }
+
+  #serve(waiting: WaitingClaim): void {
+    const { key } = waiting.claim;
+    // The holder judges a claim and knows the form of a session, so even a session that is about to end is restored first.
+    if (!this.#holders.has(key)) this.#restore(key);
+    const holder = this.#holders.get(key);
+    if (!waiting.call.isOpen) this.#next(key);
+    else if (holder !== undefined) this.#askHolder(waiting, holder);
+    else this.#grant(waiting, null, null);
+  }
+
+  #askHolder(waiting: WaitingClaim, holder: Holder): void {
+    const { fronts, nowMs } = this.#parts;
+    const { claim, call } = waiting;
+    const { key } = claim;
+    const { front, epoch } = holder;
+    const forget = (): void => {
+      if (this.#holders.get(key) === holder) this.#holders.delete(key);
+    };
+    const giveUp = (): void => {
+      forget();
+      fronts.askFront(REVOKE, front, { key, epoch, isTakenBack: false });
+      this.#serve(waiting);
+    };
+    const asked: Asked = { untilMs: nowMs() + SURRENDER_MS_MAX, giveUp };
+    this.#asked.add(asked);
+    fronts.askFront(SURRENDER, front, { ...claim, epoch, isOwn: front === call.from }, (outcome) => {
+      if (!this.#asked.delete(asked)) return;
+      if (outcome === REFUSED) {
+        call.answer(REFUSED);
+        this.#next(key);
+      } else if (outcome === 'kept') this.#grant(waiting, holder, null);
+      else {
+        forget();
+        if (outcome === null || outcome === 'gone') this.#serve(waiting);
+        else this.#grant(waiting, null, outcome);
+      }
+    });
+  }
+
+  /** What the client publishes next must not overtake the will of its earlier connection, so the grant waits for that. */
+  #grant(waiting: WaitingClaim, kept: Holder | null, state: Uint8Array | null): void {
+    const { claim, call } = waiting;
+    const { key } = claim;
+    this.#parts.whenWillsArrived(key, () => {
+      // A report or the death of a front may have changed things meanwhile.
+      const isOutdated = (this.#holders.get(key) ?? null) !== kept;
+      if (isOutdated || !call.isOpen) {
+        this.#serve(waiting);
+        return;
+      }
+      const { epoch } = kept ?? this.#hold(key, call.from);
+      call.answer({ epoch, isKept: kept !== null, state });
+      this.#next(key);
+    });
+  }
+
+  #next(key: string): void {
+    const waiting = this.#claims.get(key) ?? [];
+    waiting.shift();
+    if (waiting.length > 0) this.#parts.later(() => this.#serve(waiting[0]));
+    else {
+      this.#claims.delete(key);
+      if (!this.#holders.has(key)) this.#restore(key);
+    }
+  }
+
+  #restore(key: string): void {
+    const { rows, fronts } = this.#parts;
+    const stored = this.#unreadable.has(key) ? null : rows.read(key);
+    if (stored === null) return;
+    const holder = this.#hold(key, fronts.self);
+    fronts.askFront(RESTORE, fronts.self, { key, epoch: holder.epoch, ...stored }, (isRestored) => {
+      if (isRestored === true) return;
+      this.#unreadable.add(key);
+      if (this.#holders.get(key) === holder) this.#holders.delete(key);
+    });
+  }
+
+  #hold(key: string, front: Front): Holder {
+    this.#epoch = Math.max(this.#epoch + 1, Math.floor(this.#parts.nowMs()) * EPOCHS_PER_MS);
+    const holder: Holder = { front, epoch: this.#epoch, isPresumed: false };
+    this.#holders.set(key, holder);
+    return holder;
+  }
+}

@@ -1,0 +1,17 @@
+import type { LogTarget, ShardId } from '../../core/model.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
+import type { Appended } from '../publish/appended.js';
+
+/** The way of runs into the log groups that other shards lead. */
+export interface AppendLink {
+  send(pending: PendingRun, target: LogTarget): void;
+  onAnswer(ticket: number, outcome: Appended): void;
+  onShardReplaced(shard: ShardId): void;
+}
+
+/** Holds publishers back while the link to a shard is congested. */
+export interface LinkThrottle {
+  hold(connection: TopicConnection, shard: ShardId): void;
+  release(shard: ShardId): void;
+}

@@ -1,0 +1,278 @@
+import type { Appended } from './publish/appended.js';
+
+/*
+  What the protocols and the runtime see of the broker. One broker per shard; it is called on its shard's thread only.
+
+  S is the protocol's subscriber (for MQTT: the session). The broker compares it by identity and reads nothing of it.
+  A `done` may be called before the call returns.
+*/
+
+import type { GroupPositions, HeldSubscription, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from '../core/model.js';
+import type { PeerRequestMessage } from '../core/peers/ports.js';
+import type { ShardFilters } from './filters/shard-filters.js';
+import type { PeerMessage } from './peer-messages.js';
+import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
+import type { SharedChoice, SharedPolicy, SharedQueueOwner } from './shared/ports.js';
+
+/**
+ * A shared subscription (MQTT 5 §4.8.2) that matches a topic: each message goes to one member, wherever that is. The choice is made where
+ * the message is published, without asking anybody.
+ */
+export interface SharedGroup<S> {
+  /** The subscription's filter, `$share/...` included. */
+  readonly key: string;
+  readonly policy: SharedPolicy;
+  /** On this shard. */
+  readonly members: readonly Receiver<S>[];
+  /** Who gets the next message: an index of `members`, or ~shard (negative) if it is for a member there, which that shard picks. */
+  next(choice: SharedChoice<S>): number;
+  /** What `shard` calls this group. */
+  numberOn(shard: ShardId): number;
+}
+
+/** Who wants the messages of a topic. It depends only on the filters that match. */
+export interface Audience<S> extends Pick<Route<S>, 'receivers' | 'shards' | 'shared'> {
+  /** The matching filters that some log group of this shard may index. */
+  readonly indexed: readonly string[];
+  /** A log group may index the topic although `indexed` does not show it. */
+  readonly mayBeIndexed: boolean;
+  /** Most of the shards that want the topic have announced that its receivers lag (routes/lagging-receivers.ts). */
+  readonly isLagging: boolean;
+}
+
+/** Where the messages of one topic go at the moment. Routes are not kept: the publish path uses plans (routes/plans.ts). */
+export interface Route<S> {
+  /** The routing name (tenant-names.ts), the topic as clients of the tenant know it, and the tenant. */
+  readonly routing: string;
+  readonly topic: string;
+  readonly tenant: string;
+  /** On this shard. */
+  readonly receivers: readonly Receiver<S>[];
+  /** Other shards with at least one matching subscription, ascending. */
+  readonly shards: readonly ShardId[];
+  /** Each of them gets one copy of every message; their members are not in `receivers` and `shards`. */
+  readonly shared: readonly SharedGroup<S>[];
+  /** It is certain that nobody of this node has a matching subscription. */
+  readonly isUnheard: boolean;
+  /** A persistent session or a shared queue may read the topic by an index. The leader of its log knows exactly: see `durable`. */
+  readonly isIndexed: boolean;
+  /** A change of streams moves the topic to `log`, whose group may lack filters yet. Nothing may be appended there until that is over. */
+  readonly isMoving: boolean;
+  /** Null: messages of this topic are only passed on. */
+  readonly log: LogTarget | null;
+  /** Durable filters that match, if the log is of this shard: their indexes get every record. */
+  readonly durable: readonly string[];
+}
+
+export interface Broker<S> {
+  readonly shard: ShardId;
+  /** See `PeerLinks`. */
+  readonly members: readonly ShardId[];
+  /** Random for each process, so that clients cannot choose names that collide in a hash table. */
+  readonly hashSeed: number;
+  /** Reports that the audience of a filter has changed. `exists` is false when nothing refers to the filter any more. */
+  onFilterChanged: (filter: string, exists: boolean) => void;
+  /** Reports that any audience may have changed. */
+  onAllFiltersChanged: () => void;
+  audienceOf(routing: string): Audience<S>;
+  /** Tells the other shards all filters whose receivers lag here. */
+  tellLagging(filters: readonly string[]): void;
+  /** Reports that some filter lags no longer on another shard. */
+  onLagEased: () => void;
+  /** Whether somebody on any shard subscribes to it now. */
+  isHeard(routing: string): boolean;
+  /** Works out the route of a routing name without using a plan. */
+  compileRoute(routing: string): Route<S>;
+  /** Whose turn it is in a group of this shard, for a message that another shard sent to it by its number. Null if the last member left meanwhile. */
+  sharedMember(group: number, choice: SharedChoice<S>): Receiver<S> | null;
+  /** Tells the other shards how busy the members of shared subscriptions are here. Every tick. */
+  tellSharedLoads(choice: SharedChoice<S>): void;
+  /** Adds or replaces subscriptions; `done` when every shard routes by them. Filters were checked by the protocol. Results in order of the requests. */
+  subscribe(subscriber: S, requests: readonly SubscribeRequest[], done: (results: readonly SubscribeResult[]) => void): void;
+  /** Which of the filters existed. Takes effect at once. */
+  unsubscribe(subscriber: S, filters: readonly string[]): readonly boolean[];
+  /** Takes away everything a subscriber had: its session ended or moved. */
+  forget(subscriber: S): void;
+  subscriptionsOf(subscriber: S): readonly SubscribeRequest[];
+  /** How a subscriber gets the messages of a routing name by those of its subscriptions that are meant; null: not at all. Routes say it of all. */
+  receiverOf(subscriber: S, routing: string, isMeant: (subscription: HeldSubscription) => boolean): Receiver<S> | null;
+  /** No subscription of this shard has a later `sinceMs`. */
+  readonly latestSubscribedMs: number;
+  /** Set once by the engine: so many subscriptions of the filter were added, or taken away. */
+  onSubscribed: (filter: string, amount: number) => void;
+  /** The retained messages of the groups that this shard leads. They are written by retained/retain.ts. */
+  readonly retained: RetainedMessages;
+  /** The first page of those that match a filter, and the places of the rest. */
+  firstRetained(filter: string): RetainedFound;
+  /** The tenant was deleted: its retained messages go, of this shard. */
+  forgetTenant(tenant: string): void;
+  /** Tells every shard that it has heard all subscriptions that this shard has from before its start. */
+  endAnnouncements(): void;
+  /** Filters of sessions that outlive their connection. */
+  readonly filters: ShardFilters;
+  /** False while the successor of a dead shard has not heard what the clients of the others subscribe to. What it publishes would miss them. */
+  readonly knowsLiveInterest: boolean;
+  /** Shared subscriptions whose messages are kept, where this shard has the logs. */
+  readonly queues: SharedQueueOwner;
+  /** Set once by the engine. */
+  onRequestMessage: (from: ShardId, message: PeerRequestMessage) => void;
+  /** To a peer, or to this shard itself: then it is handled before the call returns. */
+  sendRequestMessage(to: ShardId, message: PeerRequestMessage): void;
+  /** Whether anybody on the node may be subscribed to anything, or have been before a restart. */
+  readonly hasSubscribers: boolean;
+  /** Counts for status pages. */
+  readonly subscriptionCount: number;
+  readonly retainedCount: number;
+  retainedBytesOf(tenant: string): number;
+  /** Expires retained messages and unwanted queues. */
+  onTick(nowMs: number): void;
+}
+
+/** Filters of a session, and from where on in groups where it is still before that. */
+export type FilterPositions = readonly (readonly [filter: string, since: GroupPositions])[];
+
+/** How a broker reaches the other shards. First in, first out per peer. */
+export interface PeerLinks {
+  readonly self: ShardId;
+  /**
+   * The shards that exist now, ascending, including this one. It is a new array after each change. In a cluster, all lanes are always
+   * members, and a front is one while it is linked (base/shard-numbers.ts).
+   */
+  readonly members: readonly ShardId[];
+  /** The number of shards that lead log groups. Limits such as those of retained messages are shared among them. */
+  readonly shardCount: number;
+  /** What is sent to a shard that is not linked is dropped. */
+  send(to: ShardId, message: PeerMessage): void;
+  /** Set once by the broker. */
+  onMessage: (from: ShardId, message: PeerMessage) => void;
+  /**
+   * Everything that the peer knew of this shard is lost, and nothing that it sent before arrives any more. If it is a member, a link to it
+   * begins: it may be a successor, or the same shard after a broken link. Otherwise it has gone. Set once by the broker.
+   */
+  onPeerReplaced: (peer: ShardId) => void;
+}
+
+/** A run is for the receivers of its topic, not for a shared group. */
+export const NO_GROUP = 0;
+
+/** No connection of the shard that is meant. */
+export const NO_PUBLISHER = -1;
+/** The records are in no log. */
+export const NOT_LOGGED = -1;
+
+/** A run of PUBLISH frames on its way to a shard that has receivers. One object serves all runs of a shard: it is good during the call. */
+export interface ForwardedRun {
+  /** Whose topic it is: the number of the tenant's catch-all stream. */
+  tenant: number;
+  /** NO_GROUP for the receivers of the topic, else only for a member of that shared group of the receiving shard. */
+  sharedGroup: number;
+  /** The sender's number of the topic. Only nodes of version 0.9 read it, to cache their routes; outside a cluster it is 0. */
+  topic: number;
+  generation: number;
+  version: 4 | 5;
+  count: number;
+  /** The connection of the receiving shard that published it, for No Local; NO_PUBLISHER if it was none of that shard. */
+  publisher: number;
+  /** Of the publisher's client identifier (`SharedChoice`); 0 if nobody asked. */
+  publisherHash: number;
+  /** Where the records are: the group, and the sequence of the first. NOT_LOGGED and 0 if nowhere. */
+  logGroup: number;
+  sequence: number;
+  /** When it came, by the clock that all shards share (base/arrival-clock.ts); 0 if it did not pass a log group. */
+  orderUs: number;
+  /** The frames. `space` is the receiver's number of the memory; the sender leaves it alone. */
+  space: number;
+  bytes: Uint8Array;
+  offset: number;
+  length: number;
+}
+
+/** A run of PUBLISH frames on its way to the shard that owns the partition they go to. Likewise one object for all. */
+export interface AppendRequest {
+  /** The sender's; comes back with the answer. */
+  ticket: number;
+  /** As in ForwardedRun. */
+  tenant: number;
+  version: 4 | 5;
+  count: number;
+  /** The sender's connection. */
+  publisher: number;
+  publisherHash: number;
+  stream: number;
+  partition: number;
+  /** Of QoS 2 runs of a durable session: its number, by which repetitions are known. 0 else. */
+  session: number;
+  /** The durable session that published it, if it has a subscription with No Local; 0: whoever is subscribed gets it. */
+  own: number;
+  /** It gets it all the same, by its other subscriptions. */
+  isForOwn: boolean;
+  /** The bytes of `length` that are not frames, but the note after them (intake/run-note.ts). */
+  noteLength: number;
+  /** As in ForwardedRun. */
+  orderUs: number;
+  space: number;
+  bytes: Uint8Array;
+  offset: number;
+  length: number;
+}
+
+export function newForwardedRun(): ForwardedRun {
+  return {
+    tenant: 0,
+    version: 4,
+    count: 0,
+    publisher: NO_PUBLISHER,
+    publisherHash: 0,
+    orderUs: 0,
+    space: 0,
+    bytes: new Uint8Array(0),
+    offset: 0,
+    length: 0,
+    topic: 0,
+    generation: 0,
+    sharedGroup: NO_GROUP,
+    logGroup: NOT_LOGGED,
+    sequence: 0,
+  };
+}
+
+export function newAppendRequest(): AppendRequest {
+  return {
+    tenant: 0,
+    version: 4,
+    count: 0,
+    publisher: NO_PUBLISHER,
+    publisherHash: 0,
+    orderUs: 0,
+    space: 0,
+    bytes: new Uint8Array(0),
+    offset: 0,
+    length: 0,
+    ticket: 0,
+    stream: 0,
+    partition: 0,
+    session: 0,
+    own: 0,
+    isForOwn: false,
+    noteLength: 0,
+  };
+}
+
+/** The hot crossing: runs of PUBLISH frames. The bytes are taken before the call returns. */
+export interface RunLinks {
+  /** @returns false if the bytes were taken, but the link is congested: stop reading whoever feeds it until `onLinkRelieved`. */
+  forward(to: ShardId, run: ForwardedRun): boolean;
+  /** Likewise; answered by `onAppended`, unless `to` is replaced meanwhile. */
+  append(to: ShardId, request: AppendRequest): boolean;
+  /** Makes the runs so far visible to their shards now. Otherwise that happens at the end of the turn. */
+  closeBatches?(): void;
+  answerAppend(to: ShardId, ticket: number, outcome: Appended): void;
+  /** False while a lane of a cluster has no leader that takes requests. What is sent to it then is certainly dropped. Absent: always true. */
+  isLinked?(to: ShardId): boolean;
+  /** So much waits for the shard that long answers should not be added. */
+  isFull(to: ShardId): boolean;
+  /** Set once by the engine. */
+  onAppended: (from: ShardId, ticket: number, outcome: Appended) => void;
+  /** Set once by the engine. */
+  onLinkRelieved: (to: ShardId) => void;
+}

@@ -1,0 +1,125 @@
+import { assert } from '../../../base/assert.js';
+import { packetIdOf, topicBytesOf } from '../../../wire/frame/frame.js';
+import type { LogTarget } from '../../core/model.js';
+import { isTurnSpent } from '../../core/turn-budget.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
+import type { ShardContext } from '../context.js';
+import { findRepeated } from '../cursors/repeated-ids.js';
+import { pause, resume } from '../flow/throttle.js';
+import { checkHeldRun } from '../intake/split-run.js';
+import { mayBeInvalid } from '../intake/verdicts.js';
+import { routeOf } from '../routes/route.js';
+import { APPENDED } from './appended.js';
+import { drop, finish } from './settle.js';
+
+/**
+ * Why a run is held:
+ * `moving`: its topic moves to another partition, it waits for the check of its schema, or an earlier run of its connection is held.
+ * `repeated`: it has QoS 2 and may have been stored before, by streams that have changed since.
+ * `returned`: the leader of its log has heard that the stream is deleted, and this shard may not have.
+ * `unanswered`: in a cluster, it was sent to a leader or over a link that has been replaced. It is sent again if its connection lasts.
+ */
+export type HoldReason = 'moving' | 'repeated' | 'returned' | 'unanswered';
+
+interface HeldRun {
+  readonly orderUs: number;
+  /** @returns false if it has to wait. */
+  maybeRelease(): boolean;
+}
+
+/** The lines for which `releaseSoon` has asked for a turn. */
+const scheduled = new WeakSet<readonly HeldRun[]>();
+
+type Append = (context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean) => void;
+
+/**
+ * Makes a publish wait before it is appended, usually for a few milliseconds. Each connection has its own line, which keeps its order,
+ * and is not read while the line exists, which bounds it.
+ * @param append takes the run when it may go on.
+ */
+export function holdRun(context: ShardContext, pending: PendingRun, reason: HoldReason, append: Append): void {
+  const { connection, session, sessionUid, slab, offset, orderUs } = pending;
+  assert(slab !== null, 'the frames are staged');
+  const mayBeStored = reason === 'repeated' || (reason === 'unanswered' && sessionUid !== 0);
+  const isOlder = reason === 'returned' || reason === 'unanswered';
+  let isStored = mayBeStored ? null : false;
+  const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, pending, reason, isStored, append) };
+  const line = openLine(context, connection);
+  pending.users += 1;
+  line.splice(isOlder ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
+  if (pending.note?.isUnchecked === true) releaseSoon(context, connection);
+  if (sessionUid === 0) return;
+  const packetId = packetIdOf(slab.bytes, offset);
+  session?.durable?.receivedGroups.delete(packetId); // The group is not known yet, so PUBREL goes to all.
+  if (mayBeStored)
+    findRepeated(context, sessionUid, packetId, (isFound) => {
+      isStored = isFound;
+      releaseLine(context, connection);
+    });
+}
+
+/** The connection's line. The caller must add to it at once. */
+export function openLine(context: ShardContext, connection: TopicConnection | null): HeldRun[] {
+  const line = context.heldRuns.get(connection) ?? [];
+  if (line.length === 0 && connection?.phase === 'connected') pause(context, connection);
+  context.heldRuns.set(connection, line);
+  return line;
+}
+
+/** Whether an earlier publish of the connection is held. */
+export function isHeld({ heldRuns }: ShardContext, connection: TopicConnection | null): boolean {
+  return heldRuns.size > 0 && heldRuns.has(connection);
+}
+
+/** Appends what need not wait any longer. Called when streams become active, and on every tick. */
+export function releaseRuns(context: ShardContext): void {
+  for (const connection of context.heldRuns.keys()) releaseLine(context, connection);
+}
+
+export function releaseLine(context: ShardContext, connection: TopicConnection | null): void {
+  const line = context.heldRuns.get(connection);
+  if (line === undefined) return;
+  while (line.length > 0 && line[0].maybeRelease()) line.shift();
+  if (line.length > 0) return;
+  context.heldRuns.delete(connection);
+  if (connection?.phase === 'connected') resume(context, connection);
+}
+
+/** Continues the line in a turn that has time for checks. */
+function releaseSoon(context: ShardContext, connection: TopicConnection | null): void {
+  const line = context.heldRuns.get(connection);
+  if (line === undefined || scheduled.has(line)) return;
+  scheduled.add(line);
+  context.later(() => {
+    scheduled.delete(line);
+    releaseLine(context, connection);
+  });
+}
+
+/** @param isStored some group has the message already. @returns false if the run has to wait. */
+function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
+  const { connection, tenant, slab, sessionUid } = pending;
+  assert(slab !== null && tenant !== null, 'a held run is staged and has a tenant');
+  const { log, isMoving } = routeOf(context, tenant, topicBytesOf(slab.bytes, pending.offset));
+  // The client sends an unanswered message again, and may have finished it on another connection by now.
+  const isAbandoned = (sessionUid !== 0 || reason === 'unanswered') && connection?.phase !== 'connected';
+  if (isStored) finish(context, pending, APPENDED.durable);
+  else if (log === null || isAbandoned || context.unavailable !== null) finish(context, pending, APPENDED.failed);
+  else if (!isMoving && !(reason === 'returned' && log.stream === pending.target?.stream)) {
+    const needsCheck = mayBeInvalid(pending.note);
+    if (needsCheck && isTurnSpent(context)) {
+      releaseSoon(context, connection);
+      return false;
+    }
+    if (needsCheck && !checkHeldRun(context, pending, log.intake)) {
+      finish(context, pending, APPENDED.failed);
+      return true;
+    }
+    pending.target = log;
+    append(context, pending, log, pending.version === 5 && pending.count === 1);
+    drop(context, pending);
+  } else if (context.journal.state === 'writable' && !context.streamChanges.isStalled) return false;
+  else finish(context, pending, APPENDED.full); // On a full disk the change may not become active for a long time.
+  return true;
+}

@@ -1,0 +1,186 @@
+import { assert } from '../../../base/assert.js';
+import type { GroupLog } from '../../../journal/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import type { TopicId } from '../../../transport/ports.js';
+import { frameLength, topicBytesOf, topicHashOf } from '../../../wire/frame/frame.js';
+import type { ShardId } from '../../core/model.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
+import type { ShardContext } from '../context.js';
+import type { RunView } from '../messages/run-view.js';
+import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../ports.js';
+import { retainDirectly, retainedOf } from '../retained/retain.js';
+import type { Plan } from '../routes/ports.js';
+import { mayReceiveFrame } from '../sessions/rights.js';
+import { publisherHashOf } from '../shared/member-choice.js';
+import type { Tenant } from '../tenants/tenants.js';
+
+/**
+ * The run in `context.run` to everybody: receivers of this shard, then the other shards that have some.
+ * @param connection who published, to be held back if a link is congested; null if nobody of this shard.
+ * @param isFed the feed has had the run, or is not to get it. That is so for every logged run.
+ */
+export function spread(context: ShardContext, connection: TopicConnection | null, tenant: Tenant, plan: Plan, isFed = false): void {
+  const { run, feed } = context;
+  context.deliveries.add(plan.fanOuts);
+  if (context.live !== null) tellTaps(context, tenant);
+  if (run.logGroup === NOT_LOGGED) {
+    const mayBeRelayed = feed !== null && !isFed && feed.wants(tenant.name, null);
+    const isRelayed = mayBeRelayed && feed.takeUnlogged({ tenant: tenant.name, topic: run.topic }, run);
+    if (!plan.hasSubscribers && !isRelayed) context.counts[DROP.noSubscriber] += run.count;
+  }
+  for (const shard of plan.audience.shards) forwardRun(context, connection, tenant.number, shard, NO_GROUP);
+  if (plan.queues.length > 0 && run.logGroup >= 0 && run.qos > 0) noteQueues(context, plan);
+  if (plan.shared.length > 0 && !isLeftToQueues(run, plan)) spreadShared(context, connection, tenant, plan);
+}
+
+/** Shows the run in `context.run` to the operators who watch its topic. */
+export function tellTaps({ live, run, nowMs }: ShardContext, tenant: Tenant): void {
+  if (live === null || !live.hasTaps) return;
+  const topic = run.topic;
+  const taps = live.tapsOf(tenant.name, topic);
+  if (taps !== null) live.onRun(taps, topic, run, nowMs);
+}
+
+/** Whether every shared subscription gets the whole run through its queue. */
+function isLeftToQueues({ qos, logGroup, sequence }: RunView, { shared }: Plan): boolean {
+  if (qos === 0 || logGroup < 0) return false;
+  for (const { queue } of shared) if (queue === null || !queue.takes(logGroup, sequence)) return false;
+  return true;
+}
+
+/** The run is durable, and in the indexes of the queues. */
+function noteQueues({ run }: ShardContext, { queues }: Plan): void {
+  const publisherHash = run.session === null ? run.publisherHash : publisherHashOf(run.session);
+  for (const queue of queues) queue.note(run.logGroup, run.sequence, run.count, publisherHash);
+}
+
+/** Shared subscriptions take turns message by message, so the run is taken apart. */
+function spreadShared(context: ShardContext, connection: TopicConnection | null, tenant: Tenant, { shared }: Plan): void {
+  const run = context.run;
+  const choice = context.memberChoice;
+  context.deliveries.flush(); // A member may also have an ordinary subscription, whose messages must not be overtaken.
+  choice.askForFrame(
+    run.bytes,
+    run.offset,
+    topicHashOf(run.bytes, run.offset),
+    run.session === null ? run.publisherHash : publisherHashOf(run.session),
+    run.qos,
+  );
+  const { space, bytes, offset, length, count, version, connection: publisher, session, publisherFront, publisher: remote } = run;
+  const { logGroup, sequence, qos, orderUs } = run;
+  const restore = (): void => {
+    run.connection = publisher;
+    run.session = session;
+    run.publisherFront = publisherFront;
+    run.publisher = remote;
+    run.orderUs = orderUs;
+  };
+  let position = offset;
+  for (let i = 0; i < count; i += 1) {
+    const frame = frameLength(bytes, position);
+    run.set(space, bytes, position, frame, 1, version);
+    restore();
+    for (const { group, queue, members } of shared) {
+      if (queue !== null && qos > 0 && logGroup >= 0 && queue.takes(logGroup, sequence + i)) continue;
+      const turn = group.next(choice);
+      if (turn < 0) forwardRun(context, connection, tenant.number, ~turn, group.numberOn(~turn));
+      else if (mayReceiveFrame(context, group.members[turn].subscriber, bytes, position)) members[turn].deliver();
+    }
+    position += frame;
+  }
+  run.set(space, bytes, offset, length, count, version);
+  restore();
+}
+
+function forwardRun(context: ShardContext, connection: TopicConnection | null, tenant: number, shard: ShardId, group: number): void {
+  const run = context.run;
+  const forwarded = context.forwardedRun;
+  forwarded.tenant = tenant;
+  forwarded.sharedGroup = group;
+  if (context.peers.isClustered) {
+    forwarded.topic = context.transport.internTopic(topicBytesOf(run.bytes, run.offset));
+    forwarded.generation = context.transport.topicGenerations[forwarded.topic];
+  }
+  forwarded.version = run.version;
+  forwarded.count = run.count;
+  forwarded.publisher = run.publisherFront === shard ? run.publisher : NO_PUBLISHER;
+  forwarded.publisherHash = group === NO_GROUP ? 0 : context.memberChoice.publisherHash;
+  forwarded.logGroup = run.logGroup;
+  forwarded.sequence = run.sequence;
+  forwarded.orderUs = run.orderUs;
+  forwarded.bytes = run.bytes;
+  forwarded.offset = run.offset;
+  forwarded.length = run.length;
+  const flows = context.runLinks.forward(shard, forwarded);
+  if (!flows && connection !== null) context.linkWaiters.hold(connection, shard);
+}
+
+/** `takeFrames` of one: a will, or a PUBLISH whose alias was resolved. */
+export function takeFrame(
+  context: ShardContext,
+  connection: TopicConnection | null,
+  topicBytes: Uint8Array,
+  frame: Uint8Array,
+  version: 4 | 5,
+): TopicId {
+  return takeFrames(context, connection, topicBytes, frame, 1, version);
+}
+
+/**
+ * Puts frames that did not come from a socket as they are into `context.run`. They stay where the transport can see them until the turn is over.
+ * @param frames of PUBLISH of `version`, `count` of them, with their full topic, whose UTF-8 bytes are `topicBytes`.
+ */
+export function takeFrames(
+  context: ShardContext,
+  connection: TopicConnection | null,
+  topicBytes: Uint8Array,
+  frames: Uint8Array,
+  count: number,
+  version: 4 | 5,
+): TopicId {
+  const topic = context.transport.internTopic(topicBytes);
+  assert(topic >= 0, 'the grammar and the transport agree on what a topic name is');
+  const slab = context.staging.take(frames, 0, frames.length);
+  context.staging.release(slab);
+  const run = context.run;
+  run.set(slab.space, slab.bytes, context.staging.offset, frames.length, count, version);
+  if (connection !== null) {
+    run.connection = connection.id;
+    run.session = connection.session;
+  }
+  return topic;
+}
+
+/** Puts a PUBLISH of MQTT 5 that no client of this shard has sent into `context.run`, and lists its topic as in use. */
+export function takeOwnFrame(context: ShardContext, tenant: Tenant, frame: Uint8Array): void {
+  tenant.traffic.add(takeFrame(context, null, topicBytesOf(frame, 0), frame, 5), 0, 0, context.nowMs);
+}
+
+/** Delivers a PUBLISH of MQTT 5 that no client of this shard has sent, and that no index has. */
+export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array, isFed = false): void {
+  const owner = context.tenantOf(tenant);
+  takeOwnFrame(context, owner, frame);
+  spread(context, null, owner, context.plans.ofFrame(owner, frame, 0), isFed);
+}
+
+/**
+ * Delivers such frames when the open entry of `log` is committed. If it is lost, so is their cause, which is then taken up again.
+ * The caller gives them to the feed.
+ */
+export function spreadWhenCommitted(context: ShardContext, log: GroupLog, tenant: string, frames: readonly Uint8Array[]): void {
+  if (frames.length === 0) return;
+  const spreadAll = (): void => {
+    for (const frame of frames) spreadFrame(context, tenant, frame, true);
+  };
+  context.leadership.whenCommitted(log, spreadAll, () => {});
+}
+
+/**
+ * Retains the last of some frames that are not logged, as the message of a routing name. They are in the memory of `context.run`.
+ * `done` is called when the message is stored or refused.
+ */
+export function retainLast(context: ShardContext, topic: string, offset: number, length: number, count: number, done: () => void): void {
+  const { bytes, version } = context.run;
+  const message = retainedOf(topic, { bytes, offset, length, count, version }, context.nowMs);
+  retainDirectly(context, { topic, message, orderUs: context.arrivals.next(), isBestEffort: true }, done);
+}

@@ -1,0 +1,96 @@
+import { routingName } from '../../../base/tenant-names.js';
+import type { GroupId } from '../../../journal/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import { topicBytesOf, topicOfFrame } from '../../../wire/frame/frame.js';
+import type { Receiver } from '../../core/model.js';
+import { CAUSE } from '../cause.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { takeFrame } from '../publish/spread.js';
+import { compileFanOuts } from '../routes/fan-outs.js';
+import type { Plan, SplitPlan } from '../routes/ports.js';
+import { isShared } from '../shared/shared-keys.js';
+
+/* Deliveries while a front catches up with a log group. Here, a session is clean if it has no position of its own in the logs. */
+
+const TOO_FAR_BEHIND = 'the broker fell too far behind to deliver all messages of this subscription';
+const MAY_BE_OWN = 'the broker cannot tell which of the messages that it recovered are excluded by No Local';
+
+/** Delivers the pushed run in `context.run` to persistent sessions. The others get it from the log, or not at all if it has no record. */
+export function deliverToPersistent(context: ShardContext, plan: Plan): void {
+  const { run } = context;
+  const { persistent, cleanCount } = splitOf(context, plan);
+  if (run.logGroup < 0 && cleanCount > 0) context.counts[DROP.linkFull] += run.count;
+  context.deliveries.add(persistent);
+}
+
+/** Delivers a record that was not pushed to the clean sessions that had subscribed when it was published. */
+export function deliverMissed(context: ShardContext, tenant: string, frame: Uint8Array, publishedMs: number): void {
+  takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
+  const plan = context.plans.ofFrame(context.tenantOf(tenant), frame, 0);
+  const routing = routingName(tenant, topicOfFrame(frame, 0));
+  const { clean, latestSinceMs, hasNoLocal } = splitOf(context, plan);
+  if (latestSinceMs <= publishedMs && !hasNoLocal) {
+    for (const fanOut of clean) fanOut.deliver();
+    return;
+  }
+  const nowMs = context.clock.nowMs();
+  const receivers = plan.audience.receivers.filter(isClean).flatMap(
+    // A subscription from the future was made before the clock was set back.
+    ({ subscriber }) => context.broker.receiverOf(subscriber, routing, ({ sinceMs }) => sinceMs <= publishedMs || sinceMs > nowMs) ?? [],
+  );
+  const fanOuts = compileFanOuts(
+    context,
+    receivers.filter((receiver) => !mayBePublisher(receiver)),
+  );
+  for (const fanOut of fanOuts) {
+    fanOut.deliver();
+    fanOut.release();
+  }
+  // Ending a connection may publish its will, which overwrites `context.run`.
+  const isOwed = context.run.qos > 0;
+  for (const receiver of receivers)
+    if (isOwed && receiver.qos > 0 && mayBePublisher(receiver)) receiver.subscriber.connection?.end(CAUSE.quotaExceeded, MAY_BE_OWN);
+}
+
+/** Ends the connections of clean sessions that may have missed QoS 1 or 2 messages of a group. @returns how many. */
+export function endReceiversOf(context: ShardContext, group: GroupId): number {
+  const { broker, sessions } = context;
+  const mayMatch = (filter: string): boolean => /[+#]/.test(filter) || broker.compileRoute(filter).log?.group === group;
+  const isOwed = (session: Session): boolean =>
+    broker.subscriptionsOf(session).some(({ filter, options }) => options.qos > 0 && !isShared(filter) && mayMatch(filter));
+  const ended = [...sessions.values()].filter((session) => session.durable === null && session.connection !== null && isOwed(session));
+  for (const { connection } of ended) connection?.end(CAUSE.quotaExceeded, TOO_FAR_BEHIND);
+  return ended.length;
+}
+
+/** The plan is that of the run in `context.run`. */
+function splitOf(context: ShardContext, plan: Plan): SplitPlan {
+  if (plan.split !== null) return plan.split;
+  const clean = plan.audience.receivers.filter(isClean);
+  const persistent = plan.audience.receivers.filter((receiver) => !isClean(receiver));
+  const topic = context.run.topic;
+  let latestSinceMs = 0;
+  for (const { subscriber } of clean)
+    context.broker.receiverOf(subscriber, routingName(subscriber.tenant, topic), ({ sinceMs }) => {
+      latestSinceMs = Math.max(latestSinceMs, sinceMs);
+      return false;
+    });
+  plan.split = {
+    persistent: compileFanOuts(context, persistent),
+    clean: compileFanOuts(context, clean),
+    cleanCount: clean.length,
+    latestSinceMs,
+    hasNoLocal: clean.some(({ noLocal }) => noLocal),
+  };
+  return plan.split;
+}
+
+function isClean({ subscriber }: Receiver<Session>): boolean {
+  return subscriber.durable === null;
+}
+
+/** A record does not name a clean session that published it, so No Local can be honoured only for a client that has published nothing. */
+function mayBePublisher({ subscriber, noLocal }: Receiver<Session>): boolean {
+  return noLocal && (subscriber.connection?.published ?? null) !== null;
+}

@@ -1,0 +1,48 @@
+import type { GroupId, Offset, PartitionKey, PartitionLog } from '../../../journal/ports.js';
+import type { RequestKind } from '../../core/peers/ports.js';
+
+/** Partitions, and the offset where each goes on. */
+export type ReplayPlaces = readonly (readonly [key: PartitionKey, next: Offset])[];
+
+/** Asks what some groups have for a filter from the places on. It is answered when there is something. */
+export interface ReplayRequest {
+  /** Unique among the requests of one front, for END_REPLAY. */
+  readonly id: number;
+  /** They have one leader. */
+  readonly groups: readonly GroupId[];
+  readonly tenant: string;
+  /** As clients of the tenant know it. */
+  readonly filter: string;
+  /** Where partitions begin that have no place: with the first record of this time, in milliseconds since the epoch. */
+  readonly fromMs: number;
+  /** Records before it are old: they go out with RETAIN. */
+  readonly sinceMs: number;
+  readonly places: ReplayPlaces;
+  /** latest: which record of each topic is the last, in what is there now. chosen: exactly the records at the places. */
+  readonly wants: 'all' | 'latest' | 'chosen';
+}
+
+export interface Replayed {
+  readonly places: ReplayPlaces;
+  /** PUBLISH packets of MQTT 5, one behind the other; each says by RETAIN whether it is old. */
+  readonly frames: Uint8Array;
+  /** The id of the stream that each frame was read from. */
+  readonly streamIds: readonly number[];
+  /** For `latest`: where the last record of each topic is. */
+  readonly latest: ReplayPlaces;
+}
+
+export const READ_REPLAY: RequestKind<ReplayRequest, Replayed> = { name: 'read-replay', whenLeadEnds: 'ask-again' };
+
+/** Says that nobody waits any more for the answer to the request with this id. */
+export const END_REPLAY: RequestKind<number, never> = { name: 'end-replay', whenLeadEnds: 'unknown' };
+
+/** A partition, and of which topics its records are. */
+export interface ReplayLog {
+  readonly log: PartitionLog;
+  /** @param named by the record, if that is a topic name. @returns null if it is no message. */
+  readonly topicOf: (named: string | null) => string | null;
+}
+
+/** Those of this shard that may have records for a filter of a tenant. */
+export type ReplayLogs = (tenant: string, filter: string) => readonly ReplayLog[];

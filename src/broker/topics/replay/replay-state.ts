@@ -1,0 +1,25 @@
+import type { GroupId } from '../../../journal/ports.js';
+import type { ReplayPlaces } from './ports.js';
+
+/** How far a replay is in the groups of one leader. */
+export interface ReplayPart {
+  readonly groups: readonly GroupId[];
+  places: ReplayPlaces;
+  /** The request that is under way; null: none. */
+  asked: { readonly id: number; readonly ticket: number } | null;
+  /** The last record of each topic is still to be found; where those are that are still to be read. */
+  wantsLatest: boolean;
+  chosen: ReplayPlaces;
+}
+
+/** A subscription that begins in the past, on the side of the session. */
+export interface Replay {
+  /** As it was subscribed to. */
+  readonly text: string;
+  readonly filter: string;
+  readonly qos: 0 | 1 | 2;
+  readonly identifiers: Uint8Array | null;
+  readonly fromMs: number;
+  readonly sinceMs: number;
+  readonly parts: readonly ReplayPart[];
+}

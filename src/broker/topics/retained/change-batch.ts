@@ -1,0 +1,170 @@
+import { behindTopicOf, isPlainFrame, qosOf, topicOffsetOf } from '../../../wire/frame/frame.js';
+import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
+import type { StoredMessage } from '../../core/model.js';
+
+/*
+  Changes of retained messages for one log group, in the order of publishing. A batch is stored in outboxes (format 15) and crosses
+  between nodes (feature level 6). Each change has this layout, with little-endian numbers:
+
+    key length u32 | frame length u32 | partition u32 | orderUs f64 | receivedAtMs f64 | MQTT version u8 | key | PUBLISH frame
+
+  The key is the routing name in UTF-8. It may be left out if it equals the frame's topic. A change without a frame, or with an empty
+  payload, deletes the message (MQTT 5 §3.3.1.3). The expiry follows from the frame and receivedAtMs.
+*/
+const FRAME_LENGTH_AT = 4;
+const PARTITION_AT = 8;
+const ORDER_AT = 12;
+const RECEIVED_AT = 20;
+const VERSION_AT = 28;
+const HEAD_BYTES = 29;
+const INITIAL_BYTES = 1024;
+const GROWTH_FACTOR = 4;
+const NO_FRAME = new Uint8Array(0);
+
+const publish = new PublishView();
+
+/** A retained message, or its deletion, on the way to the log group that keeps its topic. */
+export interface RetainedChange {
+  /** The routing name. */
+  readonly topic: string;
+  readonly message: StoredMessage | null;
+  /** When it was published (base/arrival-clock.ts). */
+  readonly orderUs: number;
+}
+
+/** A change whose frame lies in borrowed memory. One view is filled again for each message. */
+export class ChangeView {
+  /** The routing name, or empty if that is the frame's topic. */
+  key = '';
+  bytes: Uint8Array = NO_FRAME;
+  offset = 0;
+  length = 0;
+  version: 4 | 5 = 5;
+  receivedAtMs = 0;
+  orderUs = 0;
+
+  set({ topic, message, orderUs }: RetainedChange): this {
+    this.key = topic;
+    this.bytes = message?.frame ?? NO_FRAME;
+    this.offset = 0;
+    this.length = this.bytes.length;
+    this.version = message?.version ?? 5;
+    this.receivedAtMs = message?.receivedAtMs ?? 0;
+    this.orderUs = orderUs;
+    return this;
+  }
+}
+
+export class ChangeBatchWriter {
+  length = 0;
+  count = 0;
+  #bytes: Buffer = Buffer.allocUnsafe(INITIAL_BYTES);
+  #numbers: DataView = numbersOf(this.#bytes);
+
+  /** The changes so far. Later additions do not alter these bytes. */
+  get bytes(): Uint8Array {
+    return this.#bytes.subarray(0, this.length);
+  }
+
+  add({ key, bytes, offset, length, version, receivedAtMs, orderUs }: ChangeView, partition: number): void {
+    const at = this.length;
+    const keyLength = key === '' ? 0 : Buffer.byteLength(key);
+    const end = at + HEAD_BYTES + keyLength + length;
+    if (end > this.#bytes.length) this.#grow(end);
+    const numbers = this.#numbers;
+    numbers.setUint32(at, keyLength, true);
+    numbers.setUint32(at + FRAME_LENGTH_AT, length, true);
+    numbers.setUint32(at + PARTITION_AT, partition, true);
+    numbers.setFloat64(at + ORDER_AT, orderUs, true);
+    numbers.setFloat64(at + RECEIVED_AT, receivedAtMs, true);
+    numbers.setUint8(at + VERSION_AT, version);
+    if (keyLength > 0) this.#bytes.write(key, at + HEAD_BYTES);
+    this.#bytes.set(bytes.subarray(offset, offset + length), end - length);
+    this.length = end;
+    this.count += 1;
+  }
+
+  #grow(bytesMin: number): void {
+    const grown = Buffer.allocUnsafe(Math.max(bytesMin, this.#bytes.length * GROWTH_FACTOR));
+    grown.set(this.bytes);
+    this.#bytes = grown;
+    this.#numbers = numbersOf(grown);
+  }
+}
+
+/** Walks over a batch. The fields describe the current change. */
+export class ChangeBatchReader {
+  readonly bytes: Uint8Array;
+  /** The start of the change, for `seek`. */
+  position = 0;
+  keyFrom = 0;
+  keyTo = 0;
+  /** The place of the frame in `bytes`. */
+  offset = 0;
+  length = 0;
+  partition = 0;
+  version: 4 | 5 = 5;
+  orderUs = 0;
+  receivedAtMs = 0;
+  /** 0 means never. */
+  expiresAtMs = 0;
+  isDeletion = false;
+  readonly #text: Buffer;
+  readonly #numbers: DataView;
+
+  /** @throws Error if the batch ends within a change, so that no part of such a batch is applied. */
+  constructor({ buffer, byteOffset, length }: Uint8Array) {
+    this.bytes = new Uint8Array(buffer, byteOffset, length);
+    this.#text = Buffer.from(buffer, byteOffset, length);
+    const numbers = numbersOf(this.bytes);
+    this.#numbers = numbers;
+    let at = 0;
+    while (at + HEAD_BYTES <= length) at += HEAD_BYTES + numbers.getUint32(at, true) + numbers.getUint32(at + FRAME_LENGTH_AT, true);
+    if (at !== length) throw new Error('a batch of retained messages is truncated');
+  }
+
+  next(): boolean {
+    const position = this.offset + this.length;
+    if (position === this.bytes.length) return false;
+    this.seek(position);
+    return true;
+  }
+
+  seek(position: number): void {
+    const numbers = this.#numbers;
+    const keyLength = numbers.getUint32(position, true);
+    this.position = position;
+    this.offset = position + HEAD_BYTES + keyLength;
+    this.length = numbers.getUint32(position + FRAME_LENGTH_AT, true);
+    this.partition = numbers.getUint32(position + PARTITION_AT, true);
+    this.orderUs = numbers.getFloat64(position + ORDER_AT, true);
+    this.receivedAtMs = numbers.getFloat64(position + RECEIVED_AT, true);
+    this.version = numbers.getUint8(position + VERSION_AT) === 4 ? 4 : 5;
+    this.keyFrom = keyLength > 0 ? position + HEAD_BYTES : topicOffsetOf(this.bytes, this.offset);
+    this.keyTo = keyLength > 0 ? this.offset : behindTopicOf(this.bytes, this.offset);
+    this.#readFrame();
+  }
+
+  /** Decodes the routing name. */
+  readTopic(): string {
+    return this.#text.toString(undefined, this.keyFrom, this.keyTo);
+  }
+
+  #readFrame(): void {
+    const { bytes, offset, length, version } = this;
+    this.expiresAtMs = 0;
+    if (length === 0) this.isDeletion = true;
+    else if (version === 4 || isPlainFrame(bytes, offset)) {
+      const packetIdBytes = qosOf(bytes[offset]) > 0 ? 2 : 0;
+      this.isDeletion = behindTopicOf(bytes, offset) + packetIdBytes + (version === 5 ? 1 : 0) === offset + length;
+    } else {
+      decodePublishProperties(bytes, offset, length, version, publish);
+      this.isDeletion = publish.payloadLength === 0;
+      if (publish.expirySeconds >= 0) this.expiresAtMs = this.receivedAtMs + publish.expirySeconds * 1000;
+    }
+  }
+}
+
+function numbersOf({ buffer, byteOffset, length }: Uint8Array): DataView {
+  return new DataView(buffer, byteOffset, length);
+}

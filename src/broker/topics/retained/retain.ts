@@ -1,0 +1,167 @@
+import { assert } from '../../../base/assert.js';
+import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import { frameLength } from '../../../wire/frame/frame.js';
+import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
+import type { LogTarget, RetainedPlace, RetainStatus, StoredMessage } from '../../core/model.js';
+import type { OutboxKind } from '../../core/outbox/ports.js';
+import type { Call, RequestKind } from '../../core/peers/ports.js';
+import type { ShardContext } from '../context.js';
+import { describeRun, type RunView } from '../messages/run-view.js';
+import { mayAppend } from '../publish/source-group.js';
+import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
+import { RETAIN_BATCH, RETAIN_BATCH_DIRECTLY } from './outgoing-batches.js';
+import { RetainedGroup } from './retained-group.js';
+import type { RetainedPage } from './retained-messages.js';
+
+/*
+  The ways to the log group that keeps the retained message of a topic:
+
+    retainFrom        the publish is logged. The change is in the outbox of the publish's entry, so both are committed or neither
+    retainDirectly    the publish is not logged, or an operator deletes the message. The group is asked
+
+  Both collect changes in batches (outgoing-batches.ts). A change travels alone if the cluster is below feature level 6, or if a full disk
+  treats it differently from the others: a will may use the reserve, and an operator's deletion is refused.
+*/
+
+type PackedMessage = readonly [frame: Uint8Array, version: 4 | 5, receivedAtMs: number, expiresAtMs: number];
+type PackedChange = readonly [topic: string, message: PackedMessage | null, orderUs: number, usesReserve: boolean];
+
+interface DirectChange extends RetainedChange {
+  /** On a full disk the change is made in memory alone. */
+  readonly isBestEffort: boolean;
+}
+
+const RETAIN: OutboxKind<PackedChange> = { name: 'retain' };
+const RETAIN_DIRECTLY: RequestKind<DirectChange, RetainStatus> = { name: 'retain', whenLeadEnds: 'ask-again' };
+const READ_PAGE: RequestKind<{ readonly filter: string; readonly place: RetainedPlace }, RetainedPage> = {
+  name: 'retained-page',
+  whenLeadEnds: 'ask-again',
+};
+/**
+ * The ways of direct changes, for `WriteOrder`, count down from here, where no log group has its number. Each front has its own, because
+ * its batch leaves at the end of the turn, behind later runs that another shard may retain first.
+ */
+const DIRECT = -1;
+
+const view = new PublishView();
+
+/** Loads the retained messages of the groups that this shard leads, and serves them. @param targets lists the partitions of their stream. */
+export function startRetained(context: ShardContext, targets: () => readonly LogTarget[]): void {
+  const { broker, journal, leadership, outbox, peers } = context;
+  const beginLead = (log: GroupLog): RetainedGroup => {
+    // New subscribers have missed the publishes whose changes are still in the outbox.
+    outbox.whenSettled(log, broker.retained.inFlight.begin(null));
+    return new RetainedGroup(context, log, targets);
+  };
+  const groups = leadership.add(beginLead, 'on-disk');
+  const groupOf = ({ id }: GroupLog): RetainedGroup => {
+    const group = groups.get(id);
+    assert(group !== undefined, 'retained messages are kept in groups on the disk');
+    return group;
+  };
+  const takeLogged = (batch: Uint8Array, log: GroupLog, source: GroupId, usesReserve = false): boolean => {
+    if (!mayAppend(journal, usesReserve)) return false;
+    groupOf(log).apply(batch, source, true);
+    return true;
+  };
+  outbox.handle(RETAIN_BATCH, takeLogged);
+  outbox.handle(RETAIN, ([topic, packed, orderUs, usesReserve], log, source) => {
+    const message = packed === null ? null : unpackMessage(topic, packed);
+    return takeLogged(batchOf(context, { topic, message, orderUs }), log, source, usesReserve);
+  });
+  const reply = <Answer>(call: Call<Answer>, answer: Answer, awaitsCommit: boolean): void => {
+    const send = (): void => call.answer(answer);
+    // After a lost commit the next leader gets the request again.
+    if (awaitsCommit) leadership.whenCommitted(call.log, send, () => {});
+    else send();
+  };
+  peers.serve(RETAIN_BATCH_DIRECTLY, (batch, call) => {
+    const isStored = journal.state === 'writable';
+    reply(call, groupOf(call.log).apply(batch, DIRECT - call.from, isStored), isStored);
+  });
+  peers.serve(RETAIN_DIRECTLY, (change, call) => {
+    const isStored = journal.state === 'writable';
+    if (isStored || change.isBestEffort) {
+      const refusals = groupOf(call.log).apply(batchOf(context, change), DIRECT - call.from, isStored);
+      const status = refusals.at(0)?.[1] ?? 'stored';
+      reply(call, status, isStored && status === 'stored');
+    } else call.answer('not-stored');
+  });
+  context.extensions.push({ onTick: () => {}, endTurn: () => context.retainedBatches.endTurn() });
+  peers.serve(READ_PAGE, ({ filter, place }, call) => call.answer(broker.retained.page(filter, place)));
+}
+
+/** Makes the retained message from the last of some frames. An empty payload gives null, which deletes it (MQTT 5 §3.3.1.3). */
+export function retainedOf(
+  topic: string,
+  { bytes, offset, length, count, version }: Pick<RunView, 'bytes' | 'offset' | 'length' | 'count' | 'version'>,
+  nowMs: number,
+): StoredMessage | null {
+  let last = offset;
+  for (let i = 1; i < count; i += 1) last += frameLength(bytes, last);
+  decodePublishProperties(bytes, last, offset + length - last, version, view);
+  if (view.payloadLength === 0) return null;
+  const frame = new Uint8Array(bytes.subarray(last, offset + length));
+  return { topic, frame, version, receivedAtMs: nowMs, expiresAtMs: describeRun(frame, 1, version, nowMs).expiresAtMs };
+}
+
+/**
+ * Writes the change into the open entry of `source`.
+ * @param done is called when the store has the change. It is called earlier if the store's disk is full, or the lead of `source` ends.
+ * @param usesReserve see `mayAppend`.
+ */
+export function retainFrom(context: ShardContext, source: GroupLog, change: RetainedChange, done: () => void, usesReserve = false): void {
+  const { retainedBatches, nowMs } = context;
+  const borrowed = new ChangeView().set(change);
+  const target = retainedBatches.targetOf(borrowed);
+  const batch = usesReserve ? null : retainedBatches.addLogged(source, target, borrowed, nowMs);
+  if (batch !== null) {
+    batch.awaitLast(() => done());
+    return;
+  }
+  const { topic, message, orderUs } = change;
+  const end = context.broker.retained.inFlight.begin(topic);
+  const packed: PackedMessage | null = message && [message.frame, message.version, message.receivedAtMs, message.expiresAtMs];
+  context.outbox.send(source, target.group, RETAIN, [topic, packed, orderUs, usesReserve], () => {
+    end();
+    done();
+  });
+}
+
+/** Asks the group to make the change. `done` is called when it is committed or refused. */
+export function retainDirectly(context: ShardContext, change: DirectChange, done: (status: RetainStatus) => void): void {
+  if (context.unavailable !== null) {
+    done('not-stored');
+    return;
+  }
+  const { retainedBatches, nowMs } = context;
+  const batch = change.isBestEffort ? retainedBatches.addDirect(new ChangeView().set(change), nowMs) : null;
+  if (batch !== null) {
+    batch.awaitLast(done);
+    return;
+  }
+  const { group } = context.resolveRetained(change.topic);
+  retainedBatches.sendDirect(group);
+  const end = context.broker.retained.inFlight.begin(change.topic);
+  context.peers.ask(RETAIN_DIRECTLY, group, change, (status) => {
+    end();
+    done(status ?? 'not-stored');
+  });
+}
+
+/** Reads a further page of retained messages, wherever its group is led. `done` may be called within. */
+export function readRetainedPage(context: ShardContext, filter: string, place: RetainedPlace, done: (page: RetainedPage) => void): void {
+  context.peers.ask(READ_PAGE, place.group, { filter, place }, (page) => done(page ?? { messages: [], next: place }));
+}
+
+/** Turns a change that has travelled alone into a batch. */
+function batchOf({ retainedBatches }: ShardContext, change: RetainedChange): Uint8Array {
+  const borrowed = new ChangeView().set(change);
+  const batch = new ChangeBatchWriter();
+  batch.add(borrowed, retainedBatches.targetOf(borrowed).partition);
+  return batch.bytes;
+}
+
+function unpackMessage(topic: string, [frame, version, receivedAtMs, expiresAtMs]: PackedMessage): StoredMessage {
+  return { topic, frame, version, receivedAtMs, expiresAtMs };
+}

@@ -1,0 +1,140 @@
+import { routingFilter, tenantOf } from '../../../base/tenant-names.js';
+import type { GroupId } from '../../../journal/ports.js';
+import type { RetainedPlace, StoredMessage } from '../../core/model.js';
+import { type PageLimits, type RetainedLimits, RetainedStore, SWEEP_NODES } from './retained.js';
+import { RetainedInFlight } from './retained-in-flight.js';
+import { RetainedUsage } from './retained-usage.js';
+
+/** What one page holds at most, and how many nodes of the stores it looks at: about a millisecond. */
+const PAGE_MESSAGES = 256;
+const PAGE_BYTES = 128 * 1024;
+const PAGE_NODES = 8192;
+
+/** What a tenant may retain, over all shards; null: what everybody may. 0: no limit. */
+export type RetainedLimitsOf = (tenant: string) => RetainedLimits | null;
+
+/** The first retained messages for a filter, and the places of the rest. */
+export interface RetainedFound {
+  readonly messages: readonly StoredMessage[];
+  readonly more: readonly RetainedPlace[];
+}
+
+/** A page may be empty and not the last. */
+export interface RetainedPage {
+  readonly messages: readonly StoredMessage[];
+  readonly next: RetainedPlace | null;
+}
+
+interface OpenStore {
+  readonly store: RetainedStore;
+  /** Places of another epoch mean nothing in this store. */
+  readonly epoch: number;
+  /** Removes a topic from the group's log. */
+  readonly erase: (topic: string) => void;
+}
+
+/** Reads the retained messages of the log groups that this shard leads, and holds them to the shard's share of the limits. */
+export class RetainedMessages {
+  readonly inFlight: RetainedInFlight;
+  readonly #clock: { nowMs(): number };
+  readonly #limitsOf: RetainedLimitsOf;
+  readonly #seed: number;
+  readonly #stores = new Map<GroupId, OpenStore>();
+  readonly #usage = new RetainedUsage();
+  #limits: RetainedLimits;
+  #epochLast = 0;
+
+  constructor(clock: { nowMs(): number }, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number) {
+    this.inFlight = new RetainedInFlight(clock);
+    this.#clock = clock;
+    this.#limits = limits;
+    this.#limitsOf = limitsOf;
+    this.#seed = seed;
+  }
+
+  /** Makes the empty store of a group whose lead begins. */
+  open(group: GroupId, erase: OpenStore['erase']): RetainedStore {
+    const limitsOf = (topic: string): RetainedLimits | null => this.#limitsOf(tenantOf(topic));
+    const store = new RetainedStore(this.#limits, this.#seed, limitsOf, undefined, this.#usage);
+    this.#epochLast = Math.max(this.#epochLast + 1, this.#clock.nowMs());
+    this.#stores.set(group, { store, epoch: this.#epochLast, erase });
+    return store;
+  }
+
+  close(group: GroupId): void {
+    this.#stores.get(group)?.store.end();
+    this.#stores.delete(group);
+  }
+
+  /** Sets the shard's share of the limits from now on. */
+  take(limits: RetainedLimits): void {
+    this.#limits = limits;
+    for (const { store } of this.#stores.values()) store.take(this.#limits);
+  }
+
+  get count(): number {
+    return this.#usage.total.messages;
+  }
+
+  bytesOf(tenant: string): number {
+    return this.#usage.of(tenant).bytes;
+  }
+
+  countOf(tenant: string): number {
+    return this.#usage.of(tenant).messages;
+  }
+
+  /** Reads one page from all stores together. */
+  first(filter: string): RetainedFound {
+    const messages: StoredMessage[] = [];
+    const more: RetainedPlace[] = [];
+    const nodes = Math.ceil(PAGE_NODES / this.#stores.size);
+    let bytes = 0;
+    for (const [group, { store, epoch }] of this.#stores) {
+      if (store.count === 0) continue;
+      const start: RetainedPlace = { group, epoch, node: 0 };
+      const isFull = hasWildcard(filter) && (messages.length >= PAGE_MESSAGES || bytes >= PAGE_BYTES);
+      const page = isFull
+        ? { messages: [], next: start }
+        : this.#read(filter, start, { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes });
+      for (const message of page.messages) {
+        messages.push(message);
+        bytes += message.frame.length;
+      }
+      if (page.next !== null) more.push(page.next);
+    }
+    return { messages, more };
+  }
+
+  /**
+   * Reads the page at a place. If the group's lead has begun again since, its store is read from the start, so a message may come twice.
+   * @param isWanted lets the store leave out other topics, which is quicker.
+   */
+  page(filter: string, place: RetainedPlace, isWanted?: PageLimits['isWanted']): RetainedPage {
+    return this.#read(filter, place, { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes: PAGE_NODES, isWanted });
+  }
+
+  /** The tenant is gone: the next one of its name begins with nothing. */
+  forgetTenant(tenant: string): void {
+    for (const { store, erase } of this.#stores.values()) store.removeMatching(routingFilter(tenant, '#'), erase);
+  }
+
+  /** Expired messages leave the memory and the log. */
+  onTick(nowMs: number): void {
+    const nodes = Math.ceil(SWEEP_NODES / this.#stores.size);
+    for (const { store, erase } of this.#stores.values()) store.sweep(nowMs, erase, nodes);
+    this.inFlight.onTick(nowMs);
+  }
+
+  #read(filter: string, { group, epoch, node }: RetainedPlace, limits: PageLimits): RetainedPage {
+    const messages: StoredMessage[] = [];
+    const open = this.#stores.get(group);
+    if (open === undefined) return { messages, next: null };
+    const next = open.store.page(filter, epoch === open.epoch ? node : 0, this.#clock.nowMs(), limits, messages);
+    return { messages, next: next === 0 ? null : { group, epoch: open.epoch, node: next } };
+  }
+}
+
+function hasWildcard(filter: string): boolean {
+  return filter.includes('+') || filter.includes('#');
+}

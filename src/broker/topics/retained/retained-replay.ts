@@ -1,0 +1,171 @@
+import { plainName } from '../../../base/tenant-names.js';
+import { isPlainFrame } from '../../../wire/frame/frame.js';
+import { encodeSubscriptionIdentifiers } from '../../../wire/frame/properties.js';
+import type { StoredMessage, SubscribeRequest, SubscribeResult } from '../../core/model.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { noteRecord } from '../cursors/turn.js';
+import { describeRun } from '../messages/run-view.js';
+import type { Delivery } from '../messages/stored-run.js';
+import { offerCurrentValues } from '../observe/current-values.js';
+import { enqueue } from '../sessions/enqueue.js';
+import { mayReceive } from '../sessions/rights.js';
+import { readRetainedPage } from './retain.js';
+import { RetainedDelivery } from './retained-delivery.js';
+import type { RetainedReplay } from './retained-rest.js';
+
+/*
+  Retained messages of a new subscription, with RETAIN set and its identifier (MQTT-3.3.1-8). The first page comes with the answers to SUBSCRIBE; the
+  others are asked for when little waits in the session's queue, one at a time. So a client gets them as fast as it takes them, and all of them.
+*/
+
+/** The next page is asked for when fewer messages than this wait. */
+const QUEUE_LOW = 256;
+
+/**
+ * Subscribes, and keeps the retained messages of the results in order with the live ones from now on.
+ * @param done calls `end` once, when it has passed the results to `replayRetained` or given them up.
+ */
+export function subscribeInOrder(
+  context: ShardContext,
+  session: Session,
+  requests: readonly SubscribeRequest[],
+  done: (results: readonly SubscribeResult[], end: () => void) => void,
+): void {
+  const delivery = openDelivery(context, session);
+  delivery.subscribing += 1;
+  for (const { filter } of requests) delivery.onSubscribe(filter);
+  context.broker.subscribe(session, requests, (results) => {
+    for (const [i, { retained, more }] of results.entries()) {
+      const { filter, options } = requests[i];
+      if (session.durable !== null && options.qos > 0 && retained.length + more.length > 0) delivery.unfinished.add(filter);
+    }
+    done(results, () => {
+      delivery.subscribing -= 1;
+      goOnWithRetained(context, session);
+    });
+  });
+}
+
+/** A session from an earlier process reads the retained messages of these subscriptions again when its client is back. */
+export function restartRetained(context: ShardContext, session: Session, requests: readonly SubscribeRequest[]): void {
+  if (requests.length === 0 || !context.limits.retainsMessages) return;
+  const { journal } = context;
+  const groups = journal.allGroups.filter((group) => !journal.isVolatile(group));
+  session.retainedReplays = requests.map((request) => ({ request, places: groups.map((group) => ({ group, epoch: 0, node: 0 })) }));
+  const { unfinished } = openDelivery(context, session);
+  for (const { filter } of requests) unfinished.add(filter);
+}
+
+/** A session from another shard goes on with its retained messages. @param deliveries all that it has queued or in flight. */
+export function resumeRetained(
+  context: ShardContext,
+  session: Session,
+  unfinished: readonly string[],
+  deliveries: readonly Delivery[],
+): void {
+  const delivery = openDelivery(context, session);
+  for (const filter of unfinished) delivery.unfinished.add(filter);
+  for (const { run, retain, log } of deliveries) if (retain === 1 && log === null) delivery.onQueued(run);
+}
+
+function openDelivery(context: ShardContext, session: Session): RetainedDelivery {
+  const delivery = deliveryOf(session) ?? new RetainedDelivery(context, session);
+  session.retainedDelivery = delivery;
+  return delivery;
+}
+
+function deliveryOf({ retainedDelivery }: Session): RetainedDelivery | null {
+  return retainedDelivery instanceof RetainedDelivery ? retainedDelivery : null;
+}
+
+function maybeEndDelivery(context: ShardContext, session: Session): void {
+  const delivery = deliveryOf(session);
+  if (delivery === null || !delivery.isDelivered) return;
+  if (delivery.unfinished.size > 0) noteRecord(context, session);
+  delivery.unfinished.clear();
+  // Live messages of QoS 0 may wait in the queue, and later ones must stay behind them.
+  if (delivery.isInPlan && session.queue?.isEmpty === false) return;
+  session.retainedDelivery = null;
+  if (delivery.isInPlan) context.plans.onSessionChanged(session);
+}
+
+export function replayRetained(context: ShardContext, session: Session, request: SubscribeRequest, result: SubscribeResult): void {
+  if (!context.limits.retainsMessages) return;
+  if (result.more.length > 0) {
+    session.retainedReplays ??= [];
+    session.retainedReplays.push({ request, places: [...result.more] });
+  }
+  const isOfServer = request.filter.startsWith('$SYS/') && offerCurrentValues(context, session, request, result.isNew);
+  if (!isOfServer && result.retained.length === 0 && session.retainedReplays === null) return;
+  enqueueRetained(context, session, request, result.retained);
+  session.drain();
+}
+
+/** Asks for the next page, if it is time. Called when the queue got shorter, or the client has acknowledged something. */
+export function goOnWithRetained(context: ShardContext, session: Session): void {
+  maybeEndDelivery(context, session);
+  if (session.retainedReplays === null || session.isAskingRetained || session.slot < 0 || session.isCongested) return;
+  if (session.queue !== null && session.queue.length >= QUEUE_LOW) return;
+  session.isAskingRetained = true;
+  context.later(() => askNext(context, session));
+}
+
+/** The filter was unsubscribed. */
+export function dropRetainedReplay(session: Session, filter: string): void {
+  keepReplays(session, ({ request }) => request.filter !== filter);
+  deliveryOf(session)?.onUnsubscribe(filter);
+}
+
+function keepReplays(session: Session, isKept: (replay: RetainedReplay) => boolean): void {
+  if (session.retainedReplays === null) return;
+  const left = session.retainedReplays.filter(isKept);
+  session.retainedReplays = left.length === 0 ? null : left;
+}
+
+function askNext(context: ShardContext, session: Session): void {
+  session.isAskingRetained = false;
+  const replay = session.retainedReplays?.[0];
+  if (replay === undefined || session.hasEnded || session.slot < 0 || session.isCongested) return; // When it is back, or relieved, it goes on.
+  session.isAskingRetained = true;
+  readRetainedPage(context, replay.request.filter, replay.places[0], ({ messages, next }) => {
+    session.isAskingRetained = false;
+    // It was unsubscribed; or the session is on another shard, which asks for the same page: its place was kept until now.
+    if (session.hasEnded || !session.retainedReplays?.includes(replay)) return;
+    replay.places.shift();
+    if (next !== null) replay.places.push(next);
+    if (replay.places.length === 0) keepReplays(session, (other) => other !== replay);
+    enqueueRetained(context, session, replay.request, messages);
+    session.drain();
+  });
+}
+
+/** Plain ones of one QoS go as one run: a page is one copy and one block, not hundreds. */
+function enqueueRetained(context: ShardContext, session: Session, request: SubscribeRequest, messages: readonly StoredMessage[]): void {
+  let line: StoredMessage[] = [];
+  const delivery = openDelivery(context, session);
+  for (const read of messages) {
+    const message = delivery.latestOf(request.filter, read);
+    if (message === null || !mayReceive(context, session, plainName(message.topic))) continue;
+    if (message.version === 5 && !isPlainFrame(message.frame, 0)) enqueueRun(context, session, request, [message]);
+    else {
+      if (line.length > 0 && (line[0].frame[0] !== message.frame[0] || line[0].version !== message.version)) {
+        enqueueRun(context, session, request, line);
+        line = [];
+      }
+      line.push(message);
+    }
+  }
+  if (line.length > 0) enqueueRun(context, session, request, line);
+}
+
+function enqueueRun(context: ShardContext, session: Session, request: SubscribeRequest, messages: readonly StoredMessage[]): void {
+  const { qos, identifier } = request.options;
+  const [{ frame, version, receivedAtMs }] = messages;
+  const bytes = messages.length === 1 ? frame : Buffer.concat(messages.map((message) => message.frame));
+  const run = describeRun(bytes, messages.length, version, receivedAtMs);
+  const sentQos = Math.min(qos, (frame[0] >> 1) & 3) as 0 | 1 | 2;
+  const identifiers = identifier === 0 ? null : encodeSubscriptionIdentifiers([identifier]);
+  enqueue(context, session, { run, qos: sentQos, retain: 1, identifiers, log: null });
+  deliveryOf(session)?.onQueued(run);
+}

@@ -1,0 +1,87 @@
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import type { Receiver } from '../../core/model.js';
+import type { FanOut, Protocol } from '../clients/protocol.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { isKeptFrom, rightsOf } from '../sessions/rights.js';
+
+/** A guarded fan-out forgets its decisions when those of the whole shard take this much memory. */
+const DECISIONS_BYTES_MAX = 16 * 1024 * 1024;
+const ENTRY_BYTES = 64;
+
+/** Makes the fan-outs of some receivers. */
+export function compileFanOuts(context: ShardContext, receivers: readonly Receiver<Session>[]): FanOut[] {
+  const open: Receiver<Session>[] = [];
+  const guarded: Receiver<Session>[] = [];
+  for (const receiver of receivers) {
+    const session = receiver.subscriber;
+    if (session.slot >= 0) rightsOf(context, session); // Brings `isGuarded` up to date.
+    (session.slot >= 0 && session.isGuarded ? guarded : open).push(receiver);
+  }
+  return guarded.length === 0 ? fanOutsOf(open) : [...fanOutsOf(open), new GuardedFanOut(context, guarded)];
+}
+
+function fanOutsOf(receivers: readonly Receiver<Session>[]): FanOut[] {
+  const byProtocol = new Map<Protocol, Receiver<Session>[]>();
+  const apart: FanOut[] = [];
+  for (const receiver of receivers) {
+    const { protocol, retainedDelivery } = receiver.subscriber;
+    const ofProtocol = byProtocol.get(protocol);
+    if (retainedDelivery !== null) apart.push(retainedDelivery.fanOut(receiver));
+    else if (ofProtocol === undefined) byProtocol.set(protocol, [receiver]);
+    else ofProtocol.push(receiver);
+  }
+  return [...byProtocol].map(([protocol, some]) => protocol.fanOut(some)).concat(apart);
+}
+
+interface Decision {
+  readonly fanOuts: readonly FanOut[];
+  readonly denied: number;
+}
+
+/** Serves receivers whose access rules allow only a part of what they subscribed to. Those rules have to see each topic. */
+class GuardedFanOut implements FanOut {
+  readonly #context: ShardContext;
+  readonly #receivers: readonly Receiver<Session>[];
+  readonly #byTopic = new Map<string, Decision>();
+  /** Topics that the same receivers may get share a decision. The key lists their positions. */
+  readonly #byAllowed = new Map<string, Decision>();
+  #bytes = 0;
+
+  constructor(context: ShardContext, receivers: readonly Receiver<Session>[]) {
+    this.#context = context;
+    this.#receivers = receivers;
+  }
+
+  deliver(): void {
+    const { run, counts } = this.#context;
+    const topic = run.topic;
+    const { fanOuts, denied } = this.#byTopic.get(topic) ?? this.#decide(topic);
+    counts[DROP.receiverDenied] += denied * run.count;
+    for (const fanOut of fanOuts) fanOut.deliver();
+  }
+
+  release(): void {
+    for (const { fanOuts } of this.#byAllowed.values()) for (const fanOut of fanOuts) fanOut.release();
+    this.#byAllowed.clear();
+    this.#byTopic.clear();
+    this.#context.plans.decisionBytes -= this.#bytes;
+    this.#bytes = 0;
+  }
+
+  #decide(topic: string): Decision {
+    const context = this.#context;
+    const receivers = this.#receivers;
+    if (context.plans.decisionBytes > DECISIONS_BYTES_MAX) this.release();
+    const allowed = [...receivers.keys()].filter((at) => !isKeptFrom(context, receivers[at].subscriber, { topic }));
+    const key = allowed.join();
+    const known = this.#byAllowed.get(key);
+    const decision = known ?? { fanOuts: fanOutsOf(allowed.map((at) => receivers[at])), denied: receivers.length - allowed.length };
+    const bytes = topic.length + ENTRY_BYTES * (known === undefined ? 1 + allowed.length : 1);
+    this.#byAllowed.set(key, decision);
+    this.#byTopic.set(topic, decision);
+    this.#bytes += bytes;
+    context.plans.decisionBytes += bytes;
+    return decision;
+  }
+}

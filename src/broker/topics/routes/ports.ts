@@ -1,0 +1,103 @@
+import type { GroupId } from '../../../journal/ports.js';
+import type { LogTarget } from '../../core/model.js';
+import type { PendingRun } from '../clients/pending-runs.js';
+import type { FanOut } from '../clients/protocol.js';
+import type { Session } from '../clients/session.js';
+import type { TopicConnection } from '../clients/topic-connection.js';
+import type { RunView } from '../messages/run-view.js';
+import type { Audience, SharedGroup } from '../ports.js';
+import type { QueuedGroup } from '../shared/ports.js';
+import type { Tenant } from '../tenants/tenants.js';
+
+/** The routing plan of a message. All topics that match the same filters share one plan, so it holds no state of a single topic. */
+export interface Plan {
+  readonly audience: Audience<Session>;
+  /** The receivers of this shard. */
+  readonly fanOuts: readonly FanOut[];
+  /** Each message goes to one member of each shared subscription. */
+  readonly shared: readonly SharedMembers[];
+  /** The queues of shared subscriptions that read the matching filters in the log groups of this shard. */
+  readonly queues: readonly QueuedGroup[];
+  /**
+   * The subscribers of this shard with No Local; null if there are none. The value is true if the session gets its own publishes through
+   * another subscription.
+   */
+  readonly own: ReadonlyMap<Session, boolean> | null;
+  /** Made when the shard first has to catch up on one of the topics (pushes/deliver-missed.ts). */
+  split: SplitPlan | null;
+  /** Whether any shard has a matching subscription at the moment. */
+  readonly hasSubscribers: boolean;
+  /** The filters whose indexes in a log group get the records. There are none if another shard leads the group. */
+  indexesIn(group: GroupId): readonly string[];
+  /** See `Route.isUnheard`. */
+  isUnheardIn(log: LogTarget | null): boolean;
+}
+
+/** The receivers of this shard, by how they get what was not pushed to them. */
+export interface SplitPlan {
+  /** Persistent sessions, which pull it. */
+  readonly persistent: readonly FanOut[];
+  /** Clean sessions, which get it from the front. */
+  readonly clean: readonly FanOut[];
+  readonly cleanCount: number;
+  /** When the latest subscription of a clean session was made, in milliseconds since the epoch. */
+  readonly latestSinceMs: number;
+  readonly hasNoLocal: boolean;
+}
+
+/** The members of a shared subscription on this shard, each alone, in the order of `group.members`. */
+export interface SharedMembers {
+  readonly group: SharedGroup<Session>;
+  /** Delivers the messages that are stored in this shard's logs. It is null if the shard stores no messages. */
+  readonly queue: QueuedGroup | null;
+  readonly members: readonly FanOut[];
+}
+
+/** The plans of one shard, found by the bytes of a topic. */
+export interface Plans {
+  /** The memory that guarded fan-outs take for their decisions (fan-outs.ts). */
+  decisionBytes: number;
+  ofTopic(tenant: Tenant, topic: Uint8Array, from: number, to: number): Plan;
+  ofFrame(tenant: Tenant, bytes: Uint8Array, offset: number): Plan;
+  /** The plan of a staged run, as the subscriptions are now. */
+  ofPending(pending: PendingRun): Plan;
+  /** Drops the plans that contain a session, because it came or went, or its rights or the encoding of its packets changed. */
+  onSessionChanged(session: Session): void;
+  clear(): void;
+  /** A delivery can end a session, and so drop the plan that it is using. Dropped plans are therefore released at the start of a turn. */
+  releaseDropped(): void;
+}
+
+/** Runs of any topics and publishers, whose frames follow one another in memory and have the same version and first byte. */
+export interface RunBatchView {
+  /** The first `size` are those of the batch. */
+  readonly runs: readonly RunView[];
+  readonly size: number;
+  /** All frames as one run, which has no publisher and no place in a log. */
+  readonly whole: RunView;
+  /** Puts each run into `context.run` in turn, and calls `deliver`. */
+  eachRun(deliver: () => void): void;
+}
+
+/**
+ * Delivers runs to the receivers of this shard. Between `open` and `close`, consecutive runs for the same receivers leave as one block,
+ * whatever their topics and publishers are. The order of the runs does not change, and no method changes `context.run`.
+ */
+export interface Deliveries extends RunBatchView {
+  /** The caller must `close` before it takes a new subscription, and before the frames go. */
+  open(): void;
+  /** Takes the run in `context.run`. Each receiver's share is independent: a slow one costs its own budget. */
+  add(fanOuts: readonly FanOut[]): void;
+  /** Delivers the runs that were added so far. */
+  flush(): void;
+  close(): void;
+}
+
+/** Slows publishers down for receivers that lag on another shard. */
+export interface ReceiverLag {
+  /** Tells the other shards that the session lags in the topic of `context.run`, until `onCaughtUp`. */
+  onLagging(session: Session): void;
+  onCaughtUp(session: Session): void;
+  /** Stops reading a publisher for a while, because its plan is lagging. */
+  hold(connection: TopicConnection): void;
+}

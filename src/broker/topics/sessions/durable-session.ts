@@ -1,0 +1,148 @@
+import type { GroupId, Sequence } from '../../../journal/ports.js';
+import { GroupCursor } from '../cursors/group-cursor.js';
+import type { Backlog, QueueRoom } from '../cursors/queue-room.js';
+import type { OpenPull } from '../cursors/requests.js';
+import type { LogPlaces } from '../messages/stored-run.js';
+import type { FilterPositions } from '../ports.js';
+
+/** A delivery of QoS 2 that an earlier process sent: its message is in the log. */
+export interface RestoredFlight {
+  readonly packetId: number;
+  readonly state: number;
+  readonly group: GroupId;
+  readonly sequence: Sequence;
+  /** The shared subscription that it came by; not there if it was the session's own. */
+  readonly shared?: string;
+}
+
+/** What a session keeps in the journal: its record, its subscriptions, and how far it is in each group. */
+export class DurableSession {
+  /** Random, for good: names the session to the owners of logs. */
+  readonly uid: number;
+  readonly cursors: Map<GroupId, GroupCursor> = new Map();
+  /** It has caught up in every group: what is committed goes straight to it. Else what comes is merged (merge.ts). */
+  isLive = false;
+  /** Filters that are indexed, and from where on in groups where the session is still before it. */
+  readonly filters: Map<string, Map<GroupId, Sequence>> = new Map();
+  /** Filters that are being subscribed to: nobody knows yet from where on they count, and nothing that waits is theirs. */
+  readonly opening: Set<string> = new Set();
+  /** How often filters have left `opening`. A pull that was asked before does not cover them. */
+  openedCount = 0;
+  /**
+   * When the newest leader began that the session has had positions from. A group in memory that began later has only records that the
+   * session has not seen, so the session reads it from its first record. In an older one that would repeat messages.
+   */
+  newestLeadMs = 0;
+  /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */
+  downgraded: Set<string> | null = null;
+  /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */
+  coming: readonly (readonly [filter: string, since: readonly (readonly [GroupId, Sequence])[]])[] = [];
+  /** The groups that have been asked, and have not answered yet. */
+  readonly pulls: Map<GroupId, OpenPull> = new Map();
+  /** What the owners have told of what waits, and who still has to; null if nobody was asked. */
+  backlog: Backlog | null = null;
+  /** What the limits of the queue leave of what waited; null: all of it. */
+  room: QueueRoom | null = null;
+  /** Rows that the next turn writes. At first both: a session without its progress would begin anew. */
+  isRecordDirty = true;
+  isProgressDirty = true;
+  /** Packet ids of QoS 2 deliveries and of what came behind them, and of PUBRELs, whose rows are not durable yet. */
+  heldPublishes: number[] = [];
+  heldReleases: number[] = [];
+  /** Commits under way that have such rows. */
+  heldCommits = 0;
+  /** Of an earlier process; their messages are fetched at the first reconnect. */
+  restored: { readonly flights: readonly RestoredFlight[]; readonly nextPacketId: number } | null = null;
+  /** The groups that have the client's QoS 2 publishes by packet id, until PUBREL. One that is not here may be anywhere. */
+  readonly receivedGroups: Map<number, GroupId> = new Map();
+  /** Messages that went by while nobody could keep them: retention, or the limits of the queue. */
+  gap = 0;
+  /** About how much the logs have for it while it is not live, and when the oldest of that came: as of the last survey (cursors/survey.ts). */
+  waitingInLogs = 0;
+  oldestInLogsMs = 0;
+
+  constructor(uid: number) {
+    this.uid = uid;
+  }
+
+  /** Something waits for its row: what follows waits with it, or it would overtake. */
+  get isHolding(): boolean {
+    return this.heldPublishes.length > 0 || this.heldCommits > 0;
+  }
+
+  /** A cursor that begins here, unless there is one. */
+  cursorAt(group: GroupId, next: Sequence): GroupCursor {
+    let cursor = this.cursors.get(group);
+    if (cursor === undefined) {
+      cursor = new GroupCursor(group, next);
+      this.cursors.set(group, cursor);
+    }
+    return cursor;
+  }
+
+  /** @param isRepeated its topic may have had another log the first time. */
+  noteReceived(packetId: number, group: GroupId, isRepeated: boolean): void {
+    if (isRepeated) this.receivedGroups.delete(packetId);
+    else this.receivedGroups.set(packetId, group);
+  }
+
+  /** Sequences of the group begin anew. */
+  forgetGroup(group: GroupId): void {
+    this.cursors.delete(group);
+    for (const since of this.filters.values()) since.delete(group);
+  }
+
+  downgrade(filter: string): void {
+    this.downgraded ??= new Set();
+    this.downgraded.add(filter);
+  }
+
+  /** What the owners of logs have to know of its filters. */
+  positions(): FilterPositions {
+    const positions: (readonly [string, readonly (readonly [GroupId, Sequence])[]])[] = [];
+    for (const [filter, since] of this.filters) if (!this.opening.has(filter)) positions.push([filter, [...since]]);
+    return positions;
+  }
+
+  /** Whether a message of the log is for this filter, and not older than it. */
+  isSince(filter: string, group: GroupId, sequence: Sequence): boolean {
+    return !this.opening.has(filter) && (this.filters.get(filter)?.get(group) ?? 0) <= sequence;
+  }
+
+  /** What no filter will be asked for again is no position to remember. */
+  forgetSince(): void {
+    for (const since of this.filters.values())
+      for (const [group, first] of since) if (first <= (this.cursors.get(group)?.floor ?? 0)) since.delete(group);
+  }
+
+  /** From where on all filters of the session count in a group: 0 if they have since its cursor began. */
+  latestSince(group: GroupId): Sequence {
+    if (this.opening.size > 0) return Number.POSITIVE_INFINITY;
+    let latest = 0;
+    for (const since of this.filters.values()) if (since.size > 0) latest = Math.max(latest, since.get(group) ?? 0);
+    return latest;
+  }
+
+  /** The client went away: nothing is pushed, and what was read and not taken is read again. */
+  goBehind(): void {
+    this.isLive = false;
+    this.room = null;
+    for (const cursor of this.cursors.values()) {
+      cursor.isLive = false;
+      cursor.forgetArrivals();
+    }
+  }
+
+  settle(group: GroupId, sequence: Sequence): void {
+    this.cursors.get(group)?.settle(sequence);
+    this.isProgressDirty = true;
+  }
+
+  /** Messages of a queue that were taken and are not sent: the log has them. */
+  giveBack({ group, sequences }: LogPlaces, from: number): void {
+    const cursor = this.cursors.get(group);
+    if (cursor === undefined) return;
+    this.isLive = false;
+    for (let i = sequences.length - 1; i >= from; i -= 1) cursor.giveBack(sequences[i]);
+  }
+}

@@ -1,0 +1,88 @@
+import { type Identity, identityIn } from '../../../auth/ports.js';
+import { assert } from '../../../base/assert.js';
+import type { ConnectionId } from '../../../transport/ports.js';
+import { CAUSE } from '../cause.js';
+import type { Connection } from '../clients/connection.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { takeIdentity } from './rights.js';
+import { endSession } from './session-end.js';
+
+/* What let a client in may end while it is here: its credentials expire, its source knows it no more, or it is banned. */
+
+/** Each connection is looked at once a second: so many ticks of 100 ms. */
+const ROUND_TICKS = 10;
+/** Connections of one piece of work. */
+const LOOKED_AT_ONCE = 500;
+
+/** Ends connections whose credentials have ended. Bounded: a tenth of all on each tick. */
+export function endExpired(context: ShardContext): void {
+  const { connections, nowMs } = context;
+  if (connections.length === 0) return;
+  for (let left = Math.ceil(connections.length / ROUND_TICKS); left > 0; left -= 1) {
+    context.expiryAt = context.expiryAt >= connections.length - 1 ? 0 : context.expiryAt + 1;
+    const connection = connections[context.expiryAt];
+    if (connection === null || connection.expiresAtMs === 0 || connection.expiresAtMs > nowMs) continue;
+    connection.end(CAUSE.credentialsExpired, 'the credentials have expired');
+  }
+}
+
+/** The tenant of the session is gone: so are its client and what it kept. */
+export function endByTenant(context: ShardContext, session: Session): void {
+  const { connection } = session;
+  if (connection !== null) connection.end(CAUSE.administrative, 'the tenant was deleted');
+  endSession(context, session);
+}
+
+/** A ban was added: whoever it hits goes. */
+export function endBanned(context: ShardContext): void {
+  for (const connection of context.connections) {
+    const identity = connection?.session?.identity ?? connection?.identity ?? null;
+    if (connection === null || identity === null || connection.phase !== 'connected') continue;
+    if (context.gate.banOf(identity) !== null) connection.end(CAUSE.administrative, 'banned');
+  }
+}
+
+/** A connection that names its tenant after the credentials has logged in, or its account has changed. */
+export function takeAccount(context: ShardContext, connection: Connection, account: Identity): void {
+  const { deferred, identity } = connection;
+  assert(deferred !== null, 'only a deferred entry has an account');
+  deferred.account = account;
+  connection.expiresAtMs = account.expiresAtMs;
+  context.authenticator.keep(connection.id, account);
+  if (identity === null) return;
+  const { tenant, clientId } = identity;
+  connection.identity = identity.account === undefined ? { ...account, clientId } : identityIn(tenant, account, clientId);
+  deferred.onChanged();
+}
+
+/** Others may come in now, or by other ways: whoever could not come in as it did goes. Many are looked at in many pieces of work. */
+export function endUnwelcome(context: ShardContext, letsStay: (listener: string, identity: Identity) => boolean, first = 0): void {
+  const { connections } = context;
+  const end = Math.min(first + LOOKED_AT_ONCE, connections.length);
+  for (let id = first; id < end; id += 1) {
+    const connection = connections[id];
+    const identity = connection?.session?.identity ?? connection?.identity ?? null;
+    if (connection === null || identity === null || connection.phase !== 'connected') continue;
+    const { listener, internal } = context.originOf(id);
+    if (internal === undefined && !letsStay(listener, identity))
+      connection.end(CAUSE.notAuthorized, 'this way of logging in is no longer allowed');
+  }
+  if (end < connections.length) context.later(() => endUnwelcome(context, letsStay, end));
+}
+
+/** The source of a client says otherwise than when it came. null: it does not let it in any more. */
+export function onIdentityChanged(context: ShardContext, connectionId: ConnectionId, now: Identity | null): void {
+  const connection = context.connections[connectionId] ?? null;
+  if (connection === null || connection.phase === 'closing') return;
+  const { session } = connection;
+  if (session === null && connection.identity === null && connection.deferred === null) return;
+  if (now === null) connection.end(CAUSE.notAuthorized, 'the account was changed or deleted');
+  else if (session !== null) takeIdentity(context, connection, session, now);
+  else if (connection.deferred !== null) takeAccount(context, connection, now);
+  else {
+    connection.identity = now;
+    connection.expiresAtMs = now.expiresAtMs;
+    context.authenticator.keep(connection.id, now);
+  }
+}

@@ -1,0 +1,131 @@
+import type { GroupId, Sequence } from '../../../journal/ports.js';
+import type { GroupPositions } from '../../core/model.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { pull } from '../cursors/pull.js';
+import { noteProgress } from '../cursors/turn.js';
+import { REFUSED } from '../homes/ports.js';
+import { FOLLOW, type Follow, type Followed } from '../homes/requests.js';
+import type { DurableSession } from './durable-session.js';
+
+/*
+  A session gets a cursor in every group that indexes one of its filters. Its home has the filters watched, and passes the positions on.
+*/
+
+/** Adds filters to a session, or confirms those that it has. `done` when it has its positions and every group has committed its row. */
+export function followNew(
+  context: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  filters: readonly string[],
+  done: () => void,
+): void {
+  const added = new Map<string, Map<GroupId, Sequence>>();
+  for (const filter of filters) {
+    if (durable.filters.has(filter)) continue;
+    const since = new Map<GroupId, Sequence>();
+    added.set(filter, since);
+    durable.filters.set(filter, since);
+    durable.opening.add(filter);
+  }
+  let open = 2;
+  const settle = (): void => {
+    open -= 1;
+    if (open === 0) done();
+  };
+  ask(context, session, durable, filters, 'now', (followed) => {
+    for (const filter of added.keys()) durable.opening.delete(filter);
+    if (added.size > 0) durable.openedCount += 1;
+    if (followed !== null) place(context, session, durable, followed, (at) => added.get(filters[at]));
+    settle();
+  });
+  ask(context, session, durable, filters, 'committed', settle);
+}
+
+/** Filters that the session has had before, on another front or in another process: `done` when it has a position in each of their logs. */
+export function resumeFilters(
+  context: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  filters: readonly (readonly [string, Iterable<readonly [GroupId, Sequence]>])[],
+  done: () => void,
+): void {
+  for (const [filter, since] of filters) durable.filters.set(filter, new Map(since));
+  followAgain(context, session, durable, done);
+}
+
+/** Groups in memory have begun anew, so the sessions need new positions there. */
+export function relocateFilters(context: ShardContext): void {
+  for (const session of context.sessions.values()) if (session.durable !== null) followAgain(context, session, session.durable, () => {});
+}
+
+function followAgain(context: ShardContext, session: Session, durable: DurableSession, done: () => void): void {
+  if (durable.filters.size === 0) {
+    done();
+    return;
+  }
+  ask(context, session, durable, [...durable.filters.keys()], 'soon', (followed) => {
+    if (followed !== null) place(context, session, durable, followed, () => undefined);
+    done();
+  });
+}
+
+/** The session begins at these sequences in groups where it has no cursor yet. Messages may wait there already. */
+export function takeStarts(context: ShardContext, session: Session, starts: GroupPositions): void {
+  const { durable } = session;
+  const missing = starts.filter(([group]) => durable?.cursors.has(group) === false);
+  if (durable === null || missing.length === 0) return;
+  for (const [group, first] of missing) durable.cursorAt(group, first);
+  durable.isLive = false;
+  noteProgress(context, session);
+  if (session.slot >= 0) pull(context, session);
+}
+
+/** @param sinceOf gives the map that notes where a new filter begins, by the filter's place in the request. */
+function place(
+  context: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  { positions, starts, newestLeadMs }: Followed,
+  sinceOf: (at: number) => Map<GroupId, Sequence> | undefined,
+): void {
+  durable.newestLeadMs = Math.max(durable.newestLeadMs, newestLeadMs); // It is saved with the first change of a cursor.
+  // The sequences of a group in memory may have begun anew since the start was stored.
+  const nextOf = new Map(starts.length === 0 ? [] : positions.flat());
+  const reachable = starts.map(([group, first]) => [group, Math.min(first, nextOf.get(group) ?? first)] as const);
+  for (const [at, placed] of positions.entries()) {
+    const since = sinceOf(at);
+    for (const [group, next] of placed) {
+      const cursor = durable.cursors.get(group);
+      const floor = cursor?.floor ?? reachable.find(([other]) => other === group)?.[1];
+      // What is before is not for a new filter: the index may be older, for other sessions have it too. What was taken may be read again.
+      if (floor === undefined) durable.cursorAt(group, next).isLive = session.slot >= 0;
+      else if (since !== undefined && floor < next) since.set(group, next);
+      else continue;
+      noteProgress(context, session);
+    }
+  }
+  takeStarts(context, session, reachable);
+}
+
+/** @param done gets null if this front no longer holds the session. */
+function ask(
+  context: ShardContext,
+  session: Session,
+  durable: DurableSession,
+  filters: readonly string[],
+  when: Follow['when'],
+  done: (followed: Followed | null) => void,
+): void {
+  const { holding } = session;
+  if (holding === null) {
+    done(null);
+    return;
+  }
+  const { key, epoch, home } = holding;
+  const { cursors, newestLeadMs } = durable;
+  context.peers.ask(FOLLOW, home, { key, epoch, filters, read: [...cursors.keys()], when, newestLeadMs }, (followed) => {
+    if (followed === REFUSED) context.holder.fence(holding);
+    done(followed === REFUSED || session.holding === null ? null : followed);
+  });
+}

@@ -1,0 +1,50 @@
+import type { GroupId } from '../../../journal/ports.js';
+import type { OutboxKind } from '../../core/outbox/ports.js';
+import type { Session } from '../clients/session.js';
+import type { REFUSED } from '../homes/ports.js';
+import type { Change, Claim, Hold } from '../homes/requests.js';
+import type { Holding, Unsaved } from './holding.js';
+
+/** The state of an earlier session that another front held; null if there is none, or if it is here already. */
+export type ClaimOutcome = Uint8Array | null | typeof REFUSED;
+
+/** Sends the changes of sessions to their homes. */
+export interface SessionSaves {
+  noteChanged(session: Session): void;
+  /** Sends what was noted. Called at the end of each turn. */
+  flush(): void;
+  /** Sends the session's change ahead of whatever this front tells its home next. */
+  sendNow(holding: Holding<Session>, session: Session, last: Change['last']): void;
+}
+
+/** The sessions that this front holds for their homes. homes/requests.ts shows the conversation. */
+export interface Holder {
+  /** Set once: the home has ended the epoch of this session, and nothing of it is saved any more. See `Revocation` for the flag. */
+  onFenced: (session: Session, isTakenBack: boolean) => void;
+  readonly saves: SessionSaves;
+  /**
+   * Calls `done` when no other connection has the session any more. Unless the claim is refused, this front holds the session then, and the
+   * caller binds a session to it or calls `release` before it returns.
+   * @param isWanted if this is false when the home's leader is replaced, the claim ends without a call of `done`.
+   */
+  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome) => void): void;
+  /** The home has given this front a session. An earlier epoch of it is over. */
+  take(hold: Hold, hasRows: boolean): void;
+  /** The protocol has made the session that was claimed or restored. */
+  bind(session: Session): void;
+  find(hold: Hold): Holding<Session> | undefined;
+  /** Gives a claim back if no session was made for it. */
+  release(key: string): void;
+  /** Sends the last change of a session that ends, or leaves for another front. */
+  giveUp(session: Session, last: 'leaves' | 'ends'): void;
+  /** Drops a holding without a word to its home. */
+  abandon(hold: Hold): void;
+  /** Drops a holding that its home no longer accepts, and the session's copy with it. */
+  fence(hold: Hold, isTakenBack?: boolean): void;
+  /** Puts a message into the outbox of the session's home exactly once, in the entry that has the session's next change. */
+  send<Message>(session: Session, target: GroupId, kind: OutboxKind<Message>, message: Message): void;
+  /** What is added to the result goes to the home with the session's next change. Null if this front no longer holds the session. */
+  unsavedOf(session: Session): Unsaved | null;
+  /** Tells the homes among these groups that this front holds nothing besides what it has reported. */
+  endReport(groups: readonly GroupId[]): void;
+}

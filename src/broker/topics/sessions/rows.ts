@@ -1,0 +1,154 @@
+import { pack, unpack } from 'msgpackr';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
+import type { SubscribeRequest } from '../../core/model.js';
+import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import type { SettledStretch } from '../cursors/group-cursor.js';
+import { groupOfPlace, isShared, shareOf } from '../shared/places.js';
+import type { DurableSession, RestoredFlight } from './durable-session.js';
+import { AWAITS_PUBCOMP, AWAITS_PUBREC } from './outbound.js';
+import type { Will } from './will.js';
+
+/*
+  What is kept of a session, in two tables of its home (homes/home-rows.ts). The values are msgpack:
+
+    session    what changes with its connections and subscriptions: SessionRow
+    progress   what changes with its messages: ProgressRow
+*/
+
+/** Only a will is kept: the session ends with its connection. */
+export const TRANSIENT = 0;
+
+export interface SessionRow {
+  readonly uid: number;
+  /** The user that opened it; not there in rows of earlier versions. */
+  readonly owner?: string | null;
+  readonly isSuperuser?: boolean;
+  /** That it speaks; not there: MQTT. */
+  readonly protocol?: string;
+  readonly claimedAtMs: number;
+  readonly version: 4 | 5;
+  readonly expirySeconds: number;
+  /** Milliseconds since the epoch; 0: it was on line. Infinity: never. */
+  readonly endsAtMs: number;
+  readonly subscriptions: readonly SubscribeRequest[];
+  /** Of the connection, or one that waits for its delay. */
+  readonly will: Will | null;
+  /** When the will is due, if it waits. */
+  readonly willAtMs: number;
+  /** The filters whose retained messages the client may not have completely. Since format 9, and only if there are some. */
+  readonly unfinishedRetained?: readonly string[];
+}
+
+export interface ProgressRow {
+  /** Group, floor, and sequences beyond it that are settled: single ones, and stretches, which are not there in rows of earlier versions. */
+  readonly cursors: readonly (readonly [GroupId, Sequence, readonly Sequence[], (readonly SettledStretch[])?])[];
+  readonly since: readonly (readonly [filter: string, readonly (readonly [GroupId, Sequence])[]])[];
+  readonly flights: readonly RestoredFlight[];
+  readonly nextPacketId: number;
+  /** See `DurableSession.newestLeadMs`. Versions before 0.5 neither write nor read it. */
+  readonly newestLeadMs?: number;
+}
+
+/** Filters whose messages are kept while the client is away. */
+export function isKept({ filter, options }: SubscribeRequest): boolean {
+  return options.qos > 0 && !filter.startsWith('$share/');
+}
+
+export function encodeSession(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
+  const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
+  const row: SessionRow = {
+    uid: durable.uid,
+    owner: session.owner,
+    isSuperuser: session.isSuperuser,
+    ...protocolOf(session),
+    claimedAtMs: session.claimedAtMs,
+    version: session.version,
+    expirySeconds: session.expirySeconds,
+    endsAtMs: session.endsAtMs,
+    subscriptions: context.broker.subscriptionsOf(session),
+    will: session.connection?.will ?? session.pendingWill,
+    willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
+    ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
+  };
+  return pack(row);
+}
+
+/** A session that ends with its connection is kept as long as its will is. */
+export function encodeTransient(session: Session, will: Will): Uint8Array {
+  const { version, owner, isSuperuser } = session;
+  const nothing = { claimedAtMs: 0, expirySeconds: 0, endsAtMs: 0, subscriptions: [], willAtMs: 0 };
+  const row: SessionRow = { uid: TRANSIENT, owner, isSuperuser, ...protocolOf(session), version, will, ...nothing };
+  return pack(row);
+}
+
+function protocolOf({ protocol }: Session): { readonly protocol?: string } {
+  return protocol.name === DEFAULT_PROTOCOL ? {} : { protocol: protocol.name };
+}
+
+export function encodeProgress(session: Session, durable: DurableSession): Uint8Array {
+  durable.forgetSince();
+  const flights: RestoredFlight[] = [];
+  session.outbound?.forEachPlace((packetId, state, group, sequence) => {
+    if (state !== AWAITS_PUBREC && state !== AWAITS_PUBCOMP) return;
+    const shared = isShared(group) ? session.shares?.at(shareOf(group))?.key : undefined;
+    flights.push({ packetId, state, group: groupOfPlace(group), sequence, ...(shared === undefined ? {} : { shared }) });
+  });
+  for (const flight of durable.restored?.flights ?? []) flights.push(flight);
+  const row: ProgressRow = {
+    cursors: [...durable.cursors.values()].map((cursor): ProgressRow['cursors'][number] => {
+      const settled: Sequence[] = [];
+      cursor.forEach((sequence, isSettled) => {
+        if (isSettled) settled.push(sequence);
+      });
+      const { group, floor, stretches } = cursor;
+      return stretches.length === 0 ? [group, floor, settled] : [group, floor, settled, stretches];
+    }),
+    since: [...durable.positions(), ...durable.coming].filter(([, since]) => since.length > 0),
+    flights,
+    nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
+    newestLeadMs: durable.newestLeadMs,
+  };
+  return pack(row);
+}
+
+/** Null if the row has another form than any version gave it. */
+export function sessionRowOf(value: Uint8Array): SessionRow | null {
+  try {
+    const row: unknown = unpack(value);
+    return isSessionRow(row) ? row : null;
+  } catch {
+    return null; // No msgpack.
+  }
+}
+
+/** What all versions wrote. */
+function isSessionRow(row: unknown): row is SessionRow {
+  if (typeof row !== 'object' || row === null) return false;
+  const { uid, claimedAtMs, expirySeconds, endsAtMs, subscriptions, willAtMs } = row as Partial<Record<keyof SessionRow, unknown>>;
+  return [uid, claimedAtMs, expirySeconds, endsAtMs, willAtMs].every((field) => typeof field === 'number') && Array.isArray(subscriptions);
+}
+
+/** @throws if the row is damaged. */
+export function progressRowOf(value: Uint8Array): ProgressRow {
+  return unpack(value) as ProgressRow;
+}
+
+/** The filters of a session row whose messages are kept. A damaged row has none. */
+export function keptFiltersOf(session: Uint8Array): string[] {
+  try {
+    return (sessionRowOf(session)?.subscriptions ?? []).filter(isKept).map(({ filter }) => filter);
+  } catch {
+    return [];
+  }
+}
+
+/** The groups in which a progress row has a cursor. A damaged row has none. */
+export function cursorGroupsOf(progress: Uint8Array): GroupId[] {
+  try {
+    return progressRowOf(progress).cursors.map(([group]) => group);
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,86 @@
+import { DROP } from '../../../telemetry/metrics/drops.js';
+import { EXPIRY_NEVER, type Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { noteRecord } from '../cursors/turn.js';
+import { releaseWaiters } from '../flow/throttle.js';
+import { countInTenant } from '../gate/connections.js';
+import { endShared } from '../shared/membership.js';
+import { leaveExclusive } from './exclusive.js';
+import { endDurable } from './life.js';
+import { publishWill } from './publish-will.js';
+import type { Will } from './will.js';
+
+/** The connection ended without DISCONNECT 0x00: the will goes out now, or after its delay if the session lives that long (§3.1.3.2.2). */
+export function scheduleWill(context: ShardContext, session: Session, will: Will): void {
+  const delaySeconds = Math.min(will.delaySeconds, session.expirySeconds);
+  if (delaySeconds === 0) {
+    publishWill(context, session, will);
+    return;
+  }
+  session.pendingWill = will;
+  session.pendingWillAtMs = context.nowMs + delaySeconds * 1000;
+  setDeadline(context, session);
+}
+
+/** The session is off line: it ends when its expiry has passed (§3.1.2.11.2). */
+export function scheduleExpiry(context: ShardContext, session: Session): void {
+  if (session.expirySeconds === EXPIRY_NEVER) {
+    session.endsAtMs = Number.POSITIVE_INFINITY;
+    return;
+  }
+  session.endsAtMs = context.nowMs + session.expirySeconds * 1000;
+  setDeadline(context, session);
+}
+
+/** The earlier of its will and its end, of those that are after `afterMs`. */
+export function setDeadline({ deadlines }: ShardContext, session: Session, afterMs = 0): void {
+  const times = [session.pendingWill === null ? 0 : session.pendingWillAtMs, session.endsAtMs];
+  const dueMs = Math.min(...times.filter((timeMs) => timeMs > afterMs));
+  if (Number.isFinite(dueMs) && !session.hasEnded) deadlines.set(session, dueMs);
+  else deadlines.delete(session);
+}
+
+/** A deadline of a session came up. What it was for may have gone: the client came back. */
+export function onDeadline(context: ShardContext, session: Session): void {
+  if (session.hasEnded) return;
+  if (session.pendingWill !== null && session.pendingWillAtMs <= context.nowMs) {
+    const will = session.pendingWill;
+    session.pendingWill = null;
+    publishWill(context, session, will);
+    noteRecord(context, session);
+  }
+  if (session.slot < 0 && session.endsAtMs > 0 && session.endsAtMs <= context.nowMs) endSession(context, session);
+  else setDeadline(context, session, context.nowMs);
+}
+
+/** The session is this shard's from now on. */
+export function keepSession(context: ShardContext, session: Session): void {
+  if (context.sessions.get(session.key) === undefined) countInTenant(context, session.tenant, 'sessions', 1);
+  context.sessions.set(session.key, session);
+  context.holder.bind(session);
+  session.chargeTo(context.overload.backlogs);
+}
+
+/** The session and all it holds are gone. A will that still waited is due now. */
+export function endSession(context: ShardContext, session: Session): void {
+  if (session.hasEnded) return;
+  session.hasEnded = true;
+  session.chargeTo(null);
+  context.deadlines.delete(session);
+  releaseWaiters(context, session);
+  session.overflow?.end();
+  // What moves to another shard is not lost, and what is durable was counted when it was passed over.
+  if (!session.isMoving) context.counts[DROP.sessionEnded] += session.queue?.length ?? 0;
+  endShared(context, session);
+  leaveExclusive(context, session);
+  context.broker.forget(session);
+  endDurable(context, session);
+  if (context.sessions.get(session.key) === session) {
+    context.sessions.delete(session.key);
+    countInTenant(context, session.tenant, 'sessions', -1);
+  }
+  const will = session.pendingWill;
+  session.pendingWill = null;
+  if (will !== null) publishWill(context, session, will);
+  context.holder.giveUp(session, 'ends');
+}

@@ -1,0 +1,193 @@
+import { pack, unpack } from 'msgpackr';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
+import { frameLength } from '../../../wire/frame/frame.js';
+import type { SubscribeRequest } from '../../core/model.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import type { SettledStretch } from '../cursors/group-cursor.js';
+import { noteProgress, noteRecord } from '../cursors/turn.js';
+import { keptBytesMaxOf } from '../limits.js';
+import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
+import type { Delivery } from '../messages/stored-run.js';
+import { resumeRetained } from '../retained/retained-replay.js';
+import type { RetainedReplay } from '../retained/retained-rest.js';
+import { joinShared } from '../shared/membership.js';
+import { handedOver, isShared } from '../shared/places.js';
+import { DurableSession } from './durable-session.js';
+import { restoreExclusive } from './exclusive.js';
+import { resumeFilters } from './follow.js';
+import { type InFlight, Outbound } from './outbound.js';
+
+/*
+  A session on its way to another shard of this node. Written and read by the same program, never stored; frames stay binary.
+*/
+interface SessionState {
+  readonly protocol: string;
+  readonly owner: string | null;
+  readonly isSuperuser: boolean;
+  readonly claimedAtMs: number;
+  readonly expirySeconds: number;
+  readonly subscriptions: readonly SubscribeRequest[];
+  readonly nextPacketId: number;
+  readonly inFlight: readonly InFlight[];
+  readonly queue: readonly QueueEntry[];
+  /** Retained messages that are still to be asked for. */
+  readonly retained: readonly RetainedReplay[];
+  /** The filters of `RetainedDelivery.unfinished`; null if the client has all retained messages. */
+  readonly unfinishedRetained: readonly string[] | null;
+  readonly received: readonly number[];
+  readonly durable: DurableState | null;
+  /** Shared subscriptions that messages in flight are of, by number. */
+  readonly shares: readonly (string | null)[];
+}
+
+interface DurableState {
+  readonly uid: number;
+  /** Group, next, and what is taken, settled or not; and stretches that are settled. */
+  readonly cursors: readonly (readonly [GroupId, Sequence, readonly (readonly [Sequence, boolean])[], readonly SettledStretch[]])[];
+  readonly since: readonly (readonly [string, readonly (readonly [GroupId, Sequence])[]])[];
+  readonly restored: DurableSession['restored'];
+  readonly receivedGroups: readonly (readonly [number, GroupId])[];
+  readonly newestLeadMs: number;
+}
+
+export function encodeSessionState(context: ShardContext, session: Session): Uint8Array {
+  const places = new Map<number, readonly [GroupId, Sequence]>();
+  session.outbound?.forEachPlace((packetId, _state, group, sequence) => places.set(packetId, [group, sequence]));
+  const inFlight: InFlight[] = [];
+  session.outbound?.forEach((packetId, state, delivery, offset) => {
+    const [group, sequence] = places.get(packetId) ?? [-1, 0];
+    inFlight.push({ packetId, state, delivery: delivery === null ? null : alone(delivery, offset), offset: 0, group, sequence });
+  });
+  const state: SessionState = {
+    protocol: session.protocol.name,
+    owner: session.owner,
+    isSuperuser: session.isSuperuser,
+    claimedAtMs: session.claimedAtMs,
+    expirySeconds: session.expirySeconds,
+    subscriptions: context.broker.subscriptionsOf(session),
+    nextPacketId: session.outbound?.nextPacketId ?? 1,
+    inFlight,
+    queue: session.queue?.entries() ?? [],
+    retained: session.retainedReplays ?? [],
+    unfinishedRetained: session.retainedDelivery === null ? null : [...session.retainedDelivery.unfinished],
+    received: session.received?.toArray() ?? [],
+    durable: session.durable === null ? null : encodeDurable(session.durable),
+    shares: session.shares?.keys ?? [],
+  };
+  return pack(state);
+}
+
+/** One message of a run, which may be long, and whose other messages may be on their way too. The log's place of it goes along by itself. */
+function alone(delivery: Delivery, offset: number): Delivery {
+  const { version, receivedAtMs, expiresAtMs, expiryOffset, ...run } = delivery.run;
+  const bytes = run.bytes.subarray(offset, offset + frameLength(run.bytes, offset));
+  return { ...delivery, run: { bytes, count: 1, version, receivedAtMs, expiresAtMs, expiryOffset }, log: null };
+}
+
+function encodeDurable(durable: DurableSession): DurableState {
+  return {
+    uid: durable.uid,
+    cursors: [...durable.cursors.values()].map((cursor) => {
+      const taken: [Sequence, boolean][] = [];
+      cursor.forEach((sequence, isSettled) => {
+        taken.push([sequence, isSettled]);
+      });
+      return [cursor.group, cursor.next, taken, cursor.stretches] as const;
+    }),
+    since: [...durable.filters].map(([filter, since]): DurableState['since'][number] => [filter, [...since]]).concat(durable.coming),
+    restored: durable.restored,
+    receivedGroups: [...durable.receivedGroups],
+    newestLeadMs: durable.newestLeadMs,
+  };
+}
+
+function decodeDurable(state: DurableState): DurableSession {
+  const durable = new DurableSession(state.uid);
+  for (const [group, next, taken, stretches] of state.cursors) {
+    const cursor = durable.cursorAt(group, next);
+    for (const [sequence, isSettled] of taken) cursor.takeAhead(sequence, isSettled);
+    cursor.restoreStretches(stretches);
+  }
+  durable.coming = state.since;
+  durable.restored = state.restored;
+  durable.newestLeadMs = state.newestLeadMs;
+  for (const [packetId, group] of state.receivedGroups) durable.receivedGroups.set(packetId, group);
+  return durable;
+}
+
+/** What came from a shared queue is the session's: the shard it was on tells the queue. */
+function asOwn(entry: InFlight): InFlight {
+  return isShared(entry.group) ? { ...entry, group: handedOver(entry.group) } : entry;
+}
+
+/** A session that came here, and the subscriptions it had: `restoreSubscriptions` gives them back. */
+export interface MovedSession {
+  readonly session: Session;
+  readonly subscriptions: readonly SubscribeRequest[];
+}
+
+export function decodeSessionState(context: ShardContext, clientId: string, bytes: Uint8Array): MovedSession {
+  const state = unpack(bytes) as SessionState; // Our own words: `encodeSessionState` of another thread wrote them.
+  const session = context.makeSession(clientId, state.protocol);
+  session.owner = state.owner;
+  session.isSuperuser = state.isSuperuser;
+  session.claimedAtMs = state.claimedAtMs;
+  session.expirySeconds = state.expirySeconds;
+  if (state.durable !== null) session.durable = decodeDurable(state.durable);
+  if (state.shares.length > 0) session.openShares(context.doneLines).restore(state.shares);
+  if (state.inFlight.length > 0 || state.nextPacketId !== 1) {
+    const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));
+    session.useOutbound(outbound);
+    outbound.restore(state.nextPacketId, state.inFlight.map(asOwn));
+  }
+  if (state.queue.length > 0) {
+    session.queue = new MessageQueue(context.limits.queueMessagesMax, context.limits.queueBytesMax);
+    for (const { delivery, frame, offset, remaining } of state.queue) session.queue.append(delivery, offset, remaining, frame);
+  }
+  if (state.retained.length > 0) session.retainedReplays = [...state.retained];
+  if (state.unfinishedRetained !== null) {
+    const deliveries = [...state.inFlight, ...state.queue].flatMap(({ delivery }) => delivery ?? []);
+    resumeRetained(context, session, state.unfinishedRetained, deliveries);
+  }
+  if (state.received.length > 0) {
+    const received = session.openReceived();
+    for (const packetId of state.received) received.add(packetId);
+  }
+  return { session, subscriptions: state.subscriptions };
+}
+
+/**
+ * Subscribes for a session that moved here; its retained messages were sent long ago. `done` when every shard routes to it. Not called if it
+ * was taken further meanwhile, or has ended.
+ */
+export function restoreSubscriptions(context: ShardContext, { session, subscriptions }: MovedSession, done: () => void): void {
+  const requests = subscriptions.map(({ filter, options }) => ({ filter, options: { ...options, retainHandling: 2 as const } }));
+  restoreExclusive(context, session, requests);
+  arrive(context, session, requests, done);
+}
+
+/** Gives a session that is new on this front its subscriptions, its queues and the positions of the filters in `coming`. */
+export function arrive(context: ShardContext, session: Session, requests: readonly SubscribeRequest[], done: () => void): void {
+  const { durable } = session;
+  const waiting: (() => void)[] = [];
+  session.whenArrived = waiting;
+  let open = 3;
+  const settle = (): void => {
+    open -= 1;
+    if (open > 0) return;
+    session.whenArrived = null;
+    if (!session.hasEnded) done();
+    for (const goOn of waiting) goOn();
+  };
+  context.broker.subscribe(session, requests, settle);
+  joinShared(context, session, requests, settle);
+  noteRecord(context, session);
+  noteProgress(context, session);
+  if (durable === null) settle();
+  else {
+    const { coming } = durable;
+    durable.coming = [];
+    resumeFilters(context, session, durable, coming, settle);
+  }
+}

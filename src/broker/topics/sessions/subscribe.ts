@@ -1,0 +1,100 @@
+import type { SubscribeRequest, SubscribeResult } from '../../core/model.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { noteRecord, whenSaved } from '../cursors/turn.js';
+import { awaitRows } from '../flow/patience.js';
+import { dropRetainedReplay, subscribeInOrder } from '../retained/retained-replay.js';
+import { leaveShared } from '../shared/membership.js';
+import { claimExclusive, releaseExclusive } from './exclusive.js';
+import { addFilters, announceFilters, dropFilter } from './life.js';
+import { OpenSubscribes } from './open-subscribes.js';
+
+const NOT_GRANTED: SubscribeResult = { status: 'quota-exceeded', isNew: false, retained: [], more: [] };
+
+/** Only sessions with an unanswered SUBSCRIBE have an entry. */
+const openSubscribes = new WeakMap<Session, OpenSubscribes>();
+
+/**
+ * Subscribes a session to filters that its protocol has checked and its rights allow. `done` when every shard routes by them, and the rows of a session
+ * that outlives its connection are durable; or, on a full disk, after a second, with what can be promised: nothing new. Results in order of the requests.
+ */
+export function subscribeSession(
+  context: ShardContext,
+  session: Session,
+  requests: readonly SubscribeRequest[],
+  done: (results: readonly SubscribeResult[]) => void,
+): void {
+  claimExclusive(context, session, requests, (isRefused) => {
+    const free = requests.filter((request) => !isRefused(request));
+    subscribeFree(context, session, free, (results) => {
+      const byRequest = new Map(free.map((request, i) => [request, results[i]]));
+      done(requests.map((request) => byRequest.get(request) ?? NOT_GRANTED));
+    });
+  });
+}
+
+/** Of filters that nobody else has alone. */
+function subscribeFree(
+  context: ShardContext,
+  session: Session,
+  requests: readonly SubscribeRequest[],
+  done: (results: readonly SubscribeResult[]) => void,
+): void {
+  const open = openSubscribes.get(session) ?? new OpenSubscribes();
+  openSubscribes.set(session, open);
+  for (const { filter } of requests) open.begin(filter);
+  /** @returns the filters that the session must give up. */
+  const close = (isGranted: boolean): string[] => {
+    const fresh = requests.map(({ filter }) => filter).filter((filter) => open.end(filter, isGranted));
+    if (open.isEmpty) openSubscribes.delete(session);
+    return fresh;
+  };
+  announceFilters(session, requests);
+  subscribeInOrder(context, session, requests, (results, end) => {
+    for (const [i, { status, isNew }] of results.entries()) {
+      if (status === 'granted' && isNew) open.noteNew(requests[i].filter);
+      if (status === 'granted') continue;
+      releaseExclusive(context, session, requests[i].filter);
+      session.durable?.opening.delete(requests[i].filter);
+    }
+    const refuse = (): void => {
+      // Each of the two waits may end first.
+      endWait();
+      isInTime();
+      isRefused = true;
+      // The disk has no room for what would be promised. What the session had before stays.
+      unsubscribeSession(context, session, close(false));
+      done(results.map((result) => ({ ...result, status: 'quota-exceeded' })));
+      end();
+    };
+    let isRefused = false;
+    const isInTime = awaitRows(context, refuse);
+    const endWait = context.streamChanges.stalls.wait(refuse, () => !session.hasEnded);
+    const grant = (): void => {
+      endWait();
+      if (!isInTime() || isRefused) return;
+      close(true);
+      done(results);
+      end();
+    };
+    const granted = requests.filter((_, i) => results[i].status === 'granted');
+    addFilters(context, session, granted, () => {
+      if (session.durable === null) grant();
+      else whenSaved(context, session, grant); // What is promised here outlives this process: the rows first.
+    });
+  });
+}
+
+/** @param filters routing names. @returns which of them the session had. */
+export function unsubscribeSession(context: ShardContext, session: Session, filters: readonly string[]): readonly boolean[] {
+  const existed = context.broker.unsubscribe(session, filters);
+  const { durable } = session;
+  for (const filter of filters) {
+    dropRetainedReplay(session, filter);
+    releaseExclusive(context, session, filter);
+    leaveShared(context, session, filter);
+    if (durable !== null) dropFilter(durable, filter);
+  }
+  noteRecord(context, session);
+  return existed;
+}

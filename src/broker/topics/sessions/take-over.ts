@@ -1,0 +1,126 @@
+import { ANONYMOUS } from '../../../auth/ports.js';
+import { splitSessionKey } from '../../../base/tenant-names.js';
+import { COUNT } from '../../../telemetry/metrics/slots.js';
+import { afterRoundTrip } from '../../core/peers/round-trip.js';
+import { CAUSE } from '../cause.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { REFUSED } from '../homes/ports.js';
+import { PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
+import { TAKEN_OVER } from '../observe/turned-away.js';
+import { takeStarts } from './follow.js';
+import { restoreSession } from './restore.js';
+import { endSession, keepSession, scheduleExpiry } from './session-end.js';
+import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
+
+const LINK_LOST = 'this node lost its link to the node that stores the session; connect again';
+
+/** Has this front answer the homes of sessions. Called once, before the shard starts. */
+export function serveHomes(context: ShardContext): void {
+  const { peers, holder, sessions } = context;
+  holder.onFenced = (session, isTakenBack) => dropFenced(context, session, isTakenBack);
+  peers.serveFront(SURRENDER, (surrender, answer) => onSurrender(context, surrender, answer));
+  peers.serveFront(REVOKE, (revocation) => holder.fence(revocation, revocation.isTakenBack));
+  peers.serveFront(RESTORE, (restore, answer) => answer(restoreSession(context, restore)));
+  peers.serveFront(PLACE, (placed, answer) => {
+    for (const [key, starts] of placed) {
+      const session = sessions.get(key);
+      if (session !== undefined) takeStarts(context, session, starts);
+    }
+    answer(true);
+  });
+}
+
+/**
+ * Another connection claims a session of this front (MQTT-3.1.4-3): its connection here hears 0x8E and goes. A session that outlives its
+ * connection moves to the claimant, or stays where it is if the claimant is this front.
+ */
+function onSurrender(context: ShardContext, surrender: Surrender, answer: (outcome: Surrendered) => void): void {
+  const session = context.holder.find(surrender)?.session ?? null;
+  if (session === null) {
+    answer('gone');
+    return;
+  }
+  const verdict = judgeClaim(context, session, surrender.owner);
+  if (verdict === 'taken') {
+    answer(REFUSED);
+    return;
+  }
+  if (session.connection !== null) {
+    context.counts[COUNT.sessionsTakenOver] += 1;
+    session.connection.end(CAUSE.takenOver, TAKEN_OVER);
+  }
+  if (surrender.discard || verdict === 'unowned') endSession(context, session);
+  if (session.hasEnded) answer('gone');
+  else if (!surrender.isOwn)
+    whenQos2Arrived(context, session, () => answer(session.holding === null ? 'gone' : giveAway(context, session)));
+  // Without its filters it would take what waits for messages that are not its own.
+  else if (session.whenArrived === null) answer(keep(context, session));
+  else session.whenArrived.push(() => answer(keep(context, session)));
+}
+
+/**
+ * The links of a cluster keep no order among each other. A QoS 2 publish that is still on its way could reach its log after the client has
+ * sent it again through the next holder and released it, and would be stored twice.
+ */
+function whenQos2Arrived({ peers }: ShardContext, { received }: Session, done: () => void): void {
+  afterRoundTrip(peers, peers.isClustered && (received?.count ?? 0) > 0 ? peers.leaders : [], done);
+}
+
+function keep({ holder }: ShardContext, session: Session): Surrendered {
+  const { holding } = session;
+  if (holding === null) return 'gone';
+  // The home must have the will of the earlier connection before it lets the next one in.
+  if (holding.unsaved !== null) holder.saves.sendNow(holding, session, null);
+  return 'kept';
+}
+
+/** @returns all that the session is, for the front where it goes on. */
+function giveAway(context: ShardContext, session: Session): Uint8Array {
+  const state = encodeSessionState(context, session);
+  // The rows keep a will that waits for its delay, in case the client does not arrive.
+  context.holder.giveUp(session, 'leaves');
+  dropCopy(context, session);
+  return state;
+}
+
+/** The home has given the session to another front, or has restored it from its rows. */
+function dropFenced(context: ShardContext, session: Session, isTakenBack: boolean): void {
+  context.log.warn('session.lost', 'a shard dropped its copy of a session, which goes on from its stored state', {
+    clientId: session.key,
+    why: 'the session has a later holder',
+  });
+  session.isMoving = true;
+  // Many clients do not come back after they were taken over.
+  if (isTakenBack && context.peers.isClustered) session.connection?.end(CAUSE.unavailable, LINK_LOST);
+  else session.connection?.end(CAUSE.takenOver, TAKEN_OVER);
+  dropCopy(context, session);
+}
+
+function dropCopy(context: ShardContext, session: Session): void {
+  session.isMoving = true;
+  session.pendingWill = null;
+  endSession(context, session);
+}
+
+/** Its new connection went away while the session moved: it waits here for the next one. */
+export function keepOrphan(context: ShardContext, key: string, state: Uint8Array): void {
+  const moved = decodeSessionState(context, key, state);
+  keepSession(context, moved.session);
+  restoreSubscriptions(context, moved, () => {});
+  scheduleExpiry(context, moved.session);
+}
+
+/**
+ * A session is its owner's; one that an earlier version kept without goes to whoever comes first. One that nobody in particular opened keeps no user
+ * out, but what waits in it was meant for anybody: it ends, and the user begins a new one.
+ */
+function judgeClaim(context: ShardContext, session: Session, owner: string): 'mine' | 'taken' | 'unowned' {
+  if (session.owner === null || session.owner === owner) return 'mine';
+  if (session.owner !== ANONYMOUS) return 'taken';
+  context.log.info('session.unowned-ended', 'ended an anonymous session because a user connected with its client id', {
+    ...splitSessionKey(session.key),
+    user: owner,
+  });
+  return 'unowned';
+}

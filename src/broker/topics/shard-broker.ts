@@ -1,0 +1,351 @@
+import { assert } from '../../base/assert.js';
+import { SILENT_LOGGER } from '../../base/logger.js';
+import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from '../core/model.js';
+import type { PeerRequestMessage } from '../core/peers/ports.js';
+import { ShardFilters } from './filters/shard-filters.js';
+import type { PeerMessage } from './peer-messages.js';
+import type { Audience, Broker, PeerLinks, Route } from './ports.js';
+import type { RetainedLimits } from './retained/retained.js';
+import { RetainedMessages } from './retained/retained-messages.js';
+import { Announcements } from './routes/announcements.js';
+import { Interest } from './routes/interest.js';
+import { describeRoute } from './routes/route.js';
+import { BY_TURNS, SharedGroups } from './routes/shared-groups.js';
+import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
+import type { Subscription } from './routes/subscription.js';
+import { Subscriptions } from './routes/subscriptions.js';
+import type { BrokerLimits, ShardBrokerOptions } from './shard-broker-options.js';
+import type { SharedChoice } from './shared/ports.js';
+import { isShared, partsOfShared } from './shared/shared-keys.js';
+import { SharedQueues } from './shared/shared-queues.js';
+
+const NOTHING_RETAINED: readonly StoredMessage[] = [];
+const NO_PLACES: readonly RetainedPlace[] = [];
+const NO_FILTERS: readonly string[] = [];
+
+/** One shard's broker: its own subscriptions, what its peers told it, and the conversations with them. No timers, no I/O. */
+export class ShardBroker<S> implements Broker<S> {
+  readonly shard: ShardId;
+  readonly hashSeed: number;
+  readonly filters: ShardFilters;
+  readonly queues: SharedQueues;
+  readonly retained: RetainedMessages;
+  latestSubscribedMs = 0;
+  onSubscribed: Broker<S>['onSubscribed'] = () => {};
+  onFilterChanged: Broker<S>['onFilterChanged'] = () => {};
+  onAllFiltersChanged: () => void = () => {};
+  onLagEased: () => void = () => {};
+  onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
+  readonly #links: PeerLinks;
+  readonly #clock: ShardBrokerOptions['clock'];
+  readonly #groups: SharedGroups<S>;
+  readonly #subscriptions: Subscriptions<S>;
+  readonly #announcements: Announcements<S>;
+  readonly #interest: Interest;
+  readonly #lagging: Interest;
+  readonly #rounds: SubscribeRounds;
+  readonly #resolveLog: (topic: string) => LogTarget | null;
+  #lacksLiveInterest: boolean;
+
+  constructor(options: ShardBrokerOptions) {
+    const { links, clock, limits, log = SILENT_LOGGER, hashSeed = 0, awaitsHolds = false, resolveLog = () => null, durableLogs } = options;
+    const { self, shardCount } = links;
+    const members = (): readonly ShardId[] => links.members;
+    assert(links.members.includes(self), 'a shard is a member of its links');
+    this.shard = self;
+    this.hashSeed = hashSeed;
+    this.#links = links;
+    this.#clock = clock;
+    this.#resolveLog = resolveLog;
+    this.#groups = new SharedGroups(self, hashSeed, options.sharedPolicies);
+    this.#subscriptions = new Subscriptions(limits.subscriptionsMax, this.#groups, hashSeed);
+    this.#announcements = new Announcements(this.#subscriptions, this.#groups);
+    this.#interest = new Interest(hashSeed, awaitsHolds ? links.members : null);
+
+    this.#lagging = new Interest(hashSeed);
+    const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
+    const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
+      const own = options.retainedLimitsOf?.(tenant) ?? null;
+      return own === null ? null : shareOf(own, shardCount);
+    };
+    this.retained = new RetainedMessages(clock, shareOf(limits.retained, shardCount), retainedLimitsOf, hashSeed);
+    this.#rounds = new SubscribeRounds({
+      self,
+      members,
+      post,
+      announce: (filter, ticket) => this.#announcements.of(filter, ticket),
+      retained: this.retained,
+    });
+    const onChanged = (filter: string): void => this.#changed(filter);
+    const onLoaded = (): void => this.onAllFiltersChanged();
+    const isQueued = (group: number, filter: string): boolean => this.queues.isQueued(group, filter);
+    this.filters = new ShardFilters({ self, members, post, seed: hashSeed, onChanged, onLoaded, isQueued }, durableLogs);
+    const policies = options.sharedPolicies ?? BY_TURNS;
+    this.queues = new SharedQueues({ log, seed: hashSeed, filters: this.filters, policies });
+    this.#lacksLiveInterest = options.replacesDead === true;
+    links.onMessage = (from, message) => this.#onMessage(from, message);
+    links.onPeerReplaced = (peer) => this.#onPeerReplaced(peer);
+  }
+
+  /** Other limits from now on, and other policies of shared subscriptions: those that the runtime gave are asked again. */
+  takeRules({ subscriptionsMax, retained }: BrokerLimits): void {
+    this.#subscriptions.limit = subscriptionsMax;
+    this.retained.take(shareOf(retained, this.#links.shardCount));
+    for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
+  }
+
+  get members(): readonly ShardId[] {
+    return this.#links.members;
+  }
+
+  get hasSubscribers(): boolean {
+    return this.#subscriptions.count > 0 || this.#interest.filterCount > 0 || !this.#interest.isComplete || !this.filters.isEmpty;
+  }
+
+  get knowsLiveInterest(): boolean {
+    return !this.#lacksLiveInterest;
+  }
+
+  get subscriptionCount(): number {
+    return this.#subscriptions.count;
+  }
+
+  /** Of the topics this shard owns. */
+  retainedBytesOf(tenant: string): number {
+    return this.retained.bytesOf(tenant);
+  }
+
+  get retainedCount(): number {
+    return this.retained.count;
+  }
+
+  isHeard(routing: string): boolean {
+    const matches = [this.#subscriptions.receiversOf(routing), this.#interest.shardsOf(routing), this.#groups.groupsOf(routing)];
+    return matches.some(({ length }) => length > 0);
+  }
+
+  compileRoute(routing: string): Route<S> {
+    const log = this.#resolveLog(routing);
+    const audience = this.audienceOf(routing);
+    const durable = log === null ? NO_FILTERS : this.filters.indexed.among(audience.indexed, log.group);
+    return describeRoute(this.filters, routing, audience, log, durable);
+  }
+
+  audienceOf(routing: string): Audience<S> {
+    const shared = this.#groups.groupsOf(routing);
+    const receivers = this.#subscriptions.receiversOf(routing);
+    const shards = this.#interest.shardsOf(routing);
+    return {
+      receivers,
+      shards,
+      shared,
+      isLagging: this.#lagging.shardsOf(routing).length * 2 > shards.length + shared.length + Math.min(1, receivers.length),
+      indexed: this.filters.indexed.candidatesOf(routing),
+      // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
+      mayBeIndexed: !this.#interest.isComplete || shared.length > 0 || this.filters.interest.matches(routing),
+    };
+  }
+
+  /**
+   * Who of this shard gets a message that another shard's broker sent to a shared subscription's group here (its `numberOn`).
+   * Null if the last member left while the message was under way.
+   */
+  sharedMember(number: number, choice: SharedChoice<S>): Receiver<S> | null {
+    return this.#groups.memberFor(number, choice);
+  }
+
+  tellLagging(filters: readonly string[]): void {
+    this.#postToPeers({ kind: 'shared-loads', loads: [], lagging: filters });
+  }
+
+  tellSharedLoads(choice: SharedChoice<S>): void {
+    for (const [shard, loads] of this.#groups.loadsOf(choice)) this.#links.send(shard, { kind: 'shared-loads', loads });
+  }
+
+  subscribe(subscriber: S, requests: readonly SubscribeRequest[], done: (results: readonly SubscribeResult[]) => void): void {
+    if (requests.length === 0) {
+      done([]);
+      return;
+    }
+    const order = new SubscribeOrder(requests.length, done);
+    for (let index = 0; index < requests.length; index += 1) this.#subscribeOne(subscriber, requests[index], order, index);
+  }
+
+  unsubscribe(subscriber: S, filters: readonly string[]): readonly boolean[] {
+    return filters.map((filter) => {
+      const subscription = this.#subscriptions.find(subscriber, filter);
+      if (subscription === undefined) return false;
+      this.#withdraw(subscription);
+      return true;
+    });
+  }
+
+  forget(subscriber: S): void {
+    for (const subscription of this.#subscriptions.of(subscriber)) this.#withdraw(subscription);
+  }
+
+  subscriptionsOf(subscriber: S): readonly SubscribeRequest[] {
+    return this.#subscriptions.of(subscriber).map(({ filter, options }) => ({ filter, options }));
+  }
+
+  receiverOf: Broker<S>['receiverOf'] = (subscriber, routing, isMeant) => this.#subscriptions.receiverOf(subscriber, routing, isMeant);
+
+  firstRetained: Broker<S>['firstRetained'] = (filter) => this.retained.first(filter);
+
+  forgetTenant: Broker<S>['forgetTenant'] = (tenant) => this.retained.forgetTenant(tenant);
+
+  /** Topics may go to other logs from now on. */
+  onStreamsChanged(revision: number): void {
+    this.filters.versions.add(revision);
+    this.queues.onStreamsChanged();
+  }
+
+  endAnnouncements(): void {
+    for (const shard of this.#links.members) this.#post(shard, { kind: 'interest-told' });
+  }
+
+  sendRequestMessage(to: ShardId, message: PeerRequestMessage): void {
+    this.#post(to, message);
+  }
+
+  onTick(nowMs: number): void {
+    this.retained.onTick(nowMs);
+    this.queues.onTick(nowMs);
+  }
+
+  /** What waits for an answer of another shard; 0 at rest. */
+  get waitingCount(): number {
+    return this.#rounds.openCount + this.retained.inFlight.count;
+  }
+
+  #subscribeOne(subscriber: S, request: SubscribeRequest, order: SubscribeOrder, index: number): void {
+    const { filter, options } = request;
+    const shared = isShared(filter);
+    const known = this.#subscriptions.find(subscriber, filter);
+    const isNew = known === undefined;
+    // A shared subscription's peers count its members, so each new one is news to them.
+    const isAnnounced = !isNew || (!shared && this.#subscriptions.hasFilter(filter));
+    const nowMs = this.#clock.nowMs();
+    if (isNew) this.latestSubscribedMs = Math.max(this.latestSubscribedMs, nowMs);
+    if (known !== undefined) {
+      this.#subscriptions.replaceOptions(known, options);
+    } else if (this.#subscriptions.add(subscriber, filter, options, nowMs) === null) {
+      order.settle(index, 'quota-exceeded', true, NOTHING_RETAINED, NO_PLACES);
+      return;
+    } else this.onSubscribed(filter, 1);
+    this.#changed(filter);
+
+    // §3.3.1.3: 0 always, 1 if the subscription is new, 2 never; §4.8.2: none for shared subscriptions.
+    const wantsRetained = !shared && (options.retainHandling === 0 || (options.retainHandling === 1 && isNew));
+    this.#rounds.start(filter, isAnnounced, wantsRetained, (retained, more) => order.settle(index, 'granted', isNew, retained, more));
+  }
+
+  #withdraw(subscription: Subscription<S>): void {
+    const filter = subscription.filter;
+    this.#subscriptions.remove(subscription);
+    this.onSubscribed(filter, -1);
+    this.#changed(filter);
+    if (this.#links.members.length === 1) return;
+    // Others may still want it. Shared: then the peers hear how many are left.
+    const announcement = this.#announcements.of(filter, NO_ANSWER);
+    if (announcement === null) this.#postToPeers({ kind: 'interest-remove', filter });
+    else if (isShared(filter)) this.#postToPeers(announcement);
+  }
+
+  #changed(subscribed: string): void {
+    const filter = isShared(subscribed) ? partsOfShared(subscribed).filter : subscribed;
+    const exists =
+      this.#subscriptions.hasFilter(filter) ||
+      this.#interest.has(filter) ||
+      this.#lagging.has(filter) ||
+      this.#groups.hasFilter(filter) ||
+      this.filters.has(filter);
+    this.onFilterChanged(filter, exists);
+  }
+
+  /** A message to this shard itself is handled at once. */
+  #post(to: ShardId, message: PeerMessage): void {
+    if (to === this.shard) this.#onMessage(to, message);
+    else this.#links.send(to, message);
+  }
+
+  #postToPeers(message: PeerMessage): void {
+    for (const shard of this.#links.members) if (shard !== this.shard) this.#links.send(shard, message);
+  }
+
+  #onMessage(from: ShardId, message: PeerMessage): void {
+    switch (message.kind) {
+      case 'interest-add':
+        this.#onInterestAdd(from, message);
+        return;
+      case 'interest-added':
+        this.#rounds.onInterestAdded(from, message);
+        return;
+      case 'interest-remove':
+        if (isShared(message.filter)) this.#groups.setPeer(from, message.filter, 0, 0);
+        else this.#interest.remove(from, message.filter);
+        this.#changed(message.filter);
+        return;
+      case 'shared-loads':
+        for (const [group, free, load] of message.loads) this.#groups.byNumber(group)?.onLoad(from, free, load);
+        if (message.lagging !== undefined) this.#onLagging(from, message.lagging);
+        return;
+      case 'interest-told':
+        this.#onAllTold(from);
+        return;
+      case 'durable-interest':
+        this.filters.interest.onMessage(from, message);
+        return;
+      default:
+        this.onRequestMessage(from, message);
+        return;
+    }
+  }
+
+  #onInterestAdd(from: ShardId, message: Extract<PeerMessage, { kind: 'interest-add' }>): void {
+    const { filter, ticket, members, group } = message;
+    if (isShared(filter)) {
+      assert(members > 0 && group > 0, 'an announced group has members and a number');
+      this.#groups.setPeer(from, filter, members, group);
+      this.#changed(filter);
+    } else if (this.#interest.add(from, filter)) {
+      this.#changed(filter);
+    }
+    if (ticket !== NO_ANSWER) this.#rounds.answer(from, message);
+  }
+
+  #onLagging(from: ShardId, filters: readonly string[]): void {
+    const before = new Set(this.#lagging.forget(from));
+    for (const filter of filters) {
+      this.#lagging.add(from, filter);
+      if (!before.delete(filter)) this.#changed(filter);
+    }
+    for (const filter of before) this.#changed(filter);
+    if (before.size > 0) this.onLagEased();
+  }
+
+  #onPeerReplaced(peer: ShardId): void {
+    assert(peer !== this.shard, 'a shard does not see itself replaced');
+    for (const filter of [...this.#interest.forget(peer), ...this.#groups.forgetPeer(peer)]) this.#changed(filter);
+    this.onAllFiltersChanged();
+    this.#onLagging(peer, []);
+    this.retained.inFlight.forgetAsker(peer);
+    const isMember = this.#links.members.includes(peer);
+    if (isMember) this.#rounds.onPeerReplaced(peer, this.#announcements.filters());
+    else this.#rounds.onPeerGone(peer);
+    this.filters.interest.onPeerReplaced(peer);
+    this.queues.onFrontLost(peer);
+    if (isMember) this.#post(peer, { kind: 'interest-told' });
+    else this.#onAllTold(peer);
+  }
+
+  #onAllTold(peer: ShardId): void {
+    if (this.#interest.onAllTold(peer)) this.onAllFiltersChanged();
+    if (this.#interest.isComplete) this.#lacksLiveInterest = false;
+  }
+}
+
+/** Topics are spread over the shards by hash, and so are the limits. */
+function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
+  return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
+}

@@ -1,0 +1,76 @@
+import { pack, unpack } from 'msgpackr';
+import type { GroupLog, Sequence, StateTable } from '../../../journal/ports.js';
+
+/*
+  A QoS 2 message of a queue must go to one session only (MQTT-4.8.2-4), but the queue and the session commit in different log groups.
+  So the queue commits an offer before a persistent session gets the message, in a table of the queue's group:
+
+    shared-offer    "<sequence> <key of the queue>" -> msgpack [key of the session, its number]
+
+  The offer ends when the session's home says that the session has taken the message, or when the session gives it back. An empty value
+  means that it is taken and still has to be settled. The migration to format 9 writes those for the claims of older sessions.
+*/
+const TABLE = 'shared-offer';
+const TAKEN: Uint8Array = new Uint8Array(0);
+
+/** A persistent session. Its number tells it from earlier and later sessions of the same client. */
+export type SessionName = readonly [key: string, uid: number];
+
+export interface Offer {
+  /** Null: the message is taken. */
+  readonly session: SessionName | null;
+  /** The member that got the message during this lead; 0 if the offer is from an earlier lead. */
+  readonly consumer: number;
+}
+
+/** The offers of one queue in one log group. */
+export class Offers {
+  readonly #table: StateTable;
+  readonly #key: string;
+  readonly #bySequence = new Map<Sequence, Offer>();
+
+  constructor(log: GroupLog, key: string) {
+    this.#table = log.table(TABLE);
+    this.#key = key;
+  }
+
+  /** Reads the rows of a group into the offers of its queues, and deletes those of queues that no longer exist. */
+  static restore(log: GroupLog, offersOf: (key: string) => Offers | undefined): void {
+    const table = log.table(TABLE);
+    for (const [name, value] of [...table.entries()]) {
+      const space = name.indexOf(' ');
+      const offers = offersOf(name.slice(space + 1));
+      if (offers === undefined) table.delete(name);
+      else offers.#bySequence.set(Number(name.slice(0, space)), { session: sessionOf(value), consumer: 0 });
+    }
+  }
+
+  get(sequence: Sequence): Offer | undefined {
+    return this.#bySequence.size === 0 ? undefined : this.#bySequence.get(sequence);
+  }
+
+  entries(): (readonly [Sequence, Offer])[] {
+    return [...this.#bySequence];
+  }
+
+  put(sequence: Sequence, offer: Offer): void {
+    this.#bySequence.set(sequence, offer);
+    this.#table.put(`${sequence} ${this.#key}`, offer.session === null ? TAKEN : pack(offer.session));
+  }
+
+  delete(sequence: Sequence): void {
+    if (this.#bySequence.size > 0 && this.#bySequence.delete(sequence)) this.#table.delete(`${sequence} ${this.#key}`);
+  }
+}
+
+/** A row that cannot be read names a session that does not exist, so its message is given again. */
+function sessionOf(value: Uint8Array): SessionName | null {
+  if (value.length === 0) return null;
+  try {
+    const name: unknown = unpack(value);
+    if (Array.isArray(name) && typeof name[0] === 'string' && typeof name[1] === 'number') return [name[0], name[1]];
+    return ['', 0];
+  } catch {
+    return ['', 0];
+  }
+}

@@ -1,0 +1,382 @@
+import type { Logger } from '../../../base/logger.js';
+import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
+import type { Front } from '../../core/peers/ports.js';
+import { Given } from './given.js';
+import type {
+  MissingPart,
+  QueuedGroup,
+  QueueView,
+  SharedDone,
+  SharedPolicies,
+  SharedQueueHost,
+  SharedQueueOrder,
+  SharedQueueOwner,
+} from './ports.js';
+import { QueueMember } from './queue-member.js';
+import { NOBODY, QueuePart, RECALLING } from './queue-part.js';
+import { type QueueFilters, QueuePlacement } from './queue-placement.js';
+import { Recalls } from './recalls.js';
+import { partsOfShared } from './shared-keys.js';
+import { type QueueDesk, SharedQueue } from './shared-queue.js';
+
+/** So long nobody may want a queue before it ends: a session on its way to another shard is nobody's. */
+const UNWANTED_MS = 10_000;
+const TICKS_BETWEEN_LOOKS = 10;
+const SPARE_GIVEN_MAX = 64;
+const SPARE_BYTES_MAX = 1024 * 1024;
+
+type Join = Extract<SharedQueueOrder, { kind: 'shared-join' }>;
+
+interface Joined {
+  readonly queue: SharedQueue;
+  readonly member: QueueMember;
+}
+
+export interface SharedQueuesParts {
+  readonly policies: SharedPolicies;
+  readonly seed: number;
+  readonly filters: QueueFilters;
+  readonly log: Logger;
+}
+
+/** The queues of shared subscriptions that one shard owns, and their members on all shards. */
+export class SharedQueues implements SharedQueueOwner, QueueDesk {
+  host: SharedQueueHost = NO_HOST;
+  readonly #parts: SharedQueuesParts;
+  readonly #byKey = new Map<string, SharedQueue>();
+  readonly #placement: QueuePlacement;
+  /** The members, keyed by front and then by their number there. */
+  readonly #members = new Map<Front, Map<number, Joined>>();
+  readonly #recalls = new Recalls();
+  #consumerLast = RECALLING;
+  #dirty: SharedQueue[] = [];
+  #isAskingHomes = false;
+  /** The queues that had a part in a group whose lead has ended and not begun again. */
+  readonly #withoutLead = new Map<GroupId, readonly SharedQueue[]>();
+  readonly #spare: Given[] = [];
+  #ticks = 0;
+
+  constructor(parts: SharedQueuesParts) {
+    this.#parts = parts;
+    this.#placement = new QueuePlacement(parts.filters);
+  }
+
+  beginLead(log: GroupLog): void {
+    this.#placement.beginLead(log);
+    const filterOf = (key: string): string => partsOfShared(key).filter;
+    const queues = new Set(this.#withoutLead.get(log.id));
+    for (const [key, part] of QueuePart.restoreAll(log, filterOf, (damaged) => this.#onDamaged(damaged))) {
+      const queue = this.#open(key);
+      queue.parts.set(log.id, part);
+      queues.add(queue);
+    }
+    // A part whose beginning was not committed begins now. Nothing was promised of it yet.
+    for (const queue of queues) {
+      this.#placement.place(queue, [log]);
+      this.noteDirty(queue);
+    }
+    this.#withoutLead.delete(log.id);
+    for (const queue of queues) {
+      const part = queue.parts.get(log.id);
+      if (part === undefined || part.offers.entries().length === 0) continue;
+      // The recall takes another way than the messages of the earlier lead, and must not overtake them.
+      const fronts = new Set(queue.members.all.map(({ front }) => front));
+      this.host.whenFrontsCaughtUp([...fronts], () => this.#recalls.add(this.host, queue, part, NOBODY));
+    }
+  }
+
+  endLead(log: GroupLog): void {
+    this.#withoutLead.set(
+      log.id,
+      [...this.#byKey.values()].filter(({ parts }) => parts.delete(log.id)),
+    );
+  }
+
+  /** Whether a queue reads the filter's index in the group. */
+  isQueued(group: GroupId, filter: string): boolean {
+    return this.#placement.ofFilter(filter).some(({ parts }) => parts.has(group));
+  }
+
+  extend(key: string, group: GroupId): void {
+    const queue = this.#open(key);
+    this.#placement.place(queue, this.#placement.logsOf([group]));
+    this.noteDirty(queue);
+  }
+
+  missingParts(isMeant: (filter: string) => boolean): readonly MissingPart[] {
+    return this.#placement.missingParts(isMeant);
+  }
+
+  /** Each has the policy that the settings say now. What is to be kept from now on is. */
+  onPoliciesChanged(): void {
+    for (const queue of this.#byKey.values()) {
+      const { group, filter } = partsOfShared(queue.key);
+      queue.policy = this.#parts.policies(group, filter);
+      if (queue.policy.isDurable && !queue.members.isEmpty) this.#begin(queue);
+      this.noteDirty(queue);
+    }
+  }
+
+  find(key: string): QueuedGroup | null {
+    const queue = this.#byKey.get(key);
+    return queue?.isQueued ? queue : null;
+  }
+
+  ofFilter(filter: string): readonly QueuedGroup[] {
+    return this.#placement.ofFilter(filter);
+  }
+
+  keys(): Iterable<string> {
+    return this.#byKey.keys();
+  }
+
+  view(key: string): QueueView | null {
+    return this.#byKey.get(key)?.view() ?? null;
+  }
+
+  takeGiven(): Given {
+    return this.#spare.pop() ?? new Given();
+  }
+
+  noteDirty(queue: SharedQueue): void {
+    if (queue.isDirty) return;
+    queue.isDirty = true;
+    this.#dirty.push(queue);
+  }
+
+  give(queue: SharedQueue, member: QueueMember, given: Given): void {
+    if (!given.waitsForCommit && member.heldBatches === 0) {
+      this.#send(member, given, given.frames);
+      given.clear();
+      if (this.#spare.length < SPARE_GIVEN_MAX && given.bytes.length <= SPARE_BYTES_MAX) this.#spare.push(given);
+      return;
+    }
+    member.heldBatches += 1;
+    const parts = [...queue.parts];
+    this.host.whenCommitted(queue.logs, (uncommitted) => {
+      member.heldBatches -= 1;
+      // A group that lost the commit has these messages again, and one that was reopened later is recalling its offers.
+      const lost = member.isDurable ? parts.filter(([id, part]) => queue.parts.get(id) !== part).map(([id]) => id) : uncommitted;
+      member.inHand = Math.max(0, member.inHand - given.remove(lost));
+      // Its shard died: whoever has its number now is somebody else. What it had of QoS 1 is given to others.
+      if (this.#members.get(member.front)?.get(member.number)?.member !== member)
+        this.host.onDropped(Math.min(given.settled, given.sequences.length), 'ended');
+      else if (given.sequences.length > 0) this.#send(member, given, given.frames);
+      else if (member.isGone) this.#maybeForget(queue, member);
+    });
+  }
+
+  turn(): boolean {
+    if (this.#dirty.length === 0) return false;
+    const dirty = this.#dirty;
+    this.#dirty = [];
+    for (const queue of dirty) {
+      queue.isDirty = false;
+      if (queue.isQueued && queue.give()) this.noteDirty(queue);
+      queue.write();
+    }
+    return this.#dirty.length > 0;
+  }
+
+  onTick(nowMs: number): void {
+    this.#recalls.onTick(this.host, nowMs);
+    this.#ticks += 1;
+    if (this.#ticks % TICKS_BETWEEN_LOOKS !== 0) return;
+    const unwanted: SharedQueue[] = [];
+    for (const queue of this.#byKey.values()) {
+      if (!queue.isQueued) continue;
+      queue.onTick(nowMs);
+      if (isWanted(queue)) queue.unwantedSinceMs = 0;
+      else if (queue.unwantedSinceMs === 0) unwanted.push(queue);
+      else this.#maybeEnd(queue, nowMs);
+    }
+    if (unwanted.length > 0 && !this.#isAskingHomes) this.#beginToEnd(unwanted);
+  }
+
+  onTaken(key: string, group: GroupId, uid: number, sequences: readonly Sequence[]): void {
+    const queue = this.#byKey.get(key);
+    queue?.onTaken(group, uid, sequences);
+    queue?.write();
+    if (queue !== undefined) this.noteDirty(queue);
+  }
+
+  onRecalled(ticket: number, uid: number): void {
+    const queue = this.#recalls.onRecalled(ticket, uid, this.host.nowMs());
+    if (queue !== null) this.noteDirty(queue);
+  }
+
+  onFrontLost(front: Front): void {
+    for (const { queue, member } of this.#members.get(front)?.values() ?? []) this.#forget(queue, member);
+    this.#members.delete(front);
+  }
+
+  onStreamsChanged(): void {
+    for (const queue of this.#byKey.values()) {
+      if (queue.isQueued) this.#placement.place(queue);
+      else if (queue.members.all.some((member) => !member.isGone && needsQueue(queue, member))) this.#begin(queue); // Its topic may have come here.
+      this.noteDirty(queue);
+    }
+  }
+
+  onOrder(from: Front, message: SharedQueueOrder, onJoined: () => void = () => {}): void {
+    switch (message.kind) {
+      case 'shared-join':
+        this.#onJoin(from, message, onJoined);
+        return;
+      case 'shared-window':
+        this.#onWindow(from, message.member, message.window);
+        return;
+      case 'shared-leave':
+        this.#onLeave(from, message.member);
+        return;
+      case 'shared-done':
+        for (const done of message.members) this.#onDone(from, done);
+        return;
+    }
+  }
+
+  #onWindow(from: Front, number: number, window: number): void {
+    const known = this.#members.get(from)?.get(number);
+    if (known === undefined) return;
+    known.member.window = window;
+    this.noteDirty(known.queue);
+  }
+
+  #onJoin(from: Front, { member: number, key, session, qos, window, hash }: Join, onJoined: () => void): void {
+    const queue = this.#open(key);
+    const members = this.#membersOf(from);
+    if (!members.has(number)) {
+      this.#consumerLast += 1;
+      const member = new QueueMember(this.#consumerLast, from, number, session, qos, hash, window);
+      queue.members.all.push(member);
+      members.set(number, { queue, member });
+      if (needsQueue(queue, member)) this.#begin(queue);
+      this.noteDirty(queue);
+    }
+    // What is promised by the answer outlives this process.
+    if (queue.beginning === null) onJoined();
+    else queue.beginning.push(onJoined);
+  }
+
+  #membersOf(front: Front): Map<number, Joined> {
+    const members = this.#members.get(front) ?? new Map<number, Joined>();
+    this.#members.set(front, members);
+    return members;
+  }
+
+  #onLeave(from: Front, number: number): void {
+    const known = this.#members.get(from)?.get(number);
+    if (known === undefined) return;
+    const { queue, member } = known;
+    member.isGone = true;
+    member.window = 0;
+    this.noteDirty(queue);
+    this.#maybeForget(queue, member);
+  }
+
+  #onDone(from: Front, { member: number, settled, finished, released, refused }: SharedDone): void {
+    const known = this.#members.get(from)?.get(number);
+    if (known === undefined) return;
+    const { queue, member } = known;
+    for (let i = 0; i < settled.length; i += 2) queue.settle(member, settled[i], settled[i + 1]);
+    for (let i = 0; i < released.length; i += 2) queue.release(member, released[i], released[i + 1]);
+    for (let i = 0; i < refused.length; i += 2) queue.refuse(member, refused[i], refused[i + 1]);
+    member.onAcknowledged(finished + settled.length / 2, this.host.nowMs());
+    member.inHand = Math.max(0, member.inHand - finished - (settled.length + released.length + refused.length) / 2);
+    this.noteDirty(queue);
+    if (member.isGone) this.#maybeForget(queue, member);
+  }
+
+  /** A member that has left is remembered as long as it has something. */
+  #maybeForget(queue: SharedQueue, member: QueueMember): void {
+    if (member.inHand === 0 && this.#members.get(member.front)?.get(member.number)?.member === member) this.#forget(queue, member);
+  }
+
+  #forget(queue: SharedQueue, member: QueueMember): void {
+    member.isGone = true;
+    this.#members.get(member.front)?.delete(member.number);
+    queue.members.remove(member);
+    queue.releaseAll(member);
+    if (member.isDurable) for (const part of queue.parts.values()) this.#recalls.add(this.host, queue, part, member.consumer);
+    this.noteDirty(queue);
+    if (!queue.isQueued && queue.members.all.length === 0) this.#byKey.delete(queue.key);
+  }
+
+  #open(key: string): SharedQueue {
+    const known = this.#byKey.get(key);
+    if (known !== undefined) return known;
+    const { group, filter } = partsOfShared(key);
+    const queue = new SharedQueue(key, filter, this.#parts.policies(group, filter), this.#parts.seed, this);
+    this.#byKey.set(key, queue);
+    return queue;
+  }
+
+  #begin(queue: SharedQueue): void {
+    if (queue.isQueued) return;
+    this.#placement.place(queue);
+    if (!queue.isQueued) return;
+    const waiting: (() => void)[] = [];
+    queue.beginning = waiting;
+    const onCommitted = (lost: readonly GroupId[]): void => {
+      if (lost.length > 0) this.host.whenCommitted(queue.logs, onCommitted);
+      else {
+        queue.beginning = null;
+        for (const tell of waiting) tell();
+      }
+    };
+    // While its topic moves, the other group's shard may not know yet that it has the topic.
+    this.host.extend(this.#placement.missingOf(queue), () => this.host.whenCommitted(queue.logs, onCommitted));
+  }
+
+  /** A home without a leader may have sessions that want these queues, so their time begins when every home serves. */
+  #beginToEnd(queues: readonly SharedQueue[]): void {
+    this.#isAskingHomes = true;
+    for (const queue of queues) queue.unwantedSinceMs = Number.POSITIVE_INFINITY;
+    this.host.whenHomesServe(() => {
+      this.#isAskingHomes = false;
+      for (const queue of queues) if (queue.unwantedSinceMs !== 0) queue.unwantedSinceMs = this.host.nowMs();
+    });
+  }
+
+  /** A queue that nobody wants ends after its time: at once if nothing waits or nobody is there, else when its members have had all of it. */
+  #maybeEnd(queue: SharedQueue, nowMs: number): void {
+    const { members, policy } = queue;
+    if (nowMs - queue.unwantedSinceMs < (policy.isDurable ? policy.keepMs : UNWANTED_MS)) return;
+    if (!members.isEmpty && !queue.isEmpty) return;
+    this.#placement.remove(queue);
+    queue.unwantedSinceMs = 0;
+    if (members.all.length === 0) this.#byKey.delete(queue.key);
+  }
+
+  #send(member: QueueMember, { groups, sequences }: Given, frames: Uint8Array): void {
+    this.host.give(member.front, { member: member.number, groups, sequences, frames });
+  }
+
+  #onDamaged(key: string): void {
+    this.#parts.log.error('shared.damaged', 'the state of a shared subscription cannot be read; its messages will be redelivered', { key });
+  }
+}
+
+function isWanted({ members, policy }: SharedQueue): boolean {
+  return members.hasDurable || (policy.isDurable && !members.isEmpty);
+}
+
+function needsQueue({ policy }: SharedQueue, { isDurable, qos }: QueueMember): boolean {
+  return (isDurable && qos > 0) || policy.isDurable;
+}
+
+const NO_HOST: SharedQueueHost = {
+  makeFrame: () => -1,
+  frame: new Uint8Array(0),
+  frameLength: 0,
+  give: () => {},
+  topicHash: () => 0,
+  whenCommitted: (_logs, done) => done([]),
+  extend: (_parts, done) => done(),
+  recall: () => {},
+  whenFrontsCaughtUp: (_fronts, done) => done(),
+  whenHomesServe: (done) => done(),
+  takeTicket: () => 0,
+  nowMs: () => 0,
+  onDropped: () => {},
+};

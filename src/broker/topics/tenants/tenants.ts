@@ -1,0 +1,130 @@
+import { routingName } from '../../../base/tenant-names.js';
+import { tickOf } from '../flow/meter.js';
+import { TopicTraffic } from '../observe/topic-traffic.js';
+import { NO_ROW, type NodeQuotas, type TenantLimits } from '../quotas/ports.js';
+import type { RewriteRules } from '../rewrite/rewrite-rules.js';
+
+/** The number of a tenant that has no log yet: nothing of it crosses to another shard. */
+export const NO_NUMBER = 0;
+
+/** The state of one tenant on this shard. */
+export interface Tenant {
+  readonly name: string;
+  /** By which shards name it to each other: the number of its catch-all stream, the same everywhere and never used again. */
+  number: number;
+  /** The bytes that turn a topic into its routing name (base/tenant-names.ts), and those for a topic that begins with `$`. */
+  readonly prefix: Uint8Array;
+  readonly dollarPrefix: Uint8Array;
+  readonly traffic: TopicTraffic;
+  /** What becomes of topics that its clients publish to; null: nothing. */
+  rewrites: RewriteRules | null;
+  /** Null: nothing of the tenant is limited. */
+  limits: TenantLimits | null;
+  /** By which its connections, sessions and subscriptions are counted; NO_ROW while nothing is limited. */
+  quotaRow: number;
+  /** What this shard has counted of its storage to the row. */
+  storageKiB: number;
+  /** It stores as much as it may, or more: see gate/storage.ts. */
+  isStorageFull: boolean;
+}
+
+/** A tenant as the catalogue has it. */
+export interface TenantFacts {
+  readonly number: number;
+  readonly limits: TenantLimits | null;
+}
+
+/** The tenants that there are, and those of them that this shard has met. */
+export class Tenants {
+  /** Counts what this shard has of a tenant to its row, that is new, or from it, before it is given up. Set once by the engine. */
+  recount: (tenant: Tenant, sign: 1 | -1) => void = () => {};
+  readonly #quotas: NodeQuotas;
+  readonly #topicGenerations: Int32Array;
+  readonly #nowMs: () => number;
+  readonly #met: Map<string, Tenant> = new Map();
+  readonly #byNumber: Map<number, Tenant> = new Map();
+  #facts: ReadonlyMap<string, TenantFacts> = new Map();
+  #rewrites: ReadonlyMap<string, RewriteRules> = new Map();
+
+  constructor(quotas: NodeQuotas, topicGenerations: Int32Array, nowMs: () => number) {
+    this.#quotas = quotas;
+    this.#topicGenerations = topicGenerations;
+    this.#nowMs = nowMs;
+  }
+
+  /** By name. */
+  get facts(): ReadonlyMap<string, TenantFacts> {
+    return this.#facts;
+  }
+
+  all(): Iterable<Tenant> {
+    return this.#met.values();
+  }
+
+  of(name: string): Tenant {
+    const known = this.#met.get(name);
+    if (known !== undefined) return known;
+    const tenant = {
+      name,
+      number: NO_NUMBER,
+      prefix: new TextEncoder().encode(routingName(name, '')),
+      dollarPrefix: new TextEncoder().encode(routingName(name, '$').slice(0, -1)),
+      traffic: new TopicTraffic(this.#topicGenerations),
+      rewrites: this.#publishRewritesOf(name),
+      limits: null,
+      quotaRow: NO_ROW,
+      storageKiB: 0,
+      isStorageFull: false,
+    };
+    this.#met.set(name, tenant);
+    this.#learn(tenant);
+    return tenant;
+  }
+
+  /** Null: this shard has not heard of the tenant yet, or not any more. */
+  ofNumber(number: number): Tenant | null {
+    const known = this.#byNumber.get(number);
+    if (known !== undefined) return known;
+    for (const [tenant, facts] of this.#facts) if (facts.number === number) return this.of(tenant);
+    return null;
+  }
+
+  update(tenants: ReadonlyMap<string, TenantFacts>): void {
+    this.#facts = tenants;
+    this.#byNumber.clear();
+    for (const tenant of this.#met.values()) this.#learn(tenant);
+  }
+
+  /** The rules of topic rewrite as they are now. Tenants that have none are not among them. */
+  updateRewrites(rewrites: ReadonlyMap<string, RewriteRules>): void {
+    this.#rewrites = rewrites;
+    for (const tenant of this.#met.values()) tenant.rewrites = this.#publishRewritesOf(tenant.name);
+  }
+
+  rewritesOf(tenant: string): RewriteRules | null {
+    return this.#rewrites.get(tenant) ?? null;
+  }
+
+  #publishRewritesOf(tenant: string): RewriteRules | null {
+    const rules = this.rewritesOf(tenant);
+    return rules?.hasPublish ? rules : null;
+  }
+
+  #learn(tenant: Tenant): void {
+    const facts = this.#facts.get(tenant.name);
+    tenant.number = facts?.number ?? NO_NUMBER;
+    tenant.limits = facts?.limits ?? null;
+    if ((tenant.limits?.storageBytes ?? 0) === 0) tenant.isStorageFull = false;
+    if (tenant.number !== NO_NUMBER) this.#byNumber.set(tenant.number, tenant);
+    const { rows } = this.#quotas;
+    if (tenant.limits === null) {
+      if (tenant.quotaRow === NO_ROW) return;
+      this.recount(tenant, -1);
+      rows.release(tenant.quotaRow);
+      tenant.quotaRow = NO_ROW;
+    } else if (tenant.quotaRow === NO_ROW) {
+      tenant.quotaRow = rows.hold(`tenant ${tenant.name}`, tenant.limits.rates, tickOf(this.#nowMs()));
+      if (tenant.quotaRow !== NO_ROW) this.recount(tenant, 1);
+    } else rows.setRates(tenant.quotaRow, tenant.limits.rates);
+  }
+}

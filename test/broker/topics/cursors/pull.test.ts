@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Peers } from '../../../../src/broker/core/peers/peers.js';
+import type { PeerRequestMessage } from '../../../../src/broker/core/peers/ports.js';
+import type { Session } from '../../../../src/broker/topics/clients/session.js';
+import type { ShardContext } from '../../../../src/broker/topics/context.js';
+import { pull } from '../../../../src/broker/topics/cursors/pull.js';
+import { Pulls } from '../../../../src/broker/topics/cursors/pulls.js';
+import { PULL, type PullRequest } from '../../../../src/broker/topics/cursors/requests.js';
+import { DurableSession } from '../../../../src/broker/topics/sessions/durable-session.js';
+import type { GroupLog } from '../../../../src/journal/ports.js';
+
+const PAGES = 100_000;
+const GROUPS = Array.from({ length: 16 }, (_, group) => group);
+
+/** Shard 0 of `shards`, with a session that is behind in all groups. It has only what `pull` needs. */
+function openFront(shards: number) {
+  const durable = new DurableSession(1);
+  for (const group of GROUPS) durable.cursorAt(group, 1);
+  const session = { durable, slot: 0, isCongested: false, queue: null } as unknown as Session;
+  const spare: (() => void)[] = [];
+  const sent: [to: number, groups: number[]][] = [];
+  const journal = {
+    allGroups: GROUPS,
+    ownerOf: (group: number) => group % shards,
+    group: (id: number) => (id % shards === 0 ? ({ id } as GroupLog) : undefined),
+  };
+  const send = (to: number, message: PeerRequestMessage): void => {
+    if (to === 0) peers.onMessage(0, message);
+    else if (message.kind === 'request') sent.push([to, (message.body as PullRequest).from.map(([group]) => group)]);
+  };
+  let ticket = 0;
+  const peers: Peers = new Peers({
+    self: 0,
+    members: () => Array.from({ length: shards }, (_, shard) => shard),
+    journal,
+    send,
+    takeTicket: () => ++ticket,
+  });
+  const parts = { peers, journal, later: (run: () => void) => spare.push(run) } as unknown as ShardContext;
+  return { context: { ...parts, pulls: new Pulls(parts) } as ShardContext, session, durable, spare, sent };
+}
+
+test('pull: pages of the own shard that have nothing for the session follow each other in turns, not on the stack', () => {
+  const { context, session, durable, spare } = openFront(1);
+  let pages = 0;
+  context.peers.serve(PULL, () => {
+    pages += 1;
+    context.pulls.forget(durable);
+    if (pages < PAGES) pull(context, session);
+  });
+  pull(context, session);
+  while (spare.length > 0) spare.shift()?.();
+  assert.equal(pages, PAGES);
+});
+
+test('pull: a session that reads all groups sends one request to each leader, and one more to the successor of a dead one', () => {
+  const { context, session, sent } = openFront(3);
+  context.peers.serve(PULL, () => {});
+  pull(context, session);
+  pull(context, session);
+  context.peers.onShardReplaced(2);
+  const [first, second] = [1, 2].map((shard) => [shard, GROUPS.filter((group) => group % 3 === shard)]);
+  assert.deepEqual(sent, [first, second, second]);
+});

@@ -1,0 +1,72 @@
+import { matchesFilter } from '../../../../src/base/filter-match.js';
+
+export type Qos = 0 | 1 | 2;
+
+export interface Wanted {
+  readonly qos: Qos;
+  readonly noLocal: boolean;
+}
+
+export interface Message {
+  readonly topic: string;
+  readonly payload: string;
+  /** As it is delivered. */
+  readonly qos: Qos;
+  /** Of messages with the same number that came while the client was there: order holds for each topic alone among them (MQTT 5 §4.6). 0: for all. */
+  readonly burst: number;
+}
+
+/**
+ * What a durable session owes its client, as anybody would write it down: a list of subscriptions and a queue. No log, no index, no cursor.
+ * Messages of QoS 0 are not in it.
+ */
+export class QueueModel {
+  readonly subscriptions: Map<string, Wanted> = new Map();
+  /** In the order of publishing; the first `inFlight` of them were sent and are not acknowledged. */
+  readonly pending: Message[] = [];
+  inFlight = 0;
+  readonly #messagesMax: number;
+
+  constructor(messagesMax: number) {
+    this.#messagesMax = messagesMax;
+  }
+
+  /** Somebody published; it was acknowledged. */
+  publish(topic: string, payload: string, publishedQos: Qos, isOwn: boolean, burst: number): void {
+    let qos: Qos = 0;
+    for (const [filter, wanted] of this.subscriptions)
+      if (matchesFilter(filter, topic) && !(isOwn && wanted.noLocal)) qos = Math.max(qos, Math.min(publishedQos, wanted.qos)) as Qos;
+    if (qos > 0) this.pending.push({ topic, payload, qos, burst });
+  }
+
+  /** The client comes back: the queue has a limit, and the oldest go. What was sent to it already is not in the queue. */
+  applyLimit(): void {
+    const surplus = this.pending.length - this.inFlight - this.#messagesMax;
+    if (surplus > 0) this.pending.splice(this.inFlight, surplus);
+  }
+
+  /** The broker was killed: what it knows of QoS 1 in flight is gone, so that waits again, behind what is in flight with QoS 2. */
+  onCrash(): void {
+    const inFlight = this.pending.splice(0, this.inFlight);
+    const again = inFlight.filter(({ qos }) => qos === 1);
+    const kept = inFlight.filter(({ qos }) => qos === 2);
+    this.pending.unshift(...kept, ...again);
+    this.inFlight = kept.length;
+  }
+
+  /** @returns why this message must not come now; null: it may. `from`: those before it are here already. */
+  objection(message: Omit<Message, 'burst'>, from: number): string | null {
+    const at = this.pending.findIndex(({ payload }, i) => i >= from && payload === message.payload);
+    if (at < 0) return 'nothing like it waits';
+    const expected = this.pending[at];
+    if (expected.topic !== message.topic || expected.qos !== message.qos) return `expected ${expected.topic} with QoS ${expected.qos}`;
+    for (let i = from; i < at; i += 1) {
+      const earlier = this.pending[i];
+      if (earlier.topic === message.topic || earlier.burst === 0 || earlier.burst !== expected.burst)
+        return `${earlier.payload} comes before it`;
+    }
+    this.pending.splice(at, 1);
+    this.pending.splice(from, 0, expected);
+    return null;
+  }
+}

@@ -1,0 +1,245 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Leadership } from '../../../../src/broker/core/leadership/leadership.js';
+import { Peers } from '../../../../src/broker/core/peers/peers.js';
+import type { ShardContext } from '../../../../src/broker/topics/context.js';
+import { filterRows } from '../../../../src/broker/topics/filters/filter-rows.js';
+import { serveWatches } from '../../../../src/broker/topics/filters/serve-watches.js';
+import { ShardFilters } from '../../../../src/broker/topics/filters/shard-filters.js';
+import { StreamChanges } from '../../../../src/broker/topics/filters/stream-changes.js';
+import { PAGE_FILTERS_MAX } from '../../../../src/broker/topics/filters/watch-requests.js';
+import { Watches } from '../../../../src/broker/topics/filters/watches.js';
+import { AWAIT_CATCH_UP } from '../../../../src/broker/topics/pushes/ports.js';
+import { PushDrain } from '../../../../src/broker/topics/pushes/push-drain.js';
+import type { StreamDefinition } from '../../../../src/broker/topics/streams/definition.js';
+import { StreamResolver } from '../../../../src/broker/topics/streams/stream-resolver.js';
+import type { GroupId, GroupLog } from '../../../../src/journal/ports.js';
+import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../../src/storage/memory-store.js';
+import { JournalRig, SETTINGS } from '../../../journal/log/rig.js';
+
+const NO_CURSORS: readonly GroupId[] = [];
+
+function stream(id: number, name: string): StreamDefinition {
+  const rest = { filters: [], key: '{topic}', takesQos0: true, topicConfigs: [] };
+  return { ...rest, id, tenant: 'default', name, partitions: 1, storage: 'lmdb', settings: SETTINGS, origin: 'command' };
+}
+
+/** The revision of a list of streams is its length. With four groups, streams 1 and 2 are in groups 1 and 2. */
+const BEFORE = [stream(1, 'mqtt')];
+const AFTER = [...BEFORE, stream(2, 'jobs')];
+
+/** One shard with a real journal, and without sessions. */
+class FilterRig {
+  readonly rig: JournalRig;
+  readonly filters: ShardFilters;
+  readonly watches: Watches;
+  readonly changes: StreamChanges;
+  readonly home: GroupLog;
+  /** Set while a holder has not taken the starts of its sessions. */
+  untold: (() => void)[] | null = null;
+  /** What the journal says of its disk. */
+  hasReserve = true;
+  readonly #resolver: StreamResolver;
+  readonly #host: { nowMs: number };
+  readonly #later: (() => void)[] = [];
+
+  constructor(disk: MemoryDisk, streams: readonly StreamDefinition[]) {
+    this.rig = new JournalRig({ store: openMemoryStore(disk) });
+    const { journal } = this.rig;
+    const allGroups = journal.groups.map(({ id }) => id);
+    this.#resolver = new StreamResolver(journal, streams);
+    const parts = { self: 0, members: () => [0], seed: 1, post: () => {}, onLoaded: () => {}, onChanged: () => {}, isQueued: () => false };
+    this.filters = new ShardFilters(parts, { journal: { allGroups }, resolver: this.#resolver, revision: streams.length });
+    let ticket = 0;
+    const peers: Peers = new Peers({
+      self: 0,
+      members: () => [0],
+      journal,
+      send: (_to, message) => peers.onMessage(0, message),
+      takeTicket: () => ++ticket,
+    });
+    new PushDrain(peers, []);
+    peers.serveFront(AWAIT_CATCH_UP, (_groups, answer) => answer(true));
+    const leadership = new Leadership(journal.groups);
+    const broker = { filters: this.filters, queues: { missingParts: () => [] } };
+    const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
+    this.watches = new Watches(host);
+    const hasReserve = (): boolean => this.hasReserve;
+    const shardJournal = {
+      get hasReserve(): boolean {
+        return hasReserve();
+      },
+    };
+    const whenTold = (_home: GroupLog, done: () => void): void => void (this.untold?.push(done) ?? done());
+    const changesHost = { ...host, homes: { whenTold }, journal: shardJournal, watches: this.watches };
+    this.#host = changesHost;
+    this.changes = new StreamChanges(changesHost);
+    this.home = journal.groups[0];
+    serveWatches({ ...host, direct: { whenPassed: (done: () => void) => done() } } as unknown as ShardContext); // As far as it goes.
+    journal.onCommitted = () => leadership.onCommitted();
+    journal.onReopened = (reopened) => {
+      const repeat = peers.endLeads(reopened);
+      leadership.reopen(reopened);
+      repeat();
+    };
+    this.rig.endTurn = () => leadership.endTurn();
+  }
+
+  /** Starts with restored sessions that have these filters. */
+  static async start(disk: MemoryDisk, streams: readonly StreamDefinition[], ...filters: string[]): Promise<FilterRig> {
+    const rig = new FilterRig(disk, streams);
+    for (const filter of filters) rig.subscribe(filter);
+    rig.changes.start();
+    await rig.settle();
+    return rig;
+  }
+
+  subscribe(filter: string): void {
+    this.watches.add(this.home, filter);
+    this.watches.watch(this.home, filter, NO_CURSORS, () => {});
+  }
+
+  change(streams: readonly StreamDefinition[]): void {
+    this.#resolver.update(streams);
+    this.filters.versions.add(streams.length);
+  }
+
+  passSecond(): void {
+    this.#host.nowMs += 1000;
+    this.changes.onTick();
+  }
+
+  isMoving(topic: string): boolean {
+    return this.filters.versions.isMoving(topic, this.#resolver.resolve(topic) ?? assert.fail('the topic has a log'));
+  }
+
+  /** The filters that each group has a row for. */
+  get rows(): string[][] {
+    return this.rig.journal.groups.map((log) => Array.from(filterRows(log), ([filter]) => filter));
+  }
+
+  async settle(): Promise<void> {
+    // One commit may cause the next. No conversation here has more steps than this.
+    for (let step = 0; step < 10; step += 1) {
+      for (const run of this.#later.splice(0)) run();
+      await this.rig.settle();
+    }
+  }
+}
+
+test('watches: a wildcard has a row in every group and an exact filter in one, and a restarted group indexes by them alone', async () => {
+  const disk = new MemoryDisk();
+  const first = await FilterRig.start(disk, BEFORE, '#', 'jobs');
+  assert.deepEqual(first.rows, [['#'], ['#', 'jobs'], ['#'], ['#']]);
+  const second = new FilterRig(disk, BEFORE);
+  assert.deepEqual(second.filters.indexed.matching(1, 'jobs').toSorted(), ['#', 'jobs']);
+  assert.deepEqual(second.filters.indexed.matching(2, 'jobs'), ['#']);
+  assert.equal(second.isMoving('jobs'), false);
+});
+
+test('watches: positions come before the commit, and a row that is lost with its lead is written again before the confirmation', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE);
+  const events: string[] = [];
+  rig.subscribe('jobs');
+  rig.watches.whenPlaced(() => events.push('placed'));
+  rig.watches.whenCommitted(() => events.push('committed'));
+  rig.watches.send();
+  rig.rig.journal.endLead(rig.rig.journal.groups[1]);
+  assert.deepEqual(events, ['placed']);
+  await rig.settle();
+  assert.deepEqual(events, ['placed', 'committed']);
+  assert.deepEqual(rig.rows[1], ['jobs']);
+});
+
+test('watches: row and index go with the last subscription, unless another one comes before its end is committed', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs', 'jobs');
+  const log = rig.rig.journal.groups[1];
+  log.openIndex('jobs');
+  rig.watches.remove(rig.home, 'jobs');
+  await rig.settle();
+  rig.watches.remove(rig.home, 'jobs');
+  rig.subscribe('jobs');
+  await rig.settle();
+  assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [['jobs'], ['jobs']]);
+  rig.watches.remove(rig.home, 'jobs');
+  await rig.settle();
+  assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [[], []]);
+  assert.ok(rig.filters.isEmpty);
+});
+
+test('watches: a start removes the rows that no restored session has, however many there are', async () => {
+  const disk = new MemoryDisk();
+  const filters = Array.from({ length: 2 * PAGE_FILTERS_MAX + 1 }, (_, number) => `devices/${number}`);
+  assert.deepEqual((await FilterRig.start(disk, BEFORE, ...filters)).rows[1], filters);
+  assert.deepEqual((await FilterRig.start(disk, BEFORE, 'devices/7')).rows, [[], ['devices/7'], [], []]);
+});
+
+test('watches: indexes of older data get rows if a session reads them, also where their topic was before, and the others go', async () => {
+  const rig = new FilterRig(new MemoryDisk(), AFTER);
+  const former = rig.rig.journal.groups[1];
+  for (const filter of ['jobs', 'forgotten']) former.openIndex(filter);
+  rig.watches.add(rig.home, 'jobs');
+  rig.watches.watch(rig.home, 'jobs', [1, 3], () => {});
+  rig.changes.start();
+  assert.ok(rig.isMoving('any'), 'nothing is appended before the rows are there');
+  await rig.settle();
+  assert.deepEqual(rig.rows, [[], ['jobs'], ['jobs'], []]);
+  assert.deepEqual([...former.indexKeys()], ['jobs']);
+  assert.equal(rig.isMoving('any'), false);
+});
+
+test('stream changes: a topic moves until its watches are committed and holders know their starts; other topics never wait', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
+  rig.untold = [];
+  rig.change(AFTER);
+  assert.deepEqual(
+    ['jobs', 'other', '#'].map((filter) => rig.filters.versions.hasNewGroups(filter)),
+    [true, false, false],
+  );
+  rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
+  rig.changes.onChange();
+  await rig.settle();
+  assert.deepEqual([rig.isMoving('jobs'), rig.isMoving('other'), rig.filters.versions.groupsOf('jobs')], [true, false, [1, 2]]);
+  for (const done of rig.untold) done();
+  rig.untold = null;
+  await rig.settle();
+  assert.deepEqual([rig.isMoving('jobs'), rig.filters.versions.groupsOf('jobs')], [false, [2]]);
+  assert.deepEqual(rig.rows, [[], ['jobs'], ['jobs'], []]);
+});
+
+test('stream changes: a full disk is reported to those who wait for it, and the change ends when there is room', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
+  rig.change(AFTER);
+  rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
+  rig.changes.onChange();
+  rig.passSecond();
+  assert.equal(rig.changes.isStalled, false, 'a disk that is only slow');
+  rig.hasReserve = false;
+  rig.passSecond();
+  assert.ok(rig.changes.isStalled);
+  await rig.settle();
+  assert.deepEqual([rig.changes.isStalled, rig.isMoving('jobs')], [false, false]);
+});
+
+test('stream changes: a start between the two steps holds every topic until it has finished the change', async () => {
+  const disk = new MemoryDisk();
+  await FilterRig.start(disk, BEFORE, 'jobs');
+  assert.ok(new FilterRig(disk, AFTER).isMoving('other'));
+  assert.deepEqual((await FilterRig.start(disk, AFTER, 'jobs')).rows[2], ['jobs']);
+  assert.equal(new FilterRig(disk, AFTER).isMoving('jobs'), false);
+});
+
+test('stalls: a wait that is no longer wanted is forgotten, and a wanted one hears of the full disk', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE);
+  const heard: string[] = [];
+  for (const name of ['ended', 'connected']) {
+    rig.changes.stalls.wait(
+      () => heard.push(name),
+      () => name === 'connected',
+    );
+  }
+  rig.hasReserve = false;
+  rig.passSecond();
+  assert.deepEqual(heard, ['connected']);
+});

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { GroupRequests } from '../../../../src/broker/core/peers/ports.js';
+import { WatchRound } from '../../../../src/broker/topics/filters/watch-round.js';
+import type { Watches } from '../../../../src/broker/topics/filters/watches.js';
+import { HomeFilters, type HomeFiltersParts } from '../../../../src/broker/topics/homes/home-filters.js';
+import type { Follow, Followed } from '../../../../src/broker/topics/homes/requests.js';
+import { memorySiblingOf } from '../../../../src/journal/placement.js';
+
+const ON_DISK = 1;
+const IN_MEMORY = memorySiblingOf(ON_DISK);
+const LEAD_BEGAN_MS = 5000;
+/** Both groups have taken six records before they hear of the session. */
+const POSITIONS = [
+  [ON_DISK, 7],
+  [IN_MEMORY, 7],
+] as const;
+
+function follow(when: Follow['when'], newestLeadMs: number): Followed | undefined {
+  const round = new WatchRound();
+  const watched = { positions: POSITIONS, kept: [], isCommitted: true, leadBeganMs: LEAD_BEGAN_MS };
+  const leader = { ask: (_kind: unknown, _group: unknown, _request: unknown, answer: (to: unknown) => void) => answer(watched) };
+  round.send(leader as GroupRequests, [ON_DISK]);
+  const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced' | 'send'> = {
+    add: () => {},
+    watch: (_home, _filter, _read, placed) => placed(POSITIONS, round),
+    whenPlaced: (done) => done(),
+    send: () => {},
+  };
+  const answers: Followed[] = [];
+  const request: Follow = { key: 'sleeper', epoch: 1, filters: ['#'], read: [], when, newestLeadMs };
+  new HomeFilters({ watches } as HomeFiltersParts).follow(request, (followed) => answers.push(followed));
+  return answers[0];
+}
+
+test('home filters: a restored session reads a group in memory that has begun anew from its first record', () => {
+  assert.deepEqual(follow('soon', LEAD_BEGAN_MS - 1), { positions: [POSITIONS], starts: [[IN_MEMORY, 1]], newestLeadMs: LEAD_BEGAN_MS });
+});
+
+test('home filters: a session that has read the group before, and a new subscription, do not go back to its first record', () => {
+  assert.deepEqual(follow('soon', LEAD_BEGAN_MS)?.starts, []);
+  assert.deepEqual(follow('now', 0)?.starts, []);
+});
