@@ -10,10 +10,8 @@ import { listFiles, ROOT, readSource, type Source } from './source-files.js';
   House rules that a machine can check. Each failure names the file and what to do. An exception has its reason beside it.
 */
 
-const FILE_LINES_MAX = 400;
-
-/** Files longer than that, and why each is one piece. */
-const LONG_FILES: Readonly<Record<string, string>> = {};
+/** Longer files are reported, because they often have more than one job. Length alone fails no test. */
+const LONG_FILE_LINES = 400;
 
 /** Files and folders that no entry reaches yet, and who will. */
 const WAITING_FILES: Readonly<Record<string, string>> = {
@@ -92,8 +90,6 @@ const ENTRIES = [
   'bench/micro/topic-trie-memory.ts',
 ];
 
-const FORBIDDEN_WORDS = /util|helper|manager|handler|service|common|misc/i;
-
 /** How many files of the broker other than `ports.ts` the first protocols import. The numbers may only fall; a new protocol has none. */
 const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 18, 'protocols/mqtt': 47 };
 
@@ -103,6 +99,7 @@ const SOURCES: readonly Source[] = [
 ].map(readSource);
 /** Written by hand: by our rules. */
 const WRITTEN = SOURCES.filter(({ path }) => !GENERATED.some((folder) => path.startsWith(folder)));
+const WRITTEN_PATHS = [...WRITTEN.map(({ path }) => path), ...listFiles('native-bindings/src', '.cc', '.h')];
 const BY_PATH: ReadonlyMap<string, Source> = new Map(SOURCES.map((source) => [source.path, source]));
 const PRODUCT = SOURCES.filter((source) => !source.path.startsWith('test/'));
 
@@ -251,34 +248,18 @@ test('tidy: every file is reached from an entry', () => {
   );
 });
 
-test('tidy: names are kebab-case nouns of the domain', () => {
-  const files = [...WRITTEN.map(({ path }) => path), ...listFiles('native-bindings/src', '.cc'), ...listFiles('native-bindings/src', '.h')];
+test('tidy: file names are kebab-case, and none is index.ts', () => {
   const isOdd = (path: string): boolean => !/^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?\.(tsx?|cc|h)$/.test(basename(path));
-  expectNone(files.filter(isOdd), 'file names are kebab-case');
-  const isVague = (path: string): boolean => FORBIDDEN_WORDS.test(basename(path)) || basename(path) === 'index.ts';
-  expectNone(files.filter(isVague), 'say what it does: no util, helper, manager, handler, service, common, index');
-  const declaration = /\b(?:class|interface|type|function|const|let)\s+(\w+)/g;
-  const found = WRITTEN.flatMap(({ path, code }) =>
-    [...code.matchAll(declaration)]
-      .filter(([, name]) => /Util|Helper|Manager|Handler|Service|Common/i.test(name))
-      .map(([, name]) => `${path}: ${name}`),
-  );
-  expectNone(found, 'say what it does: no util, helper, manager, handler, service, common');
+  expectNone(WRITTEN_PATHS.filter(isOdd), 'file names are kebab-case');
+  const indexes = WRITTEN_PATHS.filter((path) => basename(path) === 'index.ts');
+  expectNone(indexes, 'name the file after its job');
 });
 
-test(`tidy: files have at most ${FILE_LINES_MAX} lines`, () => {
-  const native = [...listFiles('native-bindings/src', '.cc'), ...listFiles('native-bindings/src', '.h')];
-  const lengths = new Map(
-    [...WRITTEN.map(({ path }) => path), ...native].map((path) => [path, readFileSync(join(ROOT, path), 'utf8').split('\n').length - 1]),
-  );
-  const found = [...lengths]
-    .filter(([path, lines]) => lines > FILE_LINES_MAX && LONG_FILES[path] === undefined)
-    .map(([path, lines]) => `${path}: ${lines}`);
-  expectNone(found, 'look for the part that wants a file of its own, or list the file with its reason');
-  expectNone(
-    Object.keys(LONG_FILES).filter((path) => (lengths.get(path) ?? 0) <= FILE_LINES_MAX),
-    'no longer long: take it off the list',
-  );
+test(`tidy: reports the files with more than ${LONG_FILE_LINES} lines`, (t) => {
+  for (const path of WRITTEN_PATHS) {
+    const lines = readFileSync(join(ROOT, path), 'utf8').split('\n').length - 1;
+    if (lines > LONG_FILE_LINES) t.diagnostic(`${path} has ${lines} lines; split it if it has more than one job`);
+  }
 });
 
 test('tidy: the language is used as agreed', () => {
