@@ -76,6 +76,10 @@ export class CallGate {
     }
   }
 
+  get needsCredentials(): boolean {
+    return this.#tokenHash !== null || this.#options.asksForCertificates;
+  }
+
   /** Calls that are under way, streams among them. */
   get underWay(): number {
     return this.#calls + this.#streams.size;

@@ -1,5 +1,6 @@
 import { ServerInterceptingCall, type ServerInterceptingCallInterface, type ServerInterceptor } from '@grpc/grpc-js';
 import type { CallGate } from './call-gate.js';
+import type { ConnectionLimits } from './connection-limits.js';
 import { statusOf, tooMuch } from './error-status.js';
 import { INTROSPECTION_PATHS } from './introspection-calls.js';
 
@@ -11,7 +12,7 @@ const UNFINISHED_CALLS_MAX = 16;
  * requests. This refuses such a caller by its headers.
  * @param selfChecking the paths of methods that check and limit their callers themselves.
  */
-export function checkCallersEarly(gate: CallGate, selfChecking: readonly string[]): ServerInterceptor {
+export function checkCallersEarly(gate: CallGate, connections: ConnectionLimits, selfChecking: readonly string[]): ServerInterceptor {
   const unfinished = new Set<ServerInterceptingCallInterface>();
   const addUnfinished = (call: ServerInterceptingCallInterface): void => {
     if (unfinished.add(call).size <= UNFINISHED_CALLS_MAX) return;
@@ -20,14 +21,15 @@ export function checkCallersEarly(gate: CallGate, selfChecking: readonly string[
     oldest.sendStatus(statusOf(tooMuch('too many calls without credentials are open')));
   };
   return ({ path }, call) => {
-    if (selfChecking.includes(path)) return new ServerInterceptingCall(call);
     return new ServerInterceptingCall(call, {
       start: (listen) =>
         listen({
           onReceiveMetadata: (metadata, next) => {
             const refusal = gate.faultOfCaller({ metadata, getAuthContext: () => call.getAuthContext() });
-            if (refusal !== null && !INTROSPECTION_PATHS.includes(path)) return call.sendStatus(statusOf(refusal));
-            if (refusal !== null) addUnfinished(call);
+            const isUnchecked = refusal !== null && !selfChecking.includes(path);
+            if (isUnchecked && !INTROSPECTION_PATHS.includes(path)) return call.sendStatus(statusOf(refusal));
+            if (isUnchecked) addUnfinished(call);
+            connections.onAdmitted(call.getConnectionInfo(), refusal === null);
             next(metadata);
           },
           onReceiveHalfClose: (next) => {

@@ -12,6 +12,7 @@ import { catalogueCalls } from './catalogue-calls.js';
 import { ChangeHistory } from './change-history.js';
 import { checkedDefinition, REQUEST_BYTES_MAX } from './checked-definition.js';
 import { clusterCalls } from './cluster-calls.js';
+import { ConnectionLimits } from './connection-limits.js';
 import { checkCallersEarly } from './early-check.js';
 import { CatalogueService as catalogueDefinition } from './generated/robustmq/v1/catalogue.js';
 import { ClusterService as clusterDefinition } from './generated/robustmq/v1/cluster.js';
@@ -55,6 +56,8 @@ export interface GrpcServerOptions {
   readonly mqtt: MqttAccess;
   readonly streamDefaults: StreamDefaults;
   readonly offers: readonly Offer[];
+  /** Replaces the usual limit of connections. */
+  readonly connectionsMax?: number;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -65,6 +68,7 @@ interface Parts {
   readonly gate: CallGate;
   readonly access: MetadataAccess;
   readonly history: ChangeHistory;
+  readonly unwatchConnections: () => void;
 }
 
 /** The public API of the metadata service, and whatever else comes by the same port. */
@@ -81,6 +85,7 @@ export class GrpcServer {
     assert(options.allowsStrangers || token !== '' || asksForCertificates, 'strangers are known from others');
     setLogVerbosity(logVerbosity.NONE); // It would write to standard error what is reported here anyway.
     const gate = new CallGate({ token, asksForCertificates, clock, log });
+    const connections = new ConnectionLimits(clock, () => gate.needsCredentials, options.connectionsMax);
     const history = new ChangeHistory(access.reader.revision);
     const server = new Server({
       'grpc.max_receive_message_length': Math.max(REQUEST_BYTES_MAX, ...offers.map(({ messageBytesMax }) => messageBytesMax)),
@@ -90,6 +95,7 @@ export class GrpcServer {
       interceptors: [
         checkCallersEarly(
           gate,
+          connections,
           offers.flatMap(({ definition }) => Object.values(definition).map(({ path }) => path)),
         ),
       ],
@@ -105,7 +111,7 @@ export class GrpcServer {
     for (const { definition, implementation } of offers) server.addService(definition, implementation);
     const credentials = credentialsOf(tls);
     const port = await bind(server, options, credentials);
-    return new GrpcServer({ credentials, server, gate, access, history }, port);
+    return new GrpcServer({ credentials, server, gate, access, history, unwatchConnections: connections.watch(port) }, port);
   }
 
   private constructor(parts: Parts, port: number) {
@@ -148,6 +154,7 @@ export class GrpcServer {
   /** Watches and sessions end at once; calls have so long to be answered. */
   async stop(drainMs: number): Promise<void> {
     this.#unwatch();
+    this.#parts.unwatchConnections();
     const { server, gate } = this.#parts;
     gate.close();
     this.setServing(false);
