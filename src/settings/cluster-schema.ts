@@ -11,6 +11,7 @@ export interface ClusterSettings {
   readonly advertised: string;
   /** Bytes per second that this node pulls to fill its copies. 0: no limit. */
   readonly copy_rate: number;
+  readonly accept_data_loss: readonly number[];
 }
 
 const PORT_FORM = 'must be "auto" or a port from 0 to 65535';
@@ -25,4 +26,9 @@ export const CLUSTER_SCHEMA: z.ZodType<ClusterSettings, Partial<Record<keyof Clu
     .describe('Port on grpc.host for messages between nodes, open only in a cluster; auto: 1238, or a free one if that is taken'),
   advertised: advertisedAddress('Address (host:port) at which other nodes reach that port; empty: the host of the gRPC address'),
   copy_rate: size(100 * MIB, 0, 2 ** 40, 'Bytes per second that this node pulls from others to fill its copies; 0: no limit'),
+  accept_data_loss: z
+    .array(z.int().min(0))
+    .max(1024)
+    .default([])
+    .describe('Numbers of the lanes that skip damaged entries, instead of waiting, when no intact copy can take over'),
 });

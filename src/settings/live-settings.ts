@@ -44,6 +44,7 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['storage.remote.url', waits('says where the history is, which is fixed at startup')],
   ['storage.remote.endpoint', waits('says where the history is, which is fixed at startup')],
   ['cluster.copy_rate', taken('shards')],
+  ['cluster.accept_data_loss', taken('shards')],
   ['mqtt', taken('main', 'shards')],
   ['kafka', taken('main', 'shards')],
   ['amqp', taken('main', 'shards')],

@@ -190,3 +190,12 @@ export interface SegmentStore {
   /** Waits for what is under way. Idempotent. */
   close(): Promise<void>;
 }
+
+/** A store's version, kept outside the store so that a rollback can be detected. After a power cut it may be behind, but never ahead. */
+export interface StoredVersion {
+  /** The latest version that the store is known to have had; 0 if none is known. */
+  readonly version: number;
+  /** Records a version that is durable in the store. It does not wait for the disk, unless the version decreases. */
+  write(version: number): void;
+  close(): void;
+}

@@ -14,13 +14,15 @@ export class CopyGuard {
   readonly #damage: Damage;
 
   /** @throws StoreError if the table or the Raft log has lost writes. */
-  constructor(copy: LaneCopy, log: ReplicaLog, damage: Damage) {
+  constructor(copy: LaneCopy, log: ReplicaLog, damage: Damage, isOnlyCopy: boolean) {
     this.#copy = copy;
     this.#log = log;
     this.#damage = damage;
     if (isTableBehind(copy.store, log)) throw new TableBehind();
     const { lost, isLogBehind } = checkCopy(copy, log);
     if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
+    // An empty log does not vote, and the only copy of a lane has nothing to be repaired from.
+    if (log.hasLostRecords && !log.isEmpty && !isOnlyCopy) throw new StoreError('corrupt', 'the Raft log is older than its version file');
     for (const segment of lost) damage.noteLost(segment);
     this.takeInventory();
   }

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.js';
-import type { ConfigurationState, NodeId } from '../../raft/messages.js';
+import type { NodeId } from '../../raft/messages.js';
 import type { SegmentId } from '../../storage/ports.js';
 
 /** What has been found damaged in this node's copy of a lane, until the copy is filled again. */
@@ -10,32 +10,33 @@ export class Damage {
   /** The subset of `segments` that was lost while the lane had no other copy. Copies that are added later cannot have them. */
   readonly writtenOff: Set<SegmentId> = new Set();
   isTableDamaged = false;
-  /** No other copy can serve, so this one does without what is lost, as a node without copies would. */
-  isTolerated = false;
-  /** The voters that got the lead from this damaged copy while all voters were in sync. If one had served, this copy would be repaired. */
+  /** The subset of `segments` whose damaged entries this leader skips: no other copy has them, or the operator has accepted the loss. */
+  readonly tolerated: Set<SegmentId> = new Set();
+  /** The voters that got the lead from this damaged copy, and did not serve the lane either. */
   readonly successors: Set<NodeId> = new Set();
   readonly #log: Logger;
-  readonly #members: () => ConfigurationState;
 
-  constructor(log: Logger, members: () => ConfigurationState) {
+  constructor(log: Logger) {
     this.#log = log;
-    this.#members = members;
   }
 
   get isFound(): boolean {
     return this.isTableDamaged || this.segments.size > 0;
   }
 
-  /** Whether a leader with this copy must not serve. If segments are lost, the lane waits without a time limit. */
+  /** Whether a leader with this copy must not serve. The lane then waits without a time limit. */
   get isBlocking(): boolean {
-    if (this.isTableDamaged || this.lost.size > 0) return true;
-    return this.isFound && !this.isTolerated && this.#members().voters.length > 1;
+    return this.isTableDamaged || this.lost.size > 0 || this.segments.size > this.tolerated.size;
   }
 
-  /** A leader that has the only copy of its lane has nothing to wait for. */
-  maybeWriteOff(): void {
-    const { voters, learners } = this.#members();
-    if (voters.length + learners.length > 1) return;
+  /** Lets the leader skip the damaged entries of the segments that are known so far. */
+  tolerate(): void {
+    for (const segment of this.segments) this.tolerated.add(segment);
+  }
+
+  /** Gives up the lost segments too. A leader that has the only copy of its lane has nothing to wait for. */
+  writeOff(): void {
+    this.tolerate();
     for (const segment of this.lost) this.writtenOff.add(segment);
     this.lost.clear();
   }

@@ -13,7 +13,7 @@ const EVERYTHING = new Uint8Array(0);
 export interface FillSource {
   readonly copy: LaneCopy;
   readonly partBytes: number;
-  /** @param segment null for the table. @returns true if what is damaged should be left out, because no other copy can serve. */
+  /** @param segment null for the table. @returns true if the damage is tolerated, so the damaged data are left out. */
   onDamage(segment: SegmentId | null): boolean;
 }
 

@@ -53,6 +53,11 @@ export class Followers {
     return sinceMs === undefined ? -1 : this.#host.clock.monotonicMs() - sinceMs;
   }
 
+  /** Whether the copy has acknowledged any entry to this leader. */
+  hasEntries(node: NodeId): boolean {
+    return this.#node.status().members.some((member) => member.node === node && member.match > 0);
+  }
+
   /** The copy must prove again that it is in sync. */
   distrust(node: NodeId): void {
     this.#inSyncSinceMs.delete(node);

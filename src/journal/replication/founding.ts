@@ -1,5 +1,5 @@
 import { EMPTY_CONFIGURATION, type NodeId } from '../../raft/messages.js';
-import type { SegmentStore, StoreError } from '../../storage/ports.js';
+import type { SegmentStore, StoredVersion, StoreError } from '../../storage/ports.js';
 import { checkCopy } from './copy-check.js';
 import { LaneCopy } from './lane-copy.js';
 import { REPLICA_LIMITS } from './limits.js';
@@ -10,8 +10,8 @@ import { isTableBehind } from './table-check.js';
  * Makes a lane's store the state of a new Raft group after its first entry, with this node as the only voter. Other copies are filled from it.
  * A log that has been begun stays as it is. @throws StoreError.
  */
-export async function foundLane(logStore: SegmentStore, self: NodeId): Promise<void> {
-  const log = new ReplicaLog(logStore, REPLICA_LIMITS);
+export async function foundLane(logStore: SegmentStore, self: NodeId, logVersion: StoredVersion | null = null): Promise<void> {
+  const log = new ReplicaLog(logStore, REPLICA_LIMITS, logVersion);
   if (!log.isEmpty) return;
   log.hardState = { term: 1, vote: self, commit: 1 };
   await new Promise<void>((resolve, reject) => {
@@ -25,8 +25,8 @@ export async function foundLane(logStore: SegmentStore, self: NodeId): Promise<v
  * count too, because they may have been acknowledged.
  * @returns false if the copy was still being filled, or has lost data. @throws StoreError.
  */
-export async function releaseLane(store: SegmentStore, logStore: SegmentStore): Promise<boolean> {
-  const log = new ReplicaLog(logStore, REPLICA_LIMITS);
+export async function releaseLane(store: SegmentStore, logStore: SegmentStore, logVersion: StoredVersion | null = null): Promise<boolean> {
+  const log = new ReplicaLog(logStore, REPLICA_LIMITS, logVersion);
   const copy = new LaneCopy(store);
   const hasTable = !isTableBehind(store, log);
   const { lost } = checkCopy(copy, log);
@@ -34,5 +34,5 @@ export async function releaseLane(store: SegmentStore, logStore: SegmentStore): 
     const error = await new Promise<StoreError | null>((resolve) => copy.apply(operation, resolve));
     if (error !== null) throw error;
   }
-  return hasTable && lost.size === 0 && !log.isEmpty && log.lastIndex >= log.votesFrom;
+  return hasTable && lost.size === 0 && !log.isEmpty && !log.hasLostRecords && log.lastIndex >= log.votesFrom;
 }

@@ -5,7 +5,7 @@ import { decodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import type { ConfigurationState, Message, NodeId } from '../../raft/messages.js';
 import { RaftNode } from '../../raft/raft-node.js';
 import type { Ready } from '../../raft/ready.js';
-import { type SegmentId, type SegmentStore, StoreError } from '../../storage/ports.js';
+import { type SegmentId, type SegmentStore, type StoredVersion, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { Applier } from './applier.js';
 import { CopyGuard } from './copy-guard.js';
@@ -22,6 +22,7 @@ import { decodeOperation } from './operation.js';
 import type { ReplicaHost, ReplicaNote } from './ports.js';
 import { raftOptions } from './raft-options.js';
 import { ReplicaLog } from './replica-log.js';
+import { VoteGuard } from './vote-guard.js';
 
 /** Rounds of work in one turn. What is left waits for the next, so that the thread's other work goes on. */
 const ROUNDS_MAX = 16;
@@ -47,6 +48,7 @@ export class LaneReplica {
   readonly #copyGuard: CopyGuard;
   readonly #gaps: GapWatch;
   readonly #elections: Elections;
+  readonly #voteGuard: VoteGuard;
   readonly #outbox: MessageOutbox;
   /** The members as of the last committed entry that the core has handed out. */
   #configuration: ConfigurationState;
@@ -58,17 +60,19 @@ export class LaneReplica {
   #isStopped = false;
 
   /** @throws StoreError if the Raft log cannot be read, or has lost its end. */
-  constructor(host: ReplicaHost, store: SegmentStore, logStore: SegmentStore) {
+  constructor(host: ReplicaHost, store: SegmentStore, logStore: SegmentStore, logVersion: StoredVersion | null) {
     const { limits, loop, network, clock } = host;
     this.#host = host;
-    this.#log = new ReplicaLog(logStore, limits);
+    this.#log = new ReplicaLog(logStore, limits, logVersion);
     this.#log.onFault = (error) => this.#fail(error, 'log');
     this.#configuration = this.#log.configuration;
     this.#node = new RaftNode(raftOptions(host, this.#log));
     this.copy = new LaneCopy(store);
-    this.damage = new Damage(host.log, () => this.#configuration);
+    this.damage = new Damage(host.log);
     this.#gaps = new GapWatch(this.copy);
-    this.#copyGuard = new CopyGuard(this.copy, this.#log, this.damage);
+    // The plan counts too, because a log that was rolled back may not know of the other copies.
+    const isOnlyCopy = [...membersOf(this.#configuration), ...host.placement().replicas].every((node) => node === host.self);
+    this.#copyGuard = new CopyGuard(this.copy, this.#log, this.damage, isOnlyCopy);
     this.#applier = new Applier(this.copy, limits, loop, {
       check: (operation, term) => {
         // A leader's own operations follow from its copy, and a known loss is repaired anyway.
@@ -87,8 +91,14 @@ export class LaneReplica {
       host.random.nextU32(),
     );
     this.#elections = new Elections(host, this.#node);
+    this.#voteGuard = new VoteGuard(host, this.#log, () => this.#configuration.voters);
     this.#outbox = new MessageOutbox(network, clock);
     this.#wantTurn();
+  }
+
+  /** Whether the copy was opened although its Raft log had lost records. */
+  get hasLostLog(): boolean {
+    return this.#log.hasLostRecords;
   }
 
   /** A copy that has forgotten entries which it once acknowledged could elect a leader that never had them. */
@@ -134,6 +144,7 @@ export class LaneReplica {
     this.#guard(() => {
       const { limits } = this.#host;
       if (this.#mayVote) this.#node.tick();
+      if (this.#mayVote && this.#node.leader === 0) this.#voteGuard.announce(this.#node.term);
       this.#followRole();
       this.#watchLeader();
       this.lead?.onTick();
@@ -208,6 +219,7 @@ export class LaneReplica {
   #step(message: Message): void {
     const { type, from, term, commit, snapshot } = message;
     if (VOTING.has(type) && !this.#mayVote) return;
+    if (!this.#voteGuard.admits(message, this.#node.term)) return;
     if (type === 'heartbeat-response' || message.isReject) this.#outbox.expectProbe(from);
     this.lead?.followers.onHeard(from);
     if (type === 'append' && term >= this.#node.term && !this.#filler.isRunning) this.#gaps.onLeader(term, commit);
@@ -230,7 +242,8 @@ export class LaneReplica {
   #watchLeader(): void {
     const node = this.#node;
     if (node.role !== 'leader') {
-      if (this.#mayVote) this.#elections.maybeCampaign(this.#configuration, this.damage.isFound || this.#applier.isStalled);
+      if (this.#mayVote && this.#voteGuard.mayCampaign)
+        this.#elections.maybeCampaign(this.#configuration, this.damage.isFound || this.#applier.isStalled);
     } else if (!this.#elections.hasMajority(this.#configuration)) {
       this.#host.log.warn(
         'lane.no-majority',
@@ -249,6 +262,7 @@ export class LaneReplica {
     const { copy, damage } = this;
     assert(!this.#log.isEmpty, 'a copy without a Raft log is never elected');
     this.#host.log.info('lane.leading', 'this node was elected leader of a lane', { term: node.term });
+    this.#voteGuard.onElected();
     this.lead = new Lead({
       host: this.#host,
       node,

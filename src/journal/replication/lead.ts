@@ -21,7 +21,7 @@ const CLOSING_MS_MAX = 1000;
 const TRANSFER_MS_MAX = 2000;
 /** A lane without any data waits so long for its planned copies, so that a new cluster acknowledges nothing with one. */
 const FIRST_COPIES_MS_MAX = 10_000;
-/** A damaged copy waits so long for another one that can take the lead. */
+/** A damaged leader that has found no successor in this time reports that, and then tries all voters again. */
 const SUCCESSOR_MS_MAX = 10_000;
 /** A leader that is partly cut off hands over after this time. Nodes notice a dead or a new one up to 1.5 s apart. */
 const CUT_OFF_MS_MAX = 2500;
@@ -58,8 +58,8 @@ export class Lead {
   #phase: Phase = { kind: 'waiting' };
   #phaseMs: number;
   #notBeforeMs = 0;
-  /** When a voter was last out of reach. */
-  #voterAwayMs = 0;
+  /** The copies that this leader has added and not filled yet. They have nothing that could repair its own. */
+  readonly #newcomers = new Set<NodeId>();
   #hasReportedWait = false;
   /** When this node was last not partly cut off. */
   #wellLinkedMs: number;
@@ -71,9 +71,9 @@ export class Lead {
     this.#beganMs = parts.host.clock.monotonicMs();
     this.#phaseMs = this.#beganMs;
     this.#wellLinkedMs = this.#beganMs;
-    parts.damage.isTolerated = false;
-    parts.damage.maybeWriteOff();
     this.followers.look();
+    parts.damage.tolerated.clear();
+    this.#maybeWriteOff();
   }
 
   get isServing(): boolean {
@@ -97,12 +97,13 @@ export class Lead {
     const phase = this.#phase;
     const elapsedMs = this.#parts.host.clock.monotonicMs() - this.#phaseMs;
     this.followers.look();
+    for (const node of this.#newcomers) if (this.followers.hasEntries(node)) this.#newcomers.delete(node);
     if (phase.kind === 'closing') {
       if (elapsedMs >= (phase.server.isQuiet ? CLOSING_MS_MIN : CLOSING_MS_MAX)) this.#transfer(phase.to);
     } else if (phase.kind === 'transferring') {
       if (elapsedMs >= TRANSFER_MS_MAX) this.#giveUpTransfer(phase.to);
     } else {
-      if (phase.kind === 'waiting' && this.#parts.damage.isBlocking) this.#maybeTolerate(elapsedMs);
+      if (phase.kind === 'waiting' && this.#parts.damage.isBlocking) this.#onBlocked(elapsedMs);
       if (!this.#maybeHandOver()) this.advance();
     }
   }
@@ -137,20 +138,39 @@ export class Lead {
     phase.server.end();
   }
 
-  /** Damaged entries are skipped only after every other voter had the chance to serve. One that is away may have an intact copy. */
-  #maybeTolerate(waitedMs: number): void {
+  #maybeWriteOff(): void {
     const { host, damage } = this.#parts;
-    const nowMs = host.clock.monotonicMs();
-    const others = this.followers.copies.filter(({ node, isVoter }) => isVoter && node !== host.self);
-    if (others.some(({ state }) => state === 'unreachable')) this.#voterAwayMs = nowMs;
-    else if (others.every(({ node }) => damage.successors.has(node))) damage.isTolerated = true;
-    else if (Math.min(waitedMs, nowMs - this.#voterAwayMs) >= SUCCESSOR_MS_MAX) damage.isTolerated = true;
-    if (!damage.isBlocking || waitedMs < SUCCESSOR_MS_MAX || this.#hasReportedWait) return;
+    if (this.followers.copies.every(({ node }) => node === host.self || this.#newcomers.has(node))) damage.writeOff();
+  }
+
+  /** Even with the operator's consent, damaged entries are skipped only after the other voters had the chance to serve. */
+  #maybeAcceptLoss(waitedMs: number): void {
+    const { host, damage } = this.#parts;
+    if (!damage.isBlocking || damage.isTableDamaged || damage.lost.size > 0 || !host.acceptsLoss()) return;
+    const hasUntriedVoter = this.followers.copies.some(
+      ({ node, isVoter }) => isVoter && node !== host.self && !damage.successors.has(node),
+    );
+    if (hasUntriedVoter && waitedMs < SUCCESSOR_MS_MAX) return;
+    damage.tolerate();
+    host.log.error('lane.loss-accepted', 'a lane is served without its damaged entries, because cluster.accept_data_loss names it', {
+      code: 'RMQ-1021',
+      segments: [...damage.segments].join(', '),
+    });
+  }
+
+  #onBlocked(waitedMs: number): void {
+    const { host, damage } = this.#parts;
+    this.#maybeWriteOff();
+    this.#maybeAcceptLoss(waitedMs);
+    if (!damage.isBlocking || waitedMs < SUCCESSOR_MS_MAX) return;
+    damage.successors.clear();
+    if (this.#hasReportedWait) return;
     this.#hasReportedWait = true;
     host.log.error(
       'lane.waiting',
       "a lane is not served, because its leader's copy is damaged and no other copy can take over; start the other nodes, " +
-        'or run "robust-ctl cluster begin-anew" on a node with an intact copy',
+        'or run "robust-ctl cluster begin-anew" on a node with an intact copy' +
+        (damage.isTableDamaged || damage.lost.size > 0 ? '' : '; to skip the damaged entries, add the lane to cluster.accept_data_loss'),
       { code: 'RMQ-1021' },
     );
   }
@@ -191,8 +211,8 @@ export class Lead {
   #onDamage(segment: SegmentId | null): boolean {
     const { damage, log, host } = this.#parts;
     damage.note(segment);
-    damage.maybeWriteOff();
-    if (log.configuration.voters.length === 1) damage.isTolerated = true;
+    this.#maybeWriteOff();
+    this.#maybeAcceptLoss(0);
     if (!damage.isBlocking) return true;
     if ('store' in this.#phase) this.#enter({ kind: 'waiting' });
     if (damage.isTableDamaged && log.configuration.voters.length === 1)
@@ -209,10 +229,11 @@ export class Lead {
     const mustGo = network.isStopping(self) || damage.isBlocking || applier.isStalled || step?.kind === 'hand-over';
     const to = mustGo ? this.#successor() : (this.#betterLinkedSuccessor() ?? this.#plannedSuccessor());
     if (to === null) {
-      // An incomplete leader must not remove a copy, which may be the last intact one.
-      if (step?.kind !== 'change' || (damage.lost.size > 0 && step.type === 'remove')) return false;
+      // A damaged leader must not remove a copy, which may be the last intact one.
+      if (step?.kind !== 'change' || (damage.isBlocking && step.type === 'remove')) return false;
       const changes = [{ type: step.type, node: step.node }];
       if (node.proposeChange({ transition: 'auto', changes, context: NO_BYTES }).kind !== 'accepted') return false;
+      if (step.type === 'add-learner') this.#newcomers.add(step.node);
       host.log.info('lane.membership', 'the copies of a lane are changing', { change: step.type, copy: step.node });
       wantTurn();
       return false;
@@ -230,15 +251,14 @@ export class Lead {
   #successor(): NodeId | null {
     const { host, damage } = this.#parts;
     const { leader, replicas } = host.placement();
+    // Damaged copies would otherwise pass the lead to each other without a pause, and might never try an intact one.
+    const skipsTried = damage.isBlocking && !host.network.isStopping(host.self);
     const inSync = this.followers.copies
       .filter(({ node, isVoter, state }) => node !== host.self && isVoter && state === 'in-sync' && !host.network.isStopping(node))
-      .map(({ node }) => node);
+      .map(({ node }) => node)
+      .filter((node) => !(skipsTried && damage.successors.has(node)));
     const wellLinked = inSync.filter((node) => !host.network.isPartlyCutOff(node));
     const able = wellLinked.length > 0 ? wellLinked : inSync;
-    // With a fixed choice, two incomplete copies could pass the lead to each other forever.
-    if (damage.lost.size > 0 && able.length > 0) return able[host.random.below(able.length)];
-    const untried = able.filter((node) => !damage.successors.has(node));
-    if (damage.successors.size > 0 && untried.length > 0) return untried[0];
     const planned = able.filter((node) => replicas.includes(node));
     const choice = planned.length > 0 ? planned : able;
     return able.includes(leader) ? leader : (choice[host.lane % choice.length] ?? null);
@@ -262,7 +282,7 @@ export class Lead {
 
   #transfer(to: NodeId): void {
     const { host, node, damage, wantTurn } = this.#parts;
-    if (damage.isFound && this.followers.copies.every(({ isVoter, state }) => !isVoter || state === 'in-sync')) damage.successors.add(to);
+    if (damage.isBlocking) damage.successors.add(to);
     host.log.info('lane.handing-over', 'the lead of a lane moves to another node', { to });
     this.#enter({ kind: 'transferring', to });
     node.transferLeadership(to);

@@ -20,6 +20,8 @@ export interface ReplicaLimits {
   readonly lagEntriesMax: number;
   /** A lead moves to the planned leader when that node has been in sync for so long. */
   readonly balanceAfterMs: number;
+  /** The longest time for which a restarted copy waits to hear from all voters before it votes (vote-guard.ts). */
+  readonly voteWaitMs: number;
 }
 
 export const REPLICA_LIMITS: ReplicaLimits = {
@@ -33,4 +35,5 @@ export const REPLICA_LIMITS: ReplicaLimits = {
   partBytes: MIB,
   lagEntriesMax: 256,
   balanceAfterMs: 5000,
+  voteWaitMs: 3000,
 };

@@ -94,6 +94,8 @@ export interface ReplicaHost {
   readonly random: Random;
   readonly log: Logger;
   placement(): Placement;
+  /** Whether the operator allows the leader to skip damaged entries when no other copy can take over. */
+  acceptsLoss(): boolean;
   /** Calls back when the speed limit of fills allows more, after so many bytes. */
   pace(bytes: number, resume: () => void): void;
   /** Opens the journal on the store, and calls its `begin`. @throws StoreError. */

@@ -10,7 +10,7 @@ import {
   type Term,
 } from '../../raft/messages.js';
 import type { LogReader } from '../../raft/ports.js';
-import { isBusy, type SegmentEntry, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
+import { isBusy, type SegmentEntry, type SegmentStore, type StoredVersion, StoreError, type WritableSegment } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { isIntact } from './checked-bytes.js';
 import type { Inventory } from './inventory.js';
@@ -56,7 +56,10 @@ export class ReplicaLog implements LogReader {
   votesFrom: LogIndex = 0;
   /** The latest that was given, whether it is durable or not. */
   hardState: HardState = EMPTY_HARD_STATE;
+  /** When the log was opened, it lacked records that had been durable. */
+  readonly hasLostRecords: boolean;
   readonly #store: SegmentStore;
+  readonly #version: StoredVersion | null;
   readonly #limits: ReplicaLimits;
   readonly #entries = new LogEntries();
   /** Oldest first. */
@@ -75,8 +78,9 @@ export class ReplicaLog implements LogReader {
   /** While the log is read: records are missing, and no later one has said where the entries end. */
   #isEndUnknown = false;
 
-  /** Reads what the store has. @throws StoreError. */
-  constructor(store: SegmentStore, limits: ReplicaLimits) {
+  /** Reads what the store has. @param version keeps the number of the last durable record. @throws StoreError. */
+  constructor(store: SegmentStore, limits: ReplicaLimits, version: StoredVersion | null = null) {
+    this.#version = version;
     this.#store = store;
     this.#limits = limits;
     for (const { id, isSealed } of store.list()) {
@@ -84,6 +88,10 @@ export class ReplicaLog implements LogReader {
       this.#load(store.reopen(id));
     }
     this.#anchor();
+    const expected = version?.version ?? 0;
+    this.hasLostRecords = this.#recordLast < expected;
+    // A log that replaces a lost one continues its numbers, so that an earlier copy of the lost one cannot pass for the latest.
+    if (this.hasLostRecords && this.isEmpty) this.#recordLast = expected;
   }
 
   get configuration(): ConfigurationState {
@@ -174,6 +182,7 @@ export class ReplicaLog implements LogReader {
 
   close(): Promise<void> {
     this.#hasFailed = true;
+    this.#version?.close();
     return this.#store.close();
   }
 
@@ -196,10 +205,12 @@ export class ReplicaLog implements LogReader {
     if (segment === null) return;
     const rows: SegmentEntry[] = [];
     const records = writes.map((write) => (write.isWritten ? this.#encode(write, rows) : null));
+    const recordLast = this.#recordLast;
     this.#flights += 1;
     segment.append(rows, (error) => {
       this.#flights -= 1;
       if (error !== null) this.#fail(error);
+      if (!this.#hasFailed) this.#version?.write(recordLast);
       for (const [at, write] of writes.entries()) {
         if (this.#hasFailed) return;
         const record = records[at];

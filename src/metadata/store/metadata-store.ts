@@ -1,9 +1,12 @@
+import { join } from 'node:path';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import { type SegmentStore, type StateTableStore, StoreError, type TableChange } from '../../storage/ports.js';
+import { VersionFile } from '../../storage/version-file.js';
 import { identityRow, type NodeIdentity, readIdentity } from './identity.js';
 import { bootstrapRows, type CapturedState, TableRaftStore } from './table-raft-store.js';
-import { VERSION_FILE, VersionFile } from './version-file.js';
 import { WriteQueue } from './write-queue.js';
+
+const VERSION_FILE = 'table.version';
 
 /**
  * How a new directory becomes a node. first-voters: of a cluster that begins with these. joins: of one that is there, which sends everything.
@@ -25,7 +28,7 @@ export class MetadataStore {
 
   /** @throws StoreError. */
   static open(directory: string, flushDeadlineMs: number): MetadataStore {
-    return new MetadataStore(openLmdbStore({ directory, flushDeadlineMs }), new VersionFile(directory));
+    return new MetadataStore(openLmdbStore({ directory, flushDeadlineMs }), new VersionFile(join(directory, VERSION_FILE)));
   }
 
   /** @throws StoreError corrupt if the table was rolled back. */

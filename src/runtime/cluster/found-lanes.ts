@@ -12,7 +12,10 @@ export async function foundLanes(settings: Settings, lanes: number, self: NodeId
   for (let lane = 0; lane < lanes; lane += 1)
     await withStore(
       () => disks.openLog(lane),
-      (store) => foundLane(store, self),
+      (store) => {
+        const version = disks.openLogVersion(lane);
+        return foundLane(store, self, version).finally(() => version.close());
+      },
     );
 }
 
@@ -27,7 +30,10 @@ export async function releaseLanes(settings: Settings, lanes: number, log: Logge
     const release = (copy: SegmentStore): Promise<boolean> =>
       withStore(
         () => disks.openLog(lane),
-        (logStore) => releaseLane(copy, logStore),
+        (logStore) => {
+          const version = disks.openLogVersion(lane);
+          return releaseLane(copy, logStore, version).finally(() => version.close());
+        },
       );
     if (!disks.has(lane) || !(await withStore(() => disks.openCopy(lane), release))) missing.push(lane);
   }

@@ -10,7 +10,7 @@ import { TableBehind } from '../../journal/replication/table-check.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';
 import { decodeMessages, encodeMessages } from '../../raft/codec/message-codec.js';
 import type { NodeId } from '../../raft/messages.js';
-import { type SegmentStore, StoreError } from '../../storage/ports.js';
+import { type SegmentStore, type StoredVersion, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Channel } from './channel.js';
@@ -41,6 +41,8 @@ export interface LaneCopiesParts {
   plan(): ClusterPlan;
   /** Bytes per second that the node may pull; 0 for no limit. */
   copyRate(): number;
+  /** Whether `cluster.accept_data_loss` names the lane. */
+  acceptsLoss(lane: number): boolean;
   isStopping(): boolean;
   serve(lane: number, store: LeaderStore): LaneServer;
   /** Called at each tick while this node's copy of a lane waits for its repair. */
@@ -163,17 +165,27 @@ export class LaneCopies {
     if (slot.replica !== null || slot.closing !== null || slot.unreadable !== null || this.#isClosed) return;
     if (clock.monotonicMs() < slot.notBeforeMs) return;
     const stores: SegmentStore[] = [];
+    let logVersion: StoredVersion | null = null;
     slot.isStored = true;
     try {
       stores.push(disks.openCopy(slot.lane));
       stores.push(disks.openLog(slot.lane));
-      slot.replica = new LaneReplica(this.#hostOf(slot), stores[0], stores[1]);
+      logVersion = disks.openLogVersion(slot.lane);
+      slot.replica = new LaneReplica(this.#hostOf(slot), stores[0], stores[1], logVersion);
       slot.logStore = stores[1];
+      if (slot.replica.hasLostLog) this.#reportLostLog(slot);
     } catch (error) {
+      logVersion?.close();
       if (!(error instanceof StoreError)) throw error;
       this.#whenClosed(slot, Promise.all(stores.map((store) => store.close())), () => {});
       this.#onFault(slot, error, stores.length === 0 || error instanceof TableBehind ? 'copy' : 'log');
     }
+  }
+
+  #reportLostLog({ lane, log }: Slot): void {
+    const why = "this node's copy has lost its Raft log, or the end of it";
+    log.error('lane.damaged', `${why}; it will be filled again from another copy, if there is one`, { code: 'RMQ-1021' });
+    this.#parts.onDamaged(lane, why);
   }
 
   #onFault(slot: Slot, { fault, message: why }: StoreError, part: 'log' | 'copy'): void {
@@ -218,6 +230,7 @@ export class LaneCopies {
     if (!isServedElsewhere || lanes[lane].replicas.includes(self) || [...leader.voters, ...leader.learners].includes(self))
       slot.wantedMs = nowMs;
     if (!isServedElsewhere) return;
+    replica?.damage.successors.delete(leader.node);
     if (nowMs - slot.wantedMs >= UNWANTED_MS) {
       slot.log.info('lane.removed', "this node's copy of a lane is deleted, because it has moved to other nodes");
       slot.isStored = false;
@@ -272,6 +285,7 @@ export class LaneCopies {
       random,
       log,
       placement: () => plan().lanes[lane],
+      acceptsLoss: () => this.#parts.acceptsLoss(lane),
       pace: (bytes, resume) => this.#pace(bytes, resume),
       serve: (store) => serve(lane, store),
       onFault: (error, part) => this.#onFault(slot, error, part),

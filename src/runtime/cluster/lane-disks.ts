@@ -1,4 +1,4 @@
-import { existsSync, renameSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { flushPath } from '../../base/durable-file.js';
@@ -7,7 +7,8 @@ import { checkEntry } from '../../journal/log/entry.js';
 import { isIntact } from '../../journal/replication/checked-bytes.js';
 import type { Settings } from '../../settings/schema.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
-import type { SegmentStore } from '../../storage/ports.js';
+import type { SegmentStore, StoredVersion } from '../../storage/ports.js';
+import { VersionFile } from '../../storage/version-file.js';
 
 /** The copies of lanes on this node's disk. The simulator has the other implementation. */
 export interface LaneDisks {
@@ -15,6 +16,8 @@ export interface LaneDisks {
   /** Both make the store if it is not there. @throws StoreError. */
   openCopy(lane: number): SegmentStore;
   openLog(lane: number): SegmentStore;
+  /** The version of the Raft log is kept outside the lane's directory. It outlasts `setAside`, but not `remove`. */
+  openLogVersion(lane: number): StoredVersion;
   /** Deletes a copy that has moved to other nodes, or only its Raft log. Its stores are closed. */
   remove(lane: number, part: 'log' | 'all'): void;
   /** Renames a damaged copy, or only its Raft log. Its stores are closed. */
@@ -28,6 +31,7 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
   const flushDeadlineMs = settings.journal.flush_deadline;
   const pathOf = (lane: number, part: 'log' | 'all'): string =>
     resolve(settings.data_path, 'journal', `lane-${lane}`, part === 'log' ? LOG_DIRECTORY : '');
+  const versionPathOf = (lane: number): string => resolve(settings.data_path, 'journal', `raft-${lane}.version`);
   /** A rename is one step, so a crash leaves no half of a copy that would be taken for a whole one. */
   const rename = (lane: number, part: 'log' | 'all', name: string): string => {
     const from = pathOf(lane, part);
@@ -48,7 +52,11 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
       }),
     openLog: (lane) =>
       openLmdbStore({ directory: pathOf(lane, 'log'), flushDeadlineMs, log, needsWholeLog, isEntry: ({ bytes }) => isIntact(bytes) }),
-    remove: (lane, part) => void rm(rename(lane, part, `removed-${part}-${lane}-${Date.now()}`), { recursive: true }).catch(() => {}),
+    openLogVersion: (lane) => new VersionFile(versionPathOf(lane)),
+    remove: (lane, part) => {
+      rmSync(versionPathOf(lane), { force: true });
+      void rm(rename(lane, part, `removed-${part}-${lane}-${Date.now()}`), { recursive: true }).catch(() => {});
+    },
     setAside: (lane, part) => void rename(lane, part, `damaged-${part === 'log' ? 'raft' : 'lane'}-${lane}-${Date.now()}`),
   };
 }

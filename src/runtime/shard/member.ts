@@ -93,6 +93,7 @@ export class Member implements ClusterDirectory {
       log,
       plan: () => this.plan,
       copyRate: () => handOver.settings.cluster.copy_rate,
+      acceptsLoss: (lane) => handOver.settings.cluster.accept_data_loss.includes(lane),
       isStopping: () => this.#isStopping,
       serve: (lane, store) => this.#serve(lane, store),
       onDamaged: parts.onDamaged,

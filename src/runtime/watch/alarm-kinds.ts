@@ -62,7 +62,8 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
     summary: 'A file of the journal or of the catalogue on this node was found damaged or missing.',
     advice:
       'Check the disk and the kernel log. A cluster of three or more nodes repairs a lane by itself once the other copies are in sync; ' +
-      'replace a node whose catalogue is damaged. Stop a single node, run `robust-ctl journal verify`, and restore a backup if needed.',
+      'replace a node whose catalogue is damaged. If the log has `lane.waiting`, follow that line. ' +
+      'Stop a single node, run `robust-ctl journal verify`, and restore a backup if needed.',
   },
   'overload-shedding': {
     summary: 'A shard is overloaded. It refuses new connections first, then drops QoS 0 messages, then slows publishers down.',

@@ -42,18 +42,20 @@ async function grantsVote(logDisk: MemoryDisk): Promise<boolean> {
         isStopping: () => false,
         isPartlyCutOff: () => false,
       },
-      limits: REPLICA_LIMITS,
+      limits: { ...REPLICA_LIMITS, voteWaitMs: 0 },
       clock: new SystemClock(),
       loop: SYSTEM_LOOP,
       random: new SeededRandom(1),
       log: SILENT_LOGGER,
       placement: () => ({ replicas: [LEADER, SELF, CANDIDATE], leader: LEADER }),
+      acceptsLoss: () => false,
       pace: (_bytes, resume) => resume(),
       serve: () => assert.fail('this copy does not lead'),
       onFault: (error) => assert.fail(error),
     },
     openMemoryStore(),
     openMemoryStore(logDisk),
+    null,
   );
   const end = { to: SELF, term: 2, index: 15, logTerm: 1 };
   replica.receive([makeMessage({ ...end, type: 'vote' }, CANDIDATE), makeMessage({ ...end, type: 'append', term: 3 }, LEADER)]);

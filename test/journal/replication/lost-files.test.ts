@@ -19,6 +19,7 @@ import { TableBehind } from '../../../src/journal/replication/table-check.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import { AHEAD_FILE, segmentName, TABLE_FILE } from '../../../src/storage/lmdb/names.js';
 import type { SegmentStore } from '../../../src/storage/ports.js';
+import { VersionFile } from '../../../src/storage/version-file.js';
 import { eventually } from '../../resilience/deadline.js';
 import { flipBit, summed } from '../../storage/lmdb/lane-directory.js';
 import { applyTo, entryOf, lifeOfLane } from './stores.js';
@@ -34,6 +35,7 @@ const HOST: ReplicaHost = {
   random: new SeededRandom(1),
   log: SILENT_LOGGER,
   placement: () => ({ replicas: [SELF], leader: SELF }),
+  acceptsLoss: () => false,
   pace: (_bytes, resume) => resume(),
   serve: () => ({ beginClosing: () => {}, isQuiet: true, end: () => {} }),
   onFault: (error) => assert.fail(error),
@@ -49,7 +51,7 @@ const NEXT_SEGMENT: Operation[] = [
 /** The files of one copy of a lane. */
 class LaneFiles {
   readonly directory = mkdtempSync(join(tmpdir(), 'robustmq-lost-files-'));
-  readonly #open: { close(): Promise<void> }[] = [];
+  readonly #open: { close(): Promise<void> | void }[] = [];
 
   constructor(t: TestContext) {
     t.after(async () => {
@@ -68,8 +70,14 @@ class LaneFiles {
     return store;
   }
 
-  openReplica(): LaneReplica {
-    const replica = new LaneReplica(HOST, this.openStore(''), this.openStore('raft'));
+  openVersion(): VersionFile {
+    const version = new VersionFile(this.path('raft.version'));
+    this.#open.push(version);
+    return version;
+  }
+
+  openReplica(host: ReplicaHost = HOST): LaneReplica {
+    const replica = new LaneReplica(host, this.openStore(''), this.openStore('raft'), this.openVersion());
     this.#open.push(replica);
     return replica;
   }
@@ -101,7 +109,7 @@ async function killedAfter(
   const copy = new LaneCopy(running.openStore(''));
   const logStore = running.openStore('raft');
   await foundLane(logStore, SELF);
-  const log = new ReplicaLog(logStore, REPLICA_LIMITS);
+  const log = new ReplicaLog(logStore, REPLICA_LIMITS, running.openVersion());
   for (const operation of marked) await applyTo(copy, operation);
   await summed(running.directory, [1, 2]);
   log.applied = { ...log.applied, configuration: { ...log.configuration, voters, learners } };
@@ -155,7 +163,7 @@ for (const [name, segment, damage] of LOSSES)
     damage(files);
     const replica = files.openReplica();
     assert.deepEqual([...replica.damage.lost], [segment]);
-    replica.damage.isTolerated = true;
+    replica.damage.tolerate();
     assert.equal(replica.damage.isBlocking, true);
 
     await new Promise<void>((resolve) => replica.forget(resolve));
@@ -252,4 +260,95 @@ test('lost files: a Raft log that is behind its store is refused', async (t) => 
     const files = await killedAfter(t, { unlogged });
     assert.throws(() => files.openReplica(), { fault: 'corrupt', message: /already applied/ });
   }
+});
+
+/** Writes one record to the Raft log, and then puts the earlier log back. @param isReplaced the record goes to a new, empty log. */
+async function rollBackLog(files: LaneFiles, isReplaced = false): Promise<void> {
+  cpSync(files.path('raft'), files.path('earlier'), { recursive: true });
+  if (isReplaced) rmSync(files.path('raft'), { recursive: true });
+  const log = new ReplicaLog(files.openStore('raft'), REPLICA_LIMITS, files.openVersion());
+  await new Promise<void>((resolve) => log.append([], resolve));
+  await files.close();
+  rmSync(files.path('raft'), { recursive: true });
+  cpSync(files.path('earlier'), files.path('raft'), { recursive: true });
+}
+
+test('lost files: a Raft log that is older than its version file is refused, and is not released as whole', async (t) => {
+  for (const isReplaced of [false, true]) {
+    const files = await killedAfter(t);
+    await rollBackLog(files, isReplaced);
+    assert.throws(() => files.openReplica(), { fault: 'corrupt', message: /version file/ });
+    await files.close();
+    assert.equal(await releaseLane(files.openStore(''), files.openStore('raft'), files.openVersion()), false);
+  }
+});
+
+test('lost files: the only copy of a lane reports a rolled-back Raft log, and serves', async (t) => {
+  const files = await killedAfter(t, { voters: [SELF] });
+  await rollBackLog(files);
+  const replica = files.openReplica();
+  assert.equal(replica.hasLostLog, true);
+  const lead = await leadOf(replica);
+  await eventually('the copy serves', () => lead.isServing);
+});
+
+test('lost files: the loss of the only Raft segment is reported, and a damaged version file is no loss', async (t) => {
+  const files = await killedAfter(t);
+  assert.equal(files.openReplica().hasLostLog, false);
+  await files.close();
+  rmSync(files.path('raft', segmentName(1)));
+  assert.equal(files.openReplica().hasLostLog, true);
+
+  const intact = await killedAfter(t);
+  flipBit(intact.path('raft.version'), 0);
+  assert.equal(intact.openReplica().hasLostLog, false);
+});
+
+test('lost files: the only voter of two copies stops at a damaged entry, until the operator accepts the loss', async (t) => {
+  const files = await killedAfter(t, { voters: [SELF], learners: [2] });
+  const stores: SegmentStore[] = [];
+  let isAccepted = false;
+  const replica = files.openReplica({
+    ...HOST,
+    placement: () => ({ replicas: [SELF, 2], leader: SELF }),
+    acceptsLoss: () => isAccepted,
+    serve: (store) => {
+      stores.push(store);
+      return HOST.serve(store);
+    },
+  });
+  const lead = await leadOf(replica);
+  await eventually('the copy serves', () => lead.isServing);
+  const servesAfterDamage = (segment: number): boolean => {
+    stores.at(-1)?.onDamage?.(segment);
+    replica.onTick();
+    return lead.isServing;
+  };
+  assert.equal(servesAfterDamage(1), false);
+  isAccepted = true;
+  assert.equal(servesAfterDamage(1), true);
+  isAccepted = false;
+  assert.equal(servesAfterDamage(1), true);
+  assert.equal(servesAfterDamage(2), false, 'the consent does not cover later damage');
+});
+
+test('lost files: the only copy skips a damaged entry even while it fills a new copy', async (t) => {
+  const files = await killedAfter(t, { voters: [SELF] });
+  const stores: SegmentStore[] = [];
+  const replica = files.openReplica({
+    ...HOST,
+    network: { ...HOST.network, isReachable: () => true },
+    placement: () => ({ replicas: [SELF, 2], leader: SELF }),
+    serve: (store) => {
+      stores.push(store);
+      return HOST.serve(store);
+    },
+  });
+  const lead = await leadOf(replica);
+  await eventually('the lane is served and has a learner', () => {
+    replica.onTick();
+    return lead.isServing && lead.followers.copies.length === 2;
+  });
+  stores[0].onDamage?.(1);
+  assert.deepEqual([replica.damage.isFound, lead.isServing], [true, true]);
 });

@@ -37,6 +37,7 @@ export const STORED_FILES = [
   'raft-write-ahead-log',
   'raft-directory',
   'lane-directory',
+  'journal-directory',
 ] as const;
 export type StoredFile = (typeof STORED_FILES)[number];
 export type StoreFault = Exclude<(typeof TIER_FAULTS)[number], 'change-tier'>;
@@ -82,6 +83,10 @@ export interface Setup {
   readonly nodes?: number;
   /** The size of a segment of a lane's Raft log, if it is not the simulator's usual one. */
   readonly logSegmentBytes?: number;
+  /** The time for which a restarted copy waits for all voters; it does not wait if this is absent. */
+  readonly voteWaitMs?: number;
+  /** The value of `cluster.accept_data_loss`. */
+  readonly acceptedLosses?: readonly number[];
   /** The first node is a broker by itself until others join. */
   readonly beginsAlone?: boolean;
   /** Some nodes have only the role broker, or only the role journal. */
@@ -178,7 +183,15 @@ export type Action =
   /** `machine`: an empty node replaces it. `journal`: it comes back without its lanes. `bit`: stored entries are damaged. */
   | { readonly kind: 'lose-copy'; readonly node: number; readonly how: 'machine' | 'journal' | 'bit' }
   /** The node is killed, and one file of each of its lanes is damaged. A rollback returns to the last `snapshot-files`. */
-  | { readonly kind: 'damage'; readonly node: number; readonly file: StoredFile; readonly how: DamageKind; readonly forMs: number }
+  | {
+      readonly kind: 'damage';
+      readonly node: number;
+      readonly file: StoredFile;
+      readonly how: DamageKind;
+      readonly forMs: number;
+      /** Another node is down when the restarted one stops waiting for it. */
+      readonly isVoterLate?: boolean;
+    }
   | { readonly kind: 'snapshot-files'; readonly node: number }
   /** The node's wall clock jumps to this distance from the true time. */
   | { readonly kind: 'skew-clock'; readonly node: number; readonly byMs: number }

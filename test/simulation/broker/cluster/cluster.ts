@@ -307,8 +307,10 @@ export class Cluster {
     this.#actor.scheduler.trace?.(`n${node.id} loses its copies: ${how}`);
     this.#history.faults.push({ kind: 'lose-copy', fromMs: nowMs, toMs: how === 'bit' ? Number.POSITIVE_INFINITY : nowMs + 4000 });
     node.kill(how !== 'machine', 0);
-    if (how === 'journal') node.lanes.clear();
-    else if (how === 'bit') {
+    if (how === 'journal') {
+      node.lanes.clear();
+      node.logVersions.clear();
+    } else if (how === 'bit') {
       // The damage may stay unnoticed, so no other copy is lost after it.
       this.#isDamaged = true;
       node.disk.isDamaged = true;

@@ -34,6 +34,7 @@ export class ClusterNode {
   state: PlanNode['state'] = 'active';
   readonly disk: DiskState;
   readonly lanes: Map<string, MemoryDisk> = new Map();
+  readonly logVersions: Map<number, number> = new Map();
   process: BrokerProcess;
   /** It has left the cluster, or its machine is lost. */
   isGone = false;
@@ -53,7 +54,7 @@ export class ClusterNode {
     this.id = id;
     this.roles = roles;
     this.shards = around.setup.shards;
-    this.disk = { space: 'free', flushMs: around.setup.flushMs };
+    this.disk = { space: 'free', flushMs: around.setup.flushMs, logVersions: this.logVersions };
     this.#around = around;
     this.#actor = new Actor(around.scheduler, `n${id} machine`);
     this.#mustFound = id === 1;
@@ -109,11 +110,16 @@ export class ClusterNode {
     const process: BrokerProcess = new BrokerProcess({
       name: `n${this.id} `,
       scheduler,
-      settings: { ...settings, roles: [...this.roles], cluster: { ...settings.cluster, copy_rate: 2 ** 20 } },
+      settings: {
+        ...settings,
+        roles: [...this.roles],
+        cluster: { ...settings.cluster, copy_rate: 2 ** 20, accept_data_loss: setup.acceptedLosses ?? [] },
+      },
       shape,
       catalogue,
       clock: { nowMs: () => scheduler.nowMs() + this.skewMs, monotonicMs: () => scheduler.monotonicMs() },
       logSegmentBytes: setup.logSegmentBytes,
+      voteWaitMs: setup.voteWaitMs,
       staleCatalogue: this.staleCatalogue,
       hearsCatalogue: () => this.staleCatalogue === null && hearsCatalogue(this.id),
       disk: this.disk,

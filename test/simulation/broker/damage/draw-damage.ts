@@ -1,4 +1,5 @@
 import { SeededRandom } from '../../../../src/base/random.js';
+import { REPLICA_LIMITS } from '../../../../src/journal/replication/limits.js';
 import { ORDERS } from '../machine/settings.js';
 import {
   type Action,
@@ -21,6 +22,8 @@ const LATE_MS = 1800;
 const VERY_LATE_MS = 13_000;
 /** A node with an old catalogue needs this time to catch up, take the lead and run a round of retention. */
 const STALE_MS = 4000;
+/** A node needs this time to start and to reach the others. */
+const START_MS = 500;
 
 export interface FileDamage {
   readonly file: StoredFile;
@@ -62,6 +65,7 @@ class DamagePlanner {
       cacheBytes: 2 ** 14,
       nodes: this.#nodes,
       logSegmentBytes: this.#pick([2 ** 13, 2 ** 15]),
+      voteWaitMs: REPLICA_LIMITS.voteWaitMs,
     };
     this.#add({ kind: 'subscribe', client: 'witness', filter: 't/+', qos: 2 });
     if (this.#random.below(4) === 0) this.#add({ kind: 'consume', client: 'consumer' });
@@ -77,8 +81,18 @@ class DamagePlanner {
       else this.#addEpisode();
     }
     this.#addBurst();
-    const steps = this.#steps.sort((left, right) => left.atMs - right.atMs);
+    const steps = this.#steps
+      .sort((left, right) => left.atMs - right.atMs)
+      .map((step) => (step.kind === 'damage' ? { ...step, isVoterLate: this.#isVoterLate(step.atMs) } : step));
     return { seed: this.#random.seed, setup, profiles: { witness: PROFILE, writer: PROFILE }, steps };
+  }
+
+  #isVoterLate(damagedMs: number): boolean {
+    const deadlineMs = damagedMs + REPLICA_LIMITS.voteWaitMs;
+    return this.#steps.some(
+      (step) =>
+        step.kind === 'kill-node' && step.node !== this.#victim && step.atMs < deadlineMs && step.atMs + step.forMs + START_MS > deadlineMs,
+    );
   }
 
   /** Clients write, often while a node is away. Then files are damaged, and the nodes return in any order. */

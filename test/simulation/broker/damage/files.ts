@@ -10,25 +10,28 @@ import type { DamageKind, StoredFile } from '../plan.js';
     segment               a wrong entry     unreadable     unreadable     missing        older content
     write-ahead log       a gap             a lost end     a lost end     a lost end     a lost end
     table                 no store          no store       no rows        no rows        older rows
-    Raft write-ahead log  no store          no store       no store       no store       a lost end
+    Raft write-ahead log  no store          no store       a lost end     no store       a lost end
+
+  An emptied Raft write-ahead log is modelled without its marker file, which is the harder case: with the marker, the store does not open.
 */
 
 /** The content of a store that refuses to open. */
 export class UnreadableDisk extends MemoryDisk {}
 
-/** The two stores of one copy of a lane. */
+/** The two stores of one copy of a lane, and the version file of its Raft log. */
 export interface LaneFiles {
   readonly store: MemoryDisk;
   readonly log: MemoryDisk;
+  readonly logVersion: number;
 }
 
-export function cloneFiles({ store, log }: LaneFiles): LaneFiles {
-  return { store: cloneDisk(store), log: cloneDisk(log) };
+export function cloneFiles({ store, log, logVersion }: LaneFiles): LaneFiles {
+  return { store: cloneDisk(store), log: cloneDisk(log), logVersion };
 }
 
 /** @param earlier the state that a rollback returns to. @returns damaged files; the given ones are not changed. */
 export function damageFiles(files: LaneFiles, earlier: LaneFiles, file: StoredFile, how: DamageKind, random: Random): LaneFiles {
-  const { store, log } = cloneFiles(files);
+  const { store, log, logVersion } = cloneFiles(files);
   const damageOneOf = (disk: MemoryDisk, old: MemoryDisk, isSealed: boolean): void => {
     const segments = [...disk.segments.values()];
     const segment =
@@ -47,7 +50,7 @@ export function damageFiles(files: LaneFiles, earlier: LaneFiles, file: StoredFi
       loseEntries(store, how, random);
       break;
     case 'table':
-      if (how === 'flip' || how === 'truncate') return { store: new UnreadableDisk(), log };
+      if (how === 'flip' || how === 'truncate') return { store: new UnreadableDisk(), log, logVersion };
       for (const { key } of [...store.table.rows]) store.table.delete(key);
       store.tableVersion = how === 'roll-back' ? earlier.store.tableVersion : 0;
       if (how === 'roll-back') for (const { key, value } of earlier.store.table.rows) store.table.set(key, value);
@@ -56,13 +59,20 @@ export function damageFiles(files: LaneFiles, earlier: LaneFiles, file: StoredFi
       damageOneOf(log, earlier.log, false);
       break;
     case 'raft-write-ahead-log':
-      return { store, log: how === 'roll-back' ? cloneDisk(earlier.log) : new UnreadableDisk() };
+      return { store, log: how === 'roll-back' || how === 'empty' ? cloneDisk(earlier.log) : new UnreadableDisk(), logVersion };
     case 'raft-directory':
-      return { store, log: how === 'remove' || how === 'empty' ? new MemoryDisk() : cloneDisk(earlier.log) };
+      return { store, log: replaced(earlier, how).log, logVersion };
     case 'lane-directory':
-      return how === 'remove' || how === 'empty' ? { store: new MemoryDisk(), log: new MemoryDisk() } : cloneFiles(earlier);
+      return { ...replaced(earlier, how), logVersion };
+    case 'journal-directory':
+      return replaced(earlier, how);
   }
-  return { store, log };
+  return { store, log, logVersion };
+}
+
+/** A damaged directory is either empty or rolled back. */
+function replaced(earlier: LaneFiles, how: DamageKind): LaneFiles {
+  return how === 'remove' || how === 'empty' ? { store: new MemoryDisk(), log: new MemoryDisk(), logVersion: 0 } : cloneFiles(earlier);
 }
 
 function damageSegment(disk: MemoryDisk, segment: MemorySegment, earlier: MemoryDisk, how: DamageKind, random: Random): void {

@@ -19,7 +19,7 @@ const SILENCE_MS_MAX = 60_000;
 
 export type Protocol = Exclude<ListenerDefinition['protocol'], 'amqp'>;
 
-export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes' | 'tiered' | 'logSegmentBytes'> {
+export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes' | 'tiered' | 'logSegmentBytes' | 'voteWaitMs'> {
   readonly scheduler: Scheduler;
   readonly settings: Settings;
   readonly shape: JournalShape;
@@ -48,9 +48,21 @@ export class BrokerProcess {
   readonly #listeners: readonly ListenerDefinition[];
 
   constructor(options: ProcessOptions) {
-    const { scheduler, settings, shape, disk, lanes, tiered, name = '', membershipOf, clock = scheduler, logSegmentBytes } = options;
+    const {
+      scheduler,
+      settings,
+      shape,
+      disk,
+      lanes,
+      tiered,
+      name = '',
+      membershipOf,
+      clock = scheduler,
+      logSegmentBytes,
+      voteWaitMs,
+    } = options;
     const main = new Actor(scheduler, `${name}main`);
-    const surroundings: Surroundings = { name, main, clock, logSegmentBytes, doorbells: new Doorbells(), disk, lanes, tiered };
+    const surroundings: Surroundings = { name, main, clock, logSegmentBytes, voteWaitMs, doorbells: new Doorbells(), disk, lanes, tiered };
     const metadata = new MetadataThread(options.catalogue, main, options.hearsCatalogue, options.staleCatalogue);
     const cells = ThreadCells.create(settings.runtime.shards);
     cells.logLevel = LOG_LEVELS.indexOf(scheduler.trace === null ? 'warn' : 'info');

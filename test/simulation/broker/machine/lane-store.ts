@@ -21,6 +21,8 @@ export interface DiskState {
   readonly flushMs: number;
   /** Stored entries have been damaged. */
   isDamaged?: boolean;
+  /** The version files of the Raft logs, by lane. A broker by itself has none. */
+  readonly logVersions?: Map<number, number>;
 }
 
 interface Write {

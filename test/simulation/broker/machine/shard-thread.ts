@@ -37,6 +37,8 @@ const SMALL_LIMITS: ReplicaLimits = {
   partBytes: 4096,
   lagEntriesMax: 20,
   balanceAfterMs: 700,
+  // The wait elects the longest log after a restart, which would hide bugs that acknowledge too early.
+  voteWaitMs: 0,
 };
 
 /** What a thread finds in its process and on its machine. */
@@ -46,6 +48,7 @@ export interface Surroundings {
   readonly main: Actor;
   readonly clock: Clock;
   readonly logSegmentBytes?: number | undefined;
+  readonly voteWaitMs?: number | undefined;
   readonly doorbells: Doorbells;
   readonly disk: DiskState;
   /** What is on the disk, by the name of a lane's directory. */
@@ -119,7 +122,15 @@ export class ShardThread implements Thread<ShardOrder> {
     }
   }
 
-  #platform({ clock, doorbells, disk, lanes, tiered, logSegmentBytes = SMALL_LIMITS.logSegmentBytes }: Surroundings): ShardPlatform {
+  #platform({
+    clock,
+    doorbells,
+    disk,
+    lanes,
+    tiered,
+    logSegmentBytes = SMALL_LIMITS.logSegmentBytes,
+    voteWaitMs = SMALL_LIMITS.voteWaitMs,
+  }: Surroundings): ShardPlatform {
     const { actor } = this;
     const open = (name: string): LaneStore => {
       const content = lanes.get(name) ?? new MemoryDisk();
@@ -150,12 +161,20 @@ export class ShardThread implements Thread<ShardOrder> {
         return this.transport;
       },
       openBareTransport: (options) => new SimulatedTransport(options, actor),
-      replicaLimits: { ...SMALL_LIMITS, logSegmentBytes },
+      replicaLimits: { ...SMALL_LIMITS, logSegmentBytes, voteWaitMs },
       openLaneDisks: () => ({
         has: (lane) => lanes.has(`lane-${lane}`),
         openCopy: (lane) => open(`lane-${lane}`),
         openLog: (lane) => open(`raft-${lane}`),
-        remove,
+        openLogVersion: (lane) => ({
+          version: disk.logVersions?.get(lane) ?? 0,
+          write: (version) => void disk.logVersions?.set(lane, version),
+          close: () => {},
+        }),
+        remove: (lane, part) => {
+          disk.logVersions?.delete(lane);
+          remove(lane, part);
+        },
         setAside: remove,
       }),
       openHubPort: (port) => SimulatedPort.openOn(actor, port),

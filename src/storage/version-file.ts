@@ -1,29 +1,27 @@
 import { closeSync, constants, fdatasyncSync, openSync, readSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
-import { checksum } from '../../storage/checksum.js';
+import { checksum } from './checksum.js';
+import type { StoredVersion } from './ports.js';
 
 /*
-  An earlier copy of the catalogue's table passes every checksum, but a node that runs on it has forgotten votes and entries that it
-  confirmed. So the table's version is repeated in a file beside it:
+  An earlier copy of a Raft log passes every checksum, but a node that runs on it has forgotten votes and entries that it confirmed.
+  So the version of the log's store is repeated in a separate file:
 
-    table.version    version u48 | CRC-32C u32
+    version u48 | CRC-32C u32
 
-  The file is written after the table's flush and is not flushed itself. It may therefore be behind the table, but never ahead of it.
+  The file is written after the store's flush and is not flushed itself. It may therefore be behind the store, but never ahead of it.
   A file that is missing, damaged or not writable only turns the check off.
 */
-export const VERSION_FILE = 'table.version';
 const VERSION_BYTES = 6;
 
-export class VersionFile {
-  /** The latest version that the table is known to have had; 0 if none is known. */
+export class VersionFile implements StoredVersion {
   version = 0;
   readonly #bytes = Buffer.alloc(VERSION_BYTES + 4);
   #descriptor: number | null = null;
 
-  constructor(directory: string) {
+  constructor(path: string) {
     const bytes = this.#bytes;
     try {
-      this.#descriptor = openSync(join(directory, VERSION_FILE), constants.O_RDWR | constants.O_CREAT, 0o600);
+      this.#descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
       readSync(this.#descriptor, bytes, 0, bytes.length, 0);
     } catch {
       return;
@@ -38,11 +36,11 @@ export class VersionFile {
     bytes.writeUInt32BE(checksum(bytes, 0, VERSION_BYTES), VERSION_BYTES);
     try {
       writeSync(this.#descriptor, bytes, 0, bytes.length, 0);
-      // A power cut must not bring back the higher version of a table that was replaced.
+      // A power cut must not bring back the higher version of a store that was replaced.
       if (version < this.version) fdatasyncSync(this.#descriptor);
       this.version = version;
     } catch {
-      // The next write of the table tries again.
+      // The next write of the store tries again.
     }
   }
 
