@@ -171,7 +171,7 @@ function withTierDefaults(given: Readonly<Record<string, unknown>>): unknown {
 export const STREAM_SCHEMA: z.ZodType<StreamSettings, Readonly<Record<string, unknown>>> = z.preprocess(withTierDefaults, stream);
 
 /** Its fields, each with its default. */
-export const STREAM_FIELDS: Readonly<Record<keyof StreamSettings, z.ZodType>> = stream.shape;
+export const STREAM_FIELDS = stream.shape;
 
 /** What may change of a stream that is there. What is not said stays. */
 export type StreamChanges = { readonly [K in Exclude<keyof StreamSettings, 'name' | 'storage'>]?: StreamSettings[K] | undefined };

@@ -1,44 +1,29 @@
 import { z } from 'zod';
-import { nodeField, type OnNode, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AskOf, defineQuestion, nodeField, openObject, pageAsk, pageOf } from './question.js';
 
 /* Alarms of the node: states that somebody should do something about. */
 
-export interface AlarmRow extends OnNode {
-  readonly name: string;
-  /** Empty: the node. */
-  readonly subject: string;
-  readonly message: string;
-  /** What this kind of alarm means. */
-  readonly summary: string;
-  /** What to do about it; commands and settings are in backticks. */
-  readonly advice: string;
-  readonly activatedAtMs: number;
-  /** Null: it is active. */
-  readonly deactivatedAtMs: number | null;
-}
+const alarmRow = openObject({
+  name: z.string(),
+  node: nodeField,
+  subject: z.string().describe('What the alarm is about; empty if it is about the whole node'),
+  message: z.string(),
+  summary: z.string().describe('What this kind of alarm means'),
+  advice: z.string().describe('How to resolve the alarm; commands and settings are in backticks'),
+  activatedAtMs: z.number(),
+  deactivatedAtMs: z.number().nullable().describe('When the alarm was resolved; null while it is active'),
+});
+export type AlarmRow = Infer<typeof alarmRow>;
 
-export interface AlarmListAsk extends PageAsk {
-  readonly isPast: boolean;
-}
-
-export const ALARM_LIST: Question<AlarmListAsk, Page<AlarmRow>> = {
+export const ALARM_LIST = defineQuestion({
   name: 'alarm-list',
   summary: 'Lists active alarms, or resolved ones with the newest first',
   asks: z.strictObject({
     ...pageAsk,
     isPast: z.stringbool().or(z.boolean()).default(false).describe('List resolved alarms instead of active ones'),
   }),
-  answers: pageOf(
-    z.looseObject({
-      name: z.string(),
-      node: nodeField,
-      subject: z.string(),
-      message: z.string(),
-      summary: z.string(),
-      advice: z.string(),
-      activatedAtMs: z.number(),
-      deactivatedAtMs: z.number().nullable(),
-    }),
-  ),
+  answers: pageOf(alarmRow),
   http: { method: 'GET', path: '/alarms' },
-};
+});
+export type AlarmListAsk = AskOf<typeof ALARM_LIST>;

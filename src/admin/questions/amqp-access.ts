@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { NAME_PATTERN_LENGTH_MAX } from '../../base/name-pattern.js';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import type { Defaulted, Infer, InferFields } from '../../settings/infer.js';
+import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf } from './question.js';
 
 /*
   Vhosts, tags, permissions and limits as RabbitMQ has them. They reach across tenants, so no request has a field `tenant`, and an operator
@@ -8,73 +9,9 @@ import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Questio
 */
 
 export const QUEUE_TYPES = ['classic', 'quorum', 'stream'] as const;
-export type QueueTypeName = (typeof QUEUE_TYPES)[number];
 
-export interface VhostRow {
-  readonly name: string;
-  readonly tenant: string;
-  readonly description: string;
-  readonly tags: readonly string[];
-  readonly defaultQueueType: QueueTypeName;
-  /** -1, here and in all other limits: there is none. */
-  readonly connectionsMax: number;
-  readonly queuesMax: number;
-}
-
-export interface AmqpUserRow {
-  readonly name: string;
-  readonly tags: readonly string[];
-  readonly connectionsMax: number;
-  readonly channelsMax: number;
-  /** The default `guest`, which is an anonymous client and no user of the catalogue. */
-  readonly isBuiltIn: boolean;
-}
-
-export interface UserInVhost {
-  readonly vhost: string;
-  readonly user: string;
-}
-
-export interface Patterns {
-  readonly configure: string;
-  readonly write: string;
-  readonly read: string;
-}
-
-export interface PermissionRow extends UserInVhost, Patterns {
-  /** No permission is stored: the user is in its own tenant, where the access rules alone decide. */
-  readonly isImplicit: boolean;
-}
-
-export interface TopicPermissionRow extends UserInVhost {
-  readonly exchange: string;
-  readonly write: string;
-  readonly read: string;
-}
-
-export interface Saved extends Done {
-  readonly isNew: boolean;
-}
-
-/** A field that is null stays as it is. */
-type Changes<Row> = { readonly [Field in keyof Row]: Row[Field] | null };
-
-export interface VhostPutAsk extends Changes<Omit<VhostRow, 'name' | 'tenant'>> {
-  readonly name: string;
-}
-
-export interface AmqpUserPutAsk extends Changes<Omit<AmqpUserRow, 'name' | 'isBuiltIn'>> {
-  readonly name: string;
-  readonly password: string | null;
-  readonly passwordHash: string | null;
-  readonly mustExist: boolean;
-}
-
-export interface NamedAsk {
-  readonly name: string;
-}
-
-const SAVED: z.ZodType<Saved> = z.looseObject({ text: z.string(), isNew: z.boolean() });
+const SAVED = openObject({ text: z.string(), isNew: z.boolean() });
+export type Saved = Infer<typeof SAVED>;
 const TAGS_MAX = 64;
 /** A tenant, an @ and a name. */
 const USER_LENGTH_MAX = 511;
@@ -87,9 +24,9 @@ const user = z
   .describe('Name of the user; tenant@name for a user of another tenant than the default one');
 const onlyVhost = z.string().max(255).default('').describe('Only this vhost');
 const onlyUser = z.string().max(USER_LENGTH_MAX).default('').describe('Only this user');
-const tags = (description: string): z.ZodType<string[] | null> =>
+const tags = (description: string): Defaulted<string[] | null> =>
   z.array(z.string().min(1).max(255)).max(TAGS_MAX).nullable().default(null).describe(`${description}; null: unchanged`);
-const limit = (description: string): z.ZodType<number | null> =>
+const limit = (description: string): Defaulted<number | null> =>
   z
     .int()
     .min(-1)
@@ -97,31 +34,39 @@ const limit = (description: string): z.ZodType<number | null> =>
     .nullable()
     .default(null)
     .describe(`${description}; -1: no limit; null: unchanged`);
-const pattern = (description: string): z.ZodType<string> =>
+const pattern = (description: string): z.ZodString =>
   z.string().max(NAME_PATTERN_LENGTH_MAX).describe(`Regular expression for ${description}`);
 
 const text = z.string();
-const userFields = { name: text, tags: z.array(text), connectionsMax: z.int(), channelsMax: z.int(), isBuiltIn: z.boolean() };
+const userFields = {
+  name: text,
+  tags: z.array(text),
+  connectionsMax: z.int().describe('Maximum number of AMQP connections on each node; -1: no limit'),
+  channelsMax: z.int().describe('Maximum number of channels and sessions on each node; -1: no limit'),
+  isBuiltIn: z.boolean().describe('True for the default `guest`, which is an anonymous client and not a stored user'),
+};
+export type AmqpUserRow = InferFields<typeof userFields>;
 
-export const VHOST_LIST: Question<PageAsk & NamedAsk, Page<VhostRow>> = {
+const vhostRow = openObject({
+  name: text,
+  tenant: text,
+  description: text,
+  tags: z.array(text),
+  defaultQueueType: z.enum(QUEUE_TYPES),
+  connectionsMax: z.int().describe('Maximum number of AMQP connections on each node; -1: no limit'),
+  queuesMax: z.int().describe('Maximum number of queues; -1: no limit'),
+});
+export type VhostRow = Infer<typeof vhostRow>;
+
+export const VHOST_LIST = defineQuestion({
   name: 'amqp-vhost-list',
   summary: 'Lists the tenants as vhosts',
   asks: z.strictObject({ ...pageAsk, name: onlyVhost }),
-  answers: pageOf(
-    z.looseObject({
-      name: text,
-      tenant: text,
-      description: text,
-      tags: z.array(text),
-      defaultQueueType: z.enum(QUEUE_TYPES),
-      connectionsMax: z.int(),
-      queuesMax: z.int(),
-    }),
-  ),
+  answers: pageOf(vhostRow),
   http: { method: 'GET', path: '/amqp/vhosts' },
-};
+});
 
-export const VHOST_PUT: Question<VhostPutAsk, Saved> = {
+export const VHOST_PUT = defineQuestion({
   name: 'amqp-vhost-put',
   summary: 'Creates or changes a vhost, which is a tenant',
   asks: z.strictObject({
@@ -134,34 +79,36 @@ export const VHOST_PUT: Question<VhostPutAsk, Saved> = {
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/vhosts/{name}' },
-};
+});
+export type VhostPutAsk = AskOf<typeof VHOST_PUT>;
 
-export const VHOST_DELETE: Question<NamedAsk, Done> = {
+export const VHOST_DELETE = defineQuestion({
   name: 'amqp-vhost-delete',
   summary: 'Deletes a vhost, which is a tenant, with all its queues, streams, sessions and users',
   asks: z.strictObject({ name: vhost }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/vhosts/{name}' },
-};
+});
+export type NamedAsk = AskOf<typeof VHOST_DELETE>;
 
-export const AMQP_USER_LIST: Question<PageAsk & NamedAsk, Page<AmqpUserRow>> = {
+export const AMQP_USER_LIST = defineQuestion({
   name: 'amqp-user-list',
   summary: 'Lists the users of all tenants with their tags and limits',
   asks: z.strictObject({ ...pageAsk, name: onlyUser }),
-  answers: pageOf(z.looseObject(userFields)),
+  answers: pageOf(openObject(userFields)),
   http: { method: 'GET', path: '/amqp/users' },
-};
+});
 
 /** Its name does not end in `list`, so it needs the role admin. */
-export const AMQP_USER_HASHES: Question<PageAsk & NamedAsk, Page<AmqpUserRow & { readonly passwordHash: string }>> = {
+export const AMQP_USER_HASHES = defineQuestion({
   name: 'amqp-hash-get',
   summary: 'Lists the users of all tenants with their password hashes',
   asks: z.strictObject({ ...pageAsk, name: onlyUser }),
-  answers: pageOf(z.looseObject({ ...userFields, passwordHash: text })),
+  answers: pageOf(openObject({ ...userFields, passwordHash: text })),
   http: { method: 'GET', path: '/amqp/password-hashes' },
-};
+});
 
-export const AMQP_USER_PUT: Question<AmqpUserPutAsk, Saved> = {
+export const AMQP_USER_PUT = defineQuestion({
   name: 'amqp-user-put',
   summary: 'Creates or changes a user; a new one may use no vhost until it gets a permission',
   asks: z.strictObject({
@@ -175,25 +122,36 @@ export const AMQP_USER_PUT: Question<AmqpUserPutAsk, Saved> = {
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/users/{name}' },
-};
+});
+export type AmqpUserPutAsk = AskOf<typeof AMQP_USER_PUT>;
 
-export const AMQP_USER_DELETE: Question<NamedAsk, Done> = {
+export const AMQP_USER_DELETE = defineQuestion({
   name: 'amqp-user-delete',
   summary: 'Deletes a user with its tags and permissions',
   asks: z.strictObject({ name: user }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/users/{name}' },
-};
+});
 
-export const PERMISSION_LIST: Question<PageAsk & UserInVhost, Page<PermissionRow>> = {
+const permissionRow = openObject({
+  vhost: text,
+  user: text,
+  configure: text,
+  write: text,
+  read: text,
+  isImplicit: z.boolean().describe('No permission is stored: the user is in its own tenant, where the access rules alone decide'),
+});
+export type PermissionRow = Infer<typeof permissionRow>;
+
+export const PERMISSION_LIST = defineQuestion({
   name: 'amqp-permission-list',
   summary: 'Lists the permissions of users in vhosts',
   asks: z.strictObject({ ...pageAsk, vhost: onlyVhost, user: onlyUser }),
-  answers: pageOf(z.looseObject({ vhost: text, user: text, configure: text, write: text, read: text, isImplicit: z.boolean() })),
+  answers: pageOf(permissionRow),
   http: { method: 'GET', path: '/amqp/permissions' },
-};
+});
 
-export const PERMISSION_PUT: Question<UserInVhost & Patterns, Saved> = {
+export const PERMISSION_PUT = defineQuestion({
   name: 'amqp-permission-put',
   summary: 'Lets a user into a vhost, with patterns for the names of queues and exchanges',
   asks: z.strictObject({
@@ -205,25 +163,30 @@ export const PERMISSION_PUT: Question<UserInVhost & Patterns, Saved> = {
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/permissions/{vhost}/{user}' },
-};
+});
+export type Patterns = Omit<AskOf<typeof PERMISSION_PUT>, 'vhost' | 'user'>;
 
-export const PERMISSION_DELETE: Question<UserInVhost, Done> = {
+export const PERMISSION_DELETE = defineQuestion({
   name: 'amqp-permission-delete',
   summary: 'Takes away all access of a user to a vhost, over every protocol',
   asks: z.strictObject({ vhost, user }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/permissions/{vhost}/{user}' },
-};
+});
+export type UserInVhost = AskOf<typeof PERMISSION_DELETE>;
 
-export const TOPIC_PERMISSION_LIST: Question<PageAsk & UserInVhost, Page<TopicPermissionRow>> = {
+const topicPermissionRow = openObject({ vhost: text, user: text, exchange: text, write: text, read: text });
+export type TopicPermissionRow = Infer<typeof topicPermissionRow>;
+
+export const TOPIC_PERMISSION_LIST = defineQuestion({
   name: 'amqp-topic-permission-list',
   summary: 'Lists the permissions of users for the routing keys of topic exchanges',
   asks: z.strictObject({ ...pageAsk, vhost: onlyVhost, user: onlyUser }),
-  answers: pageOf(z.looseObject({ vhost: text, user: text, exchange: text, write: text, read: text })),
+  answers: pageOf(topicPermissionRow),
   http: { method: 'GET', path: '/amqp/topic-permissions' },
-};
+});
 
-export const TOPIC_PERMISSION_PUT: Question<TopicPermissionRow, Saved> = {
+export const TOPIC_PERMISSION_PUT = defineQuestion({
   name: 'amqp-topic-permission-put',
   summary: 'Limits the routing keys that a user may use with a topic exchange',
   asks: z.strictObject({
@@ -235,12 +198,12 @@ export const TOPIC_PERMISSION_PUT: Question<TopicPermissionRow, Saved> = {
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/topic-permissions/{vhost}/{user}' },
-};
+});
 
-export const TOPIC_PERMISSION_DELETE: Question<UserInVhost & { readonly exchange: string | null }, Done> = {
+export const TOPIC_PERMISSION_DELETE = defineQuestion({
   name: 'amqp-topic-permission-delete',
   summary: 'Removes the limits on the routing keys of a user in a vhost',
   asks: z.strictObject({ vhost, user, exchange: z.string().max(255).nullable().default(null).describe('Only this exchange') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/topic-permissions/{vhost}/{user}' },
-};
+});

@@ -1,22 +1,11 @@
 import { z } from 'zod';
-import type {
-  ChannelRow,
-  ClientTotals,
-  ConnectionFilter,
-  ConnectionRow,
-  ConsumerRow,
-  RequestOf,
-} from '../../protocols/amqp/operator/ports.js';
+import type { ConsumerRow } from '../../protocols/amqp/operator/ports.js';
 import { inVhostFields, NAME_LENGTH_MAX, TABLE } from './amqp-fields.js';
-import { DONE, type Done, nodeField, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
+import { DONE, defineQuestion, nodeField, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
 
 /* AMQP connections, channels and consumers of all nodes. */
 
 export type AmqpConsumer = ConsumerRow;
-
-export interface ConnectionListAsk extends PageAsk, ConnectionFilter {
-  readonly tenant: string;
-}
 
 const filterAsk = {
   tenant: tenantPatternAsk,
@@ -27,20 +16,20 @@ const filterAsk = {
 
 const ofConnection = {
   ...inVhostFields,
-  connection: z.string(),
-  clientId: z.string(),
+  connection: z.string().describe('Name of the connection, such as `127.0.0.1:50412 -> 127.0.0.1:5672`'),
+  clientId: z.string().describe('The name that the client has in `client list`'),
   user: z.string(),
   peerHost: z.string(),
   peerPort: z.number(),
   node: nodeField,
 };
 
-export const AMQP_CONNECTION_LIST: Question<ConnectionListAsk, Page<ConnectionRow>> = {
+export const AMQP_CONNECTION_LIST = defineQuestion({
   name: 'amqp-connection-list',
   summary: 'Lists AMQP connections',
   asks: z.strictObject({ ...pageAsk, ...filterAsk }),
   answers: pageOf(
-    z.looseObject({
+    openObject({
       ...ofConnection,
       protocol: z.string(),
       state: z.string(),
@@ -57,9 +46,9 @@ export const AMQP_CONNECTION_LIST: Question<ConnectionListAsk, Page<ConnectionRo
     }),
   ),
   http: { method: 'GET', path: '/amqp/connections' },
-};
+});
 
-export const AMQP_CONNECTION_CLOSE: Question<RequestOf<'close'>, Done> = {
+export const AMQP_CONNECTION_CLOSE = defineQuestion({
   name: 'amqp-connection-close',
   summary: 'Closes AMQP connections; their unacknowledged messages go back to their queues',
   asks: z
@@ -67,14 +56,14 @@ export const AMQP_CONNECTION_CLOSE: Question<RequestOf<'close'>, Done> = {
     .refine(({ connection, clientId, username }) => connection + clientId + username !== '', 'name a connection, a client or a user'),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/connections' },
-};
+});
 
-export const AMQP_CHANNEL_LIST: Question<ConnectionListAsk, Page<ChannelRow>> = {
+export const AMQP_CHANNEL_LIST = defineQuestion({
   name: 'amqp-channel-list',
   summary: 'Lists the channels of AMQP 0-9-1 and the links of AMQP 1.0',
   asks: z.strictObject({ ...pageAsk, ...filterAsk }),
   answers: pageOf(
-    z.looseObject({
+    openObject({
       ...ofConnection,
       number: z.number(),
       consumers: z.number(),
@@ -88,9 +77,9 @@ export const AMQP_CHANNEL_LIST: Question<ConnectionListAsk, Page<ChannelRow>> = 
     }),
   ),
   http: { method: 'GET', path: '/amqp/channels' },
-};
+});
 
-export const AMQP_CONSUMER_LIST: Question<ConnectionListAsk & { readonly queue: string }, Page<ConsumerRow>> = {
+export const AMQP_CONSUMER_LIST = defineQuestion({
   name: 'amqp-consumer-list',
   summary: 'Lists the consumers of AMQP queues',
   asks: z.strictObject({
@@ -99,7 +88,7 @@ export const AMQP_CONSUMER_LIST: Question<ConnectionListAsk & { readonly queue: 
     queue: z.string().max(NAME_LENGTH_MAX).default('').describe('Only consumers of this queue'),
   }),
   answers: pageOf(
-    z.looseObject({
+    openObject({
       ...ofConnection,
       queue: z.string(),
       tag: z.string(),
@@ -113,12 +102,12 @@ export const AMQP_CONSUMER_LIST: Question<ConnectionListAsk & { readonly queue: 
     }),
   ),
   http: { method: 'GET', path: '/amqp/consumers' },
-};
+});
 
-export const AMQP_USAGE_LIST: Question<PageAsk & { readonly tenant: string }, Page<ClientTotals>> = {
+export const AMQP_USAGE_LIST = defineQuestion({
   name: 'amqp-usage-list',
   summary: 'Counts the connections, channels and consumers of each vhost that has any',
   asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk }),
-  answers: pageOf(z.looseObject({ ...inVhostFields, connections: z.number(), channels: z.number(), consumers: z.number() })),
+  answers: pageOf(openObject({ ...inVhostFields, connections: z.number(), channels: z.number(), consumers: z.number() })),
   http: { method: 'GET', path: '/amqp/usage' },
-};
+});

@@ -1,35 +1,33 @@
 import { z } from 'zod';
 import type { JsonTable } from '../../protocols/amqp/operator/ports.js';
+import type { Defaulted, Infer } from '../../settings/infer.js';
+import { openObject } from './question.js';
 
 /* Fields that several questions about AMQP have. */
 
 export const NAME_LENGTH_MAX = 255;
 
-export const vhostAsk: z.ZodType<string> = z.string().min(1).max(255).default('default').describe('Tenant, or the name of its vhost');
+export const vhostAsk = z.string().min(1).max(255).default('default').describe('Tenant, or the name of its vhost');
 
-export const userAsk: z.ZodType<string> = z.string().max(1024).default('').describe('Act with the permissions of this user');
+export const userAsk = z.string().max(1024).default('').describe('Act with the permissions of this user');
 
-export const matchAsk: z.ZodType<string> = z.string().max(255).default('').describe('Only names that match; * and ? are wildcards');
+export const matchAsk = z.string().max(255).default('').describe('Only names that match; * and ? are wildcards');
 
-export function nameAsk(description: string): z.ZodType<string> {
+export function nameAsk(description: string): z.ZodString {
   return z.string().min(1).max(NAME_LENGTH_MAX).describe(description);
 }
 
-export function flagAsk(description: string, isOn = false): z.ZodType<boolean> {
+export function flagAsk(description: string, isOn = false): Defaulted<boolean> {
   return z.boolean().default(isOn).describe(description);
 }
 
-export const TABLE: z.ZodType<JsonTable> = z.record(z.string(), z.unknown());
+export const TABLE = z.record(z.string(), z.unknown());
 
-export function tableAsk(description: string): z.ZodType<JsonTable> {
+export function tableAsk(description: string): Defaulted<JsonTable> {
   return z.record(z.string(), z.unknown()).default({}).describe(description);
 }
 
-export const inVhostFields: { readonly tenant: z.ZodString; readonly vhost: z.ZodString } = { tenant: z.string(), vhost: z.string() };
+export const inVhostFields = { tenant: z.string(), vhost: z.string() };
 
-export interface Declared {
-  readonly text: string;
-  readonly isNew: boolean;
-}
-
-export const DECLARED: z.ZodType<Declared> = z.looseObject({ text: z.string(), isNew: z.boolean() });
+export const DECLARED = openObject({ text: z.string(), isNew: z.boolean() });
+export type Declared = Infer<typeof DECLARED>;

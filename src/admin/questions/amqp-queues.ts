@@ -1,27 +1,7 @@
 import { z } from 'zod';
-import type {
-  Named,
-  Publishing,
-  QueueDeclaration,
-  QueueRow,
-  RequestOf,
-  TakenMessage,
-  Taking,
-} from '../../protocols/amqp/operator/ports.js';
-import {
-  DECLARED,
-  type Declared,
-  flagAsk,
-  inVhostFields,
-  matchAsk,
-  NAME_LENGTH_MAX,
-  nameAsk,
-  TABLE,
-  tableAsk,
-  userAsk,
-  vhostAsk,
-} from './amqp-fields.js';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
+import type { QueueRow, TakenMessage } from '../../protocols/amqp/operator/ports.js';
+import { DECLARED, flagAsk, inVhostFields, matchAsk, NAME_LENGTH_MAX, nameAsk, TABLE, tableAsk, userAsk, vhostAsk } from './amqp-fields.js';
+import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
 
 /* AMQP queues, and the messages in them. */
 
@@ -29,8 +9,8 @@ export type AmqpQueue = QueueRow;
 export type AmqpMessage = TakenMessage;
 
 const count = z.number().nullable();
-const traffic = z.looseObject({ published: z.number(), delivered: z.number(), acknowledged: z.number() }).nullable();
-const queueRow = z.looseObject({
+const traffic = openObject({ published: z.number(), delivered: z.number(), acknowledged: z.number() }).nullable();
+const queueRow = openObject({
   ...inVhostFields,
   name: z.string(),
   type: z.string(),
@@ -40,24 +20,17 @@ const queueRow = z.looseObject({
   arguments: TABLE,
   policy: z.string().nullable(),
   operatorPolicy: z.string().nullable(),
-  effectivePolicy: TABLE,
-  ready: count,
+  effectivePolicy: TABLE.describe('The policy and the operator policy combined'),
+  ready: count.describe('Ready messages; all counts are null if they were not requested or the leader did not answer'),
   readyBytes: count,
   unacknowledged: count,
   consumers: count,
-  totals: traffic,
-  rates: traffic,
+  totals: traffic.describe('Message counters; null for a stream, and whenever `ready` is null'),
+  rates: traffic.describe('Average rates since the previous request for this queue; null at the first request'),
 });
 const queueAsk = { tenant: vhostAsk, name: nameAsk('Name of the queue') };
 
-export interface QueueListAsk extends PageAsk {
-  readonly tenant: string;
-  readonly match: string;
-  readonly sort: 'name' | 'ready' | 'unacknowledged' | 'consumers';
-  readonly hasCounts: boolean;
-}
-
-export const AMQP_QUEUE_LIST: Question<QueueListAsk, Page<QueueRow>> = {
+export const AMQP_QUEUE_LIST = defineQuestion({
   name: 'amqp-queue-list',
   summary: 'Lists AMQP queues with their messages and consumers',
   asks: z.strictObject({
@@ -69,17 +42,18 @@ export const AMQP_QUEUE_LIST: Question<QueueListAsk, Page<QueueRow>> = {
   }),
   answers: pageOf(queueRow),
   http: { method: 'GET', path: '/amqp/queues' },
-};
+});
+export type QueueListAsk = AskOf<typeof AMQP_QUEUE_LIST>;
 
-export const AMQP_QUEUE_SHOW: Question<Named, QueueRow> = {
+export const AMQP_QUEUE_SHOW = defineQuestion({
   name: 'amqp-queue-show',
   summary: 'Shows one AMQP queue',
   asks: z.strictObject(queueAsk),
   answers: queueRow,
   http: { method: 'GET', path: '/amqp/queues/{name}' },
-};
+});
 
-export const AMQP_QUEUE_DECLARE: Question<QueueDeclaration, Declared> = {
+export const AMQP_QUEUE_DECLARE = defineQuestion({
   name: 'amqp-queue-declare',
   summary: 'Creates an AMQP queue, unless an equal one exists',
   asks: z.strictObject({
@@ -91,9 +65,9 @@ export const AMQP_QUEUE_DECLARE: Question<QueueDeclaration, Declared> = {
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/queues/{name}' },
-};
+});
 
-export const AMQP_QUEUE_DELETE: Question<RequestOf<'delete-queue'>, Done> = {
+export const AMQP_QUEUE_DELETE = defineQuestion({
   name: 'amqp-queue-delete',
   summary: 'Deletes an AMQP queue with its messages',
   asks: z.strictObject({
@@ -104,19 +78,19 @@ export const AMQP_QUEUE_DELETE: Question<RequestOf<'delete-queue'>, Done> = {
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/queues/{name}' },
-};
+});
 
-export const AMQP_QUEUE_PURGE: Question<RequestOf<'purge-queue'>, Done> = {
+export const AMQP_QUEUE_PURGE = defineQuestion({
   name: 'amqp-queue-purge',
   summary: 'Removes the ready messages of an AMQP queue',
   asks: z.strictObject({ ...queueAsk, user: userAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/queues/{name}/messages' },
-};
+});
 
 const BASE64 = /^[A-Za-z0-9+/\s]*={0,2}$/;
 
-export const AMQP_PUBLISH: Question<Publishing, Done & { readonly isRouted: boolean }> = {
+export const AMQP_PUBLISH = defineQuestion({
   name: 'amqp-publish',
   summary: 'Publishes a message to an exchange, and waits until its queues have stored it',
   asks: z
@@ -133,11 +107,11 @@ export const AMQP_PUBLISH: Question<Publishing, Done & { readonly isRouted: bool
       path: ['payload'],
       error: 'is not base64',
     }),
-  answers: z.looseObject({ text: z.string(), isRouted: z.boolean() }),
+  answers: openObject({ text: z.string(), isRouted: z.boolean() }),
   http: { method: 'POST', path: '/amqp/publish' },
-};
+});
 
-export const AMQP_TAKE: Question<Taking, { readonly messages: readonly TakenMessage[] }> = {
+export const AMQP_TAKE = defineQuestion({
   name: 'amqp-take',
   summary: 'Takes messages from the head of an AMQP queue, and puts them back by default',
   asks: z.strictObject({
@@ -151,19 +125,19 @@ export const AMQP_TAKE: Question<Taking, { readonly messages: readonly TakenMess
     payloadBytesMax: z.int().min(0).nullable().default(null).describe('Cut each payload to this number of bytes'),
     user: userAsk,
   }),
-  answers: z.looseObject({
+  answers: openObject({
     messages: z.array(
-      z.looseObject({
+      openObject({
         exchange: z.string(),
         routingKey: z.string(),
         isRedelivered: z.boolean(),
-        remaining: z.number(),
+        remaining: z.number().describe('Messages that were still ready after this one'),
         properties: TABLE,
-        bytes: z.number(),
+        bytes: z.number().describe('Size of the whole body, even if `payload` is truncated'),
         payload: z.string(),
         encoding: z.enum(['text', 'base64']),
       }),
     ),
   }),
   http: { method: 'POST', path: '/amqp/queues/{name}/take' },
-};
+});

@@ -1,45 +1,17 @@
 import { z } from 'zod';
-import type {
-  BindingFilter,
-  BindingRow,
-  ExchangeDeclaration,
-  ExchangeRow,
-  Named,
-  PolicyRow,
-  RequestOf,
-  RouteAsk,
-  RouteFindings,
-  Unbinding,
-} from '../../protocols/amqp/operator/ports.js';
-import {
-  DECLARED,
-  type Declared,
-  flagAsk,
-  inVhostFields,
-  matchAsk,
-  NAME_LENGTH_MAX,
-  nameAsk,
-  TABLE,
-  tableAsk,
-  userAsk,
-  vhostAsk,
-} from './amqp-fields.js';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
+import type { BindingRow, ExchangeRow } from '../../protocols/amqp/operator/ports.js';
+import { DECLARED, flagAsk, inVhostFields, matchAsk, NAME_LENGTH_MAX, nameAsk, TABLE, tableAsk, userAsk, vhostAsk } from './amqp-fields.js';
+import { DONE, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
 
 /* AMQP exchanges, bindings and policies. */
 
 export type AmqpExchange = ExchangeRow;
 export type AmqpBinding = BindingRow;
-export type AmqpPolicy = PolicyRow;
-
-interface TenantPage extends PageAsk {
-  readonly tenant: string;
-}
 
 /** The default exchange has the empty name. */
 const anyName = z.string().max(NAME_LENGTH_MAX);
 const exchangeAsk = { tenant: vhostAsk, name: anyName.describe('Name of the exchange') };
-const exchangeRow = z.looseObject({
+const exchangeRow = openObject({
   ...inVhostFields,
   name: z.string(),
   type: z.string(),
@@ -50,23 +22,23 @@ const exchangeRow = z.looseObject({
   policy: z.string().nullable(),
 });
 
-export const AMQP_EXCHANGE_LIST: Question<TenantPage & { readonly match: string }, Page<ExchangeRow>> = {
+export const AMQP_EXCHANGE_LIST = defineQuestion({
   name: 'amqp-exchange-list',
   summary: 'Lists AMQP exchanges',
   asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk, match: matchAsk }),
   answers: pageOf(exchangeRow),
   http: { method: 'GET', path: '/amqp/exchanges' },
-};
+});
 
-export const AMQP_EXCHANGE_SHOW: Question<Named, ExchangeRow> = {
+export const AMQP_EXCHANGE_SHOW = defineQuestion({
   name: 'amqp-exchange-show',
   summary: 'Shows one AMQP exchange',
   asks: z.strictObject(exchangeAsk),
   answers: exchangeRow,
   http: { method: 'GET', path: '/amqp/exchanges/{name}' },
-};
+});
 
-export const AMQP_EXCHANGE_DECLARE: Question<ExchangeDeclaration, Declared> = {
+export const AMQP_EXCHANGE_DECLARE = defineQuestion({
   name: 'amqp-exchange-declare',
   summary: 'Creates an AMQP exchange, unless an equal one exists',
   asks: z.strictObject({
@@ -80,15 +52,15 @@ export const AMQP_EXCHANGE_DECLARE: Question<ExchangeDeclaration, Declared> = {
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/exchanges/{name}' },
-};
+});
 
-export const AMQP_EXCHANGE_DELETE: Question<RequestOf<'delete-exchange'>, Done> = {
+export const AMQP_EXCHANGE_DELETE = defineQuestion({
   name: 'amqp-exchange-delete',
   summary: 'Deletes an AMQP exchange with its bindings',
   asks: z.strictObject({ ...exchangeAsk, ifUnused: flagAsk('Refuse if there are bindings from the exchange'), user: userAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/exchanges/{name}' },
-};
+});
 
 const kind = z.enum(['queue', 'exchange']);
 const kindAsk = kind.default('queue').describe('Whether the destination is a queue or an exchange');
@@ -102,7 +74,7 @@ const bindingAsk = {
   user: userAsk,
 };
 
-export const AMQP_BINDING_LIST: Question<TenantPage & BindingFilter, Page<BindingRow>> = {
+export const AMQP_BINDING_LIST = defineQuestion({
   name: 'amqp-binding-list',
   summary: 'Lists AMQP bindings, without the implicit ones of the default exchange',
   asks: z.strictObject({
@@ -113,28 +85,28 @@ export const AMQP_BINDING_LIST: Question<TenantPage & BindingFilter, Page<Bindin
     destinationKind: kindAsk,
   }),
   answers: pageOf(
-    z.looseObject({
+    openObject({
       ...inVhostFields,
       source: z.string(),
       destinationKind: kind,
       destination: z.string(),
       routingKey: z.string(),
       arguments: TABLE,
-      propertiesKey: z.string(),
+      propertiesKey: z.string().describe('Distinguishes bindings that have the same source and destination'),
     }),
   ),
   http: { method: 'GET', path: '/amqp/bindings' },
-};
+});
 
-export const AMQP_BINDING_ADD: Question<RequestOf<'bind'>, Done & { readonly propertiesKey: string }> = {
+export const AMQP_BINDING_ADD = defineQuestion({
   name: 'amqp-binding-add',
   summary: 'Binds a queue or an exchange to an exchange',
   asks: z.strictObject(bindingAsk),
-  answers: z.looseObject({ text: z.string(), propertiesKey: z.string() }),
+  answers: openObject({ text: z.string(), propertiesKey: z.string() }),
   http: { method: 'POST', path: '/amqp/bindings' },
-};
+});
 
-export const AMQP_BINDING_REMOVE: Question<Unbinding, Done> = {
+export const AMQP_BINDING_REMOVE = defineQuestion({
   name: 'amqp-binding-remove',
   summary: 'Removes an AMQP binding',
   asks: z.strictObject({
@@ -143,9 +115,9 @@ export const AMQP_BINDING_REMOVE: Question<Unbinding, Done> = {
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/bindings' },
-};
+});
 
-export const AMQP_ROUTE_EXPLAIN: Question<RouteAsk, RouteFindings> = {
+export const AMQP_ROUTE_EXPLAIN = defineQuestion({
   name: 'amqp-explain',
   summary: 'Explains which queues a message would reach, without sending one',
   asks: z.strictObject({
@@ -154,30 +126,27 @@ export const AMQP_ROUTE_EXPLAIN: Question<RouteAsk, RouteFindings> = {
     routingKey: anyName.default('').describe('Routing key'),
     headers: tableAsk('Headers of the message'),
   }),
-  answers: z.looseObject({ verdict: z.enum(['yes', 'later', 'no']), queues: z.array(z.string()), sentences: z.array(z.string()) }),
+  answers: openObject({
+    verdict: z.enum(['yes', 'later', 'no']).describe('Whether the message reaches a queue; `later`: a delayed exchange holds it back'),
+    queues: z.array(z.string()),
+    sentences: z.array(z.string()),
+  }),
   http: { method: 'GET', path: '/amqp/explain' },
-};
+});
 
-export const APPLY_TO: z.ZodType<PolicyRow['applyTo']> = z.enum([
-  'all',
-  'exchanges',
-  'queues',
-  'classic_queues',
-  'quorum_queues',
-  'streams',
-]);
+export const APPLY_TO = z.enum(['all', 'exchanges', 'queues', 'classic_queues', 'quorum_queues', 'streams']);
 const policyAsk = {
   tenant: vhostAsk,
   name: nameAsk('Name of the policy'),
   isOperator: flagAsk('It is an operator policy, which caps what policies and arguments ask for'),
 };
 
-export const AMQP_POLICY_LIST: Question<TenantPage, Page<PolicyRow>> = {
+export const AMQP_POLICY_LIST = defineQuestion({
   name: 'amqp-policy-list',
   summary: 'Lists policies and operator policies',
   asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk }),
   answers: pageOf(
-    z.looseObject({
+    openObject({
       ...inVhostFields,
       name: z.string(),
       isOperator: z.boolean(),
@@ -188,9 +157,9 @@ export const AMQP_POLICY_LIST: Question<TenantPage, Page<PolicyRow>> = {
     }),
   ),
   http: { method: 'GET', path: '/amqp/policies' },
-};
+});
 
-export const AMQP_POLICY_PUT: Question<RequestOf<'put-policy'>, Declared> = {
+export const AMQP_POLICY_PUT = defineQuestion({
   name: 'amqp-policy-put',
   summary: 'Creates or replaces a policy, which configures the queues and exchanges whose names match',
   asks: z.strictObject({
@@ -202,12 +171,12 @@ export const AMQP_POLICY_PUT: Question<RequestOf<'put-policy'>, Declared> = {
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/policies/{name}' },
-};
+});
 
-export const AMQP_POLICY_DELETE: Question<RequestOf<'delete-policy'>, Done> = {
+export const AMQP_POLICY_DELETE = defineQuestion({
   name: 'amqp-policy-delete',
   summary: 'Deletes a policy',
   asks: z.strictObject(policyAsk),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/policies/{name}' },
-};
+});

@@ -1,42 +1,27 @@
 import { z } from 'zod';
-import { type PageAsk, pageAsk, type Question } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, defineQuestion, nextField, openObject, pageAsk, silentField } from './question.js';
 
 /* The audit log: refused clients, and what operators changed. */
 
-export interface AuditRow {
-  readonly seq: number;
-  readonly atMs: number;
-  /** `operator.changed`, `ban.written`, `authentication.refused`, ... */
-  readonly event: string;
-  /** What else the record has; it depends on the event. */
-  readonly fields: Readonly<Record<string, unknown>>;
-  /** The record as `audit tail` shows it. */
-  readonly entry: {
-    readonly who: string;
-    readonly what: string;
-    readonly about: string;
-    readonly outcome: string;
-    /** True for the second record of a change whose request is on the same page. */
-    readonly isRepeat: boolean;
-  };
-}
+const entry = openObject({
+  who: z.string(),
+  what: z.string(),
+  about: z.string(),
+  outcome: z.string(),
+  isRepeat: z.boolean().describe('True for the second record of a change whose request is on the same page'),
+});
 
-export interface AuditListAsk extends PageAsk {
-  readonly match: string;
-  readonly event: string;
-}
+const auditRow = openObject({
+  seq: z.int(),
+  atMs: z.number(),
+  event: z.string().describe('Kind of event, such as `operator.changed`, `ban.written` or `authentication.refused`'),
+  fields: z.record(z.string(), z.unknown()).describe('Further fields of the record, which depend on the event'),
+  entry: entry.describe('The record as `audit tail` shows it'),
+});
+export type AuditRow = Infer<typeof auditRow>;
 
-export interface AuditPage {
-  readonly items: readonly AuditRow[];
-  readonly next: string | null;
-  /** Records that were looked at. */
-  readonly scanned: number;
-  readonly silent: readonly number[];
-}
-
-const entry = z.looseObject({ who: z.string(), what: z.string(), about: z.string(), outcome: z.string(), isRepeat: z.boolean() });
-
-export const AUDIT_LIST: Question<AuditListAsk, AuditPage> = {
+export const AUDIT_LIST = defineQuestion({
   name: 'audit-list',
   summary: 'Lists records of the audit log of this node, newest first',
   asks: z.strictObject({
@@ -44,9 +29,13 @@ export const AUDIT_LIST: Question<AuditListAsk, AuditPage> = {
     match: z.string().max(1000).default('').describe('Only records that contain this text, such as a user or an address; case-insensitive'),
     event: z.string().max(255).default('').describe('Only events that match; * and ? are wildcards'),
   }),
-  answers: z.looseObject({
-    items: z.array(z.looseObject({ seq: z.int(), atMs: z.number(), event: z.string(), fields: z.record(z.string(), z.unknown()), entry })),
-    ...{ next: z.string().nullable(), scanned: z.int(), silent: z.array(z.int()) },
+  answers: openObject({
+    items: z.array(auditRow),
+    next: nextField,
+    scanned: z.int().describe('Number of records that were examined'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/audit' },
-};
+});
+export type AuditListAsk = AskOf<typeof AUDIT_LIST>;
+export type AuditPage = AnswerOf<typeof AUDIT_LIST>;

@@ -1,50 +1,31 @@
 import { z } from 'zod';
-import { nodeField, type OnNode, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { defineQuestion, nodeField, openObject, pageAsk, pageOf } from './question.js';
 
-export interface BridgeRow extends OnNode {
-  readonly name: string;
-  /** Of the other broker. */
-  readonly url: string;
-  readonly tenant: string;
-  /** `waiting`, `connecting`, `running` or `closed`; `unknown`: its shard does not answer. */
-  readonly state: string;
-  readonly sinceMs: number | null;
-  readonly shard: number | null;
-  /** Messages that wait for the other broker, at most 100,000. Null: not known. */
-  readonly backlog: number | null;
-  readonly sent: number;
-  readonly received: number;
-  readonly inFlight: number;
-  /** Refused by the other broker for now, and tried again. */
-  readonly held: number;
-  /** Messages that were given up, by reason. */
-  readonly dropped: Readonly<Record<string, number>>;
-  /** Topic and reason of the last one; empty: none was. */
-  readonly lastDropped: string;
-  /** Empty: there was none. */
-  readonly lastFault: string;
-  readonly lastFaultAtMs: number | null;
-}
+const bridgeRow = openObject({
+  name: z.string(),
+  url: z.string().describe('URL of the remote broker'),
+  tenant: z.string(),
+  state: z.string().describe('`waiting`, `connecting`, `running`, `closed`, or `unknown` if its shard does not answer'),
+  sinceMs: z.number().nullable(),
+  shard: z.int().nullable(),
+  node: nodeField,
+  backlog: z.int().nullable().describe('Messages waiting for the remote broker, counted up to 100,000; null if unknown'),
+  sent: z.int(),
+  received: z.int(),
+  inFlight: z.int(),
+  held: z.int().describe('Messages that the remote broker refused temporarily and that will be retried'),
+  dropped: z.record(z.string(), z.int()).describe('Numbers of dropped messages, by reason'),
+  lastDropped: z.string().describe('Topic and reason of the latest dropped message; empty if there was none'),
+  lastFault: z.string().describe('The latest error; empty if there was none'),
+  lastFaultAtMs: z.number().nullable(),
+});
+export type BridgeRow = Infer<typeof bridgeRow>;
 
-export const BRIDGE_LIST: Question<PageAsk, Page<BridgeRow>> = {
+export const BRIDGE_LIST = defineQuestion({
   name: 'bridge-list',
   summary: 'Lists bridges to other brokers, with their state, backlog and last error',
   asks: z.strictObject(pageAsk),
-  answers: pageOf(
-    z.looseObject({
-      ...{ name: z.string(), url: z.string(), tenant: z.string(), state: z.string(), sinceMs: z.number().nullable() },
-      ...{
-        shard: z.int().nullable(),
-        node: nodeField,
-        backlog: z.int().nullable(),
-        sent: z.int(),
-        received: z.int(),
-        inFlight: z.int(),
-        held: z.int(),
-      },
-      dropped: z.record(z.string(), z.int()),
-      ...{ lastDropped: z.string(), lastFault: z.string(), lastFaultAtMs: z.number().nullable() },
-    }),
-  ),
+  answers: pageOf(bridgeRow),
   http: { method: 'GET', path: '/bridges' },
-};
+});

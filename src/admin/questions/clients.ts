@@ -1,32 +1,27 @@
 import { z } from 'zod';
-import type { ClientFilter, ClientSummary, ClientUse, ConnectedSort, ConnectionFacts, UseAction } from '../../broker/operator/ports.js';
+import type { Defaulted, Infer, InferFields } from '../../settings/infer.js';
 import { CLIENT_SORTS } from './mqtt-clients.js';
 import {
-  type CountedPage,
+  type AnswerOf,
+  type AskOf,
   countedPageOf,
   DONE,
-  type Done,
+  defineQuestion,
   nodeField,
-  type OnNode,
-  type PageAsk,
+  openObject,
   pageAsk,
-  type Question,
+  silentField,
   tenantAsk,
   tenantPatternAsk,
 } from './question.js';
 
 /* Connected clients of all protocols. A client is all connections of one protocol that have the same tenant and client id. */
 
-export interface ConnectedClient extends ClientSummary {
-  /** Only in lists of a cluster: the names of the nodes that have its connections. */
-  readonly nodes?: readonly string[] | undefined;
-}
-
-const CLIENT: z.ZodType<ConnectedClient> = z.looseObject({
+const CLIENT = openObject({
   clientId: z.string(),
   protocol: z.string(),
   tenant: z.string(),
-  user: z.string(),
+  user: z.string().describe('Empty if anonymous. User, address, listener, version and software are those of the oldest connection'),
   address: z.string(),
   listener: z.string(),
   protocolVersion: z.string(),
@@ -34,9 +29,9 @@ const CLIENT: z.ZodType<ConnectedClient> = z.looseObject({
   connections: z.int(),
   hasOtherUsers: z.boolean(),
   hasOtherAddresses: z.boolean(),
-  hasSession: z.boolean(),
+  hasSession: z.boolean().describe('Whether the broker pushes messages to the client; if not, `queued`, `inFlight` and `drops` are 0'),
   connectedAtMs: z.number(),
-  lastActivityAtMs: z.number(),
+  lastActivityAtMs: z.number().describe('When the client last sent anything, in milliseconds since the epoch, accurate to 100 ms'),
   messagesInRate: z.number(),
   messagesOutRate: z.number(),
   bytesInRate: z.number(),
@@ -45,20 +40,17 @@ const CLIENT: z.ZodType<ConnectedClient> = z.looseObject({
   messagesOut: z.number(),
   bytesIn: z.number(),
   bytesOut: z.number(),
-  queued: z.int(),
+  queued: z.int().describe('Messages that wait in memory for the client'),
   inFlight: z.int(),
-  drops: z.number(),
-  refused: z.number(),
-  nodes: z.array(z.string()).optional(),
+  drops: z.number().describe('Messages for the client that were dropped'),
+  refused: z.number().describe('Refused messages from the client: MQTT publishes for any reason, and records for lack of rights'),
+  nodes: z.array(z.string()).optional().describe('Only in lists of a cluster: the names of the nodes that have its connections'),
 });
+export type ConnectedClient = Infer<typeof CLIENT>;
 
-export interface ClientsAsk extends PageAsk, ClientFilter {
-  readonly sort: ConnectedSort;
-}
+const pattern = (what: string): Defaulted<string> => z.string().max(65_535).default('').describe(`${what}; * and ? are wildcards`);
 
-const pattern = (what: string): z.ZodType<string> => z.string().max(65_535).default('').describe(`${what}; * and ? are wildcards`);
-
-export const CLIENTS: Question<ClientsAsk, CountedPage<ConnectedClient>> = {
+export const CLIENTS = defineQuestion({
   name: 'client-list',
   summary: 'Lists the connected clients of all protocols, with their rates',
   asks: z.strictObject({
@@ -76,76 +68,19 @@ export const CLIENTS: Question<ClientsAsk, CountedPage<ConnectedClient>> = {
   }),
   answers: countedPageOf(CLIENT),
   http: { method: 'GET', path: '/clients' },
-};
+});
+export type ClientsAsk = AskOf<typeof CLIENTS>;
 
-export interface OneClientAsk {
-  readonly clientId: string;
-  readonly tenant: string;
-  readonly protocol: string;
-}
-
-export const oneClientAsk: Readonly<Record<keyof OneClientAsk, z.ZodType<string>>> = {
+export const oneClientAsk = {
   clientId: z.string().max(65_535).describe('Client id'),
   tenant: tenantAsk,
   protocol: z.string().max(32).default('').describe('Protocol, such as mqtt or kafka; needed only if several have this client id'),
 };
+export type OneClientAsk = InferFields<typeof oneClientAsk>;
 
-/** A client's part in a consumer group, for one stream. */
-export interface GroupAssignment {
-  readonly group: string;
-  /** Empty if the group has assigned no partition to the client. */
-  readonly stream: string;
-  readonly partitions: readonly number[];
-  /** Records after the committed offsets of these partitions; null if none has a committed offset. */
-  readonly lag: number | null;
-}
+export const USE_ACTION = z.enum(['publish', 'subscribe', 'write-stream', 'read-stream', 'use-group', 'use-transaction']);
 
-/** The messages that a client has yet to process. The four parts add up to `total`. */
-export interface ClientBacklog {
-  readonly total: number;
-  /** Counting stopped at a limit, so the true total is larger. */
-  readonly isMore: boolean;
-  /** Stored in streams for its session, and not yet loaded. */
-  readonly stored: number;
-  /** Loaded into memory, and not yet sent. */
-  readonly queued: number;
-  /** Sent, and not yet acknowledged. */
-  readonly inFlight: number;
-  /** The lag of the partitions that consumer groups have assigned to it. */
-  readonly lag: number;
-  /** The age of the oldest message that waits for its session; null if none waits. */
-  readonly oldestMs: number | null;
-}
-
-export interface ClientDetails extends OneClientAsk {
-  /** `offline`: it has a session and no connection. `unknown` is only answered with `allowUnknown`. */
-  readonly state: 'connected' | 'offline' | 'unknown';
-  /** Null unless it is connected. */
-  readonly client: ConnectedClient | null;
-  /** At most 100, oldest first. */
-  readonly connections: readonly (ConnectionFacts & OnNode)[];
-  readonly uses: readonly ClientUse[];
-  /** It uses more topics or streams than `uses` has. */
-  readonly hasMoreUses: boolean;
-  readonly assignments: readonly GroupAssignment[];
-  readonly backlog: ClientBacklog;
-  /** `expirySeconds` is null if it never expires; `endsAtMs` is null unless the client is offline. */
-  readonly session: { readonly expirySeconds: number | null; readonly endsAtMs: number | null } | null;
-  /** Other protocols that have a connected client with this id. */
-  readonly otherProtocols: readonly string[];
-  readonly silent: readonly number[];
-}
-
-export const USE_ACTION: z.ZodType<UseAction> = z.enum([
-  'publish',
-  'subscribe',
-  'write-stream',
-  'read-stream',
-  'use-group',
-  'use-transaction',
-]);
-
-const CONNECTION: z.ZodType<ConnectionFacts & OnNode> = z.looseObject({
+const CONNECTION = openObject({
   user: z.string(),
   address: z.string(),
   port: z.int(),
@@ -156,60 +91,73 @@ const CONNECTION: z.ZodType<ConnectionFacts & OnNode> = z.looseObject({
   node: nodeField,
   connectedAtMs: z.number(),
   lastActivityAtMs: z.number(),
-  keepAliveSeconds: z.number(),
+  keepAliveSeconds: z.number().describe('Keep-alive interval; 0 if the client has none'),
   messagesInRate: z.number(),
   messagesOutRate: z.number(),
-  outputBytes: z.number(),
+  outputBytes: z.number().describe('Bytes waiting to be written to the socket'),
 });
 
-const USE: z.ZodType<ClientUse> = z.looseObject({
+const USE = openObject({
   action: USE_ACTION,
-  name: z.string(),
-  qos: z.int().nullable(),
-  messagesRate: z.number().nullable(),
-  lastAtMs: z.number().nullable(),
-  access: z.enum(['allow', 'partly', 'deny']),
+  name: z.string().describe('The topic, topic filter, stream, consumer group or transactional id'),
+  qos: z.int().nullable().describe('QoS of a publish or subscription; null for other actions'),
+  messagesRate: z.number().nullable().describe('Messages per second for a stream; null for other resources'),
+  lastAtMs: z.number().nullable().describe('Time of the latest use; null for publishes and subscriptions'),
+  access: z.enum(['allow', 'partly', 'deny']).describe('The decision of the current access rules on this use'),
 });
 
-export const CLIENT_DETAILS: Question<OneClientAsk & { readonly allowUnknown: boolean }, ClientDetails> = {
+const groupAssignment = openObject({
+  group: z.string(),
+  stream: z.string().describe('Name of the stream; empty if the consumer group has assigned no partition to the client'),
+  partitions: z.array(z.int()),
+  lag: z.int().nullable().describe('Records after the committed offsets of these partitions; null if none has a committed offset'),
+});
+/** A client's part in a consumer group, for one stream. */
+export type GroupAssignment = Infer<typeof groupAssignment>;
+
+const clientBacklog = openObject({
+  total: z.int().describe('Sum of `stored`, `queued`, `inFlight` and `lag`'),
+  isMore: z.boolean().describe('Counting stopped at a limit, so the true total is larger'),
+  stored: z.int().describe('Messages stored in streams for the session and not yet loaded'),
+  queued: z.int().describe('Messages loaded into memory and not yet sent'),
+  inFlight: z.int().describe('Messages sent and not yet acknowledged'),
+  lag: z.int().describe('Lag of the partitions that consumer groups have assigned to the client'),
+  oldestMs: z.number().nullable().describe('The age of the oldest message that waits for its session; null if none waits'),
+});
+/** The messages that a client has yet to process. The four parts add up to `total`. */
+export type ClientBacklog = Infer<typeof clientBacklog>;
+
+export const CLIENT_DETAILS = defineQuestion({
   name: 'client-show',
   summary: 'Shows a client of any protocol: its connections, rates, backlog, and what it writes and reads',
   asks: z.strictObject({
     ...oneClientAsk,
     allowUnknown: z.boolean().default(false).describe('Reports the state "unknown" instead of an error if there is no such client'),
   }),
-  answers: z.looseObject({
+  answers: openObject({
     clientId: z.string(),
     tenant: z.string(),
     protocol: z.string(),
-    state: z.enum(['connected', 'offline', 'unknown']),
-    client: CLIENT.nullable(),
-    connections: z.array(CONNECTION),
+    state: z
+      .enum(['connected', 'offline', 'unknown'])
+      .describe('`offline`: a session without a connection; `unknown` needs `allowUnknown`'),
+    client: CLIENT.nullable().describe('Summary of the client; null unless it is connected'),
+    connections: z.array(CONNECTION).describe('Up to 100 connections, oldest first'),
     uses: z.array(USE),
-    hasMoreUses: z.boolean(),
-    assignments: z.array(z.looseObject({ group: z.string(), stream: z.string(), partitions: z.array(z.int()), lag: z.int().nullable() })),
-    backlog: z.looseObject({
-      total: z.int(),
-      isMore: z.boolean(),
-      stored: z.int(),
-      queued: z.int(),
-      inFlight: z.int(),
-      lag: z.int(),
-      oldestMs: z.number().nullable(),
-    }),
-    session: z.looseObject({ expirySeconds: z.number().nullable(), endsAtMs: z.number().nullable() }).nullable(),
-    otherProtocols: z.array(z.string()),
-    silent: z.array(z.int()),
+    hasMoreUses: z.boolean().describe('The client uses more topics or streams than `uses` lists'),
+    assignments: z.array(groupAssignment),
+    backlog: clientBacklog,
+    session: openObject({ expirySeconds: z.number().nullable(), endsAtMs: z.number().nullable() })
+      .nullable()
+      .describe('The session; `expirySeconds` is null if it never expires, and `endsAtMs` unless the client is offline'),
+    otherProtocols: z.array(z.string()).describe('Other protocols that have a connected client with this id'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/clients/{clientId}' },
-};
+});
+export type ClientDetails = AnswerOf<typeof CLIENT_DETAILS>;
 
-export interface DisconnectAsk extends OneClientAsk {
-  readonly user: string;
-  readonly address: string;
-}
-
-export const DISCONNECT: Question<DisconnectAsk, Done> = {
+export const DISCONNECT = defineQuestion({
   name: 'client-disconnect',
   summary: 'Closes all connections of a client; most clients reconnect at once unless they are banned',
   asks: z.strictObject({
@@ -220,4 +168,5 @@ export const DISCONNECT: Question<DisconnectAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/clients/{clientId}' },
-};
+});
+export type DisconnectAsk = AskOf<typeof DISCONNECT>;

@@ -1,73 +1,56 @@
 import { z } from 'zod';
-import { DONE, type Done, type Question } from './question.js';
+import { type AnswerOf, DONE, defineQuestion, openObject } from './question.js';
 
 /* The cluster, as the node that is asked sees it. */
 
-export interface ClusterStatus {
-  readonly clusterId: string;
-  readonly nodeId: number;
-  readonly nodeName: string;
-  readonly role: string;
-  /** 0: none is known, and nothing can be changed. */
-  readonly leader: number;
-  readonly leaderName: string;
-  readonly term: number;
-  readonly commitIndex: number;
-  readonly appliedIndex: number;
-  readonly snapshotIndex: number;
-  readonly revision: number;
-  readonly voters: readonly number[];
-  readonly learners: readonly number[];
-}
-
 const status = {
-  ...{ clusterId: z.string(), nodeId: z.int(), nodeName: z.string(), role: z.string(), leader: z.int(), leaderName: z.string() },
-  ...{ term: z.int(), commitIndex: z.int(), appliedIndex: z.int(), snapshotIndex: z.int(), revision: z.int() },
-  ...{ voters: z.array(z.int()), learners: z.array(z.int()) },
+  clusterId: z.string(),
+  nodeId: z.int(),
+  nodeName: z.string(),
+  role: z.string(),
+  leader: z.int().describe('Id of the metadata leader; 0 if none is known, in which case metadata cannot be changed'),
+  leaderName: z.string(),
+  term: z.int(),
+  commitIndex: z.int(),
+  appliedIndex: z.int(),
+  snapshotIndex: z.int(),
+  revision: z.int(),
+  voters: z.array(z.int()),
+  learners: z.array(z.int()),
 };
 
-export const CLUSTER_STATUS: z.ZodType<ClusterStatus> = z.looseObject(status);
+export const CLUSTER_STATUS = openObject(status);
 
-export interface ClusterMember {
-  readonly id: number;
-  readonly name: string;
-  readonly address: string;
-  readonly roles: readonly string[];
-  readonly version: string;
-  readonly state: string;
-  readonly membership: string;
-  readonly isLeader: boolean;
-  /** Entries that it is behind the leader. Null: only the leader knows. */
-  readonly lag: number | null;
-  /** Null: only the leader knows. */
-  readonly isReachable: boolean | null;
-}
+const clusterMember = openObject({
+  id: z.int(),
+  name: z.string(),
+  address: z.string(),
+  roles: z.array(z.string()),
+  version: z.string(),
+  state: z.string(),
+  membership: z.string(),
+  isLeader: z.boolean(),
+  lag: z.number().nullable().describe('Entries by which the member is behind; null unless the leader responds'),
+  isReachable: z.boolean().nullable().describe('Whether the leader can reach the member; null unless the leader responds'),
+});
 
-const members: z.ZodType<readonly ClusterMember[]> = z.array(
-  z.looseObject({
-    ...{ id: z.int(), name: z.string(), address: z.string(), roles: z.array(z.string()), version: z.string(), state: z.string() },
-    ...{ membership: z.string(), isLeader: z.boolean(), lag: z.number().nullable(), isReachable: z.boolean().nullable() },
-  }),
-);
+const members = z.array(clusterMember);
 
-export const CLUSTER_MEMBERS: z.ZodType<{ readonly members: readonly ClusterMember[] }> = z.looseObject({ members });
+export const CLUSTER_MEMBERS = openObject({ members });
 
-export interface ClusterPage extends ClusterStatus {
-  readonly members: readonly ClusterMember[];
-}
-
-export const CLUSTER_SHOW: Question<object, ClusterPage> = {
+export const CLUSTER_SHOW = defineQuestion({
   name: 'cluster-show',
   summary: 'Shows the cluster: its members, the leader, and the lag of each member',
   asks: z.strictObject({}),
-  answers: z.looseObject({ ...status, members }),
+  answers: openObject({ ...status, members }),
   http: { method: 'GET', path: '/cluster' },
-};
+});
+export type ClusterPage = AnswerOf<typeof CLUSTER_SHOW>;
 
-export const CLUSTER_LEAVE: Question<{ readonly node: string }, Done> = {
+export const CLUSTER_LEAVE = defineQuestion({
   name: 'cluster-leave',
   summary: 'Begins to remove a node permanently; it is removed when its copies are on other nodes',
   asks: z.strictObject({ node: z.string().min(1).max(255).describe('Id or name of the node') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/cluster/members/{node}' },
-};
+});

@@ -1,122 +1,136 @@
 import { z } from 'zod';
-import type {
-  ConnectorDefinition,
-  ConnectorName,
-  ConnectorReport,
-  InputFindings,
-  Inspection,
-  RecordPlace,
-  TypeDescription,
-} from '../../connectors/control/ports.js';
-import { type Done, nodeField, type OnNode, type PageAsk, pageAsk, tenantAsk } from './question.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
+import { nodeField, openObject, pageAsk, tenantAsk } from './question.js';
 
 /* The forms that the questions about sinks, sources, rules and secrets share. No answer contains the value of a secret. */
 
-/** A connector that no node reports is `starting`, and its numbers are 0. */
-export interface ConnectorRow extends Omit<ConnectorReport, 'epoch' | 'partitions'>, Pick<ConnectorDefinition, 'url' | 'origin'>, OnNode {}
-
-export interface ConnectorDetails
-  extends ConnectorRow,
-    Pick<ConnectorReport, 'partitions'>,
-    Omit<ConnectorDefinition, 'resets' | 'retryBelow' | 'discardBelow'> {}
-
-export interface Advice {
-  readonly text: string;
-  /** The command that cures it. It is empty if there is none. */
-  readonly command: string;
-}
-
-export interface ConnectorTest extends Inspection {
-  readonly advice: readonly Advice[];
-}
-
-export interface ConnectorSaved extends ConnectorTest, Done {}
-
-export interface RecordExcerpt extends RecordPlace {
-  readonly topic: string | null;
-  readonly timestampMs: number;
-  /** The first 4 KiB. */
-  readonly payload: string;
-  readonly encoding: 'text' | 'base64';
-  readonly payloadBytes: number;
-}
-
-export interface DeadLetterRow extends RecordExcerpt {
-  /** Its offset in the stream of dead letters. The place is that of the original record. */
-  readonly number: number;
-  readonly reason: string;
-  readonly refusedAtMs: number;
-}
-
-export interface TenantListAsk extends PageAsk {
-  /** Empty: all tenants. */
-  readonly tenant: string;
-}
-
-export type Shape<T> = { readonly [Name in keyof T]-?: z.ZodType<T[Name]> };
-
-export const TENANT_LIST_ASK: z.ZodType<TenantListAsk> = z.strictObject({
+export const TENANT_LIST_ASK = z.strictObject({
   ...pageAsk,
   tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'),
 });
+export type TenantListAsk = Infer<typeof TENANT_LIST_ASK>;
 
-export const NAME_ASK: Shape<ConnectorName> = { tenant: tenantAsk, name: z.string().min(1).max(255).describe('Name') };
+export const NAME_ASK = { tenant: tenantAsk, name: z.string().min(1).max(255).describe('Name') };
 
 /** The HTTP port sets it for operators of one tenant, whatever they send. */
-export const CONFINED_ASK: z.ZodType<boolean> = z.boolean().default(false).describe('Act with the rights of an operator of one tenant');
+export const CONFINED_ASK = z.boolean().default(false).describe('Act with the rights of an operator of one tenant');
 
-export const ORIGIN: z.ZodType<ConnectorDefinition['origin']> = z.enum(['command', 'settings']);
+export const ORIGIN = z.enum(['command', 'settings']);
 
 const TEXTS = z.array(z.string());
 const KIND = z.enum(['sink', 'source']);
-const SENTENCE = z.looseObject({ text: z.string(), atMs: z.number() }).nullable();
+const SENTENCE = openObject({ text: z.string(), atMs: z.number() }).nullable();
 
-const ROW = z.looseObject({
-  ...{ tenant: z.string(), name: z.string(), id: z.string(), kind: KIND, type: z.string(), url: z.string(), origin: ORIGIN },
+export const CONNECTOR_ROW = openObject({
+  tenant: z.string(),
+  name: z.string(),
+  id: z.string(),
+  kind: KIND,
+  type: z.string(),
+  url: z.string().describe('URL without its password; only scheme, host and port if it is secret. `topic:` and `stream:` URLs republish'),
+  origin: ORIGIN,
   state: z.enum(['starting', 'running', 'unavailable', 'misconfigured', 'paused', 'finished']),
   sinceMs: z.number(),
   node: nodeField,
-  counts: z.looseObject({ records: z.number(), rows: z.number(), deadLetters: z.number(), missed: z.number() }),
-  ...{ lag: z.number(), lagMs: z.number(), deadLettersWaiting: z.number(), lastError: SENTENCE, lastGap: SENTENCE },
+  counts: openObject({
+    records: z.number(),
+    rows: z.number(),
+    deadLetters: z.number(),
+    missed: z.number().describe('Records that retention deleted before they were read'),
+  }),
+  lag: z.number().describe('Unread records in the streams of the connector, whether they match or not'),
+  lagMs: z.number().describe('Age of the oldest unread record'),
+  deadLettersWaiting: z.number().describe('Dead letters that were neither retried nor discarded'),
+  lastError: SENTENCE,
+  lastGap: SENTENCE,
 });
+/** A connector that no node reports is `starting`, and its numbers are 0. */
+export type ConnectorRow = Infer<typeof CONNECTOR_ROW>;
 
-const PARTITIONS = z.array(z.looseObject({ stream: z.string(), partition: z.int(), first: z.number(), next: z.number(), end: z.number() }));
+const PARTITIONS = z.array(
+  openObject({
+    stream: z.string(),
+    partition: z.int(),
+    first: z.number().describe('Offset at which the sink began'),
+    next: z.number().describe('The sink has processed all records before this offset'),
+    end: z.number(),
+  }),
+);
 
-export const CONNECTOR_REPORT: z.ZodType<ConnectorReport> = ROW.omit({ url: true, origin: true }).extend({
-  epoch: z.number(),
+export const CONNECTOR_REPORT = CONNECTOR_ROW.omit({ url: true, origin: true }).extend({
+  epoch: z.number().describe('Rises each time the connector starts; if two nodes report a connector, the higher epoch counts'),
   partitions: PARTITIONS,
 });
 
-export const CONNECTOR_ROW: z.ZodType<ConnectorRow> = ROW;
-
-export const CONNECTOR_DETAILS: z.ZodType<ConnectorDetails> = ROW.extend({
-  ...{ options: z.record(z.string(), z.string()), secrets: z.record(z.string(), z.string()), isRestricted: z.boolean() },
-  ...{ filters: TEXTS, streams: TEXTS, sql: z.string(), rule: z.string(), fromMs: z.number(), untilMs: z.number().nullable() },
+export const CONNECTOR_DETAILS = CONNECTOR_ROW.extend({
+  options: z.record(z.string(), z.string()).describe('Options of the connector type, and delivery options'),
+  secrets: z.record(z.string(), z.string()).describe('Names of secrets, by what they stand for: `password`, `url` or a secret option'),
+  isRestricted: z.boolean().describe("True if the connector is outside the default tenant, or a tenant's operator defined it"),
+  filters: TEXTS.describe('Topic filters. A sink reads by `filters` and `streams`, by `sql` or by `rule`; the unused fields are empty'),
+  streams: TEXTS,
+  sql: z.string(),
+  rule: z.string(),
+  fromMs: z.number().describe('A sink begins with the records stored from this time on; 0: with the oldest record'),
+  untilMs: z.number().nullable().describe('A sink leaves out records from this time on; null: it never ends'),
   partitions: PARTITIONS,
 });
+export type ConnectorDetails = Infer<typeof CONNECTOR_DETAILS>;
 
-export const FINDINGS: Shape<InputFindings & Pick<ConnectorTest, 'advice'>> = {
-  mistake: z.looseObject({ message: z.string(), line: z.int(), column: z.int() }).nullable(),
-  ...{ filters: TEXTS, streams: TEXTS, usesOrigin: z.boolean(), notes: TEXTS },
-  advice: z.array(z.looseObject({ text: z.string(), command: z.string() })),
+const advice = openObject({ text: z.string(), command: z.string().describe('Command that solves the problem; empty if there is none') });
+export type Advice = Infer<typeof advice>;
+
+export const FINDINGS = {
+  mistake: openObject({
+    message: z.string(),
+    line: z.int().describe('Line of the error; `line` and `column` are 0 unless the error is in SQL'),
+    column: z.int(),
+  })
+    .nullable()
+    .describe('Why the definition is invalid: its URL, an option, its SQL or a republishing loop'),
+  filters: TEXTS.describe('Topic filters of the input, including those in its SQL'),
+  streams: TEXTS.describe('All streams that the input currently reads'),
+  usesOrigin: z.boolean(),
+  notes: TEXTS.describe('Remarks on messages that will be missed, and remarks from the target system'),
+  advice: z.array(advice),
 };
 
-const TEST = z.looseObject({ ...FINDINGS, type: z.string(), guarantee: z.string(), connectionFault: z.string().nullable() });
+export const CONNECTOR_TEST = openObject({
+  ...FINDINGS,
+  type: z.string(),
+  guarantee: z.string(),
+  connectionFault: z.string().nullable().describe('Why the connection test failed'),
+});
+export type ConnectorTest = Infer<typeof CONNECTOR_TEST>;
 
-export const CONNECTOR_TEST: z.ZodType<ConnectorTest> = TEST;
-export const CONNECTOR_SAVED: z.ZodType<ConnectorSaved> = TEST.extend({ text: z.string() });
+export const CONNECTOR_SAVED = CONNECTOR_TEST.extend({ text: z.string() });
+export type ConnectorSaved = Infer<typeof CONNECTOR_SAVED>;
 
-export const EXCERPT: Shape<RecordExcerpt> = {
-  ...{ stream: z.string(), partition: z.int(), offset: z.number(), topic: z.string().nullable(), timestampMs: z.number() },
-  ...{ payload: z.string(), encoding: z.enum(['text', 'base64']), payloadBytes: z.number() },
+export const EXCERPT = {
+  stream: z.string(),
+  partition: z.int(),
+  offset: z.number(),
+  topic: z.string().nullable(),
+  timestampMs: z.number(),
+  payload: z.string().describe('The first 4 KiB of the payload'),
+  encoding: z.enum(['text', 'base64']),
+  payloadBytes: z.number(),
 };
+export type RecordExcerpt = InferFields<typeof EXCERPT>;
 
-export const DEAD_LETTER_ROW: z.ZodType<DeadLetterRow> = z.looseObject({
+export const DEAD_LETTER_ROW = openObject({
   ...EXCERPT,
-  ...{ number: z.number(), reason: z.string(), refusedAtMs: z.number() },
+  number: z.number().describe('Offset in the dead letter stream; `stream`, `partition` and `offset` locate the original record'),
+  reason: z.string(),
+  refusedAtMs: z.number(),
 });
+export type DeadLetterRow = Infer<typeof DEAD_LETTER_ROW>;
 
-export const TYPE_ROW: z.ZodType<TypeDescription> = z.looseObject({
-  ...{ kind: KIND, name: z.string(), schemes: TEXTS, exampleUrl: z.string(), guarantee: z.string(), secretOptions: TEXTS },
-  options: z.array(z.looseObject({ name: z.string(), description: z.string(), isRequired: z.boolean() })),
+export const TYPE_ROW = openObject({
+  kind: KIND,
+  name: z.string(),
+  schemes: TEXTS,
+  exampleUrl: z.string(),
+  guarantee: z.string(),
+  secretOptions: TEXTS,
+  options: z.array(openObject({ name: z.string(), description: z.string(), isRequired: z.boolean() })),
 });

@@ -1,73 +1,21 @@
 import { z } from 'zod';
-import type { ConnectorKind, ConnectorName, TypeDescription } from '../../connectors/control/ports.js';
+import type { ConnectorKind } from '../../connectors/control/ports.js';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
+import type { Infer } from '../../settings/infer.js';
 import {
   CONFINED_ASK,
   CONNECTOR_DETAILS,
   CONNECTOR_ROW,
   CONNECTOR_SAVED,
   CONNECTOR_TEST,
-  type ConnectorDetails,
-  type ConnectorRow,
-  type ConnectorSaved,
-  type ConnectorTest,
   DEAD_LETTER_ROW,
-  type DeadLetterRow,
   NAME_ASK,
   TENANT_LIST_ASK,
-  type TenantListAsk,
   TYPE_ROW,
 } from './connector-forms.js';
-import { DONE, type Done, type HttpPlace, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import { type AskOf, DONE, defineQuestion, type HttpPlace, pageAsk, pageOf } from './question.js';
 
 /* Sinks and sources have the same questions. */
-
-/** A new connector, or a change. What is absent stays as it is. The fields from `filters` on are only for sinks. */
-export interface ConnectorAsk extends ConnectorName {
-  readonly isConfined: boolean;
-  readonly url?: string | undefined;
-  readonly isUrlSecret?: boolean | undefined;
-  /** These are merged into those that it has. Null removes an entry. */
-  readonly options?: Readonly<Record<string, string | null>> | undefined;
-  readonly secrets?: Readonly<Record<string, string | null>> | undefined;
-  /** Any of these four replaces the whole input. */
-  readonly filters?: readonly string[] | undefined;
-  readonly streams?: readonly string[] | undefined;
-  readonly sql?: string | undefined;
-  readonly rule?: string | undefined;
-  readonly from?: string | undefined;
-  readonly until?: string | undefined;
-}
-
-export interface SaveAsk extends ConnectorAsk {
-  readonly shouldTest: boolean;
-  readonly isPaused?: boolean | undefined;
-}
-
-export interface ResetAsk extends ConnectorName, Pick<ConnectorAsk, 'from' | 'until'> {}
-
-export interface DeleteAsk extends ConnectorName {
-  readonly withDeadLetters?: boolean | undefined;
-}
-
-export interface DeadLettersAsk extends ConnectorName {
-  readonly through?: number | undefined;
-}
-
-export interface ConnectorQuestions {
-  readonly list: Question<TenantListAsk, Page<ConnectorRow>>;
-  readonly show: Question<ConnectorName, ConnectorDetails>;
-  readonly types: Question<PageAsk, Page<TypeDescription>>;
-  readonly create: Question<SaveAsk, ConnectorSaved>;
-  readonly update: Question<SaveAsk, ConnectorSaved>;
-  readonly test: Question<ConnectorAsk, ConnectorTest>;
-  readonly pause: Question<ConnectorName, Done>;
-  readonly resume: Question<ConnectorName, Done>;
-  readonly reset: Question<ResetAsk, Done>;
-  readonly delete: Question<DeleteAsk, Done>;
-  readonly deadLetters: Question<ConnectorName & PageAsk, Page<DeadLetterRow>>;
-  readonly discard: Question<DeadLettersAsk, Done>;
-}
 
 const text = (max: number, meaning: string) => z.string().max(max).optional().describe(meaning);
 const table = (meaning: string) => z.record(z.string(), z.string().max(65_536).nullable()).optional().describe(meaning);
@@ -97,73 +45,89 @@ const DEAD_LETTERS = z.strictObject({
   ...NAME_ASK,
   through: z.int().min(0).optional().describe('Only the dead letters up to this number; all by default'),
 });
+export type DeadLettersAsk = Infer<typeof DEAD_LETTERS>;
 
-function questionsOf(kind: ConnectorKind): ConnectorQuestions {
+function questionsOf<Kind extends ConnectorKind>(kind: Kind) {
   const isSink = kind === 'sink';
-  const head = (verb: string, method: HttpPlace['method'], below: string, summary: string) => ({
-    name: `${kind}-${verb}`,
+  const head = <Verb extends string>(verb: Verb, method: HttpPlace['method'], below: string, summary: string) => ({
+    name: `${kind}-${verb}` as const,
     summary,
     http: { method, path: `/${kind}s${below}` },
   });
+  // The fields that only sinks have are all optional, so both kinds can share one type.
   const form = <Both extends z.ZodRawShape, Sink extends z.ZodRawShape>(both: Both, ofSink: Sink) =>
-    isSink ? z.strictObject({ ...both, ...ofSink }) : z.strictObject(both);
+    z.strictObject(isSink ? { ...both, ...ofSink } : both) as z.ZodObject<Both & Sink>;
   return {
-    list: { ...head('list', 'GET', '', `Lists ${kind}s with their state and lag`), asks: TENANT_LIST_ASK, answers: pageOf(CONNECTOR_ROW) },
-    show: { ...head('show', 'GET', '/{name}', `Shows the definition and state of a ${kind}`), asks: NAMED, answers: CONNECTOR_DETAILS },
-    types: {
-      name: `${kind}-type-list`,
+    list: defineQuestion({
+      ...head('list', 'GET', '', `Lists ${kind}s with their state and lag`),
+      asks: TENANT_LIST_ASK,
+      answers: pageOf(CONNECTOR_ROW),
+    }),
+    show: defineQuestion({
+      ...head('show', 'GET', '/{name}', `Shows the definition and state of a ${kind}`),
+      asks: NAMED,
+      answers: CONNECTOR_DETAILS,
+    }),
+    types: defineQuestion({
+      name: `${kind}-type-list` as const,
       summary: `Lists the types of ${kind}s with their options`,
       http: { method: 'GET', path: `/${kind}-types` },
       asks: z.strictObject(pageAsk),
       answers: pageOf(TYPE_ROW),
-    },
-    create: {
+    }),
+    create: defineQuestion({
       ...head('create', 'POST', '', `Creates a ${kind}`),
       asks: form({ ...TARGET, shouldTest, isPaused }, { ...INPUT, from }),
       answers: CONNECTOR_SAVED,
-    },
-    update: {
+    }),
+    update: defineQuestion({
       ...head('update', 'PUT', '/{name}', `Changes a ${kind} and keeps its position`),
       asks: form({ ...TARGET, shouldTest }, INPUT),
       answers: CONNECTOR_SAVED,
-    },
-    test: {
+    }),
+    test: defineQuestion({
       ...head('test', 'POST', '/{name}/test', `Tests the connection of a ${kind}, also of one that is not saved yet`),
       asks: form(TARGET, { ...INPUT, from }),
       answers: CONNECTOR_TEST,
-    },
-    pause: { ...head('pause', 'POST', '/{name}/pause', `Pauses a ${kind}`), asks: NAMED, answers: DONE },
-    resume: { ...head('resume', 'POST', '/{name}/resume', `Resumes a paused ${kind}`), asks: NAMED, answers: DONE },
-    reset: {
+    }),
+    pause: defineQuestion({ ...head('pause', 'POST', '/{name}/pause', `Pauses a ${kind}`), asks: NAMED, answers: DONE }),
+    resume: defineQuestion({ ...head('resume', 'POST', '/{name}/resume', `Resumes a paused ${kind}`), asks: NAMED, answers: DONE }),
+    reset: defineQuestion({
       ...head('reset', 'POST', '/{name}/reset', isSink ? 'Makes a sink begin again at a given time' : 'Makes a source forget its position'),
       asks: form(NAME_ASK, { from, until: INPUT.until }),
       answers: DONE,
-    },
-    delete: {
+    }),
+    delete: defineQuestion({
       ...head('delete', 'DELETE', '/{name}', `Deletes a ${kind} with its position`),
       asks: z.strictObject({ ...NAME_ASK, withDeadLetters }),
       answers: DONE,
-    },
-    deadLetters: {
+    }),
+    deadLetters: defineQuestion({
       ...head('dead-letter-list', 'GET', '/{name}/dead-letters', `Lists the waiting dead letters of a ${kind}`),
       asks: z.strictObject({ ...NAME_ASK, ...pageAsk }),
       answers: pageOf(DEAD_LETTER_ROW),
-    },
-    discard: {
+    }),
+    discard: defineQuestion({
       ...head('discard', 'DELETE', '/{name}/dead-letters', `Gives up the dead letters of a ${kind}`),
       asks: DEAD_LETTERS,
       answers: DONE,
-    },
+    }),
   };
 }
 
-export const SINKS: ConnectorQuestions = questionsOf('sink');
-export const SOURCES: ConnectorQuestions = questionsOf('source');
+export const SINKS = questionsOf('sink');
+export const SOURCES = questionsOf('source');
+/** A new connector, or a change. Absent fields stay, tables are merged, and any of filters, streams, sql and rule replaces the input. */
+export type ConnectorAsk = AskOf<typeof SINKS.test>;
+export type SaveAsk = AskOf<typeof SINKS.create>;
+export type ResetAsk = AskOf<typeof SINKS.reset>;
+export type DeleteAsk = AskOf<typeof SINKS.delete>;
+export type ConnectorQuestions = ReturnType<typeof questionsOf<ConnectorKind>>;
 
-export const SINK_RETRY: Question<DeadLettersAsk, Done> = {
+export const SINK_RETRY = defineQuestion({
   name: 'sink-retry',
   summary: 'Tries the dead letters of a sink again',
   asks: DEAD_LETTERS,
   answers: DONE,
   http: { method: 'POST', path: '/sinks/{name}/dead-letters/retry' },
-};
+});

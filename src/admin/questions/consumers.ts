@@ -1,69 +1,30 @@
 import { z } from 'zod';
 import type { ConsumerKind, ConsumerSort } from '../../broker/operator/consumers/ports.js';
-import { type CountedPage, type PageAsk, pageAsk, type Question } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, defineQuestion, nextField, openObject, pageAsk, silentField } from './question.js';
 
 /* Consumers of all protocols in one list, with their lag. */
-
-export interface ConsumerRow {
-  readonly kind: ConsumerKind;
-  readonly protocol: string;
-  readonly tenant: string;
-  /** The group id, the client id of a session, the share name of a shared subscription, or the name of a sink. */
-  readonly name: string;
-  /** The topic filter of a shared subscription; empty for other kinds. */
-  readonly filter: string;
-  /** The first streams that a consumer group or a sink reads, by name; empty for other kinds. */
-  readonly streams: readonly string[];
-  /** Kafka's state of a consumer group, or the state of a sink; Online or Offline for other kinds. */
-  readonly state: string;
-  /** Clients that are connected and take messages. */
-  readonly members: number;
-  /** Records that are not committed, or messages that are not acknowledged. */
-  readonly lag: number;
-  /** The age of the oldest of them; null if there are none or it is unknown. */
-  readonly lagMs: number | null;
-  /** The true lag may be higher. */
-  readonly isLowerBound: boolean;
-  /** The age of the oldest record that an open transaction holds back from this consumer; null if there is none. */
-  readonly blockedMs: number | null;
-}
-
-export interface ConsumerListAsk extends PageAsk {
-  readonly match: string;
-  readonly tenant: string;
-  readonly kind: ConsumerKind | '';
-  readonly stream: string;
-  readonly sort: ConsumerSort;
-}
-
-export interface ConsumerPage extends CountedPage<ConsumerRow> {
-  /** The lag of the consumers on all pages. */
-  readonly totalLag: number;
-  /** The true total may be higher. */
-  readonly isTotalLowerBound: boolean;
-  /** There are too many consumer groups or shared subscriptions to rank them all; a filter finds the others. */
-  readonly isPartial: boolean;
-}
 
 const KINDS: readonly ConsumerKind[] = ['consumer-group', 'session', 'shared-subscription', 'sink'];
 const SORTS: readonly ConsumerSort[] = ['lag', 'lagMs', 'name'];
 
-const ROW: z.ZodType<ConsumerRow> = z.looseObject({
+const ROW = openObject({
   kind: z.enum(KINDS),
   protocol: z.string(),
   tenant: z.string(),
-  name: z.string(),
-  filter: z.string(),
-  streams: z.array(z.string()),
-  state: z.string(),
-  members: z.int(),
-  lag: z.number(),
-  lagMs: z.number().nullable(),
-  isLowerBound: z.boolean(),
-  blockedMs: z.number().nullable(),
+  name: z.string().describe('The group id, the client id of a session, the share name of a shared subscription, or the name of a sink'),
+  filter: z.string().describe('The topic filter of a shared subscription; empty for other kinds'),
+  streams: z.array(z.string()).describe('The first streams that a consumer group or a sink reads, by name; empty for other kinds'),
+  state: z.string().describe("Kafka's state of a consumer group, or the state of a sink; Online or Offline for other kinds"),
+  members: z.int().describe('Clients that are connected and take messages'),
+  lag: z.number().describe('Records that are not committed, or messages that are not acknowledged'),
+  lagMs: z.number().nullable().describe('Age of the oldest message in the lag; null if there is none or it is unknown'),
+  isLowerBound: z.boolean().describe('The true lag may be higher'),
+  blockedMs: z.number().nullable().describe('Age of the oldest record that an open transaction holds back; null if there is none'),
 });
+export type ConsumerRow = Infer<typeof ROW>;
 
-export const CONSUMER_LIST: Question<ConsumerListAsk, ConsumerPage> = {
+export const CONSUMER_LIST = defineQuestion({
   name: 'consumer-list',
   summary: 'Lists consumer groups, persistent sessions, shared subscriptions and sinks with their lag',
   asks: z.strictObject({
@@ -81,14 +42,16 @@ export const CONSUMER_LIST: Question<ConsumerListAsk, ConsumerPage> = {
       .describe('Only consumer groups that read this stream, with their lag in it; or sinks, if that is the kind'),
     sort: z.enum(SORTS).default('lag').describe('lag: most records first; lagMs: oldest unread record first; name: by tenant and name'),
   }),
-  answers: z.looseObject({
+  answers: openObject({
     items: z.array(ROW),
-    next: z.string().nullable(),
+    next: nextField,
     total: z.int(),
-    totalLag: z.number(),
-    isTotalLowerBound: z.boolean(),
-    isPartial: z.boolean(),
-    silent: z.array(z.int()),
+    totalLag: z.number().describe('The lag of the consumers on all pages'),
+    isTotalLowerBound: z.boolean().describe('The true total may be higher'),
+    isPartial: z.boolean().describe('There are too many consumer groups or shared subscriptions to rank; a filter finds the others'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/consumers' },
-};
+});
+export type ConsumerListAsk = AskOf<typeof CONSUMER_LIST>;
+export type ConsumerPage = AnswerOf<typeof CONSUMER_LIST>;

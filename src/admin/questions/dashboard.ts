@@ -1,17 +1,12 @@
 import { z } from 'zod';
-import type { Question } from './question.js';
-
-export interface DashboardLink {
-  /** Signs in once. */
-  readonly url: string;
-  readonly endsAtMs: number;
-}
+import { type AnswerOf, defineQuestion, openObject } from './question.js';
 
 /** Not over HTTP: who can ask there has signed in. */
-export const DASHBOARD_LINK: Question<object, DashboardLink> = {
+export const DASHBOARD_LINK = defineQuestion({
   name: 'dashboard-link',
   summary: 'Creates a single-use link that signs in to the dashboard as admin',
   asks: z.strictObject({}),
-  answers: z.looseObject({ url: z.string(), endsAtMs: z.number() }),
+  answers: openObject({ url: z.string().describe('Link that can be used once to sign in'), endsAtMs: z.number() }),
   http: null,
-};
+});
+export type DashboardLink = AnswerOf<typeof DASHBOARD_LINK>;

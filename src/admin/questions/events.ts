@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Question } from './question.js';
+import { type AnswerOf, type AskOf, defineQuestion, openObject } from './question.js';
 
 /*
   What happens on the node, as it happens: `GET /api/v1/events` streams it (admin/http/events.ts), and the question here reads it piece by piece, which is
@@ -17,16 +17,6 @@ export type EventTopic = (typeof EVENT_TOPICS)[number];
 /** Of which there are events. */
 export type EventSource = EventTopic | 'messages';
 
-export interface EventsAsk {
-  readonly topics: readonly EventTopic[];
-  /** Empty: no messages. */
-  readonly filter: string;
-  /** Empty: clients of all tenants, and messages of the default one. */
-  readonly tenant: string;
-  /** The id of the last event that was heard; empty: from now on. */
-  readonly after: string;
-}
-
 /** An event as listeners get it. */
 export interface NodeEvent {
   /** Who gives it back as `after` hears what came later. */
@@ -38,23 +28,18 @@ export interface NodeEvent {
   readonly data: string;
 }
 
-export interface EventPage {
-  readonly items: readonly { readonly event: string; readonly data: unknown }[];
-  readonly after: string;
-}
-
 /** Of an id. */
 export const AFTER_LENGTH_MAX = 64;
 
 const FILTER_LENGTH_MAX = 65_535;
-const TOPIC_LIST: z.ZodType<readonly EventTopic[] | null, string | undefined> = z
+const TOPIC_LIST = z
   .string()
   .default('')
   .describe(`Comma-separated list of ${EVENT_TOPICS.join(', ')}. Default: all, or none if a filter is given`)
   .transform((text) => (text === '' ? null : text.split(',')))
   .pipe(z.array(z.enum(EVENT_TOPICS)).nullable());
 
-export const EVENTS_READ: Question<EventsAsk, EventPage> = {
+export const EVENTS_READ = defineQuestion({
   name: 'events-read',
   summary: 'Reads the events since the previous call; the first call returns only the starting position',
   asks: z
@@ -65,6 +50,8 @@ export const EVENTS_READ: Question<EventsAsk, EventPage> = {
       after: z.string().max(AFTER_LENGTH_MAX).default('').describe('The `after` value of the previous response'),
     })
     .transform((ask) => ({ ...ask, topics: ask.topics ?? (ask.filter === '' ? EVENT_TOPICS : []) })),
-  answers: z.looseObject({ items: z.array(z.looseObject({ event: z.string(), data: z.unknown() })), after: z.string() }),
+  answers: openObject({ items: z.array(openObject({ event: z.string(), data: z.unknown() })), after: z.string() }),
   http: null,
-};
+});
+export type EventsAsk = AskOf<typeof EVENTS_READ>;
+export type EventPage = AnswerOf<typeof EVENTS_READ>;

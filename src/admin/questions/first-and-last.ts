@@ -1,5 +1,6 @@
 import { type AccessThing, thingOf } from '../../base/access-actions.js';
 import type { AclRule } from './mqtt-access.js';
+import type { RestRule } from './rule-tests.js';
 
 /*
   Some changes turn the whole of a tenant around, and nobody sees it coming: its first rule forbids what no rule allows, its first user makes
@@ -15,7 +16,7 @@ function allowsAll({ permission, principal, actions, filter, qos, retain }: AclR
 const ORDER_OF_REST = 1_000_000;
 
 /** The rule that keeps all other topics open behind a tenant's first rule. */
-export function ruleForTheRest(tenant: string): AclRule {
+export function ruleForTheRest(tenant: string): RestRule {
   return {
     tenant,
     name: 'the-rest',

@@ -1,55 +1,29 @@
 import { z } from 'zod';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk, tenantPatternAsk } from './question.js';
-import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantAsk, tenantPatternAsk } from './question.js';
+import { TRANSACTION_ROW } from './transactions.js';
 
 /* Kafka consumer groups: their members, their lag, and resets of their offsets. */
 
-export interface GroupRow {
-  readonly group: string;
-  readonly tenant: string;
-  /** `consumer`: the broker divides partitions (KIP-848); `classic`: a member does. */
-  readonly type: 'classic' | 'consumer';
-  /** Empty, PreparingRebalance, CompletingRebalance, Reconciling, Stable. */
-  readonly state: string;
-  readonly protocolType: string;
-  readonly protocol: string;
-  readonly members: number;
-  /** Partitions with an offset. */
-  readonly partitions: number;
-  /** Records that they have not read. */
-  readonly lag: number;
-  /** The age of the oldest of them; null if there are none or it is unknown. */
-  readonly lagMs: number | null;
-  /** Not all partitions were counted, so `partitions` and `lag` are lower bounds. */
-  readonly hasMore: boolean;
-}
-
-const ROW: z.ZodType<GroupRow> = z.looseObject({
+const ROW = openObject({
   group: z.string(),
   tenant: z.string(),
-  type: z.enum(['classic', 'consumer']),
-  state: z.string(),
+  type: z.enum(['classic', 'consumer']).describe('`consumer`: the broker assigns partitions (KIP-848); `classic`: a member does'),
+  state: z.string().describe('Empty, PreparingRebalance, CompletingRebalance, Reconciling or Stable'),
   protocolType: z.string(),
   protocol: z.string(),
   members: z.int(),
-  partitions: z.int(),
-  lag: z.int(),
-  lagMs: z.number().nullable(),
-  hasMore: z.boolean(),
+  partitions: z.int().describe('Number of partitions with a committed offset'),
+  lag: z.int().describe('Records that the consumer group has not read'),
+  lagMs: z.number().nullable().describe('Age of the oldest unread record; null if there is none or it is unknown'),
+  hasMore: z.boolean().describe('Not all partitions were counted, so `partitions` and `lag` are lower bounds'),
 });
-
-/** Empty: anything. */
-export interface GroupListAsk extends PageAsk {
-  readonly match: string;
-  readonly tenant: string;
-  readonly state: string;
-  readonly sort?: 'name' | 'lag';
-}
+export type GroupRow = Infer<typeof ROW>;
 
 const text = z.string().max(65_535).default('');
 const group = z.string().min(1).max(400).describe('Name of the consumer group');
 
-export const GROUP_LIST: Question<GroupListAsk, Page<GroupRow>> = {
+export const GROUP_LIST = defineQuestion({
   name: 'group-list',
   summary: 'Lists consumer groups with their state and lag',
   asks: z.strictObject({
@@ -61,109 +35,61 @@ export const GROUP_LIST: Question<GroupListAsk, Page<GroupRow>> = {
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/groups' },
-};
+});
+export type GroupListAsk = AskOf<typeof GROUP_LIST>;
 
-export interface GroupAsk {
-  readonly group: string;
-  readonly tenant: string;
-}
+const memberRow = openObject({
+  memberId: z.string(),
+  instanceId: z.string().describe('Instance id of a static member; otherwise empty'),
+  clientId: z.string(),
+  address: z.string(),
+  partitions: z.int().describe('Number of partitions assigned to the member'),
+});
+export type MemberRow = Infer<typeof memberRow>;
 
-export interface MemberRow {
-  readonly memberId: string;
-  /** Empty unless the member is static. */
-  readonly instanceId: string;
-  readonly clientId: string;
-  readonly address: string;
-  /** The number of partitions that are assigned to it. */
-  readonly partitions: number;
-}
-
-export const GROUP_MEMBERS: Question<GroupAsk & PageAsk, Page<MemberRow>> = {
+export const GROUP_MEMBERS = defineQuestion({
   name: 'group-member-list',
   summary: 'Lists the members of a consumer group',
   asks: z.strictObject({ ...pageAsk, group, tenant: tenantAsk }),
-  answers: pageOf(
-    z.looseObject({
-      ...{ memberId: z.string(), instanceId: z.string(), clientId: z.string(), address: z.string(), partitions: z.int() },
-    }),
-  ),
+  answers: pageOf(memberRow),
   http: { method: 'GET', path: '/groups/{group}/members' },
-};
+});
 
-export interface GroupPartitionRow {
-  readonly topic: string;
-  readonly partition: number;
-  /** The committed offset; null if there is none. */
-  readonly offset: number | null;
-  /** What the partition has: from `start` to before `end`. Null: its shard did not answer. */
-  readonly start: number | null;
-  readonly end: number | null;
-  readonly lag: number | null;
-  /** The age of the first unread record; null if there is none or it is unknown. */
-  readonly lagMs: number | null;
-  /** An open transaction holds back records that the group has not read. */
-  readonly isBlocked: boolean;
-  /** The member to which the partition is assigned; empty if there is none. */
-  readonly memberId: string;
-  readonly clientId: string;
-  readonly address: string;
-}
+const groupPartitionRow = openObject({
+  topic: z.string(),
+  partition: z.int(),
+  offset: z.int().nullable().describe('The committed offset; null if there is none'),
+  start: z.int().nullable().describe('First offset of the partition; null if its shard did not answer'),
+  end: z.int().nullable().describe('Offset after the last record; null if the shard did not answer'),
+  lag: z.int().nullable(),
+  lagMs: z.number().nullable().describe('The age of the first unread record; null if there is none or it is unknown'),
+  isBlocked: z.boolean().describe('An open transaction holds back records that the group has not read'),
+  memberId: z.string().describe('The member to which the partition is assigned; empty if there is none'),
+  clientId: z.string(),
+  address: z.string(),
+});
+export type GroupPartitionRow = Infer<typeof groupPartitionRow>;
 
-export const GROUP_PARTITIONS: Question<GroupAsk & PageAsk & { readonly topic: string }, Page<GroupPartitionRow>> = {
+export const GROUP_PARTITIONS = defineQuestion({
   name: 'group-partition-list',
   summary: 'Lists the committed offset, lag and assigned member for each partition of a consumer group',
   asks: z.strictObject({ ...pageAsk, group, tenant: tenantAsk, topic: text.describe('Filter by topic; * and ? are wildcards') }),
-  answers: pageOf(
-    z.looseObject({
-      topic: z.string(),
-      partition: z.int(),
-      offset: z.int().nullable(),
-      start: z.int().nullable(),
-      end: z.int().nullable(),
-      lag: z.int().nullable(),
-      lagMs: z.number().nullable(),
-      isBlocked: z.boolean(),
-      memberId: z.string(),
-      clientId: z.string(),
-      address: z.string(),
-    }),
-  ),
+  answers: pageOf(groupPartitionRow),
   http: { method: 'GET', path: '/groups/{group}/partitions' },
-};
+});
 
-export interface GroupPage {
-  readonly group: GroupRow;
-  /** The ten oldest open transactions that block the group. */
-  readonly transactions: readonly TransactionRow[];
-}
-
-export const GROUP_SHOW: Question<GroupAsk, GroupPage> = {
+export const GROUP_SHOW = defineQuestion({
   name: 'group-show',
   summary: 'Shows a consumer group, and the open transactions that block it',
   asks: z.strictObject({ group, tenant: tenantAsk }),
-  answers: z.looseObject({ group: ROW, transactions: z.array(TRANSACTION_ROW) }),
+  answers: openObject({
+    group: ROW,
+    transactions: z.array(TRANSACTION_ROW).describe('The ten oldest open transactions that block the group'),
+  }),
   http: { method: 'GET', path: '/groups/{group}' },
-};
-
-/** Where a group is to go on. */
-export type ResetPlace = 'earliest' | 'latest' | 'offset' | 'time' | 'shift';
-
-export interface GroupResetAsk extends GroupAsk, PageAsk {
-  readonly topic: string;
-  readonly partition: number | null;
-  readonly to: ResetPlace;
-  readonly value: number;
-}
-
-export interface GroupResetRow {
-  readonly topic: string;
-  readonly partition: number;
-  /** Null: there was none. */
-  readonly before: number | null;
-  readonly offset: number;
-  /** The lag at the new offset. */
-  readonly lag: number;
-}
+});
+export type GroupAsk = AskOf<typeof GROUP_SHOW>;
+export type GroupPage = AnswerOf<typeof GROUP_SHOW>;
 
 const resetAsk = {
   ...pageAsk,
@@ -174,11 +100,18 @@ const resetAsk = {
   to: z.enum(['earliest', 'latest', 'offset', 'time', 'shift']).describe('Where to move the offsets; offset, time and shift need `value`'),
   value: z.int().default(0).describe('An offset, a time in milliseconds since the epoch, or the number of records to shift by'),
 };
-const RESET_ROWS = pageOf<GroupResetRow>(
-  z.looseObject({ topic: z.string(), partition: z.int(), before: z.int().nullable(), offset: z.int(), lag: z.int() }),
-);
+const groupResetRow = openObject({
+  topic: z.string(),
+  partition: z.int(),
+  before: z.int().nullable().describe('Committed offset before the reset; null if there was none'),
+  offset: z.int(),
+  lag: z.int().describe('The lag at the new offset'),
+});
+export type GroupResetRow = Infer<typeof groupResetRow>;
 
-export const GROUP_RESET_TEST: Question<GroupResetAsk & { readonly whileActive?: boolean }, Page<GroupResetRow>> = {
+const RESET_ROWS = pageOf(groupResetRow);
+
+export const GROUP_RESET_TEST = defineQuestion({
   name: 'group-reset-test',
   summary: 'Previews a reset of the offsets of a consumer group, without changing them',
   asks: z.strictObject({
@@ -187,20 +120,23 @@ export const GROUP_RESET_TEST: Question<GroupResetAsk & { readonly whileActive?:
   }),
   answers: RESET_ROWS,
   http: { method: 'GET', path: '/groups/{group}/offsets' },
-};
+});
 
-export const GROUP_RESET: Question<GroupResetAsk, Page<GroupResetRow>> = {
+export const GROUP_RESET = defineQuestion({
   name: 'group-reset',
   summary: 'Resets the offsets of a consumer group that has no members, one page of partitions at a time',
   asks: z.strictObject(resetAsk),
   answers: RESET_ROWS,
   http: { method: 'PUT', path: '/groups/{group}/offsets' },
-};
+});
+/** Where a group is to go on. */
+export type ResetPlace = GroupResetAsk['to'];
+export type GroupResetAsk = AskOf<typeof GROUP_RESET>;
 
-export const GROUP_DELETE: Question<GroupAsk, Done> = {
+export const GROUP_DELETE = defineQuestion({
   name: 'group-delete',
   summary: 'Deletes a consumer group that has no members, with its offsets',
   asks: z.strictObject({ group, tenant: tenantAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/groups/{group}' },
-};
+});

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { type Question, tenantAsk } from './question.js';
+import { type AnswerOf, type AskOf, defineQuestion, openObject, tenantAsk } from './question.js';
 
 /* Recent history of one client, stream, consumer group or topic, for charts. */
 
@@ -8,31 +8,17 @@ export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
 export const HISTORY_SECONDS_MAX = 86_400;
 
-/** Each series has one mean for each step, the oldest first, and null where nothing was measured. */
-export interface SeriesAnswer<Name extends string = string> {
-  readonly stepSeconds: number;
-  readonly endsAtMs: number;
-  readonly series: Readonly<Record<Name, readonly (number | null)[]>>;
-}
-
-export interface HistoryAsk {
-  readonly kind: HistoryKind;
-  readonly tenant: string;
-  readonly name: string;
-  readonly seconds: number;
-}
-
-export const secondsAsk: z.ZodType<number> = z.coerce
-  .number()
+export const secondsAsk = z.coerce
+  .number<number>()
   .int()
   .min(1)
   .max(HISTORY_SECONDS_MAX)
   .default(3600)
   .describe('Length of the period, in seconds');
 
-export const SERIES: z.ZodType<readonly (number | null)[]> = z.array(z.number().nullable());
+export const SERIES = z.array(z.number().nullable());
 
-export const HISTORY_READ: Question<HistoryAsk, SeriesAnswer> = {
+export const HISTORY_READ = defineQuestion({
   name: 'history-read',
   summary: 'Reads the history of a client, stream, consumer group or topic. Sampling starts with the first request and lasts for 24 hours',
   asks: z.strictObject({
@@ -41,6 +27,13 @@ export const HISTORY_READ: Question<HistoryAsk, SeriesAnswer> = {
     name: z.string().max(65_535).default('').describe('Client ID, or name of the stream, consumer group or topic'),
     seconds: secondsAsk,
   }),
-  answers: z.looseObject({ stepSeconds: z.int(), endsAtMs: z.number(), series: z.record(z.string(), SERIES) }),
+  answers: openObject({
+    stepSeconds: z.int(),
+    endsAtMs: z.number(),
+    series: z.record(z.string(), SERIES).describe('Each series has one mean per step, oldest first; null where nothing was measured'),
+  }),
   http: { method: 'GET', path: '/history/{kind}' },
-};
+});
+/** Each series has one mean for each step, the oldest first, and null where nothing was measured. */
+export type SeriesAnswer = AnswerOf<typeof HISTORY_READ>;
+export type HistoryAsk = AskOf<typeof HISTORY_READ>;

@@ -1,37 +1,12 @@
 import { z } from 'zod';
-import { ACCESS_ACTION_WORDS, type AccessAction } from '../../base/access-actions.js';
-import { type Question, tenantAsk } from './question.js';
+import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
+import { type AnswerOf, type AskOf, defineQuestion, openObject, tenantAsk } from './question.js';
 
 /* What the rules of access come to: whether somebody may do something, and which rule decides. */
 
-export interface AccessTestAsk {
-  readonly tenant: string;
-  /** Empty: nobody in particular, and so are clientId and address. */
-  readonly user: string;
-  readonly clientId: string;
-  readonly address: string;
-  readonly action: AccessAction;
-  /** Or the name of the stream, group or transactional id. */
-  readonly topic: string;
-  readonly qos: 0 | 1 | 2;
-  readonly retain: boolean;
-}
-
-export interface AccessTestAnswer {
-  /** `partly`, of a filter: it may be subscribed to, and messages of some of its topics are kept back. */
-  readonly verdict: 'allow' | 'deny' | 'partly';
-  /** Names of those that decide, in their order. Empty: no rule is about it. */
-  readonly rules: readonly string[];
-  readonly sentence: string;
-  /** What the topic becomes by topic rewrite; rules are asked about this. Empty: rewrite refuses it. */
-  readonly topic: string;
-  /** It is about a client that is connected, as it came in; else about what was asked. */
-  readonly isOfSession: boolean;
-}
-
 const who = z.string().max(65_535).default('');
 
-export const ACCESS_TEST: Question<AccessTestAsk, AccessTestAnswer> = {
+export const ACCESS_TEST = defineQuestion({
   name: 'mqtt-acl-test',
   summary: 'Tests whether a client may use a topic, stream, consumer group or transactional id, and names the rule that decides',
   asks: z.strictObject({
@@ -48,36 +23,30 @@ export const ACCESS_TEST: Question<AccessTestAsk, AccessTestAnswer> = {
     qos: z.literal([0, 1, 2]).default(0).describe('QoS of the publish or subscription'),
     retain: z.stringbool().or(z.boolean()).default(false).describe('Tests a publish with the retain flag'),
   }),
-  answers: z.looseObject({
-    verdict: z.enum(['allow', 'deny', 'partly']),
-    rules: z.array(z.string()),
+  answers: openObject({
+    verdict: z.enum(['allow', 'deny', 'partly']).describe('`partly`: the subscription is allowed, but some of its topics are withheld'),
+    rules: z.array(z.string()).describe('Names of the deciding rules, in evaluation order; empty if no rule applies'),
     sentence: z.string(),
-    topic: z.string(),
-    isOfSession: z.boolean(),
+    topic: z.string().describe('The topic after topic rewrite, which the rules are applied to; empty if the rewrite refuses it'),
+    isOfSession: z.boolean().describe('True if the identity of a connected client was tested instead of the given fields'),
   }),
   http: { method: 'GET', path: '/acl-test', formerPath: '/mqtt/acl-test' },
-};
+});
+export type AccessTestAsk = AskOf<typeof ACCESS_TEST>;
+export type AccessTestAnswer = AnswerOf<typeof ACCESS_TEST>;
 
-export interface FirstRuleAsk {
-  readonly tenant: string;
-  /** An action of the rule, which says what kind of thing it is about. */
-  readonly action: AccessAction;
-}
-
-export interface FirstRuleAnswer {
-  /** The tenant has no rule about this kind of thing, so a new one denies everything that it does not allow. */
-  readonly isFirst: boolean;
-  /** Connected clients to which that would apply; 0 if it is not the first rule. */
-  readonly clients: number;
-}
-
-export const FIRST_RULE_TEST: Question<FirstRuleAsk, FirstRuleAnswer> = {
+export const FIRST_RULE_TEST = defineQuestion({
   name: 'mqtt-acl-first-test',
   summary: 'Tests whether a new access rule would be the first of its kind, and how many connected clients it would restrict',
   asks: z.strictObject({
     tenant: tenantAsk,
     action: z.enum(ACCESS_ACTION_WORDS).default('publish').describe('An action of the rule'),
   }),
-  answers: z.looseObject({ isFirst: z.boolean(), clients: z.int() }),
+  answers: openObject({
+    isFirst: z.boolean().describe('The tenant has no rule for this kind of resource, so a new one denies all that it does not allow'),
+    clients: z.int().describe('Connected clients that the first rule would apply to; 0 if it is not the first'),
+  }),
   http: { method: 'GET', path: '/acl-first-test', formerPath: '/mqtt/acl-first-test' },
-};
+});
+export type FirstRuleAsk = AskOf<typeof FIRST_RULE_TEST>;
+export type FirstRuleAnswer = AnswerOf<typeof FIRST_RULE_TEST>;

@@ -1,52 +1,29 @@
 import { z } from 'zod';
 import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
 import type { StoredAclRule, StoredBan } from '../../metadata/ports.js';
-import { DONE, type Done, type Page, pageOf, type Question, tenantAsk } from './question.js';
-import { type Expecting, type Kept, type ResourceListAsk, type ResourceQuestions, resourceQuestions } from './resources.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
+import { resourceQuestions } from './resources.js';
 
 /* Who may do what: users, rules and bans. */
 
 const name = z.string().min(1).max(255).describe('Name');
 const comment = z.string().max(1024).default('').describe('Free-text comment');
 
-export interface UserRow {
-  readonly tenant: string;
-  readonly name: string;
-  readonly isSuperuser: boolean;
-  readonly comment: string;
-  /** False: no password lets this user in. */
-  readonly hasPassword: boolean;
-  readonly hasSecretKey?: boolean | undefined;
-}
-
-export interface UserKey {
-  readonly tenant: string;
-  readonly name: string;
-}
-
 const hasSecretKey = z.boolean().optional().describe('True if RocketMQ clients can log in as this user');
 
-const userRow: z.ZodType<Kept<UserRow>> = z.looseObject({
-  ...{ tenant: z.string(), name: z.string(), isSuperuser: z.boolean(), comment: z.string(), hasPassword: z.boolean(), revision: z.int() },
+const userRow = openObject({
+  tenant: z.string(),
+  name: z.string(),
+  isSuperuser: z.boolean(),
+  comment: z.string(),
+  hasPassword: z.boolean().describe('False if password login is disabled for the user'),
+  revision: z.int(),
   hasSecretKey,
 });
+export type UserRow = Omit<Infer<typeof userRow>, 'revision'>;
 
-/** What is null stays as it is, or is what a new user has. */
-export interface UserPutAsk extends UserKey, Expecting {
-  /** Empty: no password lets the user in. */
-  readonly password: string | null;
-  /** A hash that another program made, instead of `password`. */
-  readonly passwordHash: string | null;
-  readonly isSuperuser: boolean | null;
-  readonly comment: string | null;
-  /** `create`: there must be none yet. `change`: there must be one. */
-  readonly when: 'create' | 'change' | 'any';
-  readonly hasSecretKey?: boolean | undefined;
-  /** Always true for an operator who is restricted to one tenant. */
-  readonly isConfined?: boolean | undefined;
-}
-
-const users: ResourceQuestions<UserRow, UserKey> = resourceQuestions<UserRow, UserKey>({
+const users = resourceQuestions({
   noun: 'user',
   plural: 'users',
   path: '/users',
@@ -56,9 +33,9 @@ const users: ResourceQuestions<UserRow, UserKey> = resourceQuestions<UserRow, Us
   key: { tenant: tenantAsk, name },
 });
 
-export const USER_LIST: Question<ResourceListAsk, Page<Kept<UserRow>>> = { ...users.list, answers: pageOf(userRow) };
+export const USER_LIST = defineQuestion({ ...users.list, answers: pageOf(userRow) });
 
-export const USER_PUT: Question<UserPutAsk, Done> = {
+export const USER_PUT = defineQuestion({
   name: 'mqtt-user-put',
   summary: 'Creates or changes a user; only a hash of the password is stored, unless it is a secret key',
   asks: z.strictObject({
@@ -83,13 +60,15 @@ export const USER_PUT: Question<UserPutAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/users/{name}', formerPath: '/mqtt/users/{name}' },
-};
+});
+/** What is null stays as it is, or is what a new user has. */
+export type UserPutAsk = AskOf<typeof USER_PUT>;
 
-export const USER_DELETE: Question<UserKey & Expecting, Done> = users.delete;
+export const USER_DELETE = users.delete;
 
 export type AclRule = StoredAclRule;
 
-export const ACL_RULES: ResourceQuestions<AclRule, UserKey> = resourceQuestions<AclRule, UserKey>({
+export const ACL_RULES = resourceQuestions({
   noun: 'acl-rule',
   plural: 'access rules',
   path: '/acl-rules',
@@ -102,7 +81,10 @@ export const ACL_RULES: ResourceQuestions<AclRule, UserKey> = resourceQuestions<
     order: z.int().min(0).default(100).describe('Rules are evaluated by ascending order, then by name'),
     permission: z.enum(['allow', 'deny']),
     principal: z
-      .strictObject({ kind: z.enum(['user', 'client', 'address', 'any']), value: z.string().max(255).default('') })
+      .strictObject({
+        kind: z.enum(['user', 'client', 'address', 'any']),
+        value: z.string().max(255).default('').describe('User name, client id, address or network; empty for `any`'),
+      })
       .default({ kind: 'any', value: '' })
       .describe('Clients to which the rule applies; an address may be a network in CIDR notation'),
     actions: z
@@ -126,16 +108,10 @@ export const ACL_RULES: ResourceQuestions<AclRule, UserKey> = resourceQuestions<
 
 export type Ban = StoredBan;
 
-export interface BanKey {
-  readonly tenant: string;
-  readonly kind: Ban['kind'];
-  readonly value: string;
-}
-
 const kind = z.enum(['client', 'user', 'address', 'client-pattern', 'user-pattern']);
 const value = z.string().min(1).max(255).describe('Client identifier, user, address or network, or a pattern with * and ?');
 
-export const BANS: ResourceQuestions<Ban, BanKey> = resourceQuestions<Ban, BanKey>({
+export const BANS = resourceQuestions({
   noun: 'ban',
   plural: 'bans',
   order: 'by tenant, kind and value',

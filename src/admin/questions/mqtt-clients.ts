@@ -1,47 +1,42 @@
 import { z } from 'zod';
-import type { ClientFacts, ClientSort } from '../../broker/operator/ports.js';
+import type { ClientSort } from '../../broker/operator/ports.js';
+import type { Defaulted, Infer } from '../../settings/infer.js';
 import {
-  type CountedPage,
+  type AskOf,
   countedPageOf,
   DONE,
-  type Done,
+  defineQuestion,
   nodeField,
-  type OnNode,
-  type PageAsk,
+  openObject,
   pageAsk,
-  type Question,
   tenantAsk,
   tenantPatternAsk,
 } from './question.js';
 
 /* Clients that are connected over MQTT. */
 
-export interface ClientRow extends Omit<ClientFacts, 'key'>, OnNode {
-  readonly shard: number;
-}
-
-export const CLIENT_ROW: z.ZodType<ClientRow> = z.looseObject({
+export const CLIENT_ROW = openObject({
   clientId: z.string(),
   tenant: z.string(),
-  user: z.string(),
+  user: z.string().describe('User name; empty for an anonymous client'),
   address: z.string(),
   port: z.int(),
-  listener: z.string(),
-  version: z.int(),
-  connectedAtMs: z.number(),
-  keepAliveSeconds: z.number(),
-  expirySeconds: z.number().nullable(),
+  listener: z.string().describe('Name of the listener in the settings, such as `mqtt.tcp`'),
+  version: z.int().describe('Protocol level; 3: MQTT 3.1, 4: MQTT 3.1.1, 5: MQTT 5.0'),
+  connectedAtMs: z.number().describe('When the client connected, in milliseconds since the epoch'),
+  keepAliveSeconds: z.number().describe('Keep-alive interval; 0 if the client has none'),
+  expirySeconds: z.number().nullable().describe('Session expiry interval; null if the session never expires'),
   subscriptions: z.int(),
-  queued: z.int(),
+  queued: z.int().describe('Messages that wait in memory'),
   inFlight: z.int(),
-  outputBytes: z.number(),
-  isCongested: z.boolean(),
+  outputBytes: z.number().describe('Bytes waiting to be written to the socket'),
+  isCongested: z.boolean().describe('The client reads more slowly than the broker sends'),
   messagesIn: z.number(),
   messagesOut: z.number(),
   bytesIn: z.number(),
   bytesOut: z.number(),
-  drops: z.number(),
-  lastActivityAtMs: z.number(),
+  drops: z.number().describe('Messages for the session that were dropped'),
+  lastActivityAtMs: z.number().describe('When the client last sent anything, in milliseconds since the epoch, accurate to 100 ms'),
   messagesInRate: z.number(),
   messagesOutRate: z.number(),
   bytesInRate: z.number(),
@@ -49,6 +44,7 @@ export const CLIENT_ROW: z.ZodType<ClientRow> = z.looseObject({
   shard: z.int(),
   node: nodeField,
 });
+export type ClientRow = Infer<typeof CLIENT_ROW>;
 
 export const CLIENT_SORTS: readonly ClientSort[] = [
   'name',
@@ -62,19 +58,9 @@ export const CLIENT_SORTS: readonly ClientSort[] = [
   'connectedAtMs',
 ];
 
-/** What a client must be like to be listed. Empty: anything. */
-export interface ClientListAsk extends PageAsk {
-  readonly match: string;
-  readonly user: string;
-  readonly address: string;
-  readonly tenant: string;
-  readonly listener: string;
-  readonly sort: ClientSort;
-}
+const pattern = (what: string): Defaulted<string> => z.string().max(65_535).default('').describe(`${what}; * and ? are wildcards`);
 
-const pattern = (what: string): z.ZodType<string> => z.string().max(65_535).default('').describe(`${what}; * and ? are wildcards`);
-
-export const CLIENT_LIST: Question<ClientListAsk, CountedPage<ClientRow>> = {
+export const CLIENT_LIST = defineQuestion({
   name: 'mqtt-client-list',
   summary: 'Lists the connected MQTT clients',
   asks: z.strictObject({
@@ -88,27 +74,24 @@ export const CLIENT_LIST: Question<ClientListAsk, CountedPage<ClientRow>> = {
   }),
   answers: countedPageOf(CLIENT_ROW),
   http: { method: 'GET', path: '/mqtt/clients' },
-};
+});
+export type ClientListAsk = AskOf<typeof CLIENT_LIST>;
 
-export interface ClientAsk {
-  readonly clientId: string;
-  readonly tenant: string;
-}
+const clientAsk = z.strictObject({ clientId: z.string().max(65_535).describe('Client id'), tenant: tenantAsk });
+export type ClientAsk = Infer<typeof clientAsk>;
 
-const clientAsk: z.ZodType<ClientAsk> = z.strictObject({ clientId: z.string().max(65_535).describe('Client id'), tenant: tenantAsk });
-
-export const CLIENT_SHOW: Question<ClientAsk, { readonly client: ClientRow }> = {
+export const CLIENT_SHOW = defineQuestion({
   name: 'mqtt-client-show',
   summary: 'Shows a connected MQTT client',
   asks: clientAsk,
-  answers: z.looseObject({ client: CLIENT_ROW }),
+  answers: openObject({ client: CLIENT_ROW }),
   http: { method: 'GET', path: '/mqtt/clients/{clientId}' },
-};
+});
 
-export const CLIENT_DISCONNECT: Question<ClientAsk, Done> = {
+export const CLIENT_DISCONNECT = defineQuestion({
   name: 'mqtt-client-disconnect',
   summary: 'Closes the connection of an MQTT client; its session stays until it expires',
   asks: clientAsk,
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/clients/{clientId}' },
-};
+});

@@ -1,33 +1,12 @@
 import { z } from 'zod';
-import { type OneClientAsk, oneClientAsk } from './clients.js';
-import { type Question, tenantAsk } from './question.js';
+import { oneClientAsk } from './clients.js';
+import { type AnswerOf, type AskOf, defineQuestion, openObject, silentField, tenantAsk } from './question.js';
 
 /* Why a client does or does not get messages of a topic, and whether what it publishes there gets anywhere. */
 
-export interface ExplainAsk {
-  readonly tenant: string;
-  readonly clientId: string;
-  readonly topic: string;
-}
-
-export interface ExplainAnswer {
-  /** `partly`: some of them. `later`: they wait. */
-  readonly verdict: 'yes' | 'partly' | 'later' | 'no';
-  readonly sentences: readonly string[];
-  /** What becomes of messages that the client publishes to the topic; null if the client is unknown. `later`: the broker reads them with pauses. */
-  readonly publishing: { readonly verdict: ExplainAnswer['verdict']; readonly sentences: readonly string[] } | null;
-  /** Of the shard that has the session; null: none has. */
-  readonly shard: number | null;
-  readonly session: Readonly<Record<string, unknown>> | null;
-  readonly isRetained: boolean;
-  /** What the client did last, the newest last. */
-  readonly events: readonly { readonly atMs: number; readonly kind: string; readonly detail: string }[];
-  readonly silent: readonly number[];
-}
-
 const verdict = z.enum(['yes', 'partly', 'later', 'no']);
 
-export const EXPLAIN: Question<ExplainAsk, ExplainAnswer> = {
+export const EXPLAIN = defineQuestion({
   name: 'mqtt-explain',
   summary: 'Explains why a client does or does not receive the messages of a topic',
   asks: z.strictObject({
@@ -35,20 +14,26 @@ export const EXPLAIN: Question<ExplainAsk, ExplainAnswer> = {
     clientId: z.string().min(1).max(65_535).describe('Client id'),
     topic: z.string().min(1).max(65_535).describe('Topic, without wildcards'),
   }),
-  answers: z.looseObject({
-    verdict,
+  answers: openObject({
+    verdict: verdict.describe('Whether the client receives the messages; `partly`: only some; `later`: they are waiting'),
     sentences: z.array(z.string()),
-    publishing: z.looseObject({ verdict, sentences: z.array(z.string()) }).nullable(),
-    shard: z.int().nullable(),
+    publishing: openObject({ verdict, sentences: z.array(z.string()) })
+      .nullable()
+      .describe("What happens to the client's own publishes to the topic; `later`: they are throttled; null for an unknown client"),
+    shard: z.int().nullable().describe('Shard that holds the session; null if there is no session'),
     session: z.record(z.string(), z.unknown()).nullable(),
     isRetained: z.boolean(),
-    events: z.array(z.looseObject({ atMs: z.number(), kind: z.string(), detail: z.string() })),
-    silent: z.array(z.int()),
+    events: z
+      .array(openObject({ atMs: z.number(), kind: z.string(), detail: z.string() }))
+      .describe('Recent actions of the client, oldest first'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/mqtt/explain' },
-};
+});
+export type ExplainAsk = AskOf<typeof EXPLAIN>;
+export type ExplainAnswer = AnswerOf<typeof EXPLAIN>;
 
-export const CLIENT_EXPLAIN: Question<OneClientAsk & ExplainAsk, ExplainAnswer> = {
+export const CLIENT_EXPLAIN = defineQuestion({
   name: 'explain',
   summary: 'Explains why a client of any protocol does or does not receive the messages of a topic, and whether it may write there',
   asks: z.strictObject({
@@ -57,4 +42,4 @@ export const CLIENT_EXPLAIN: Question<OneClientAsk & ExplainAsk, ExplainAnswer> 
   }),
   answers: EXPLAIN.answers,
   http: { method: 'GET', path: '/explain' },
-};
+});

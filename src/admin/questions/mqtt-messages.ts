@@ -1,20 +1,9 @@
 import { z } from 'zod';
 import { hasDisallowedCodePoint } from '../../wire/utf8.js';
-import { PAYLOAD, type Payload } from './mqtt-retained.js';
-import { DONE, type Done, type Question, tenantAsk } from './question.js';
+import { PAYLOAD } from './mqtt-retained.js';
+import { type AskOf, DONE, defineQuestion, tenantAsk } from './question.js';
 
 /* Messages that operators publish. */
-
-export interface PublishAsk {
-  readonly tenant: string;
-  readonly topic: string;
-  readonly payload: Payload;
-  readonly qos: 0 | 1 | 2;
-  readonly retain: boolean;
-  readonly expirySeconds: number;
-  readonly contentType: string;
-  readonly userProperties: readonly (readonly [name: string, value: string])[];
-}
 
 /** MQTT 5.0 §1.5.4: a string has a length of two bytes. */
 const shortText = z
@@ -25,7 +14,7 @@ const shortText = z
     'contains a control character or a non-character, which makes some subscribers disconnect',
   );
 
-export const PUBLISH: Question<PublishAsk, Done> = {
+export const PUBLISH = defineQuestion({
   name: 'mqtt-publish',
   summary: 'Publishes a message; if a stream stores it, responds once it is on disk',
   asks: z.strictObject({
@@ -43,4 +32,5 @@ export const PUBLISH: Question<PublishAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/messages' },
-};
+});
+export type PublishAsk = AskOf<typeof PUBLISH>;

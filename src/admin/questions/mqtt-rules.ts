@@ -1,26 +1,16 @@
 import { z } from 'zod';
-import { DONE, type Done, type Question, tenantAsk } from './question.js';
-import { type Expecting, type ResourceQuestions, resourceQuestions } from './resources.js';
+import { type AskOf, DONE, defineQuestion, tenantAsk } from './question.js';
+import { resourceQuestions } from './resources.js';
 
 /* Rules that change what clients publish and subscribe to, and tenants, to which everything belongs. */
 
 const name = z.string().min(1).max(255).describe('Name');
 
-export interface NamedKey {
-  readonly tenant: string;
-  readonly name: string;
-}
-
-export interface TopicRewrite extends NamedKey {
-  readonly order: number;
-  readonly action: 'publish' | 'subscribe' | 'all';
-  readonly filter: string;
-  readonly pattern: string;
-  readonly target: string;
-}
-
-export const TOPIC_REWRITES: ResourceQuestions<TopicRewrite, NamedKey> = resourceQuestions<TopicRewrite, NamedKey>({
-  ...{ noun: 'topic-rewrite', plural: 'topic rewrite rules', path: '/mqtt/topic-rewrites', keyPath: '/{name}' },
+export const TOPIC_REWRITES = resourceQuestions({
+  noun: 'topic-rewrite',
+  plural: 'topic rewrite rules',
+  path: '/mqtt/topic-rewrites',
+  keyPath: '/{name}',
   value: {
     tenant: tenantAsk,
     name,
@@ -33,16 +23,11 @@ export const TOPIC_REWRITES: ResourceQuestions<TopicRewrite, NamedKey> = resourc
   key: { tenant: tenantAsk, name },
 });
 
-export interface AutoSubscription extends NamedKey {
-  readonly filter: string;
-  readonly qos: number;
-  readonly noLocal: boolean;
-  readonly retainAsPublished: boolean;
-  readonly retainHandling: number;
-}
-
-export const AUTO_SUBSCRIPTIONS: ResourceQuestions<AutoSubscription, NamedKey> = resourceQuestions<AutoSubscription, NamedKey>({
-  ...{ noun: 'auto-subscription', plural: 'auto-subscriptions', path: '/mqtt/auto-subscriptions', keyPath: '/{name}' },
+export const AUTO_SUBSCRIPTIONS = resourceQuestions({
+  noun: 'auto-subscription',
+  plural: 'auto-subscriptions',
+  path: '/mqtt/auto-subscriptions',
+  keyPath: '/{name}',
   value: {
     tenant: tenantAsk,
     name,
@@ -55,25 +40,13 @@ export const AUTO_SUBSCRIPTIONS: ResourceQuestions<AutoSubscription, NamedKey> =
   key: { tenant: tenantAsk, name },
 });
 
-export interface Tenant {
-  readonly name: string;
-  readonly quotas: {
-    readonly connections: number;
-    readonly messagesPerSecond: number;
-    readonly bytesPerSecond: number;
-    readonly sessions: number;
-    readonly subscriptions: number;
-    readonly retained: number;
-    readonly storageBytes: number;
-    readonly streams: number;
-  };
-  readonly comment: string;
-}
-
 const quota = z.int().min(0).default(0).describe('0: no limit');
 
-export const TENANTS: ResourceQuestions<Tenant, Pick<Tenant, 'name'>> = resourceQuestions<Tenant, Pick<Tenant, 'name'>>({
-  ...{ noun: 'tenant', plural: 'tenants', path: '/tenants', keyPath: '/{name}' },
+export const TENANTS = resourceQuestions({
+  noun: 'tenant',
+  plural: 'tenants',
+  path: '/tenants',
+  keyPath: '/{name}',
   order: 'by name',
   value: {
     name,
@@ -93,11 +66,12 @@ export const TENANTS: ResourceQuestions<Tenant, Pick<Tenant, 'name'>> = resource
   },
   key: { name },
 });
+export type Tenant = Omit<AskOf<typeof TENANTS.put>, 'expected'>;
 
-export const TENANT_CLEAR: Question<Pick<Tenant, 'name'> & Expecting, Done> = {
+export const TENANT_CLEAR = defineQuestion({
   name: 'mqtt-tenant-clear',
   summary: 'Deletes a tenant and all its data: streams, consumer groups, users, rules, sessions and retained messages',
   asks: z.strictObject({ name, expected: z.int().min(0).nullable().default(null).describe('Fail unless the tenant has this revision') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/tenants/{name}/everything' },
-};
+});

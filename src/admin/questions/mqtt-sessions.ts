@@ -1,44 +1,22 @@
 import { z } from 'zod';
 import type { SessionSort } from '../../broker/operator/ports.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
 import {
-  type CountedPage,
+  type AskOf,
   countedPageOf,
+  defineQuestion,
   nodeField,
-  type OnNode,
-  type PageAsk,
+  openObject,
   pageAsk,
-  type Question,
+  silentField,
   tenantAsk,
   tenantPatternAsk,
 } from './question.js';
 
 /* Sessions of MQTT clients, whether the client is there or away. */
 
-export interface SessionRow extends OnNode {
-  /** Where a list goes on. */
-  readonly key: string;
-  readonly clientId: string;
-  readonly tenant: string;
-  readonly shard: number;
-  readonly state: string;
-  readonly sinceMs: number | null;
-  readonly expirySeconds: number | null;
-  readonly endsAtMs: number | null;
-  readonly version: number;
-  readonly isDurable: boolean;
-  readonly subscriptions: number;
-  readonly inFlight: number;
-  readonly waiting: number;
-  readonly waitsMore: boolean;
-  readonly drops: number;
-  /** How old the oldest message is that waits for it, to a twentieth; null: none waits. */
-  readonly behindMs: number | null;
-  /** Its place in a list on its way to a page. */
-  readonly rank?: number;
-}
-
 const sessionRow = {
-  key: z.string(),
+  key: z.string().describe('Position of the session in the list, used for paging'),
   clientId: z.string(),
   tenant: z.string(),
   shard: z.int(),
@@ -54,83 +32,48 @@ const sessionRow = {
   waiting: z.int(),
   waitsMore: z.boolean(),
   drops: z.number(),
-  behindMs: z.number().nullable(),
+  behindMs: z.number().nullable().describe('Age of the oldest waiting message, accurate to 5%; null if none is waiting'),
 };
+/** `rank` orders the rows of several shards while they are merged into a page. */
+export type SessionRow = InferFields<typeof sessionRow> & { readonly rank?: number };
 
-export interface SessionPage extends SessionRow {
-  /** Messages that wait in memory; `waiting` includes them. */
-  readonly queued: number;
-  readonly queuedBytes: number;
-  readonly filters: readonly { readonly filter: string; readonly options: { readonly qos: number } }[];
-  readonly cursors: readonly {
-    readonly group: number;
-    readonly owner: number;
-    readonly floor: number;
-    readonly next: number;
-    readonly taken: number;
-    readonly isLive: boolean;
-  }[];
-  readonly will: {
-    readonly topic: string;
-    readonly qos: number;
-    readonly retain: boolean;
-    readonly delaySeconds: number;
-    readonly bytes: number;
-  } | null;
-  readonly counters: Readonly<Record<string, number>>;
-}
-
-const silent = z.array(z.int());
-
-/** Of what was asked of all shards: numbers of those that did not answer. */
+/** A response that was gathered from all shards. */
 export interface Answer {
   readonly silent: readonly number[];
 }
 
-export interface SessionList extends Answer {
-  readonly sessions: readonly SessionRow[];
-  readonly total: number;
-}
+const rankedRow: z.ZodType<SessionRow> = openObject(sessionRow);
 
-export const SESSION_LIST: z.ZodType<SessionList> = z.looseObject({ sessions: z.array(z.looseObject(sessionRow)), total: z.int(), silent });
+export const SESSION_LIST = openObject({ sessions: z.array(rankedRow), total: z.int(), silent: silentField });
 
-export const SESSION_PAGE: z.ZodType<Answer & { readonly session: SessionPage }> = z.looseObject({
-  session: z.looseObject({
-    ...sessionRow,
-    queued: z.int(),
-    queuedBytes: z.number(),
-    filters: z.array(z.looseObject({ filter: z.string(), options: z.looseObject({ qos: z.int() }) })),
-    cursors: z.array(
-      z.looseObject({ group: z.int(), owner: z.int(), floor: z.number(), next: z.number(), taken: z.int(), isLive: z.boolean() }),
-    ),
-    will: z.looseObject({ topic: z.string(), qos: z.int(), retain: z.boolean(), delaySeconds: z.number(), bytes: z.number() }).nullable(),
-    counters: z.record(z.string(), z.number()),
-  }),
-  silent,
+const sessionPage = openObject({
+  ...sessionRow,
+  queued: z.int().describe('Messages that wait in memory; `waiting` includes them'),
+  queuedBytes: z.number(),
+  filters: z.array(openObject({ filter: z.string(), options: openObject({ qos: z.int() }) })),
+  cursors: z.array(
+    openObject({ group: z.int(), owner: z.int(), floor: z.number(), next: z.number(), taken: z.int(), isLive: z.boolean() }),
+  ),
+  will: openObject({ topic: z.string(), qos: z.int(), retain: z.boolean(), delaySeconds: z.number(), bytes: z.number() }).nullable(),
+  counters: z.record(z.string(), z.number()),
+});
+export type SessionPage = Infer<typeof sessionPage>;
+
+export const SESSION_PAGE = openObject({
+  session: sessionPage,
+  silent: silentField,
 });
 
-export const SESSION_END: z.ZodType<{ readonly clientId: string }> = z.looseObject({ clientId: z.string() });
-
-export interface SessionsAsk extends PageAsk {
-  readonly match: string;
-  readonly tenant: string;
-  readonly sort: SessionSort;
-}
+export const SESSION_END = openObject({ clientId: z.string() });
 
 export const SESSION_SORTS: readonly SessionSort[] = ['name', 'queued', 'drops', 'behindMs'];
 
-/** One session. */
-export interface SessionAsk {
-  readonly clientId: string;
-  readonly tenant: string;
-}
-
-const sessionAsk: z.ZodType<SessionAsk> = z.strictObject({
+const sessionAsk = z.strictObject({
   clientId: z.string().max(65_535).describe('Client id'),
   tenant: tenantAsk,
 });
 
-export const SESSIONS: Question<SessionsAsk, CountedPage<SessionRow>> = {
+export const SESSIONS = defineQuestion({
   name: 'mqtt-session-list',
   summary: 'Lists the MQTT sessions of online and offline clients',
   asks: z.strictObject({
@@ -139,22 +82,23 @@ export const SESSIONS: Question<SessionsAsk, CountedPage<SessionRow>> = {
     tenant: tenantPatternAsk,
     sort: z.enum(SESSION_SORTS).default('name').describe('Sorts by this value, largest first; name sorts by tenant and client id'),
   }),
-  answers: countedPageOf(z.looseObject(sessionRow)),
+  answers: countedPageOf(openObject(sessionRow)),
   http: { method: 'GET', path: '/mqtt/sessions' },
-};
+});
+export type SessionsAsk = AskOf<typeof SESSIONS>;
 
-export const SESSION_SHOW: Question<SessionAsk, Answer & { readonly session: SessionPage }> = {
+export const SESSION_SHOW = defineQuestion({
   name: 'mqtt-session-show',
   summary: 'Shows a session with its subscriptions and backlog',
   asks: sessionAsk,
   answers: SESSION_PAGE,
   http: { method: 'GET', path: '/mqtt/sessions/{clientId}' },
-};
+});
 
-export const SESSION_DELETE: Question<SessionAsk, { readonly clientId: string }> = {
+export const SESSION_DELETE = defineQuestion({
   name: 'mqtt-session-delete',
   summary: 'Deletes a session with its queued messages, and closes its connection',
   asks: sessionAsk,
   answers: SESSION_END,
   http: { method: 'DELETE', path: '/mqtt/sessions/{clientId}' },
-};
+});

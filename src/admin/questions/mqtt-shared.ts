@@ -1,35 +1,28 @@
 import { z } from 'zod';
 import type { SharedGroupFacts } from '../../broker/operator/ports.js';
-import { type Page, type PageAsk, pageAsk, pageOf, type Question, tenantPatternAsk } from './question.js';
+import { type AskOf, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
 
 /* Shared subscriptions: who is in them, and what waits for them. */
 
 export type SharedGroupRow = Omit<SharedGroupFacts, 'key'>;
 
-const ROW: z.ZodType<SharedGroupRow> = z.looseObject({
+const ROW = openObject({
   group: z.string(),
   filter: z.string(),
   tenant: z.string(),
   strategy: z.string(),
-  isKept: z.boolean(),
-  members: z.int(),
-  durableMembers: z.int(),
-  onlineMembers: z.int(),
-  waiting: z.int(),
-  inHand: z.int(),
-  oldestAtMs: z.number(),
+  isKept: z.boolean().describe('Whether messages are kept while no member can receive them'),
+  members: z.int().describe('Number of members'),
+  durableMembers: z.int().describe('Members whose session outlives its connection'),
+  onlineMembers: z.int().describe('Members that are connected'),
+  waiting: z.int().describe('Messages that are not yet assigned to a member'),
+  inHand: z.int().describe('Messages that members have not yet acknowledged'),
+  oldestAtMs: z.number().describe('When the oldest pending message arrived, in milliseconds since the epoch; 0 if none or unknown'),
 });
-
-/** Empty: anything. */
-export interface SharedGroupsAsk extends PageAsk {
-  readonly group: string;
-  readonly filter: string;
-  readonly tenant: string;
-}
 
 const text = z.string().max(65_535).default('');
 
-export const SHARED_GROUPS: Question<SharedGroupsAsk, Page<SharedGroupRow>> = {
+export const SHARED_GROUPS = defineQuestion({
   name: 'mqtt-shared-list',
   summary: 'Lists shared subscriptions, with their members and backlog',
   asks: z.strictObject({
@@ -40,4 +33,5 @@ export const SHARED_GROUPS: Question<SharedGroupsAsk, Page<SharedGroupRow>> = {
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/mqtt/shared' },
-};
+});
+export type SharedGroupsAsk = AskOf<typeof SHARED_GROUPS>;

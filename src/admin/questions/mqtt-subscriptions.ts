@@ -1,59 +1,26 @@
 import { z } from 'zod';
-import {
-  DONE,
-  type Done,
-  nodeField,
-  type OnNode,
-  type Page,
-  type PageAsk,
-  pageAsk,
-  pageOf,
-  type Question,
-  tenantAsk,
-  tenantPatternAsk,
-} from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AskOf, DONE, defineQuestion, nodeField, openObject, pageAsk, pageOf, tenantAsk, tenantPatternAsk } from './question.js';
 
 /* Subscriptions of sessions, also of clients that are away. */
 
-export interface SubscriptionRow extends OnNode {
-  readonly clientId: string;
-  readonly tenant: string;
-  /** `$share/...` included. */
-  readonly filter: string;
-  readonly qos: number;
-  readonly noLocal: boolean;
-  readonly retainAsPublished: boolean;
-  readonly retainHandling: number;
-  /** 0: none. */
-  readonly identifier: number;
-  readonly shard: number;
-}
-
-const SUBSCRIPTION_ROW: z.ZodType<SubscriptionRow> = z.looseObject({
+const SUBSCRIPTION_ROW = openObject({
   clientId: z.string(),
   tenant: z.string(),
-  filter: z.string(),
+  filter: z.string().describe('Topic filter, including any `$share/NAME/` prefix'),
   qos: z.int(),
   noLocal: z.boolean(),
   retainAsPublished: z.boolean(),
   retainHandling: z.int(),
-  identifier: z.int(),
+  identifier: z.int().describe('Subscription identifier; 0 if there is none'),
   shard: z.int(),
   node: nodeField,
 });
-
-/** Empty: anything. */
-export interface SubscriptionListAsk extends PageAsk {
-  readonly match: string;
-  readonly filter: string;
-  /** Only filters that match this topic. */
-  readonly topic: string;
-  readonly tenant: string;
-}
+export type SubscriptionRow = Infer<typeof SUBSCRIPTION_ROW>;
 
 const text = z.string().max(65_535).default('');
 
-export const SUBSCRIPTION_LIST: Question<SubscriptionListAsk, Page<SubscriptionRow>> = {
+export const SUBSCRIPTION_LIST = defineQuestion({
   name: 'mqtt-subscription-list',
   summary: 'Lists subscriptions, by client and filter',
   asks: z.strictObject({
@@ -65,22 +32,13 @@ export const SUBSCRIPTION_LIST: Question<SubscriptionListAsk, Page<SubscriptionR
   }),
   answers: pageOf(SUBSCRIPTION_ROW),
   http: { method: 'GET', path: '/mqtt/subscriptions' },
-};
-
-export interface SubscriptionAddAsk {
-  readonly clientId: string;
-  readonly tenant: string;
-  readonly filter: string;
-  readonly qos: 0 | 1 | 2;
-  readonly noLocal: boolean;
-  readonly retainAsPublished: boolean;
-  readonly retainHandling: 0 | 1 | 2;
-}
+});
+export type SubscriptionListAsk = AskOf<typeof SUBSCRIPTION_LIST>;
 
 const clientId = z.string().max(65_535).describe('Client id of the session');
 const filter = z.string().min(1).max(65_535).describe('Topic filter');
 
-export const SUBSCRIPTION_ADD: Question<SubscriptionAddAsk, Done> = {
+export const SUBSCRIPTION_ADD = defineQuestion({
   name: 'mqtt-subscription-add',
   summary: 'Adds a subscription to the session of a client',
   asks: z.strictObject({
@@ -94,18 +52,14 @@ export const SUBSCRIPTION_ADD: Question<SubscriptionAddAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/subscriptions' },
-};
+});
+export type SubscriptionAddAsk = AskOf<typeof SUBSCRIPTION_ADD>;
 
-export interface SubscriptionRemoveAsk {
-  readonly clientId: string;
-  readonly tenant: string;
-  readonly filter: string;
-}
-
-export const SUBSCRIPTION_REMOVE: Question<SubscriptionRemoveAsk, Done> = {
+export const SUBSCRIPTION_REMOVE = defineQuestion({
   name: 'mqtt-subscription-remove',
   summary: 'Removes a subscription from the session of a client',
   asks: z.strictObject({ clientId, tenant: tenantAsk, filter }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/subscriptions' },
-};
+});
+export type SubscriptionRemoveAsk = AskOf<typeof SUBSCRIPTION_REMOVE>;

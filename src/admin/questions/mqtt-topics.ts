@@ -1,21 +1,17 @@
 import { z } from 'zod';
-import { type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AskOf, defineQuestion, openObject, pageAsk, pageOf, tenantAsk } from './question.js';
 
 /* Topics that are in use. */
 
-export interface TopicRow {
-  readonly tenant: string;
-  readonly topic: string;
-  /** Milliseconds since the epoch when a message of it came or went last, to a tenth of a second. */
-  readonly lastAtMs: number;
-}
+const topicRow = openObject({
+  tenant: z.string(),
+  topic: z.string(),
+  lastAtMs: z.number().describe('Time of the latest message, in milliseconds since the epoch, accurate to 100 ms'),
+});
+export type TopicRow = Infer<typeof topicRow>;
 
-export interface TopicListAsk extends PageAsk {
-  readonly tenant: string;
-  readonly filter: string;
-}
-
-export const TOPIC_LIST: Question<TopicListAsk, Page<TopicRow>> = {
+export const TOPIC_LIST = defineQuestion({
   name: 'mqtt-topic-list',
   summary: 'Lists by name the MQTT topics that had a message in the last hour, up to mqtt.topics_max',
   asks: z.strictObject({
@@ -23,6 +19,7 @@ export const TOPIC_LIST: Question<TopicListAsk, Page<TopicRow>> = {
     tenant: tenantAsk,
     filter: z.string().min(1).max(65_535).default('#').describe('Topic filter'),
   }),
-  answers: pageOf(z.looseObject({ tenant: z.string(), topic: z.string(), lastAtMs: z.number() })),
+  answers: pageOf(topicRow),
   http: { method: 'GET', path: '/mqtt/topics' },
-};
+});
+export type TopicListAsk = AskOf<typeof TOPIC_LIST>;

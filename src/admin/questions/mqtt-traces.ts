@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { DONE, type Done, nodeField, type OnNode, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, DONE, defineQuestion, nodeField, openObject, pageAsk, pageOf, tenantAsk } from './question.js';
 
 /* Traces of packets: of one client, topic or address. */
 
@@ -13,17 +14,7 @@ const name = z
   .regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'must consist of at most 64 letters, digits, dots, underscores and hyphens')
   .describe('Name of the trace');
 
-export interface TraceStartAsk {
-  readonly name: string;
-  readonly kind: 'client' | 'topic' | 'address';
-  readonly value: string;
-  readonly tenant: string;
-  readonly seconds: number;
-  readonly bytesMax: number;
-  readonly payloadBytesMax: number;
-}
-
-export const TRACE_START: Question<TraceStartAsk, Done> = {
+export const TRACE_START = defineQuestion({
   name: 'mqtt-trace-start',
   summary: 'Starts a trace that records the packets of a client, a topic or an address',
   asks: z.strictObject({
@@ -47,65 +38,54 @@ export const TRACE_START: Question<TraceStartAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/traces' },
-};
+});
+export type TraceStartAsk = AskOf<typeof TRACE_START>;
 
-export interface TraceListRow extends OnNode {
-  readonly name: string;
-  readonly isRunning: boolean;
-  /** `client sensor-*`; empty: it ended. */
-  readonly of: string;
-  readonly bytes: number;
-  readonly changedAtMs: number;
-  /** Null: it ended. */
-  readonly endsAtMs: number | null;
-  /** Packets that found no room. */
-  readonly lost: number;
-}
+const traceListRow = openObject({
+  name: z.string(),
+  isRunning: z.boolean(),
+  of: z.string().describe('What is traced, such as `client sensor-*`; empty once the trace has ended'),
+  bytes: z.number(),
+  changedAtMs: z.number(),
+  endsAtMs: z.number().nullable().describe('When the trace will end; null once it has ended'),
+  lost: z.int().describe('Packets that were not recorded for lack of space'),
+  node: nodeField,
+});
+export type TraceListRow = Infer<typeof traceListRow>;
 
-export const TRACE_LIST: Question<PageAsk, Page<TraceListRow>> = {
+export const TRACE_LIST = defineQuestion({
   name: 'mqtt-trace-list',
   summary: 'Lists running and ended traces, by name',
   asks: z.strictObject(pageAsk),
-  answers: pageOf(
-    z.looseObject({
-      ...{ name: z.string(), isRunning: z.boolean(), of: z.string(), bytes: z.number(), changedAtMs: z.number() },
-      ...{ endsAtMs: z.number().nullable(), lost: z.int() },
-      node: nodeField,
-    }),
-  ),
+  answers: pageOf(traceListRow),
   http: { method: 'GET', path: '/mqtt/traces' },
-};
+});
 
-export interface TraceAsk {
-  readonly name: string;
-}
-
-export const TRACE_STOP: Question<TraceAsk, Done> = {
+export const TRACE_STOP = defineQuestion({
   name: 'mqtt-trace-stop',
   summary: 'Stops a trace; it can still be downloaded',
   asks: z.strictObject({ name }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/traces/{name}/stop' },
-};
+});
+export type TraceAsk = AskOf<typeof TRACE_STOP>;
 
-export const TRACE_DELETE: Question<TraceAsk, Done> = {
+export const TRACE_DELETE = defineQuestion({
   name: 'mqtt-trace-delete',
   summary: 'Deletes a trace that has ended',
   asks: z.strictObject({ name }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/traces/{name}' },
-};
+});
 
-export interface TracePage {
-  readonly base64: string;
-  /** Where to go on; null: that was all there is. */
-  readonly next: number | null;
-}
-
-export const TRACE_READ: Question<TraceAsk & { readonly offset: number }, TracePage> = {
+export const TRACE_READ = defineQuestion({
   name: 'mqtt-trace-read',
   summary: 'Reads a trace, in pages of bytes',
-  asks: z.strictObject({ name, offset: z.coerce.number().int().min(0).default(0).describe('The `next` value of the previous page') }),
-  answers: z.looseObject({ base64: z.string(), next: z.int().nullable() }),
+  asks: z.strictObject({
+    name,
+    offset: z.coerce.number<number>().int().min(0).default(0).describe('The `next` value of the previous page'),
+  }),
+  answers: openObject({ base64: z.string(), next: z.int().nullable().describe('The `offset` of the next page; null on the last page') }),
   http: { method: 'GET', path: '/mqtt/traces/{name}' },
-};
+});
+export type TracePage = AnswerOf<typeof TRACE_READ>;

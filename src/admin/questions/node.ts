@@ -1,129 +1,79 @@
 import { z } from 'zod';
-import { type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, defineQuestion, openObject, pageAsk, pageOf } from './question.js';
 
 /* The node that is asked: what it listens on, its shards, certificates, disk and settings. */
 
-export interface NodeListener {
-  /** Name in the settings: `mqtt.tcp`. */
-  readonly name: string;
-  /** `mqtt`, `kafka`, `grpc`, `http`. */
-  readonly protocol: string;
-  /** As clients write it: `mqtt://127.0.0.1:1883`. */
-  readonly address: string;
-  readonly isTls: boolean;
-  /** Null: they are not counted. */
-  readonly connections: number | null;
-}
-
-export interface NodeShard {
-  readonly shard: number;
-  readonly isServing: boolean;
-  /** Part of the time that its thread worked, from 0 to 1. */
-  readonly busy: number;
-  readonly connections: number;
-  readonly sessions: number;
-  readonly subscriptions: number;
-  /** Bytes that wait for clients to take them. */
-  readonly outputBytes: number;
-  /** It cannot keep up: QoS 0 is dropped and new clients are refused. */
-  readonly isOverloaded: boolean;
-}
-
-export interface NodeCertificate {
-  readonly listener: string;
-  /** The name that a client asks for to get it (SNI); empty: the listener's own. */
-  readonly host: string;
-  /** `certificate`, `chain`, `authority`, or `revoked-list`. */
-  readonly kind: string;
-  readonly name: string;
-  readonly beginsAtMs: number;
-  /** Null: it has no end. */
-  readonly endsAtMs: number | null;
-}
-
-export interface NodeCheck {
-  readonly name: string;
-  readonly isWell: boolean;
-  readonly sentence: string;
-}
-
-export interface NodePage {
-  readonly name: string;
-  readonly roles: readonly string[];
-  readonly startedAtMs: number;
-  readonly nowMs: number;
-  readonly versions: { readonly robustmq: string; readonly node: string; readonly openssl: string };
-  readonly transport: string;
-  readonly memoryBytes: number;
-  /** Of `data_path`. Null: it cannot be said. */
-  readonly disk: { readonly path: string; readonly freeBytes: number | null; readonly totalBytes: number | null };
-  readonly listeners: readonly NodeListener[];
-  readonly shards: readonly NodeShard[];
-  readonly certificates: readonly NodeCertificate[];
-  readonly checks: readonly NodeCheck[];
-}
-
-const listener = z.looseObject({
-  ...{ name: z.string(), protocol: z.string(), address: z.string(), isTls: z.boolean(), connections: z.int().nullable() },
+const listener = openObject({
+  name: z.string().describe('Name of the listener in the settings, such as `mqtt.tcp`'),
+  protocol: z.string().describe('Protocol, such as `mqtt`, `kafka`, `grpc` or `http`'),
+  address: z.string().describe('Address for clients, such as `mqtt://127.0.0.1:1883`'),
+  isTls: z.boolean(),
+  connections: z.int().nullable().describe('Open connections; null if the listener does not count them'),
 });
-const shard = z.looseObject({
-  ...{ shard: z.int(), isServing: z.boolean(), busy: z.number(), connections: z.int(), sessions: z.int(), subscriptions: z.int() },
-  ...{ outputBytes: z.number(), isOverloaded: z.boolean() },
+export type NodeListener = Infer<typeof listener>;
+const shard = openObject({
+  shard: z.int(),
+  isServing: z.boolean(),
+  busy: z.number().describe('Fraction of the time that the thread of the shard was busy, from 0 to 1'),
+  connections: z.int(),
+  sessions: z.int(),
+  subscriptions: z.int(),
+  outputBytes: z.number().describe('Bytes waiting to be sent to clients'),
+  isOverloaded: z.boolean().describe('The shard cannot keep up, so it drops QoS 0 messages and refuses new clients'),
 });
-const certificate = z.looseObject({
-  ...{
-    listener: z.string(),
-    host: z.string(),
-    kind: z.string(),
-    name: z.string(),
-    beginsAtMs: z.number(),
-    endsAtMs: z.number().nullable(),
-  },
+export type NodeShard = Infer<typeof shard>;
+const certificate = openObject({
+  listener: z.string(),
+  host: z.string().describe('Server name (SNI) that selects the certificate; empty for the default one of the listener'),
+  kind: z.string().describe('`certificate`, `chain`, `authority`, or `revoked-list`'),
+  name: z.string(),
+  beginsAtMs: z.number(),
+  endsAtMs: z.number().nullable().describe('End of validity; null if there is none'),
 });
+export type NodeCertificate = Infer<typeof certificate>;
 
-export const NODE_SHOW: Question<object, NodePage> = {
+const nodeCheck = openObject({ name: z.string(), isWell: z.boolean(), sentence: z.string() });
+export type NodeCheck = Infer<typeof nodeCheck>;
+
+export const NODE_SHOW = defineQuestion({
   name: 'node-show',
   summary: 'Shows this node: listeners, shards with their load, certificates, versions and disk',
   asks: z.strictObject({}),
-  answers: z.looseObject({
-    ...{ name: z.string(), roles: z.array(z.string()), startedAtMs: z.number(), nowMs: z.number(), transport: z.string() },
-    versions: z.looseObject({ robustmq: z.string(), node: z.string(), openssl: z.string() }),
+  answers: openObject({
+    name: z.string(),
+    roles: z.array(z.string()),
+    startedAtMs: z.number(),
+    nowMs: z.number(),
+    transport: z.string(),
+    versions: openObject({ robustmq: z.string(), node: z.string(), openssl: z.string() }),
     memoryBytes: z.number(),
-    disk: z.looseObject({ path: z.string(), freeBytes: z.number().nullable(), totalBytes: z.number().nullable() }),
-    ...{ listeners: z.array(listener), shards: z.array(shard), certificates: z.array(certificate) },
-    checks: z.array(z.looseObject({ name: z.string(), isWell: z.boolean(), sentence: z.string() })),
+    disk: openObject({ path: z.string(), freeBytes: z.number().nullable(), totalBytes: z.number().nullable() }).describe(
+      'File system of `data_path`; its sizes are null if they are unknown',
+    ),
+    listeners: z.array(listener),
+    shards: z.array(shard),
+    certificates: z.array(certificate),
+    checks: z.array(nodeCheck),
   }),
   http: { method: 'GET', path: '/node' },
-};
+});
+export type NodePage = AnswerOf<typeof NODE_SHOW>;
 
-/** As in the settings file: `"10s"`, `1883`, a list, tables. Secrets are `(secret)`. */
-export type SettingValue = unknown;
+const settingRow = openObject({
+  name: z.string().describe('Name of the setting, such as `mqtt.tcp.port`'),
+  value: z.unknown().describe('Value as written in the settings file; secrets are shown as `(secret)`'),
+  default: z.unknown(),
+  source: z.string().describe('`default`, `file`, `override` (the file in data_path), `environment`, `set` (an argument), or empty'),
+  where: z.string().describe('The file with line and column, the variable or the argument that set the value'),
+  needsRestart: z.boolean().describe('Whether a change takes effect only after a restart'),
+  waiting: openObject({ value: z.unknown() }).nullable().describe('A new value that is waiting for a restart; null if there is none'),
+  about: z.string().describe('Description of the setting'),
+  form: z.string().describe('Permitted values, such as `duration, 100ms to 1d`'),
+});
+export type SettingRow = Infer<typeof settingRow>;
 
-export interface SettingRow {
-  /** `mqtt.tcp.port` */
-  readonly name: string;
-  readonly value: SettingValue;
-  readonly default: SettingValue;
-  /** Where the value is from: `default`, `file`, `override` (the file in data_path), `environment`, `set` (an argument); empty: not known. */
-  readonly source: string;
-  /** File with line and column, variable or argument. */
-  readonly where: string;
-  /** A change of it waits for a restart. */
-  readonly needsRestart: boolean;
-  /** Read since, and waiting for a restart. Null: nothing is. */
-  readonly waiting: { readonly value: SettingValue } | null;
-  /** One sentence. */
-  readonly about: string;
-  /** What it can be: `duration, 100ms to 1d`. */
-  readonly form: string;
-}
-
-export interface SettingListAsk extends PageAsk {
-  readonly match: string;
-  readonly isChanged: boolean;
-}
-
-export const SETTING_LIST: Question<SettingListAsk, Page<SettingRow>> = {
+export const SETTING_LIST = defineQuestion({
   name: 'setting-list',
   summary: 'Lists the settings of this node, with their values, defaults and sources',
   asks: z.strictObject({
@@ -131,11 +81,7 @@ export const SETTING_LIST: Question<SettingListAsk, Page<SettingRow>> = {
     match: z.string().max(255).default('').describe('Only names that match; * and ? are wildcards'),
     isChanged: z.boolean().default(false).describe('Only settings that were set explicitly'),
   }),
-  answers: pageOf(
-    z.looseObject({
-      ...{ name: z.string(), value: z.unknown(), default: z.unknown(), source: z.string(), where: z.string() },
-      ...{ needsRestart: z.boolean(), waiting: z.looseObject({ value: z.unknown() }).nullable(), about: z.string(), form: z.string() },
-    }),
-  ),
+  answers: pageOf(settingRow),
   http: { method: 'GET', path: '/settings' },
-};
+});
+export type SettingListAsk = AskOf<typeof SETTING_LIST>;

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { OperatorRole } from '../../metadata/ports.js';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
+import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf } from './question.js';
 
 /* Who may sign in to the HTTP API, and the tokens of programs. */
 
@@ -9,64 +10,38 @@ export type Role = OperatorRole;
 /** As many as common guidelines ask for. */
 const PASSWORD_LENGTH_MIN = 8;
 
-const role: z.ZodType<Role> = z
+const role = z
   .enum(['viewer', 'operator', 'admin'])
   .describe('viewer: read only; operator: also manages clients and messages; admin: everything');
 const name = z
   .string()
   .regex(/^[^\s\p{Cc}]{1,255}$/u, 'must have 1 to 255 characters without spaces')
   .describe('Name');
-export const NEW_PASSWORD: z.ZodType<string> = z
-  .string()
-  .min(PASSWORD_LENGTH_MIN, `must have at least ${PASSWORD_LENGTH_MIN} characters`)
-  .max(4096);
+export const NEW_PASSWORD = z.string().min(PASSWORD_LENGTH_MIN, `must have at least ${PASSWORD_LENGTH_MIN} characters`).max(4096);
 const tenant = z.string().min(1).max(255).nullable().describe('Restricts access to this tenant; null: all tenants');
 const comment = z.string().max(1024).default('').describe('Free-text comment');
 
-export interface OperatorRow {
-  readonly name: string;
-  readonly role: Role;
-  readonly tenant: string | null;
-  readonly comment: string;
-  readonly revision: number;
-}
-
 const rowFields = { name: z.string(), role, tenant: z.string().nullable(), comment: z.string(), revision: z.int() };
+export type OperatorRow = InferFields<typeof rowFields>;
 
-export const OPERATOR_LIST: Question<PageAsk, Page<OperatorRow>> = {
+export const OPERATOR_LIST = defineQuestion({
   name: 'operator-list',
   summary: 'Lists the operator accounts for the dashboard and the HTTP API',
   asks: z.strictObject(pageAsk),
-  answers: pageOf(z.looseObject(rowFields)),
+  answers: pageOf(openObject(rowFields)),
   http: { method: 'GET', path: '/operators' },
-};
+});
 
-export interface OperatorAddAsk {
-  readonly name: string;
-  readonly password: string;
-  readonly role: Role;
-  readonly tenant: string | null;
-  readonly comment: string;
-}
-
-export const OPERATOR_ADD: Question<OperatorAddAsk, Done> = {
+export const OPERATOR_ADD = defineQuestion({
   name: 'operator-add',
   summary: 'Creates an operator; only a hash of the password is stored',
   asks: z.strictObject({ name, password: NEW_PASSWORD, role: role.default('viewer'), tenant: tenant.default(null), comment }),
   answers: DONE,
   http: { method: 'POST', path: '/operators' },
-};
+});
+export type OperatorAddAsk = AskOf<typeof OPERATOR_ADD>;
 
-/** What is left out stays as it is. */
-export interface OperatorChangeAsk {
-  readonly name: string;
-  readonly password?: string | undefined;
-  readonly role?: Role | undefined;
-  readonly tenant?: string | null | undefined;
-  readonly comment?: string | undefined;
-}
-
-export const OPERATOR_CHANGE: Question<OperatorChangeAsk, Done> = {
+export const OPERATOR_CHANGE = defineQuestion({
   name: 'operator-change',
   summary: 'Changes an operator; a new password ends the sessions of the operator',
   asks: z.strictObject({
@@ -78,38 +53,30 @@ export const OPERATOR_CHANGE: Question<OperatorChangeAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/operators/{name}' },
-};
+});
+/** What is left out stays as it is. */
+export type OperatorChangeAsk = AskOf<typeof OPERATOR_CHANGE>;
 
-export const OPERATOR_DELETE: Question<{ readonly name: string }, Done> = {
+export const OPERATOR_DELETE = defineQuestion({
   name: 'operator-delete',
   summary: 'Deletes an operator and ends their sessions',
   asks: z.strictObject({ name: z.string().min(1).max(255).describe('Name') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/operators/{name}' },
-};
+});
 
-export interface TokenRow extends OperatorRow {
-  /** 0: never. */
-  readonly endsAtMs: number;
-}
+const tokenRow = openObject({ ...rowFields, endsAtMs: z.number().describe('Expiry, in milliseconds since the epoch; 0: never') });
+export type TokenRow = Infer<typeof tokenRow>;
 
-export const TOKEN_LIST: Question<PageAsk, Page<TokenRow>> = {
+export const TOKEN_LIST = defineQuestion({
   name: 'token-list',
   summary: 'Lists API tokens with their role and expiry, but not their secrets',
   asks: z.strictObject(pageAsk),
-  answers: pageOf(z.looseObject({ ...rowFields, endsAtMs: z.number() })),
+  answers: pageOf(tokenRow),
   http: { method: 'GET', path: '/tokens' },
-};
+});
 
-export interface TokenAddAsk {
-  readonly name: string;
-  readonly role: Role;
-  readonly tenant: string | null;
-  readonly endsAtMs: number;
-  readonly comment: string;
-}
-
-export const TOKEN_ADD: Question<TokenAddAsk, Done & { readonly token: string }> = {
+export const TOKEN_ADD = defineQuestion({
   name: 'token-add',
   summary: 'Creates an API token; its secret is shown only once',
   asks: z.strictObject({
@@ -119,14 +86,15 @@ export const TOKEN_ADD: Question<TokenAddAsk, Done & { readonly token: string }>
     endsAtMs: z.int().min(0).default(0).describe('Expiry, in milliseconds since the epoch; 0: never'),
     comment,
   }),
-  answers: z.looseObject({ text: z.string(), token: z.string() }),
+  answers: openObject({ text: z.string(), token: z.string() }),
   http: { method: 'POST', path: '/tokens' },
-};
+});
+export type TokenAddAsk = AskOf<typeof TOKEN_ADD>;
 
-export const TOKEN_DELETE: Question<{ readonly name: string }, Done> = {
+export const TOKEN_DELETE = defineQuestion({
   name: 'token-delete',
   summary: 'Deletes an API token; it stops working immediately',
   asks: z.strictObject({ name: z.string().min(1).max(255).describe('Name') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/tokens/{name}' },
-};
+});

@@ -1,152 +1,86 @@
 import { z } from 'zod';
-import type { DropReason } from '../../telemetry/metrics/drops.js';
-import { type Question, type Silence, silenceFields } from './question.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
+import { type AnswerOf, defineQuestion, openObject, silenceFields } from './question.js';
 
 /* How the node is now. */
 
-/** Per second. */
-export interface Traffic {
-  readonly messagesIn: number;
-  readonly messagesOut: number;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-}
-
-export interface ProtocolTraffic extends Traffic {
-  readonly protocol: string;
-}
-
-export interface NodeRates extends Traffic {
-  /** Messages: once for each receiver, as `robustmq_messages_dropped_total` has it. */
-  readonly drops: number;
-}
-
-export interface NodeTotals {
-  readonly connections: number;
-  readonly sessions: number;
-  readonly subscriptions: number;
-  readonly retained: number;
-}
-
-/** The file system of the data directory. */
-export interface DiskRow {
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-  /** Free space below which publishes are refused. */
-  readonly reservedBytes: number;
-  /** 0 if the disk is not filling. */
-  readonly fillBytesPerSecond: number;
-  /** Null if the disk is not filling, or was observed too briefly; 0 if it is full. */
-  readonly fullInMs: number | null;
-  /** The time that the forecast is based on. */
-  readonly observedMs: number;
-}
-
-export interface OverviewAnswer {
-  readonly node: { readonly name: string; readonly version: string; readonly startedAtMs: number };
-  readonly nowMs: number;
-  readonly totals: NodeTotals;
-  readonly rates: NodeRates;
-  /** Null if the system does not report it. */
-  readonly disk: DiskRow | null;
-  /** The number of active alarms. */
-  readonly alarms: number;
-  readonly shards: readonly {
-    readonly shard: number;
-    readonly isServing: boolean;
-    /** Part of the last second, from 0 to 1. */
-    readonly busy: number;
-    readonly connections: number;
-    /** That wait for clients. */
-    readonly outputBytes: number;
-  }[];
-  /** Numbers of shards that do not serve. */
-  readonly silent: readonly number[];
-}
-
-/** One `reason` of `robustmq_messages_dropped_total`. */
-export interface DropRow extends DropReason {
-  /** Since the node started. */
-  readonly total: number;
-  /** Per second, over the last second. */
-  readonly rate: number;
-  readonly lastAtMs: number;
-}
-
-/** Where clients of a protocol connect. */
-export interface ClientAddress {
-  readonly protocol: string;
-  /** Empty if the listener is bound to all addresses. */
-  readonly host: string;
-  readonly port: number;
-  readonly isTls: boolean;
-}
-
-/** One node of a cluster. The figures are null if it did not answer. */
-export interface NodeOverview {
-  readonly name: string;
-  readonly totals: NodeTotals | null;
-  readonly rates: NodeRates | null;
-  readonly disk: DiskRow | null;
-}
-
-/** In a cluster, totals, rates, protocols, drops and alarms cover all nodes. The other fields describe the node that was asked. */
-export interface OverviewPage extends OverviewAnswer, Silence {
-  /** Only in a cluster. */
-  readonly nodes?: readonly NodeOverview[] | undefined;
-  readonly protocols: readonly (ProtocolTraffic & { readonly connections: number })[];
-  /** Only reasons that have occurred, the most frequent first. */
-  readonly dropReasons: readonly DropRow[];
-  readonly addresses: readonly ClientAddress[];
-  /** Names of the health checks that fail. */
-  readonly failedChecks: readonly string[];
-}
-
 const traffic = { messagesIn: z.number(), messagesOut: z.number(), bytesIn: z.number(), bytesOut: z.number() };
+/** Per second. */
+export type Traffic = InferFields<typeof traffic>;
 
-const totals = z.looseObject({ connections: z.int(), sessions: z.int(), subscriptions: z.int(), retained: z.int() });
-const rates = z.looseObject({ ...traffic, drops: z.number() });
-const disk = z.looseObject({
+const totals = openObject({ connections: z.int(), sessions: z.int(), subscriptions: z.int(), retained: z.int() });
+export type NodeTotals = Infer<typeof totals>;
+const rates = openObject({
+  ...traffic,
+  drops: z.number().describe('Dropped messages per second, counted per receiver as in `robustmq_messages_dropped_total`'),
+});
+export type NodeRates = Infer<typeof rates>;
+const disk = openObject({
   freeBytes: z.number(),
   totalBytes: z.number(),
-  reservedBytes: z.number(),
-  fillBytesPerSecond: z.number(),
-  fullInMs: z.number().nullable(),
-  observedMs: z.number(),
+  reservedBytes: z.number().describe('Free space below which publishes are refused'),
+  fillBytesPerSecond: z.number().describe('Rate at which the disk is filling; 0 if it is not'),
+  fullInMs: z.number().nullable().describe('Time until the disk is full; null if it is not filling or was observed too briefly'),
+  observedMs: z.number().describe('Length of the period that the forecast is based on'),
 });
+/** The file system of the data directory. */
+export type DiskRow = Infer<typeof disk>;
 
-export const OVERVIEW: Question<Record<never, never>, OverviewPage> = {
+const dropRow = openObject({
+  reason: z.string().describe('The label `reason` of `robustmq_messages_dropped_total`'),
+  of: z.enum(['publish', 'delivery']).describe('`publish`: no receiver got the message; `delivery`: one receiver did not'),
+  sentence: z.string().describe('Explanation of the reason'),
+  settings: z.array(z.string()).describe('Settings that affect these drops, if any'),
+  total: z.number().describe('Drops since the node started'),
+  rate: z.number().describe('Drops in the last second'),
+  lastAtMs: z.number(),
+});
+/** One `reason` of `robustmq_messages_dropped_total`. */
+export type DropRow = Infer<typeof dropRow>;
+
+const clientAddress = openObject({
+  protocol: z.string(),
+  host: z.string().describe('Host of the listener; empty if it is bound to all addresses'),
+  port: z.int(),
+  isTls: z.boolean(),
+});
+/** Where clients of a protocol connect. */
+export type ClientAddress = Infer<typeof clientAddress>;
+
+const nodeOverview = openObject({ name: z.string(), totals: totals.nullable(), rates: rates.nullable(), disk: disk.nullable() });
+/** One node of a cluster. The figures are null if it did not answer. */
+export type NodeOverview = Infer<typeof nodeOverview>;
+
+export const OVERVIEW = defineQuestion({
   name: 'overview',
   summary: 'Shows the state of the broker: connections, sessions, rates by protocol, drops by reason, disk, and the load of its shards',
   asks: z.strictObject({}),
-  answers: z.looseObject({
-    node: z.looseObject({ name: z.string(), version: z.string(), startedAtMs: z.number() }),
+  answers: openObject({
+    node: openObject({ name: z.string(), version: z.string(), startedAtMs: z.number() }),
     nowMs: z.number(),
     totals,
     rates,
-    protocols: z.array(z.looseObject({ protocol: z.string(), connections: z.int(), ...traffic })),
-    dropReasons: z.array(
-      z.looseObject({
-        reason: z.string(),
-        of: z.enum(['publish', 'delivery']),
-        sentence: z.string(),
-        settings: z.array(z.string()),
-        total: z.number(),
-        rate: z.number(),
-        lastAtMs: z.number(),
+    protocols: z.array(openObject({ protocol: z.string(), connections: z.int(), ...traffic })),
+    dropReasons: z.array(dropRow).describe('Reasons for which messages have been dropped, the most frequent first'),
+    addresses: z.array(clientAddress),
+    failedChecks: z.array(z.string()).describe('Names of the health checks that fail'),
+    disk: disk.nullable().describe('File system of the data directory; null if the system does not report it'),
+    alarms: z.int().describe('The number of active alarms'),
+    shards: z.array(
+      openObject({
+        shard: z.int(),
+        isServing: z.boolean(),
+        busy: z.number().describe('Fraction of the last second that the shard was busy, from 0 to 1'),
+        connections: z.int(),
+        outputBytes: z.number().describe('Bytes waiting to be sent to clients'),
       }),
     ),
-    addresses: z.array(z.looseObject({ protocol: z.string(), host: z.string(), port: z.int(), isTls: z.boolean() })),
-    failedChecks: z.array(z.string()),
-    disk: disk.nullable(),
-    alarms: z.int(),
-    shards: z.array(
-      z.looseObject({ shard: z.int(), isServing: z.boolean(), busy: z.number(), connections: z.int(), outputBytes: z.number() }),
-    ),
-    nodes: z
-      .array(z.looseObject({ name: z.string(), totals: totals.nullable(), rates: rates.nullable(), disk: disk.nullable() }))
-      .optional(),
+    nodes: z.array(nodeOverview).optional().describe('Only in a cluster: the figures of each node, which are null if it did not answer'),
     ...silenceFields,
   }),
   http: { method: 'GET', path: '/overview' },
-};
+});
+export type ProtocolTraffic = Omit<OverviewPage['protocols'][number], 'connections'>;
+export type OverviewAnswer = Pick<OverviewPage, 'node' | 'nowMs' | 'totals' | 'rates' | 'disk' | 'alarms' | 'shards' | 'silent'>;
+/** In a cluster, totals, rates, protocols, drops and alarms cover all nodes. The other fields describe the node that was asked. */
+export type OverviewPage = AnswerOf<typeof OVERVIEW>;

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
 
 /*
   The questions that operators put to a running node. Each is written down once, and serves every way in:
@@ -20,17 +21,36 @@ export interface HttpPlace {
   readonly formerPath?: string;
 }
 
-/** A: what is asked, checked and with its defaults. R: what is answered, as JSON. */
-export interface Question<A extends object, R extends object> {
+/** `A` is the request after parsing, with its defaults, and `Input` is the request as a caller writes it. `R` is the JSON response. */
+export interface Question<A extends object, R extends object, Name extends string = string, Input = unknown> {
   /** `mqtt-client-list` */
-  readonly name: string;
+  readonly name: Name;
   /** One sentence, for documentation. */
   readonly summary: string;
-  readonly asks: z.ZodType<A>;
-  /** As far as somebody looks at it: what a later server adds goes through. */
+  readonly asks: z.ZodType<A, Input>;
+  /** Build it with `openObject`. The descriptions of its fields appear in the OpenAPI document. */
   readonly answers: z.ZodType<R>;
   /** Null: not over HTTP. */
   readonly http: HttpPlace | null;
+}
+
+/** Infers the types of a question from its name and schemas, and makes them read-only. */
+export function defineQuestion<A extends object, R extends object, Name extends string, Input>(
+  question: Question<A, R, Name, Input>,
+): Question<DeepReadonly<A>, DeepReadonly<R>, Name, DeepReadonly<Input>>;
+export function defineQuestion(question: AnyQuestion): AnyQuestion {
+  return question;
+}
+
+export type AskOf<Q extends AnyQuestion> = z.output<Q['asks']>;
+export type AnswerOf<Q extends AnyQuestion> = z.output<Q['answers']>;
+
+/**
+ * An object in a response. Parsing keeps unknown fields, which a newer server may send. The type has only the declared fields, whereas the
+ * type of `z.looseObject` would accept any misspelt name.
+ */
+export function openObject<Fields extends z.ZodRawShape>(fields: Fields): z.ZodObject<Fields> {
+  return z.looseObject(fields);
 }
 
 /** Any of them, where their forms do not matter. */
@@ -44,75 +64,57 @@ export interface AnyQuestion {
 
 /** Longest page of a list. */
 export const PAGE_MAX = 1000;
-/** Of a place in a list: a client identifier and a filter may be in it, of 64 KiB each. */
+/** A position in a list may contain a client identifier and a topic filter, of 64 KiB each. */
 const PLACE_LENGTH_MAX = 400_000;
-/** Of a page that nobody gave a length. */
 export const PAGE_DEFAULT = 50;
 
-/** Of a list: which page. */
-export interface PageAsk {
-  /** `next` of the page before; empty: the first. */
-  readonly after: string;
-  readonly limit: number;
-}
-
-export const pageAsk: { readonly after: z.ZodType<string>; readonly limit: z.ZodType<number> } = {
+export const pageAsk = {
   after: z.string().max(PLACE_LENGTH_MAX).default('').describe('The `next` value of the previous page'),
   limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Maximum number of rows in the page'),
 };
+export type PageAsk = InferFields<typeof pageAsk>;
 
-/** Names the shards that did not answer. Whatever they have is missing from the answer. */
-export interface Silence {
-  readonly silent: readonly number[];
-  /** Only in a cluster: a name for each number of `silent`, such as `node n2` or `lane 3`. Names may repeat. */
-  readonly silentNames?: readonly string[] | undefined;
-}
+export const silentField = z.array(z.int()).describe('Shards that did not answer; their data is missing from the response');
 
-export const silenceFields: { readonly silent: z.ZodType<number[]>; readonly silentNames: z.ZodOptional<z.ZodType<string[]>> } = {
-  silent: z.array(z.int()),
-  silentNames: z.array(z.string()).optional(),
+export const silenceFields = {
+  silent: silentField,
+  silentNames: z.array(z.string()).optional().describe('Only in a cluster: a name for each of `silent`, such as `node n2` or `lane 3`'),
 };
+export type Silence = InferFields<typeof silenceFields>;
 
+export const nodeField = z.string().optional().describe('Name of the node; absent if the broker is a single node');
 /** A row that belongs to one node of a cluster. */
-export interface OnNode {
-  /** The name of the node. It is absent if the broker is a single node. */
-  readonly node?: string | undefined;
-}
+export type OnNode = InferFields<{ node: typeof nodeField }>;
 
-export const nodeField: z.ZodOptional<z.ZodString> = z.string().optional();
+export const nextField = z.string().nullable().describe('The `after` value of the next page; null on the last page');
 
 /** A page of a list. It may have fewer rows than were asked for, or none, and yet not be the last. */
 export interface Page<Row> extends Silence {
   readonly items: readonly Row[];
-  /** Where to go on; null: this is the last. */
   readonly next: string | null;
 }
 
 export function pageOf<Row>(row: z.ZodType<Row>): z.ZodType<Page<Row>> {
-  return z.looseObject({ items: z.array(row), next: z.string().nullable(), ...silenceFields });
+  return openObject({ items: z.array(row), next: nextField, ...silenceFields });
 }
 
-/** A page that says how many rows all pages have, as far as shards answered. */
 export interface CountedPage<Row> extends Page<Row> {
   readonly total: number;
 }
 
+const totalField = z.int().describe('Number of rows on all pages, from the shards that answered');
+
 export function countedPageOf<Row>(row: z.ZodType<Row>): z.ZodType<CountedPage<Row>> {
-  return z.looseObject({ items: z.array(row), next: z.string().nullable(), total: z.int(), ...silenceFields });
+  return openObject({ items: z.array(row), next: nextField, total: totalField, ...silenceFields });
 }
 
-/** Of what was changed: a sentence. */
-export interface Done {
-  readonly text: string;
-}
+export const DONE = openObject({ text: z.string().describe('A sentence that says what was changed') });
+export type Done = Infer<typeof DONE>;
 
-export const DONE: z.ZodType<Done> = z.looseObject({ text: z.string() });
-
-/** The tenant of who names none. */
-export const tenantAsk: z.ZodType<string> = z.string().min(1).max(255).default('default').describe('Tenant');
+export const tenantAsk = z.string().min(1).max(255).default('default').describe('Tenant');
 
 /** The field `tenant` of a list that matches it as a pattern. Every such list must use this schema: see `takesTenantPattern`. */
-export const tenantPatternAsk: z.ZodType<string> = z.string().max(65_535).default('').describe('Only this tenant; * and ? are wildcards');
+export const tenantPatternAsk = z.string().max(65_535).default('').describe('Only this tenant; * and ? are wildcards');
 
 /** Whether the question reads `tenant` as a pattern, so that the tenant of a restricted caller must be passed as a literal one. */
 export function takesTenantPattern({ asks }: AnyQuestion): boolean {

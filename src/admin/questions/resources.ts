@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { DONE, type Done, type HttpPlace, type Page, type PageAsk, pageAsk, pageOf, type Question } from './question.js';
+import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
+import { DONE, type Done, type HttpPlace, openObject, type Page, pageAsk, pageOf, type Question } from './question.js';
 
 /*
   Resources of the catalogue: lists, and what is written and deleted whole. Every kind is asked for alike. What a value must be like beyond its
@@ -9,27 +10,28 @@ import { DONE, type Done, type HttpPlace, type Page, type PageAsk, pageAsk, page
 /** With the revision of the catalogue that it has had since. */
 export type Kept<V> = V & { readonly revision: number };
 
-export interface ResourceListAsk extends PageAsk {
-  /** Empty: of all tenants. */
-  readonly tenant: string;
-  /** Names that begin so. */
-  readonly prefix: string;
+const listAsk = z.strictObject({
+  ...pageAsk,
+  tenant: z.string().max(255).default('').describe('Only this tenant'),
+  prefix: z.string().max(255).default('').describe('Only names with this prefix'),
+});
+export type ResourceListAsk = Infer<typeof listAsk>;
+
+const expected = z.int().min(0).nullable().default(null).describe('Fail unless the object has this revision; 0: fail if it exists');
+export type Expecting = InferFields<{ expected: typeof expected }>;
+
+/** `V` is a resource and `K` its key. */
+export interface ResourceQuestions<V extends object, K extends object, Noun extends string = string, Put = unknown, Delete = unknown> {
+  readonly list: Question<ResourceListAsk, Page<Kept<V>>, `mqtt-${Noun}-list`, z.input<typeof listAsk>>;
+  readonly put: Question<V & Expecting, Done, `mqtt-${Noun}-put`, Put>;
+  readonly delete: Question<K & Expecting, Done, `mqtt-${Noun}-delete`, Delete>;
 }
 
-/** Only if the resource has this revision: 0: there is none yet. Null: whatever there is. */
-export interface Expecting {
-  readonly expected: number | null;
-}
+type ChangeInput<Fields extends z.ZodRawShape> = DeepReadonly<z.input<z.ZodObject<Fields & { expected: typeof expected }>>>;
 
-export interface ResourceQuestions<V extends object, K extends object> {
-  readonly list: Question<ResourceListAsk, Page<Kept<V>>>;
-  readonly put: Question<V & Expecting, Done>;
-  readonly delete: Question<K & Expecting, Done>;
-}
-
-export interface ResourcePlan<V extends object, K extends object> {
+interface ResourcePlan<Noun, Value, Key> {
   /** `acl-rule`: questions are `mqtt-acl-rule-list`, ... */
-  readonly noun: string;
+  readonly noun: Noun;
   /** For sentences: `access rules`. */
   readonly plural: string;
   /** Of the list; one resource is below it, by `keyPath`: `/{name}`. */
@@ -39,45 +41,38 @@ export interface ResourcePlan<V extends object, K extends object> {
   readonly formerPath?: string;
   /** How the list is sorted, in words; without it by tenant and name. */
   readonly order?: string;
-  readonly value: Readonly<Record<keyof V, z.ZodType>>;
-  readonly key: Readonly<Record<keyof K, z.ZodType>>;
+  readonly value: Value;
+  readonly key: Key;
 }
 
-const expected = z.int().min(0).nullable().default(null).describe('Fail unless the object has this revision; 0: fail if it exists');
-
-/** What is asked about one kind. V and K are what the forms of the plan say. */
-export function resourceQuestions<V extends object, K extends object>(plan: ResourcePlan<V, K>): ResourceQuestions<V, K> {
+/** Defines the operations that list, write and delete one kind of resource. */
+export function resourceQuestions<Noun extends string, Value extends z.ZodRawShape, Key extends z.ZodRawShape>(
+  plan: ResourcePlan<Noun, Value, Key>,
+): ResourceQuestions<InferFields<Value>, InferFields<Key>, Noun, ChangeInput<Value>, ChangeInput<Key>>;
+export function resourceQuestions(plan: ResourcePlan<string, object, object>): ResourceQuestions<object, object> {
   const one = `${/^[aeiou]/.test(plan.plural) ? 'an' : 'a'} ${plan.plural.replace(/s$/, '')}`;
   const { noun, plural, path, keyPath, order = 'by tenant and name' } = plan;
   const at = (method: HttpPlace['method'], below: string): HttpPlace =>
     plan.formerPath === undefined ? { method, path: path + below } : { method, path: path + below, formerPath: plan.formerPath + below };
-  // The compiler does not follow a record of forms to the object they make; the test of the catalogue has an example of each kind.
-  const asksPut: z.ZodType<unknown> = z.strictObject({ ...plan.value, expected });
-  const asksDelete: z.ZodType<unknown> = z.strictObject({ ...plan.key, expected });
-  const row: z.ZodType<unknown> = z.looseObject({ ...plan.value, revision: z.int() });
   return {
     list: {
       name: `mqtt-${noun}-list`,
       summary: `Lists ${plural}, ${order}`,
-      asks: z.strictObject({
-        ...pageAsk,
-        tenant: z.string().max(255).default('').describe('Only this tenant'),
-        prefix: z.string().max(255).default('').describe('Only names with this prefix'),
-      }),
-      answers: pageOf(row as z.ZodType<Kept<V>>),
+      asks: listAsk,
+      answers: pageOf(openObject({ ...plan.value, revision: z.int() })),
       http: at('GET', ''),
     },
     put: {
       name: `mqtt-${noun}-put`,
       summary: `Creates or replaces ${one}`,
-      asks: asksPut as z.ZodType<V & Expecting>,
+      asks: z.strictObject({ ...plan.value, expected }),
       answers: DONE,
       http: at('PUT', keyPath),
     },
     delete: {
       name: `mqtt-${noun}-delete`,
       summary: `Deletes ${one}`,
-      asks: asksDelete as z.ZodType<K & Expecting>,
+      asks: z.strictObject({ ...plan.key, expected }),
       answers: DONE,
       http: at('DELETE', keyPath),
     },

@@ -1,96 +1,70 @@
 import { z } from 'zod';
 import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
-import type { AffectedClient, QueueImpact } from '../../broker/operator/ports.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
 import { USE_ACTION } from './clients.js';
-import type { AclRule } from './mqtt-access.js';
-import { type Question, tenantAsk } from './question.js';
+import { type AskOf, defineQuestion, openObject, silentField, tenantAsk } from './question.js';
 
 /* Previews of a change of access rules: which connected clients it would cut off. They change nothing. */
 
-export interface RuleDeleteTestAsk {
-  readonly name: string;
-  readonly tenant: string;
-  readonly limit: number;
-}
-
-/** The fields of a rule, flat so that they fit into a query string. */
-export interface RulePutTestAsk extends RuleDeleteTestAsk, Pick<AclRule, 'order' | 'permission' | 'filter' | 'retain'> {
-  readonly principalKind: AclRule['principal']['kind'];
-  readonly principal: string;
-  /** Separated by commas, as is `qos`. */
-  readonly actions: string;
-  readonly qos: string;
-}
-
-export interface Impact {
-  /** Connected clients that now do something that would be denied. */
-  readonly affected: number;
-  readonly byProtocol: Readonly<Record<string, number>>;
-  /** The first of them, with some of every protocol. */
-  readonly items: readonly AffectedClient[];
-  readonly queues: QueueImpact;
-}
-
-export interface RuleTestAnswer extends Impact {
-  /** All connected clients of the tenant. */
-  readonly connected: number;
-  /** Connected clients that have not yet published, subscribed, produced or fetched: the effect on them is unknown. */
-  readonly idle: number;
-  /** It would be the first rule about its kind of resource, so everything of that kind that no rule allows would be denied. */
-  readonly isFirst: boolean;
-  /** No rule about its kind of resource would be left, so that kind would be open again. */
-  readonly isLast: boolean;
-  /** For a first rule: a second rule that allows everything else, and the effect of both together. */
-  readonly rest: (Impact & { readonly rule: AclRule; readonly widensAccess: boolean }) | null;
-  readonly silent: readonly number[];
-}
-
 const impact = {
-  affected: z.int(),
+  affected: z.int().describe('Connected clients that now do something that would be denied'),
   byProtocol: z.record(z.string(), z.int()),
-  queues: z
-    .looseObject({
-      affected: z.int(),
-      items: z.array(z.looseObject({ queue: z.string(), filter: z.string(), users: z.array(z.string()) })),
-    })
-    .default({ affected: 0, items: [] }),
-  items: z.array(
-    z.looseObject({
-      clientId: z.string(),
-      protocol: z.string(),
-      tenant: z.string(),
-      user: z.string(),
-      address: z.string(),
-      losses: z.array(z.looseObject({ action: USE_ACTION, name: z.string(), isPartial: z.boolean() })),
-    }),
-  ),
-};
-
-const ANSWER: z.ZodType<RuleTestAnswer> = z.looseObject({
-  ...impact,
-  connected: z.int(),
-  idle: z.int(),
-  isFirst: z.boolean(),
-  isLast: z.boolean(),
-  rest: z
-    .looseObject({
-      ...impact,
-      rule: z.looseObject({
+  queues: openObject({
+    affected: z.int(),
+    items: z
+      .array(openObject({ queue: z.string(), filter: z.string(), users: z.array(z.string()) }))
+      .describe('The first affected queues, each with a filter that it would lose wholly or in part, and the users who declared it'),
+  }).default({ affected: 0, items: [] }),
+  items: z
+    .array(
+      openObject({
+        clientId: z.string(),
+        protocol: z.string(),
         tenant: z.string(),
-        name: z.string(),
-        order: z.int(),
-        permission: z.literal('allow'),
-        principal: z.looseObject({ kind: z.literal('any'), value: z.string() }),
-        actions: z.array(z.enum(ACCESS_ACTION_WORDS)),
-        filter: z.string(),
-        qos: z.array(z.int()),
-        retain: z.literal('any'),
+        user: z.string().describe('User of the oldest connection; empty if it is anonymous'),
+        address: z.string(),
+        losses: z
+          .array(
+            openObject({
+              action: USE_ACTION,
+              name: z.string().describe('The topic, topic filter, stream, consumer group or transactional id'),
+              isPartial: z.boolean().describe('The subscription stays, but messages of some of its topics are withheld'),
+            }),
+          )
+          .describe('The first few actions that would be denied'),
       }),
-      widensAccess: z.boolean().describe('The rule also gives Kafka clients streams that topic rules keep from them now'),
-    })
-    .nullable(),
-  silent: z.array(z.int()),
+    )
+    .describe('The first affected clients, including some of every protocol'),
+};
+export type Impact = InferFields<typeof impact>;
+
+const ANSWER = openObject({
+  ...impact,
+  connected: z.int().describe('All connected clients of the tenant'),
+  idle: z.int().describe('Connected clients that have not yet written or read anything, so the effect on them is unknown'),
+  isFirst: z.boolean().describe('The rule would be the first for its kind of resource, so all that no rule allows would be denied'),
+  isLast: z.boolean().describe('No rule about its kind of resource would be left, so that kind would be open again'),
+  rest: openObject({
+    ...impact,
+    rule: openObject({
+      tenant: z.string(),
+      name: z.string(),
+      order: z.int().describe('Rules are evaluated by ascending order, then by name'),
+      permission: z.literal('allow'),
+      principal: openObject({ kind: z.literal('any'), value: z.string().describe('Empty for the kind `any`') }),
+      actions: z.array(z.enum(ACCESS_ACTION_WORDS)).describe('One or more actions, all for the same kind of resource'),
+      filter: z.string().describe('Topic filter, or pattern for the names of other resources'),
+      qos: z.array(z.int()).describe('QoS levels to which a topic rule applies; empty: all'),
+      retain: z.literal('any').describe('The rule applies to publishes with and without the retain flag'),
+    }),
+    widensAccess: z.boolean().describe('The rule also gives Kafka clients streams that topic rules keep from them now'),
+  })
+    .nullable()
+    .describe('For a first rule: a second rule that allows everything else, and the effect of both together'),
+  silent: silentField,
 });
+export type RuleTestAnswer = Infer<typeof ANSWER>;
+export type RestRule = NonNullable<RuleTestAnswer['rest']>['rule'];
 
 const ruleAsk = {
   name: z.string().min(1).max(255).describe('Name of the rule'),
@@ -98,7 +72,7 @@ const ruleAsk = {
   limit: z.int().min(1).max(100).default(10).describe('Maximum number of affected clients to name'),
 };
 
-export const RULE_PUT_TEST: Question<RulePutTestAsk, RuleTestAnswer> = {
+export const RULE_PUT_TEST = defineQuestion({
   name: 'acl-put-test',
   summary: 'Shows which connected clients a new or changed access rule would cut off, without saving it',
   asks: z.strictObject({
@@ -118,12 +92,15 @@ export const RULE_PUT_TEST: Question<RulePutTestAsk, RuleTestAnswer> = {
   }),
   answers: ANSWER,
   http: { method: 'GET', path: '/acl-rules/{name}/put-test' },
-};
+});
+/** The fields of a rule, flat so that they fit into a query string. */
+export type RulePutTestAsk = AskOf<typeof RULE_PUT_TEST>;
 
-export const RULE_DELETE_TEST: Question<RuleDeleteTestAsk, RuleTestAnswer> = {
+export const RULE_DELETE_TEST = defineQuestion({
   name: 'acl-delete-test',
   summary: 'Shows which connected clients would be cut off if an access rule were deleted, without deleting it',
   asks: z.strictObject(ruleAsk),
   answers: ANSWER,
   http: { method: 'GET', path: '/acl-rules/{name}/delete-test' },
-};
+});
+export type RuleDeleteTestAsk = AskOf<typeof RULE_DELETE_TEST>;

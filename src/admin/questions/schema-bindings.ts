@@ -1,21 +1,10 @@
 import { z } from 'zod';
-import { SCHEMA_ACTIONS, type SchemaAction } from '../../base/stream-intake.js';
-import { DONE, type Done, type Question, tenantAsk } from './question.js';
-
-export interface SchemaUnbindAsk {
-  readonly stream: string;
-  readonly tenant: string;
-}
-
-export interface SchemaBindAsk extends SchemaUnbindAsk {
-  readonly subject: string;
-  readonly message: string;
-  readonly action: SchemaAction;
-}
+import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
+import { DONE, defineQuestion, tenantAsk } from './question.js';
 
 const stream = z.string().min(1).max(249).describe('Name of the stream');
 
-export const SCHEMA_BIND: Question<SchemaBindAsk, Done> = {
+export const SCHEMA_BIND = defineQuestion({
   name: 'schema-bind',
   summary: 'Checks the new messages of a stream against a subject',
   asks: z.strictObject({
@@ -27,12 +16,12 @@ export const SCHEMA_BIND: Question<SchemaBindAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{stream}/schema' },
-};
+});
 
-export const SCHEMA_UNBIND: Question<SchemaUnbindAsk, Done> = {
+export const SCHEMA_UNBIND = defineQuestion({
   name: 'schema-unbind',
   summary: 'Stops checking the messages of a stream',
   asks: z.strictObject({ stream, tenant: tenantAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/streams/{stream}/schema' },
-};
+});

@@ -1,65 +1,31 @@
 import { z } from 'zod';
-import {
-  COMPATIBILITY_LEVELS,
-  type CompatibilityLevel,
-  REGISTRY_MODES,
-  type RegistryMode,
-  SCHEMA_TYPES,
-  type SchemaReference,
-  type SchemaType,
-} from '../../schemas/ports.js';
-import { DONE, type Done, type Page, type PageAsk, pageAsk, pageOf, type Question, tenantAsk } from './question.js';
+import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_TYPES } from '../../schemas/ports.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
+import { type AnswerOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantAsk } from './question.js';
 
 /* The schema registry for operators. Serializers use Confluent's API below /registry instead. */
 
-export interface SubjectKey {
-  readonly tenant: string;
-  readonly subject: string;
-}
-
-/** A subject with one of its versions, which is the latest one in a list. */
-export interface SchemaRow extends SubjectKey {
-  readonly type: SchemaType;
-  readonly version: number;
-  readonly id: number;
-  readonly versions: readonly number[];
-  readonly compatibility: CompatibilityLevel;
-  readonly mode: RegistryMode;
-  /** The streams that are bound to the subject. */
-  readonly streams: readonly string[];
-}
-
-export interface SchemaDetails extends SchemaRow {
-  readonly schema: string;
-  readonly references: readonly SchemaReference[];
-}
-
-export interface SchemaAsk extends SubjectKey {
-  readonly type: SchemaType;
-  readonly schema: string;
-  readonly references: readonly SchemaReference[];
-}
-
-export interface SchemaVersionAsk extends SubjectKey {
-  readonly version?: number | undefined;
-}
-
-export interface SchemaConfigureAsk extends SubjectKey {
-  readonly compatibility?: CompatibilityLevel | 'inherit' | undefined;
-  readonly mode?: RegistryMode | 'inherit' | undefined;
-}
-
 const subject = z.string().min(1).max(255).describe('Name of the subject');
 const key = { tenant: tenantAsk, subject };
+export type SubjectKey = InferFields<typeof key>;
 const version = z.int().min(1).optional();
-const references = z.array(z.object({ name: z.string().min(1), subject, version: z.int().min(-1) })).max(100);
+const references = z
+  .array(
+    z.object({
+      name: z.string().min(1).describe('Name used in the schema: a Protobuf import, an Avro type or a `$ref`'),
+      subject,
+      version: z.int().min(-1),
+    }),
+  )
+  .max(100);
 const schemaAsk = z.strictObject({
   ...key,
   type: z.enum(SCHEMA_TYPES).describe('Format of the schema'),
   schema: z.string().min(1).describe('Text of the schema; for Protobuf also a file descriptor in base64'),
   references: references.default([]).describe('Registered schemas that it uses; version -1 is the latest one'),
 });
-const row = z.looseObject({
+export type SchemaAsk = Infer<typeof schemaAsk>;
+const row = openObject({
   tenant: z.string(),
   subject: z.string(),
   type: z.enum(SCHEMA_TYPES),
@@ -68,10 +34,12 @@ const row = z.looseObject({
   versions: z.array(z.int()),
   compatibility: z.enum(COMPATIBILITY_LEVELS),
   mode: z.enum(REGISTRY_MODES),
-  streams: z.array(z.string()),
+  streams: z.array(z.string()).describe('The streams that are bound to the subject'),
 });
+/** A subject with one of its versions, which is the latest one in a list. */
+export type SchemaRow = Infer<typeof row>;
 
-export const SCHEMA_LIST: Question<PageAsk & { readonly tenant: string; readonly prefix: string }, Page<SchemaRow>> = {
+export const SCHEMA_LIST = defineQuestion({
   name: 'schema-list',
   summary: 'Lists the subjects of the schema registry with their latest versions',
   asks: z.strictObject({
@@ -81,33 +49,34 @@ export const SCHEMA_LIST: Question<PageAsk & { readonly tenant: string; readonly
   }),
   answers: pageOf(row),
   http: { method: 'GET', path: '/schemas' },
-};
+});
 
-export const SCHEMA_SHOW: Question<SchemaVersionAsk, SchemaDetails> = {
+export const SCHEMA_SHOW = defineQuestion({
   name: 'schema-show',
   summary: 'Shows one version of a subject',
   asks: z.strictObject({ ...key, version: version.describe('Version to show instead of the latest one') }),
   answers: row.extend({ schema: z.string(), references }),
   http: { method: 'GET', path: '/schemas/{subject}' },
-};
+});
+export type SchemaDetails = AnswerOf<typeof SCHEMA_SHOW>;
 
-export const SCHEMA_REGISTER: Question<SchemaAsk, Done & { readonly id: number; readonly version: number }> = {
+export const SCHEMA_REGISTER = defineQuestion({
   name: 'schema-register',
   summary: 'Registers a schema as the next version of a subject',
   asks: schemaAsk,
-  answers: z.looseObject({ text: z.string(), id: z.int(), version: z.int() }),
+  answers: openObject({ text: z.string(), id: z.int(), version: z.int() }),
   http: { method: 'POST', path: '/schemas/{subject}' },
-};
+});
 
-export const SCHEMA_TEST: Question<SchemaAsk, { readonly isCompatible: boolean; readonly reasons: readonly string[] }> = {
+export const SCHEMA_TEST = defineQuestion({
   name: 'schema-test',
   summary: 'Tests whether a schema is compatible with a subject, without registering it',
   asks: schemaAsk,
-  answers: z.looseObject({ isCompatible: z.boolean(), reasons: z.array(z.string()) }),
+  answers: openObject({ isCompatible: z.boolean(), reasons: z.array(z.string()) }),
   http: { method: 'POST', path: '/schemas/{subject}/test' },
-};
+});
 
-export const SCHEMA_CONFIGURE: Question<SchemaConfigureAsk, Done> = {
+export const SCHEMA_CONFIGURE = defineQuestion({
   name: 'schema-configure',
   summary: 'Sets the compatibility level or the mode of a subject or a tenant',
   asks: z.strictObject({
@@ -124,9 +93,9 @@ export const SCHEMA_CONFIGURE: Question<SchemaConfigureAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/schema-config' },
-};
+});
 
-export const SCHEMA_DELETE: Question<SchemaVersionAsk & { readonly permanent: boolean }, Done> = {
+export const SCHEMA_DELETE = defineQuestion({
   name: 'schema-delete',
   summary: 'Deletes a subject or one of its versions',
   asks: z.strictObject({
@@ -136,4 +105,4 @@ export const SCHEMA_DELETE: Question<SchemaVersionAsk & { readonly permanent: bo
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/schemas/{subject}' },
-};
+});

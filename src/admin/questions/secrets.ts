@@ -1,57 +1,45 @@
 import { z } from 'zod';
-import type { ConnectorDefinition, ConnectorName } from '../../connectors/control/ports.js';
-import type { EncryptionStatus } from '../../metadata/ports.js';
 import { SECRET_NAME } from '../../settings/connector-names.js';
-import { CONFINED_ASK, NAME_ASK, ORIGIN, TENANT_LIST_ASK, type TenantListAsk } from './connector-forms.js';
-import { DONE, type Done, type Page, pageOf, type Question, tenantAsk } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { CONFINED_ASK, NAME_ASK, ORIGIN, TENANT_LIST_ASK } from './connector-forms.js';
+import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
 
 /* The secrets of connectors. They can be written, but never read. */
 
-export interface SecretRow extends ConnectorName, Pick<ConnectorDefinition, 'origin'> {
-  /** The only server that may get it. It is empty until the secret is first used. */
-  readonly endpoint: string;
-  /** The connector with which it is deleted. It is empty if there is none. */
-  readonly owner: string;
-  readonly usedBy: readonly string[];
-}
+const secretRow = openObject({
+  tenant: z.string(),
+  name: z.string(),
+  endpoint: z.string().describe('The only server that may receive the secret; empty until the secret is first used'),
+  owner: z.string().describe('Connector whose deletion also deletes the secret; empty if there is none'),
+  origin: ORIGIN,
+  usedBy: z.array(z.string()),
+});
+export type SecretRow = Infer<typeof secretRow>;
 
-export interface SecretAsk extends ConnectorName {
-  readonly value: string;
-  readonly url: string;
-  readonly isConfined: boolean;
-}
-
-export const SECRET_LIST: Question<TenantListAsk, Page<SecretRow>> = {
+export const SECRET_LIST = defineQuestion({
   name: 'secret-list',
   summary: 'Lists the names of secrets with the connectors that use them',
   asks: TENANT_LIST_ASK,
-  answers: pageOf(
-    z.looseObject({
-      tenant: z.string(),
-      name: z.string(),
-      endpoint: z.string(),
-      owner: z.string(),
-      origin: ORIGIN,
-      usedBy: z.array(z.string()),
-    }),
-  ),
+  answers: pageOf(secretRow),
   http: { method: 'GET', path: '/secrets' },
-};
+});
 
-export const SECRET_STATUS: Question<object, EncryptionStatus> = {
+export const SECRET_STATUS = defineQuestion({
   name: 'secret-status',
   summary: 'Shows with which keys the stored secrets are encrypted, and which nodes lack a key',
   asks: z.strictObject({}),
-  answers: z.looseObject({
-    keyId: z.string().nullable(),
+  answers: openObject({
+    keyId: z.string().nullable().describe('Key with which this node encrypts; null if it does not encrypt'),
     plainSecrets: z.number(),
-    keys: z.array(z.looseObject({ id: z.string(), secrets: z.number(), missingOn: z.array(z.string()) })),
-    fault: z.string().nullable(),
+    keys: z
+      .array(openObject({ id: z.string(), secrets: z.number(), missingOn: z.array(z.string()) }))
+      .describe('Keys that a node has or a secret needs; `missingOn` names the nodes that lack the key'),
+    fault: z.string().nullable().describe('Why this node cannot decrypt all secrets, or cannot encrypt although it has a key'),
   }),
   http: { method: 'GET', path: '/encryption' },
-};
+});
 
-export const SECRET_SET: Question<SecretAsk, Done> = {
+export const SECRET_SET = defineQuestion({
   name: 'secret-set',
   summary: 'Creates or replaces a secret',
   asks: z.strictObject({
@@ -63,12 +51,13 @@ export const SECRET_SET: Question<SecretAsk, Done> = {
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/secrets/{name}' },
-};
+});
+export type SecretAsk = AskOf<typeof SECRET_SET>;
 
-export const SECRET_DELETE: Question<ConnectorName, Done> = {
+export const SECRET_DELETE = defineQuestion({
   name: 'secret-delete',
   summary: 'Deletes a secret that no connector uses',
   asks: z.strictObject(NAME_ASK),
   answers: DONE,
   http: { method: 'DELETE', path: '/secrets/{name}' },
-};
+});

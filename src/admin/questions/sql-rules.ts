@@ -1,95 +1,66 @@
 import { z } from 'zod';
-import type { ConnectorDefinition, ConnectorName, InputFindings } from '../../connectors/control/ports.js';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
-import {
-  type Advice,
-  EXCERPT,
-  FINDINGS,
-  NAME_ASK,
-  ORIGIN,
-  type RecordExcerpt,
-  TENANT_LIST_ASK,
-  type TenantListAsk,
-} from './connector-forms.js';
-import { DONE, type Done, type Page, pageOf, type Question, tenantAsk } from './question.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
+import { EXCERPT, FINDINGS, NAME_ASK, ORIGIN, TENANT_LIST_ASK } from './connector-forms.js';
+import { type AnswerOf, type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
 
 /* Named rules in SQL, which sinks use, and their dry run. */
 
-export interface RuleAsk extends ConnectorName {
-  readonly sql: string;
-}
-
-export interface RuleRow extends RuleAsk, Pick<ConnectorDefinition, 'origin'> {
-  /** The names of the sinks that use it. */
-  readonly usedBy: readonly string[];
-}
-
-export interface RuleFindings extends InputFindings {
-  readonly advice: readonly Advice[];
-}
-
-/** It has one of `sql`, `name` and `sink`. With a `topic` it runs on a sample message, and otherwise on stored records. */
-export interface DryRunAsk extends RuleAsk {
-  readonly sink: string;
-  readonly last: number;
-  readonly topic: string;
-  readonly payload: string;
-  readonly encoding: 'text' | 'base64';
-  readonly clientId: string;
-  readonly user: string;
-}
-
-export interface DryRunAnswer extends RuleFindings {
-  /** Each row is the text of a JSON object, so that 64-bit integers stay exact. */
-  readonly results: readonly (RecordExcerpt & { readonly rows: readonly string[]; readonly fault: string | null })[];
-}
-
 const SQL = z.string().max(49_152);
-const ROW = z.looseObject({ tenant: z.string(), name: z.string(), sql: z.string(), origin: ORIGIN, usedBy: z.array(z.string()) });
+const ROW = openObject({
+  tenant: z.string(),
+  name: z.string(),
+  sql: z.string(),
+  origin: ORIGIN,
+  usedBy: z.array(z.string()).describe('Names of the sinks that use the rule'),
+});
+export type RuleRow = Infer<typeof ROW>;
 const SAVING = {
   asks: z.strictObject({ tenant: tenantAsk, name: CONNECTOR_NAME.describe('Name'), sql: SQL.min(1).describe('The rule in SQL') }),
-  answers: z.looseObject({ ...FINDINGS, text: z.string() }),
+  answers: openObject({ ...FINDINGS, text: z.string() }),
 };
 
-export const RULE_LIST: Question<TenantListAsk, Page<RuleRow>> = {
+export const RULE_LIST = defineQuestion({
   name: 'rule-list',
   summary: 'Lists SQL rules with the sinks that use them',
   asks: TENANT_LIST_ASK,
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/rules' },
-};
+});
 
-export const RULE_SHOW: Question<ConnectorName, RuleRow> = {
+export const RULE_SHOW = defineQuestion({
   name: 'rule-show',
   summary: 'Shows an SQL rule',
   asks: z.strictObject(NAME_ASK),
   answers: ROW,
   http: { method: 'GET', path: '/rules/{name}' },
-};
+});
 
-export const RULE_CREATE: Question<RuleAsk, RuleFindings & Done> = {
+export const RULE_CREATE = defineQuestion({
   name: 'rule-create',
   summary: 'Creates an SQL rule that sinks can use',
   ...SAVING,
   http: { method: 'POST', path: '/rules' },
-};
+});
+export type RuleAsk = AskOf<typeof RULE_CREATE>;
+export type RuleFindings = InferFields<typeof FINDINGS>;
 
-export const RULE_UPDATE: Question<RuleAsk, RuleFindings & Done> = {
+export const RULE_UPDATE = defineQuestion({
   name: 'rule-update',
   summary: 'Changes an SQL rule for all sinks that use it',
   ...SAVING,
   http: { method: 'PUT', path: '/rules/{name}' },
-};
+});
 
-export const RULE_DELETE: Question<ConnectorName, Done> = {
+export const RULE_DELETE = defineQuestion({
   name: 'rule-delete',
   summary: 'Deletes an SQL rule that no sink uses',
   asks: z.strictObject(NAME_ASK),
   answers: DONE,
   http: { method: 'DELETE', path: '/rules/{name}' },
-};
+});
 
-export const RULE_TEST: Question<DryRunAsk, DryRunAnswer> = {
+export const RULE_TEST = defineQuestion({
   name: 'rule-test',
   summary: 'Shows the rows that a rule would write for stored records or a sample message',
   asks: z.strictObject({
@@ -104,9 +75,14 @@ export const RULE_TEST: Question<DryRunAsk, DryRunAnswer> = {
     clientId: z.string().max(1024).default('').describe('Client identifier of the sample'),
     user: z.string().max(1024).default('').describe('User name of the sample'),
   }),
-  answers: z.looseObject({
+  answers: openObject({
     ...FINDINGS,
-    results: z.array(z.looseObject({ ...EXCERPT, rows: z.array(z.string()), fault: z.string().nullable() })),
+    results: z
+      .array(openObject({ ...EXCERPT, rows: z.array(z.string()), fault: z.string().nullable() }))
+      .describe('The result for each record; rows are JSON texts, so that 64-bit integers stay exact'),
   }),
   http: { method: 'POST', path: '/rule-test' },
-};
+});
+/** It has one of `sql`, `name` and `sink`. With a `topic` it runs on a sample message, and otherwise on stored records. */
+export type DryRunAsk = AskOf<typeof RULE_TEST>;
+export type DryRunAnswer = AnswerOf<typeof RULE_TEST>;

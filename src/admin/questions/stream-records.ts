@@ -1,6 +1,17 @@
 import { z } from 'zod';
-import { PAYLOAD, type Payload } from './mqtt-retained.js';
-import { type Done, PAGE_DEFAULT, PAGE_MAX, type Question, tenantAsk } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { PAYLOAD } from './mqtt-retained.js';
+import {
+  type AnswerOf,
+  type AskOf,
+  defineQuestion,
+  openObject,
+  PAGE_DEFAULT,
+  PAGE_MAX,
+  type Silence,
+  silentField,
+  tenantAsk,
+} from './question.js';
 
 /*
   Records of a stream. Every answer says where to go on in both directions:
@@ -11,61 +22,28 @@ import { type Done, PAGE_DEFAULT, PAGE_MAX, type Question, tenantAsk } from './q
     before=<previous>               what is before it
 */
 
-/** Text where the bytes are UTF-8. */
-export type RecordText = string | { readonly base64: string };
-export type RecordPayload = { readonly text: string } | { readonly base64: string };
-
-export interface RecordRow {
-  readonly partition: number;
-  readonly offset: number;
-  readonly timestampMs: number;
-  /** As MQTT clients get it. Null: they do not. */
-  readonly topic: string | null;
-  readonly key: RecordText | null;
-  readonly headers: readonly (readonly [name: string, value: RecordText | null])[];
-  /** Null: it has none, which deletes its key where a stream is compacted. */
-  readonly payload: RecordPayload | null;
-  /** Of the payload, whole. */
-  readonly bytes: number;
-  /** The payload has more than 64 kB, or key or headers have: the rest is left out. */
-  readonly isCut: boolean;
-}
-
-export interface RecordsAsk {
-  readonly name: string;
-  readonly tenant: string;
-  /** Null: all. */
-  readonly partition: number | null;
-  readonly from: string;
-  /** Empty: any. */
-  readonly key: string;
-  readonly search: string;
-  readonly limit: number;
-  readonly after: string;
-  readonly before: string;
-}
-
-export interface RecordPage {
-  /** By time. An answer has fewer than were asked for, or none, when it took too long or is long enough: `next` goes on. */
-  readonly items: readonly RecordRow[];
-  /** Never null: more may come. */
-  readonly next: string;
-  /** Null: there is nothing before these. */
-  readonly previous: string | null;
-  /** Records that were looked at. */
-  readonly scanned: number;
-  /** There is nothing behind these by now. */
-  readonly isEnd: boolean;
-  /** Partitions with records that cannot be read: they are passed over. */
-  readonly damaged: readonly number[];
-  readonly silent: readonly number[];
-  readonly silentNames?: readonly string[] | undefined;
-}
-
 const place = z.string().max(20_000).default('');
-const recordText: z.ZodType<RecordText> = z.union([z.string(), z.strictObject({ base64: z.string() })]);
+const recordText = z.union([z.string(), z.strictObject({ base64: z.string() })]);
+/** Text where the bytes are UTF-8. */
+export type RecordText = Infer<typeof recordText>;
 
-export const STREAM_RECORDS: Question<RecordsAsk, RecordPage> = {
+const recordRow = openObject({
+  partition: z.int(),
+  offset: z.int(),
+  timestampMs: z.number(),
+  topic: z.string().nullable().describe('Topic under which MQTT clients receive the record; null if they do not'),
+  key: recordText.nullable(),
+  headers: z.array(z.tuple([z.string(), recordText.nullable()])),
+  payload: z
+    .union([z.strictObject({ text: z.string() }), z.strictObject({ base64: z.string() })])
+    .nullable()
+    .describe('Value of the record; null for a tombstone, which deletes its key in a compacted stream'),
+  bytes: z.int().describe('Size of the whole payload'),
+  isCut: z.boolean().describe('The payload, key or headers exceed 64 kB and were truncated'),
+});
+export type RecordRow = Infer<typeof recordRow>;
+
+export const STREAM_RECORDS = defineQuestion({
   name: 'stream-record-list',
   summary: 'Reads the records of a stream by time, offset or key, or searches them for a text',
   asks: z.strictObject({
@@ -83,36 +61,22 @@ export const STREAM_RECORDS: Question<RecordsAsk, RecordPage> = {
     after: place.describe('The `next` of an earlier response, to read newer records'),
     before: place.describe('The `previous` of an earlier response, to read older records'),
   }),
-  answers: z.looseObject({
-    items: z.array(
-      z.looseObject({
-        ...{ partition: z.int(), offset: z.int(), timestampMs: z.number(), topic: z.string().nullable(), key: recordText.nullable() },
-        headers: z.array(z.tuple([z.string(), recordText.nullable()])),
-        payload: z.union([z.strictObject({ text: z.string() }), z.strictObject({ base64: z.string() })]).nullable(),
-        ...{ bytes: z.int(), isCut: z.boolean() },
-      }),
-    ),
-    ...{ next: z.string(), previous: z.string().nullable(), scanned: z.int(), isEnd: z.boolean() },
-    ...{ damaged: z.array(z.int()), silent: z.array(z.int()) },
+  answers: openObject({
+    items: z.array(recordRow).describe('Records by time. A limit on time or size may leave the page short or empty; continue with `next`'),
+    next: z.string().describe('The `after` value for newer records; never null, because more may arrive'),
+    previous: z.string().nullable().describe('The `before` value for older records; null if there are none'),
+    scanned: z.int().describe('Number of records that were examined'),
+    isEnd: z.boolean().describe('There are no newer records at present'),
+    damaged: z.array(z.int()).describe('Partitions in which unreadable records were skipped'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/streams/{name}/records' },
-};
+});
+export type RecordPayload = NonNullable<RecordRow['payload']>;
+export type RecordsAsk = AskOf<typeof STREAM_RECORDS>;
+export type RecordPage = AnswerOf<typeof STREAM_RECORDS> & Silence;
 
-export interface ProduceAsk {
-  readonly name: string;
-  readonly tenant: string;
-  readonly key: Payload | null;
-  readonly payload: Payload | null;
-  readonly headers: readonly (readonly [name: string, value: Payload | null])[];
-  readonly partition: number | null;
-}
-
-export interface Produced extends Done {
-  readonly partition: number;
-  readonly offset: number;
-}
-
-export const STREAM_PRODUCE: Question<ProduceAsk, Produced> = {
+export const STREAM_PRODUCE = defineQuestion({
   name: 'stream-produce',
   summary: 'Produces one record to a stream, and responds when it is durable',
   asks: z.strictObject({
@@ -127,6 +91,8 @@ export const STREAM_PRODUCE: Question<ProduceAsk, Produced> = {
       .describe('Headers, as pairs of name and value'),
     partition: z.int().min(0).nullable().default(null).describe('Partition; by default the key chooses it, as in Kafka (murmur2)'),
   }),
-  answers: z.looseObject({ text: z.string(), partition: z.int(), offset: z.int() }),
+  answers: openObject({ text: z.string(), partition: z.int(), offset: z.int() }),
   http: { method: 'POST', path: '/streams/{name}/records' },
-};
+});
+export type ProduceAsk = AskOf<typeof STREAM_PRODUCE>;
+export type Produced = AnswerOf<typeof STREAM_PRODUCE>;

@@ -2,50 +2,48 @@ import { z } from 'zod';
 import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import { isScale } from '../../settings/as-meant.js';
 import { bareNumberIn, judgeBareNumber } from '../../settings/bare-numbers.js';
+import type { Infer, InferFields } from '../../settings/infer.js';
 import { STREAM_FIELDS, type StreamChanges, type StreamSettings, withoutDefault } from '../../settings/journal-schema.js';
 import {
-  type CountedPage,
+  type AnswerOf,
+  type AskOf,
   countedPageOf,
   DONE,
-  type Done,
+  defineQuestion,
   nodeField,
-  type OnNode,
-  type PageAsk,
+  openObject,
   pageAsk,
-  type Question,
+  silentField,
   tenantAsk,
 } from './question.js';
-import { TRANSACTION_ROW, type TransactionRow } from './transactions.js';
+import { TRANSACTION_ROW } from './transactions.js';
 
 /* Streams: what they are like, and how much is in them. What is in their records is asked in stream-records.ts. */
 
 /** By the names of the settings; durations in milliseconds, sizes in bytes. */
 export type StreamRowSettings = Omit<StreamSettings, 'name' | 'partitions' | 'storage' | 'filters'>;
 
-export interface StreamRow {
-  readonly name: string;
-  readonly tenant: string;
-  readonly partitions: number;
-  readonly storage: 'lmdb' | 'memory';
-  readonly records: number;
-  readonly bytes: number;
-  /** Topic filters whose messages go to it. */
-  readonly filters: readonly string[];
-  /** Protocols whose clients can read it here. */
-  readonly readers: readonly string[];
-  readonly origin: 'system' | 'settings' | 'command';
-  readonly settings: StreamRowSettings;
-}
-
 const { name, partitions, storage, filters, ...others } = STREAM_FIELDS;
 
 const row = {
-  ...{ name: z.string(), tenant: z.string(), partitions: z.int(), storage: z.enum(['lmdb', 'memory']) },
-  ...{ records: z.int(), bytes: z.int(), filters: z.array(z.string()), readers: z.array(z.string()) },
+  name: z.string(),
+  tenant: z.string(),
+  partitions: z.int(),
+  storage: z.enum(['lmdb', 'memory']),
+  records: z.int(),
+  bytes: z.int(),
+  filters: z.array(z.string()).describe('Topic filters whose messages go to the stream'),
+  readers: z.array(z.string()).describe('Protocols whose clients can read the stream on this broker'),
   origin: z.enum(['system', 'settings', 'command']),
-  settings: z.looseObject({
-    ...{ key: z.string(), flush: z.enum(['commit', 'interval', 'none']), compact: z.boolean(), qos0: z.boolean() },
-    ...{ retention_time: z.int(), retention_bytes: z.int(), retention_records: z.int(), tombstone_time: z.int() },
+  settings: openObject({
+    key: z.string(),
+    flush: z.enum(['commit', 'interval', 'none']),
+    compact: z.boolean(),
+    qos0: z.boolean(),
+    retention_time: z.int(),
+    retention_bytes: z.int(),
+    retention_records: z.int(),
+    tombstone_time: z.int(),
     tier: z.enum(['off', 'behind', 'direct']),
     local_retention_time: z.int(),
     local_retention_bytes: z.int(),
@@ -55,37 +53,24 @@ const row = {
     schema_action: z.enum(SCHEMA_ACTIONS).default('divert'),
   }),
 };
+export type StreamRow = InferFields<typeof row>;
 
-export interface StreamListAsk extends PageAsk {
-  /** Empty: anything. */
-  readonly match: string;
-  readonly tenant: string;
-  readonly sort: StreamSort;
-  readonly activity: boolean;
-}
-
-export type StreamSort = 'name' | 'bytes' | 'records' | 'rate';
-
-export interface StreamActivity {
-  /** Records appended per second, over the last few seconds; null if a shard did not answer. */
-  readonly recordsRate: number | null;
-  /** The three consumer groups with the highest lag in this stream. */
-  readonly groups: readonly { readonly group: string; readonly lag: number }[];
-  readonly groupCount: number;
-}
-
-export interface StreamListRow extends StreamRow {
-  /** Null unless it was asked for. */
-  readonly activity: StreamActivity | null;
-}
-
-const activity: z.ZodType<StreamActivity> = z.looseObject({
-  recordsRate: z.number().nullable(),
-  groups: z.array(z.looseObject({ group: z.string(), lag: z.int() })),
+const activity = openObject({
+  recordsRate: z.number().nullable().describe('Records appended per second, over the last few seconds; null if a shard did not answer'),
+  groups: z
+    .array(openObject({ group: z.string(), lag: z.int() }))
+    .describe('The three consumer groups with the highest lag in this stream'),
   groupCount: z.int(),
 });
+export type StreamActivity = Infer<typeof activity>;
 
-export const STREAM_LIST: Question<StreamListAsk, CountedPage<StreamListRow>> = {
+const streamListRow = openObject({
+  ...row,
+  activity: activity.nullable().describe('Rate and consumer groups; null unless `activity` was requested'),
+});
+export type StreamListRow = Infer<typeof streamListRow>;
+
+export const STREAM_LIST = defineQuestion({
   name: 'stream-list',
   summary: 'Lists streams with their size and settings',
   asks: z.strictObject({
@@ -95,95 +80,81 @@ export const STREAM_LIST: Question<StreamListAsk, CountedPage<StreamListRow>> = 
     sort: z.enum(['name', 'bytes', 'records', 'rate']).default('name').describe('name: by tenant and name; the others: highest first'),
     activity: z.boolean().default(false).describe('Also measure the rate of each stream and list its consumer groups'),
   }),
-  answers: countedPageOf(z.looseObject({ ...row, activity: activity.nullable() })),
+  answers: countedPageOf(streamListRow),
   http: { method: 'GET', path: '/streams' },
-};
-
-export interface StreamAsk {
-  readonly name: string;
-  readonly tenant: string;
-}
+});
+export type StreamListAsk = AskOf<typeof STREAM_LIST>;
 
 const streamAsk = { name: z.string().min(1).max(249).describe('Name of the stream'), tenant: tenantAsk };
 
-export interface StreamPartitionRow extends OnNode {
-  readonly partition: number;
-  /** Offsets from `start` to before `end` can be read. */
-  readonly start: number;
-  readonly end: number;
-  readonly records: number;
-  readonly bytes: number;
-  readonly shard: number;
-}
+const streamPartitionRow = openObject({
+  partition: z.int(),
+  start: z.int().describe('First offset that can be read'),
+  end: z.int().describe('Offset after the last record'),
+  records: z.int(),
+  bytes: z.int(),
+  shard: z.int(),
+  node: nodeField,
+});
 
-export interface StreamPage extends StreamRow {
-  /** The first 1,000. */
-  readonly partitionRows: readonly StreamPartitionRow[];
-  /** The ten oldest open transactions with records in the stream. */
-  readonly transactions: readonly TransactionRow[];
-  readonly silent: readonly number[];
-}
-
-export const STREAM_SHOW: Question<StreamAsk, StreamPage> = {
+export const STREAM_SHOW = defineQuestion({
   name: 'stream-show',
   summary: 'Shows a stream with the offsets of its partitions and its open transactions',
   asks: z.strictObject(streamAsk),
-  answers: z.looseObject({
+  answers: openObject({
     ...row,
-    partitionRows: z.array(
-      z.looseObject({
-        partition: z.int(),
-        start: z.int(),
-        end: z.int(),
-        records: z.int(),
-        bytes: z.int(),
-        shard: z.int(),
-        node: nodeField,
-      }),
-    ),
-    transactions: z.array(TRANSACTION_ROW),
-    silent: z.array(z.int()),
+    partitionRows: z.array(streamPartitionRow).describe('The first 1,000 partitions'),
+    transactions: z.array(TRANSACTION_ROW).describe('The ten oldest open transactions with records in the stream'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/streams/{name}' },
-};
+});
+export type StreamAsk = AskOf<typeof STREAM_SHOW>;
+export type StreamPage = AnswerOf<typeof STREAM_SHOW>;
+
+type StreamInput = z.input<z.ZodObject<typeof STREAM_FIELDS & { tenant: typeof tenantAsk }>>;
 
 /** As `[[streams]]` of the settings has them. The compiler does not follow a record of forms to the object that they make. */
 const createAsk: z.ZodType<unknown> = z.strictObject({
-  ...{ name, tenant: tenantAsk, partitions, storage, filters },
+  name,
+  tenant: tenantAsk,
+  partitions,
+  storage,
+  filters,
   ...formsOf(others, (field) => (field === others.retention_bytes ? z.optional(withoutDefault(field)) : field)),
 });
 
 /** The default of `retention_bytes` depends on the tier. */
 export type StreamCreateAsk = Omit<StreamSettings, 'retention_bytes'> & Pick<StreamChanges, 'retention_bytes'> & StreamAsk;
 
-export const STREAM_CREATE: Question<StreamCreateAsk, Done> = {
+export const STREAM_CREATE = defineQuestion({
   name: 'stream-create',
   summary: 'Creates a stream and binds MQTT topic filters to it',
-  asks: createAsk as z.ZodType<StreamCreateAsk>,
+  asks: createAsk as z.ZodType<StreamCreateAsk, StreamInput>,
   answers: DONE,
   http: { method: 'POST', path: '/streams' },
-};
+});
 
 const changeAsk: z.ZodType<unknown> = z.strictObject({
   ...streamAsk,
   ...formsOf({ partitions, filters, ...others }, (field) => z.optional(withoutDefault(field))),
 });
 
-export const STREAM_CHANGE: Question<StreamChanges & StreamAsk, Done> = {
+export const STREAM_CHANGE = defineQuestion({
   name: 'stream-change',
   summary: 'Changes the given settings of a stream and keeps the others',
-  asks: changeAsk as z.ZodType<StreamChanges & StreamAsk>,
+  asks: changeAsk as z.ZodType<StreamChanges & StreamAsk, Omit<StreamInput, 'storage'>>,
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{name}' },
-};
+});
 
-export const STREAM_DELETE: Question<StreamAsk, Done> = {
+export const STREAM_DELETE = defineQuestion({
   name: 'stream-delete',
   summary: 'Deletes a stream with all its records',
   asks: z.strictObject(streamAsk),
   answers: DONE,
   http: { method: 'DELETE', path: '/streams/{name}' },
-};
+});
 
 /** Fields as they are asked for. A number without a unit is refused where nobody can want it, as in the settings file: 30 as a retention would delete all. */
 function formsOf(fields: Readonly<Record<string, z.ZodType>>, formOf: (field: z.ZodType) => z.ZodType): Record<string, z.ZodType> {

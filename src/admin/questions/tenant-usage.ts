@@ -1,17 +1,8 @@
 import { z } from 'zod';
-import type { Tenant } from './mqtt-rules.js';
-import { type Page, pageAsk, pageOf, type Question } from './question.js';
-import type { Kept, ResourceListAsk } from './resources.js';
+import type { Infer } from '../../settings/infer.js';
+import { defineQuestion, openObject, pageAsk, pageOf } from './question.js';
 
-export interface TenantUsageRow extends Kept<Tenant> {
-  /**
-   * The current use of each quota. The rates are those at which the tenant's clients send. In a cluster it is the sum over all nodes,
-   * or the use on the busiest node if the tenant has a quota that holds for each node.
-   */
-  readonly usage: Tenant['quotas'];
-}
-
-const amounts: z.ZodType<Tenant['quotas']> = z.looseObject({
+const amounts = openObject({
   connections: z.int(),
   messagesPerSecond: z.number(),
   bytesPerSecond: z.number(),
@@ -22,7 +13,19 @@ const amounts: z.ZodType<Tenant['quotas']> = z.looseObject({
   streams: z.int(),
 });
 
-export const TENANT_USAGE_LIST: Question<ResourceListAsk, Page<TenantUsageRow>> = {
+const tenantUsageRow = openObject({
+  name: z.string(),
+  quotas: amounts,
+  usage: amounts.describe(
+    'Current use of each quota; rates count what clients send. In a cluster it is the sum over all nodes, or the use ' +
+      'on the busiest node for a quota that holds per node',
+  ),
+  comment: z.string(),
+  revision: z.int(),
+});
+export type TenantUsageRow = Infer<typeof tenantUsageRow>;
+
+export const TENANT_USAGE_LIST = defineQuestion({
   name: 'tenant-usage-list',
   summary: 'Lists tenants with their quotas and how much of each they use',
   asks: z.strictObject({
@@ -30,6 +33,6 @@ export const TENANT_USAGE_LIST: Question<ResourceListAsk, Page<TenantUsageRow>> 
     tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'),
     prefix: z.string().max(255).default('').describe('Only names with this prefix'),
   }),
-  answers: pageOf(z.looseObject({ name: z.string(), quotas: amounts, usage: amounts, comment: z.string(), revision: z.int() })),
+  answers: pageOf(tenantUsageRow),
   http: { method: 'GET', path: '/tenant-usage' },
-};
+});

@@ -1,35 +1,26 @@
 import { z } from 'zod';
-import type { TopicClient, TopicRates } from '../../broker/operator/ports.js';
-import { type CountedPage, type PageAsk, pageAsk, type Question, tenantAsk } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, defineQuestion, nextField, openObject, pageAsk, silentField, tenantAsk } from './question.js';
 
 /* The topics of all protocols, as one tree. The levels of MQTT topics are its branches, and each Kafka topic is a leaf at the top. */
 
+const rates = {
+  messagesRate: z.number(),
+  bytesRate: z.number(),
+  lastAtMs: z.number().describe('Time of the latest message; 0 if there was none recently'),
+};
+
+const topicTreeRow = openObject({
+  topic: z.string().describe('The name up to this level, such as `site/3`'),
+  ...rates,
+  isTopic: z.boolean().describe('Messages are published to exactly this name, not only to topics below it'),
+  hasChildren: z.boolean(),
+  isStream: z.boolean().describe('A stream, which is a Kafka topic, has this name'),
+});
 /** A topic, with all topics below it. */
-export interface TopicTreeRow extends TopicRates {
-  /** The name up to this level, such as `site/3`. */
-  readonly topic: string;
-  /** Messages go to this very name, not only to topics below it. */
-  readonly isTopic: boolean;
-  readonly hasChildren: boolean;
-  /** A stream, which is a Kafka topic, has this name. */
-  readonly isStream: boolean;
-}
+export type TopicTreeRow = Infer<typeof topicTreeRow>;
 
-export interface TopicTreeAsk extends PageAsk {
-  readonly tenant: string;
-  readonly prefix: string;
-  readonly match: string;
-  readonly sort: 'messagesRate' | 'bytesRate' | 'lastAtMs' | 'name';
-}
-
-export interface TopicTreePage extends CountedPage<TopicTreeRow> {
-  /** A shard has more than 10,000 rows on this level, and left out those with the lowest rates. */
-  readonly isCut: boolean;
-}
-
-const rates = { messagesRate: z.number(), bytesRate: z.number(), lastAtMs: z.number() };
-
-export const TOPIC_TREE: Question<TopicTreeAsk, TopicTreePage> = {
+export const TOPIC_TREE = defineQuestion({
   name: 'topic-list',
   summary: 'Lists one level of the topic tree by rate: Kafka topics, and MQTT topics that had a message in the last hour',
   asks: z.strictObject({
@@ -39,54 +30,43 @@ export const TOPIC_TREE: Question<TopicTreeAsk, TopicTreePage> = {
     match: z.string().max(65_535).default('').describe('Lists whole topics with this name instead of a level; * and ? are wildcards'),
     sort: z.enum(['messagesRate', 'bytesRate', 'lastAtMs', 'name']).default('messagesRate').describe('Sorts by this value, largest first'),
   }),
-  answers: z.looseObject({
-    items: z.array(z.looseObject({ topic: z.string(), ...rates, isTopic: z.boolean(), hasChildren: z.boolean(), isStream: z.boolean() })),
-    next: z.string().nullable(),
+  answers: openObject({
+    items: z.array(topicTreeRow),
+    next: nextField,
     total: z.int(),
-    isCut: z.boolean(),
-    silent: z.array(z.int()),
+    isCut: z.boolean().describe('A shard has more than 10,000 rows on this level, and left out those with the lowest rates'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/topics' },
-};
+});
+export type TopicTreeAsk = AskOf<typeof TOPIC_TREE>;
+export type TopicTreePage = AnswerOf<typeof TOPIC_TREE>;
 
-export interface TopicAsk {
-  readonly topic: string;
-  readonly tenant: string;
-}
+const clients = z.array(
+  openObject({
+    clientId: z.string(),
+    protocol: z.string(),
+    messagesRate: z.number().nullable().describe('Messages per second; null if the rate for this topic alone is unknown'),
+  }),
+);
 
-export interface TopicDetails extends TopicAsk, TopicRates {
-  /** The stream that stores its messages; null if the tenant has none. */
-  readonly stream: string | null;
-  /** The stream is named after the topic, so all its records belong to the topic. */
-  readonly isStream: boolean;
-  /** MQTT messages of QoS 0 are stored too, not only those of QoS 1 and 2. */
-  readonly storesQos0: boolean;
-  /** The records of its MQTT messages have the topic as their key. */
-  readonly keyIsTopic: boolean;
-  /** Connected clients that write to it; at most 50. */
-  readonly writers: readonly TopicClient[];
-  /** Connected clients that read its own stream by offset, as Kafka consumers do; at most 50. */
-  readonly readers: readonly TopicClient[];
-  readonly silent: readonly number[];
-}
-
-const clients = z.array(z.looseObject({ clientId: z.string(), protocol: z.string(), messagesRate: z.number().nullable() }));
-
-export const TOPIC_DETAILS: Question<TopicAsk, TopicDetails> = {
+export const TOPIC_DETAILS = defineQuestion({
   name: 'topic-show',
   summary: 'Shows an MQTT or Kafka topic: its rate, the stream that stores it, and the clients that write and read it',
   asks: z.strictObject({ topic: z.string().min(1).max(65_535).describe('Topic name, without wildcards'), tenant: tenantAsk }),
-  answers: z.looseObject({
+  answers: openObject({
     topic: z.string(),
     tenant: z.string(),
     ...rates,
-    stream: z.string().nullable(),
-    isStream: z.boolean(),
-    storesQos0: z.boolean(),
-    keyIsTopic: z.boolean(),
-    writers: clients,
-    readers: clients,
-    silent: z.array(z.int()),
+    stream: z.string().nullable().describe('Stream that stores the messages of the topic; null if the tenant has none'),
+    isStream: z.boolean().describe('The stream is named after the topic, so all its records belong to the topic'),
+    storesQos0: z.boolean().describe('MQTT messages of QoS 0 are stored too, not only those of QoS 1 and 2'),
+    keyIsTopic: z.boolean().describe('The records of its MQTT messages have the topic as their key'),
+    writers: clients.describe('Up to 50 connected clients that write to the topic'),
+    readers: clients.describe('Up to 50 connected clients that read the stream of the topic by offset, as Kafka consumers do'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/topics/{topic}' },
-};
+});
+export type TopicAsk = AskOf<typeof TOPIC_DETAILS>;
+export type TopicDetails = AnswerOf<typeof TOPIC_DETAILS>;

@@ -1,69 +1,38 @@
 import { z } from 'zod';
-import { type CountedPage, type PageAsk, pageAsk, type Question } from './question.js';
+import type { Infer } from '../../settings/infer.js';
+import { type AnswerOf, type AskOf, defineQuestion, nextField, openObject, pageAsk, silentField } from './question.js';
 
 /*
   Open Kafka transactions. Until a transaction ends, consumers with isolation.level=read_committed see nothing from its first record on, not
   even the records of other producers.
 */
 
-export interface TransactionPartition {
-  readonly stream: string;
-  readonly partition: number;
-  /** The offset of the transaction's first record. */
-  readonly firstOffset: number;
-  /** Records from that offset to the end of the partition. */
-  readonly heldRecords: number;
-}
-
-export interface TransactionRow {
-  readonly tenant: string;
-  /** Null if the coordinator does not know the transaction or did not answer. */
-  readonly transactionalId: string | null;
-  readonly producerId: number;
-  readonly epoch: number;
-  /** Ongoing, PrepareCommit or PrepareAbort; Unknown without the coordinator. */
-  readonly state: string;
-  /** Null if neither the coordinator nor a record tells when it began. */
-  readonly ageMs: number | null;
-  /** The broker aborts the transaction when it reaches this age. */
-  readonly timeoutMs: number | null;
-  /** The first 100 partitions in which it has records. */
-  readonly partitions: readonly TransactionPartition[];
-  readonly partitionCount: number;
-  readonly heldRecords: number;
-  /** The first 100 consumer groups that read one of these partitions and are not past the transaction's first record. */
-  readonly blockedGroups: readonly string[];
-  readonly blockedGroupCount: number;
-}
-
-export const TRANSACTION_ROW: z.ZodType<TransactionRow> = z.looseObject({
+export const TRANSACTION_ROW = openObject({
   tenant: z.string(),
-  transactionalId: z.string().nullable(),
+  transactionalId: z.string().nullable().describe('Null if the coordinator does not know the transaction or did not answer'),
   producerId: z.number(),
   epoch: z.int(),
-  state: z.string(),
-  ageMs: z.number().nullable(),
-  timeoutMs: z.number().nullable(),
-  partitions: z.array(z.looseObject({ stream: z.string(), partition: z.int(), firstOffset: z.int(), heldRecords: z.int() })),
+  state: z.string().describe('Ongoing, PrepareCommit or PrepareAbort; Unknown without the coordinator'),
+  ageMs: z.number().nullable().describe('Age of the transaction; null if neither the coordinator nor a record tells when it began'),
+  timeoutMs: z.number().nullable().describe('The broker aborts the transaction when it reaches this age'),
+  partitions: z
+    .array(
+      openObject({
+        stream: z.string(),
+        partition: z.int(),
+        firstOffset: z.int().describe("The offset of the transaction's first record"),
+        heldRecords: z.int().describe('Records from `firstOffset` to the end of the partition'),
+      }),
+    )
+    .describe('The first 100 partitions in which the transaction has records'),
   partitionCount: z.int(),
   heldRecords: z.int(),
-  blockedGroups: z.array(z.string()),
+  blockedGroups: z.array(z.string()).describe('The first 100 consumer groups that have not read past the start of the transaction'),
   blockedGroupCount: z.int(),
 });
+export type TransactionRow = Infer<typeof TRANSACTION_ROW>;
 
-export interface TransactionListAsk extends PageAsk {
-  readonly match: string;
-  readonly tenant: string;
-  readonly stream: string;
-  readonly group: string;
-}
-
-export interface TransactionPage extends CountedPage<TransactionRow> {
-  /** A shard has more transactions or consumer groups than one answer can hold, so some are missing. */
-  readonly isPartial: boolean;
-}
-
-export const TRANSACTION_LIST: Question<TransactionListAsk, TransactionPage> = {
+export const TRANSACTION_LIST = defineQuestion({
   name: 'transaction-list',
   summary: 'Lists open transactions, oldest first, with the consumer groups that they block',
   asks: z.strictObject({
@@ -73,12 +42,14 @@ export const TRANSACTION_LIST: Question<TransactionListAsk, TransactionPage> = {
     stream: z.string().max(249).default('').describe('Only transactions with records in this stream'),
     group: z.string().max(400).default('').describe('Only transactions that block this consumer group'),
   }),
-  answers: z.looseObject({
+  answers: openObject({
     items: z.array(TRANSACTION_ROW),
-    next: z.string().nullable(),
+    next: nextField,
     total: z.int(),
-    isPartial: z.boolean(),
-    silent: z.array(z.int()),
+    isPartial: z.boolean().describe('A shard has more transactions or consumer groups than one answer can hold, so some are missing'),
+    silent: silentField,
   }),
   http: { method: 'GET', path: '/transactions' },
-};
+});
+export type TransactionListAsk = AskOf<typeof TRANSACTION_LIST>;
+export type TransactionPage = AnswerOf<typeof TRANSACTION_LIST>;

@@ -86,7 +86,8 @@ export function definitionVerb(kind: Kind, action: Action): Verb {
       const ask = askOf(kind, name, flags);
       if (ask.sql && !(await isValidSql(call, ask.tenant, ask.sql))) return EXIT.failure;
       if (action === 'test') return await runTest(call, kind, ask);
-      const saved = await call.node.put(questions[action], { ...ask, shouldTest: flags.test !== false, isPaused: flags.paused });
+      const saving = { ...ask, shouldTest: flags.test !== false, isPaused: flags.paused };
+      const saved = await call.node.put(questions[action], saving);
       await call.terminal.out(call.form === 'json' ? json(saved) : lines(saved.text) + findingsText(saved));
       return EXIT.ok;
     },

@@ -35,7 +35,7 @@ import { TRANSACTION_ANSWERS, transactionsAbout } from './transaction-answers.js
 /** The first groups behind a place, with what they have committed, and where the page ends. @param only the keys of the groups that are wanted. */
 export async function readGroups(
   node: AskedNode,
-  { after, limit, match, tenant, state }: GroupListAsk,
+  { after, limit, match, tenant, state }: Omit<GroupListAsk, 'sort'>,
   only: readonly string[] | null = null,
 ): Promise<{ readonly groups: readonly GroupFacts[]; readonly next: string | null; readonly silent: readonly number[] }> {
   const [afterKey] = partsOf(after, 1);
@@ -50,7 +50,11 @@ export async function readGroups(
   return { groups, next: isCut && last !== undefined ? cursorOf(last.key) : null, silent };
 }
 
-async function listGroups(node: AskedNode, ask: GroupListAsk, only: readonly string[] | null = null): Promise<Page<GroupRow>> {
+async function listGroups(
+  node: AskedNode,
+  ask: Omit<GroupListAsk, 'sort'>,
+  only: readonly string[] | null = null,
+): Promise<Page<GroupRow>> {
   const { groups, next, silent } = await readGroups(node, ask, only);
   const places = groups.flatMap(({ committed }) => committed);
   const spans = await PartitionSpans.ask(node, places);

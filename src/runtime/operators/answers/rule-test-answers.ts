@@ -2,6 +2,7 @@ import { ruleForTheRest } from '../../../admin/questions/first-and-last.js';
 import type { AclRule } from '../../../admin/questions/mqtt-access.js';
 import {
   type Impact,
+  type RestRule,
   RULE_DELETE_TEST,
   RULE_PUT_TEST,
   type RuleDeleteTestAsk,
@@ -75,7 +76,7 @@ function ruleOf({ tenant, name, order, permission, principalKind, principal, act
 }
 
 /** The rule that keeps everything else of its kind open after a first rule. Its name is one that no other rule has. */
-function restRuleOf(node: AskedNode, { tenant, name: taken, actions }: AclRule): AclRule {
+function restRuleOf(node: AskedNode, { tenant, name: taken, actions }: AclRule): RestRule {
   const thing: AccessThing = thingOf(actions);
   const ofTopics = ruleForTheRest(tenant);
   const stem = thing === 'topic' ? ofTopics.name : `${ofTopics.name}-of-${thing}s`;
