@@ -1,6 +1,6 @@
 'use strict';
 
-/* npm run docs: writes the pages that are made from the code (docs/settings.md, src/ERRORS.md and more: test/docs/pages.ts has the list) anew. */
+/* npm run docs: writes the generated pages of the manual, which test/docs/pages.ts lists. */
 
 const { writeFileSync } = require('node:fs');
 const path = require('node:path');

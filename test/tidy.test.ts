@@ -315,9 +315,9 @@ test('tidy: the lock file installs alike everywhere', () => {
   assert.equal(packages['node_modules/uWebSockets.js']?.engines, undefined, 'npm on Node 20 would leave it out; see src/CONTRIBUTING.md');
 });
 
-test('tidy: ERRORS.md and the table of errors have the same codes, and no other is used', () => {
+test('tidy: docs/errors.md and the table of errors have the same codes, and no other is used', () => {
   const codes = Object.keys(ERROR_TABLE).sort();
-  const page = readFileSync(join(ROOT, 'src/ERRORS.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/errors.md'), 'utf8');
   const rows = [...page.matchAll(/^\| (RMQ-\d{4}) \| ([^|]+) \|/gm)];
   assert.deepEqual(rows.map(([, code]) => code).sort(), codes);
   for (const [, code, title] of rows) {

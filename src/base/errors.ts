@@ -5,7 +5,7 @@
                   code     title         detail                                            cure
 
   Our own bugs are `assert`, the peer's faults are `ProtocolViolation`; neither has a code. Codes are never reused.
-  `src/ERRORS.md` is made from this table by `npm run docs`.
+  `docs/errors.md` is made from this table by `npm run docs`.
 */
 
 export interface ErrorEntry {

@@ -1,6 +1,6 @@
 import { ERROR_TABLE } from '../../src/base/errors.js';
 
-/* src/ERRORS.md, made from the table of errors by `npm run docs`. */
+/* docs/errors.md, made from the table of errors by `npm run docs`. */
 
 const HEAD = `# Errors
 

@@ -16,6 +16,16 @@ function allPages(): string[] {
   return ['README.md', ...['docs', 'src', 'bench'].flatMap(ofFolder)];
 }
 
+function manualPages(): string[] {
+  return allPages().filter((page) => page.startsWith('docs/'));
+}
+
+/** Returns the targets of a page's links within the repository, as they are written. */
+function linksOf(page: string): string[] {
+  const links = readFileSync(join(ROOT, page), 'utf8').matchAll(/\]\(([^)\s]+)\)/g);
+  return [...links].map(([, target]) => target).filter((target) => !/^https?:/.test(target));
+}
+
 /** As GitHub names the places of headings. */
 function anchorsOf(path: string): Set<string> {
   const headings = readFileSync(path, 'utf8').matchAll(/^#+ (.*)$/gm);
@@ -32,8 +42,7 @@ function anchorsOf(path: string): Set<string> {
 test('docs: every link leads to a file, and to a heading in it', () => {
   const broken: string[] = [];
   for (const page of allPages()) {
-    for (const [, target] of readFileSync(join(ROOT, page), 'utf8').matchAll(/\]\(([^)\s]+)\)/g)) {
-      if (/^https?:/.test(target)) continue;
+    for (const target of linksOf(page)) {
       const [file, anchor] = target.split('#');
       const path = file === '' ? join(ROOT, page) : join(ROOT, dirname(page), file);
       const isThere = existsSync(path) && (anchor === undefined || (statSync(path).isFile() && anchorsOf(path).has(anchor)));
@@ -41,6 +50,20 @@ test('docs: every link leads to a file, and to a heading in it', () => {
     }
   }
   assert.deepEqual(broken, []);
+});
+
+test('docs: the index links to every page of the manual', () => {
+  const listed = new Set(['README.md', ...linksOf('docs/README.md')].map((target) => join('docs', target)));
+  const missing = manualPages().filter((page) => !listed.has(page));
+  assert.deepEqual(missing, []);
+});
+
+test('docs: no page of the manual sends its reader into src', () => {
+  const found = manualPages().flatMap((page) => {
+    const visible = readFileSync(join(ROOT, page), 'utf8').replaceAll(/<!--.*?-->/gs, '');
+    return [...visible.matchAll(/\bsrc\/[\w./-]*/g)].map(([path]) => `${page}: ${path}`);
+  });
+  assert.deepEqual(found, []);
 });
 
 test('docs: every command that a sentence or a table names is one', () => {

@@ -55,7 +55,7 @@ export function settingsPage(): string {
   const shared: SharedTable[] = [
     {
       title: 'Listener settings',
-      intro: 'Every MQTT and Kafka listener has these settings.',
+      intro: 'Every MQTT, Kafka, AMQP and RocketMQ listener has these settings.',
       facts: factsOf('[mqtt.tcp]').filter((fact) => !['enabled', 'port'].includes(nameOf(fact))),
     },
     {

@@ -13,7 +13,7 @@ export interface Problem {
   readonly title: string;
   readonly status: number;
   readonly detail: string;
-  /** RMQ-..., as in ERRORS.md. Empty: it has none. */
+  /** RMQ-..., as in docs/errors.md. Empty: it has none. */
   readonly code: string;
   readonly hint: string;
 }

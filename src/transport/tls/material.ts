@@ -33,7 +33,7 @@ export interface TlsRules {
   readonly ciphers: string;
 }
 
-/** Before Node's own first, of 256 bits: 128 are enough, and a message of QoS 0 takes a seventh less of the broker (bench/README.md). */
+/** Preferred to Node's first choice, AES-256: 128 bits are enough, and take less CPU for each message. */
 const CIPHER_FIRST = 'TLS_AES_128_GCM_SHA256';
 /** Where nobody's certificate is looked at. Without any, Node reads all that it knows, which is a tenth of a start. */
 export const NO_AUTHORITIES: string[] = [];

@@ -1,7 +1,7 @@
 import type { Step } from './history.js';
 import type { Plan } from './plan.js';
 
-/** A difference from RabbitMQ 4.2 that is meant to be. src/protocols/amqp/CONFORMANCE.md lists them for users. */
+/** A difference from RabbitMQ 4.2 that is meant to be. docs/conformance.md lists them for users. */
 interface Justified {
   readonly reason: string;
   /** Applied to each line of both servers before they are compared. */

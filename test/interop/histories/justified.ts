@@ -3,7 +3,7 @@ import { NOW } from './aliases.js';
 import { RECORDS_MAX } from './batches.js';
 import { compare, type Difference, isStructure, type Structure } from './compare.js';
 
-/* The differences from Apache Kafka that are intended. Any other difference fails a history. */
+/* The differences from Apache Kafka that are intended; docs/conformance.md lists them for users. Any other difference fails a history. */
 
 /** What the steps of a history note, so that a justification applies only in its situation. */
 export interface Facts {

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { bindsServer, collectProofs, README, REGISTERS, withTable } from './table.js';
+import { bindsServer, collectProofs, REGISTERS } from './table.js';
 
 const ROOT = process.cwd();
 
@@ -26,9 +24,4 @@ test('statements: every one that binds a server has a test', () => {
     register.filter((statement) => bindsServer(statement) && !proofs.has(`${name} ${statement[0]}`)).map(([id]) => `${name} ${id}`),
   );
   assert.deepEqual(open, []);
-});
-
-test('statements: the table in README.md is that of the tests (npm run statements)', () => {
-  const readme = readFileSync(join(ROOT, README), 'utf8');
-  assert.ok(withTable(readme, collectProofs(ROOT)) === readme, 'the table is stale: write it anew');
 });

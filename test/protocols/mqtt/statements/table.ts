@@ -5,14 +5,18 @@ import { MQTT_5 } from './mqtt-5.js';
 import type { SpecificationName, Statement } from './statement.js';
 import { titlesIn } from './titles.js';
 
-/* The table of statements in src/protocols/mqtt/README.md: made of the registers and of the titles of the tests. */
+/* Generates docs/mqtt-statements.md from the registers and the titles of the tests. */
 
 export const REGISTERS: Readonly<Record<SpecificationName, readonly Statement[]>> = { '5.0': MQTT_5, '3.1.1': MQTT_3_1_1 };
 
 const TESTS = 'test/protocols/mqtt/conformance';
-export const README = 'src/protocols/mqtt/README.md';
-const BEGIN = '<!-- statements: written by npm run statements -->';
-const END = '<!-- end of statements -->';
+const HEAD = `# MQTT statements
+
+<!-- Made from test/protocols/mqtt by \`npm run docs\`: change it there. -->
+
+These are the numbered statements of the MQTT specifications that apply to a server, each with the test files that prove it.
+\`npm test -- mqtt/conformance\` runs them. [MQTT in detail](mqtt.md) describes what the specifications leave open.
+`;
 
 /** Files whose tests prove a statement, by version and number: `5.0 MQTT-3.1.2-3`. */
 export type Proofs = ReadonlyMap<string, readonly string[]>;
@@ -40,12 +44,9 @@ function noteProof(proofs: Map<string, string[]>, key: string, file: string): vo
   proofs.set(key, files);
 }
 
-/** README.md with the table as it has to be. */
-export function withTable(readme: string, proofs: Proofs): string {
-  const begin = readme.indexOf(BEGIN);
-  const end = readme.indexOf(END);
-  if (begin < 0 || end < begin) throw new Error(`${README} has no place for the table`);
-  return `${readme.slice(0, begin)}${BEGIN}\n\n${tables(proofs)}\n${readme.slice(end)}`;
+/** @param root of the repository. */
+export function statementsPage(root: string): string {
+  return `${HEAD}\n${tables(collectProofs(root))}`;
 }
 
 function tables(proofs: Proofs): string {
@@ -59,6 +60,8 @@ function table(name: SpecificationName, register: readonly Statement[], proofs: 
     const files = proofs.get(`${name} ${id}`);
     return `| ${id} | ${says} | ${files === undefined ? '' : files.join(', ')} | ${files === undefined ? 'open' : 'holds'} |`;
   });
-  const sum = `MQTT ${name}: of ${register.length} statements ${ours.length} bind a server; ${proven.length} of those have a test.`;
-  return [`### ${sum}`, '', '| Statement | In our words | Tests | Status |', '| --- | --- | --- | --- |', ...rows, ''].join('\n');
+  const sum = `Of ${register.length} statements, ${ours.length} apply to a server; ${proven.length} of those have a test.`;
+  return [`## MQTT ${name}`, '', sum, '', '| Statement | In our words | Tests | Status |', '| --- | --- | --- | --- |', ...rows, ''].join(
+    '\n',
+  );
 }
