@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { USER_PUT } from '../../src/admin/questions/mqtt-access.js';
 import { STREAM_CREATE } from '../../src/admin/questions/streams.js';
-import { readRecord } from '../../src/broker/streams/records/record-fields.js';
+import { readRecord } from '../../src/broker/topics/messages/record-fields.js';
 import { batchOfRecords } from '../../src/broker/topics/streams/record-batch.js';
 import { RecordWalk } from '../../src/clients/kafka/records.js';
 import { FETCH, PRODUCE } from '../../src/protocols/kafka/messages/records.js';

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { Call } from '../core/peers/ports.js';
 import type { ShardContext } from '../topics/context.js';
-import { mayAppend } from '../topics/publish/source-group.js';
+import { mayAppend } from '../core/outbox/may-append.js';
 import { type Attached, GroupQueues } from './group-queues.js';
 import { unpackMessages } from './packing.js';
 import { type DeadLetterRouter, MESSAGE_BYTES_MAX, type PublishOutcome, type QueueMessage } from './ports.js';

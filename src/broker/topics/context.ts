@@ -52,7 +52,7 @@ import type { ReplayLogs } from './replay/ports.js';
 import { OutgoingBatches, type RetainedStream } from './retained/outgoing-batches.js';
 import type { Deliveries, Plans, ReceiverLag } from './routes/ports.js';
 import type { Holder } from './sessions/ports.js';
-import { setAside } from './sessions/set-aside.js';
+import { setAside } from '../core/set-aside.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';

@@ -2,7 +2,7 @@ import { matchesFilter } from '../../base/filter-match.js';
 import type { Logger } from '../../base/logger.js';
 import { INVALID_PREFIX } from '../../base/stream-intake.js';
 import { isRoutingName } from '../../base/tenant-names.js';
-import { readRecord } from '../../broker/streams/records/record-fields.js';
+import { readRecord } from '../../broker/topics/messages/record-fields.js';
 import { checkFilter, isTopicName } from '../../broker/topics/names/topic-syntax.js';
 import { isTrusted } from '../../broker/topics/publish/trusted-batch.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/topics/streams/definition.js';

@@ -11,7 +11,7 @@ import { ShardRecords } from '../../broker/streams/records/shard-records.js';
 import { ShardStreams } from '../../broker/streams/shard-streams.js';
 import type { Session } from '../../broker/topics/clients/session.js';
 import { DelayedMessages } from '../../broker/topics/delayed/delayed-messages.js';
-import { ShardIntake } from '../../broker/topics/intake/shard-intake.js';
+import { ShardIntake } from '../../broker/streams/intake/shard-intake.js';
 import { ShardBroker } from '../../broker/topics/shard-broker.js';
 import { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';

@@ -9,7 +9,7 @@ import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import { DivertedWriter, divertedRecord } from '../../topics/intake/diverted-records.js';
 import { intakeOn } from '../../topics/intake/ports.js';
 import { appendMadeBatch } from '../../topics/publish/publish-batch.js';
-import { setAside } from '../../topics/sessions/set-aside.js';
+import { setAside } from '../../core/set-aside.js';
 import type { QueueMessage, QueueName } from '../ports.js';
 import type { ShardQueues } from '../shard-queues.js';
 import { GroupLines, type Progress } from './group-lines.js';

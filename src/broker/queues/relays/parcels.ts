@@ -3,7 +3,7 @@ import type { GroupId } from '../../../journal/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
-import { copyOfRecord } from '../../streams/records/record-fields.js';
+import { copyOfRecord } from '../../topics/messages/record-fields.js';
 import type { ShardRecords } from '../../streams/records/shard-records.js';
 import type { ShardContext } from '../../topics/context.js';
 import type { QueueMessage } from '../ports.js';

@@ -1,6 +1,6 @@
 import { PROPERTY } from '../../../wire/frame/constants.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
-import { HEADERS_MAX } from '../../streams/records/header-scan.js';
+import { HEADERS_MAX } from '../../topics/messages/header-scan.js';
 import type { Header } from '../../streams/records/ports.js';
 import { forEachUserProperty } from '../../topics/messages/record-headers.js';
 import type { TopicMessage } from './ports.js';

@@ -5,7 +5,7 @@ import { unlessBusy } from '../../../storage/ports.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
 import { isTrusted } from '../../topics/publish/trusted-batch.js';
 import type { PartitionReader } from '../../topics/streams/ports.js';
-import { readRecord } from '../records/record-fields.js';
+import { readRecord } from '../../topics/messages/record-fields.js';
 import type { PartitionDirectory } from './partition-directory.js';
 import type { MessageCodec, PartitionAddress, PlacedMessage, Position } from './ports.js';
 import { positionOf } from './positions.js';

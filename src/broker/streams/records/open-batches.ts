@@ -3,7 +3,7 @@ import type { LogTarget } from '../../core/model.js';
 import type { BatchRequest, StreamTopics } from '../../topics/publish/ports.js';
 import { markAsTrusted } from '../../topics/publish/trusted-batch.js';
 import type { Destination, NewRecord } from './ports.js';
-import { writeRecord } from './record-fields.js';
+import { writeRecord } from '../../topics/messages/record-fields.js';
 
 /** A batch is closed at these limits. Kafka's consumers expect batches of at most 1 MiB. */
 const RECORDS_MAX = 1024;

@@ -15,7 +15,7 @@ import { isStreamName } from '../../topics/streams/topic-name.js';
 import { IdentityGrants } from './grants.js';
 import { OpenBatches, type Place } from './open-batches.js';
 import type { AppendOutcome, Destination, Grants, NewRecord, ReaderEvents, ReadStart, RecordReader, Records } from './ports.js';
-import { copyOfRecord } from './record-fields.js';
+import { copyOfRecord } from '../../topics/messages/record-fields.js';
 import { LOCATE, ReadServer } from './serve-reads.js';
 import { StreamReader } from './stream-reader.js';
 

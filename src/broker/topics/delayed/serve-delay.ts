@@ -8,7 +8,7 @@ import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, mayRefuse, receive } from '../cursors/received-ids.js';
 import { appendDelayed } from '../messages/append-record.js';
-import { mayAppend } from '../publish/source-group.js';
+import { mayAppend } from '../../core/outbox/may-append.js';
 
 /** A message to be kept until it is due, by the log group of its topic. */
 export interface DelayRequest {

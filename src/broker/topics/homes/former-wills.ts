@@ -6,7 +6,7 @@ import type { ShardContext } from '../context.js';
 import { FORMER_SESSION_TABLE, WILL_TABLE } from '../sessions/lane-rows.js';
 import { frameOfWill } from '../sessions/publish-will.js';
 import { sessionRowOf } from '../sessions/rows.js';
-import { takeUp } from '../sessions/set-aside.js';
+import { takeUp } from '../../core/set-aside.js';
 
 /**
  * Sends the wills that the migration to format 9 could not leave in the row of a session (sessions/lane-rows.ts). Each row goes in the

@@ -5,7 +5,7 @@ import { AT, ATTRIBUTE, CODEC } from '../../../journal/batch/layout.js';
 import { recodeBatchAsync, setAppendTime } from '../../../journal/batch/recode.js';
 import { sealBatch } from '../../../journal/batch/seal.js';
 import { stepInTurns } from '../../core/turn-budget.js';
-import { readRecord } from '../../streams/records/record-fields.js';
+import { readRecord } from '../messages/record-fields.js';
 import type { ShardContext } from '../context.js';
 import type { AcceptedBatch, CheckedBatch } from '../publish/checked-batch.js';
 import { DivertedWriter, divertedRecord } from './diverted-records.js';

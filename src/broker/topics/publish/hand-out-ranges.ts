@@ -7,7 +7,7 @@ import { unlessBusy } from '../../../storage/ports.js';
 import type { GroupRole } from '../../core/leadership/ports.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
-import { takeUp } from '../sessions/set-aside.js';
+import { takeUp } from '../../core/set-aside.js';
 import { awaitAll } from './await-all.js';
 import { HandOut } from './hand-out.js';
 import type { RecordSource } from './ports.js';

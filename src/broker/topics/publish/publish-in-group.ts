@@ -7,7 +7,7 @@ import { admitInGroup } from '../intake/frame-checks.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
 import { isOfMovingTopic, routeOf } from '../routes/route.js';
 import { appendTaken } from './log-publish.js';
-import { mayAppend } from './source-group.js';
+import { mayAppend } from '../../core/outbox/may-append.js';
 import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 
 /*

@@ -7,7 +7,7 @@ import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { describeRun, type RunView } from '../messages/run-view.js';
-import { mayAppend } from '../publish/source-group.js';
+import { mayAppend } from '../../core/outbox/may-append.js';
 import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
 import { RETAIN_BATCH, RETAIN_BATCH_DIRECTLY } from './outgoing-batches.js';
 import { RetainedGroup } from './retained-group.js';

@@ -6,7 +6,7 @@ import type { LogTarget, RetainStatus, StoredMessage } from '../../core/model.js
 import type { ShardContext } from '../context.js';
 import { appendFrame, appendTombstone } from '../messages/append-record.js';
 import { messageOf } from '../messages/record.js';
-import { takeUp } from '../sessions/set-aside.js';
+import { takeUp } from '../../core/set-aside.js';
 import { ChangeBatchReader } from './change-batch.js';
 import type { Refusals } from './outgoing-batches.js';
 import type { RetainedLimits, RetainedStore } from './retained.js';

@@ -13,7 +13,7 @@ import { publishWill } from './publish-will.js';
 import { isKept, progressRowOf, type SessionRow, sessionRowOf, TRANSIENT } from './rows.js';
 import { keepSession, scheduleExpiry, scheduleWill, setDeadline } from './session-end.js';
 import { arrive } from './session-state.js';
-import { setAside, takeUp } from './set-aside.js';
+import { setAside, takeUp } from '../../core/set-aside.js';
 
 /**
  * The home has no holder for a session: this front holds it from now on, offline, as its rows have it.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import type { ConfirmChannel } from 'amqplib';
 import type { ReadRecord } from '../../../../src/broker/streams/records/ports.js';
-import { readRecord } from '../../../../src/broker/streams/records/record-fields.js';
+import { readRecord } from '../../../../src/broker/topics/messages/record-fields.js';
 import { isTrusted } from '../../../../src/broker/topics/publish/trusted-batch.js';
 import { BatchView } from '../../../../src/journal/batch/batch-view.js';
 import { FETCH } from '../../../../src/protocols/kafka/messages/records.js';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { AMQP_POLICY_DELETE, AMQP_POLICY_PUT } from '../../../../src/admin/questions/amqp-routing.js';
-import { readRecord } from '../../../../src/broker/streams/records/record-fields.js';
+import { readRecord } from '../../../../src/broker/topics/messages/record-fields.js';
 import { batchOfRecords } from '../../../../src/broker/topics/streams/record-batch.js';
 import { BatchWriter } from '../../../../src/journal/batch/batch-writer.js';
 import { BATCH_HEAD_BYTES, CODEC } from '../../../../src/journal/batch/layout.js';

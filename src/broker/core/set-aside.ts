@@ -1,6 +1,6 @@
-import { describeError } from '../../../base/errors.js';
-import type { Logger } from '../../../base/logger.js';
-import { COUNT } from '../../../telemetry/metrics/slots.js';
+import { describeError } from '../../base/errors.js';
+import type { Logger } from '../../base/logger.js';
+import { COUNT } from '../../telemetry/metrics/slots.js';
 
 /** What the journal keeps for clients, as the log names it. */
 export type StoredKind = 'session' | 'will' | 'retained message' | 'delayed message' | 'range of records' | 'message between log groups';

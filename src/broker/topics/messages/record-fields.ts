@@ -3,11 +3,11 @@ import type { BatchWriter } from '../../../journal/batch/batch-writer.js';
 import type { RecordBatch } from '../../../journal/ports.js';
 import { addressChecksum, messageChecksum } from '../../../journal/record-checksum.js';
 import type { LogTarget } from '../../core/model.js';
-import { writeChecksum } from '../../topics/messages/delivery-headers.js';
-import { HEADER } from '../../topics/messages/header-names.js';
-import { isReservedName, RecordHeaders, USER_PREFIX } from '../../topics/messages/record-headers.js';
+import { writeChecksum } from './delivery-headers.js';
+import { HEADER } from './header-names.js';
+import { isReservedName, RecordHeaders, USER_PREFIX } from './record-headers.js';
 import { HeaderScan } from './header-scan.js';
-import type { Header, NewRecord, ReadRecord } from './ports.js';
+import type { Header, NewRecord, ReadRecord } from '../../streams/records/ports.js';
 
 const NO_KEY = new Uint8Array(0);
 const NO_HEADERS: readonly Header[] = [];

@@ -2,12 +2,12 @@ import type { RecordBatch } from '../../../journal/ports.js';
 import { addressChecksum, messageChecksum } from '../../../journal/record-checksum.js';
 import type { RecordOrigin } from '../../../rules/ports.js';
 import { FIELD_BYTES_MAX } from '../../../wire/frame/constants.js';
-import { hasChecksum } from '../../topics/messages/delivery-headers.js';
-import { FoundHeaders } from '../../topics/messages/found-headers.js';
-import { HEADER } from '../../topics/messages/header-names.js';
-import { decodeOrigin } from '../../topics/messages/origin.js';
-import { isReservedName, USER_PREFIX } from '../../topics/messages/record-headers.js';
-import type { Header } from './ports.js';
+import { hasChecksum } from './delivery-headers.js';
+import { FoundHeaders } from './found-headers.js';
+import { HEADER } from './header-names.js';
+import { decodeOrigin } from './origin.js';
+import { isReservedName, USER_PREFIX } from './record-headers.js';
+import type { Header } from '../../streams/records/ports.js';
 
 /** A record may have hundreds of thousands of headers. Those beyond this number are not read. */
 export const HEADERS_MAX = 4096;
