@@ -63,6 +63,16 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   test: ['*', 'bench/robust-bench', 'bench/macro', 'bench/micro', 'launcher', 'main'],
 };
 
+/** The entries of src/broker by layer, lowest first. A file imports only from its own layer and those below it. */
+const BROKER_LAYERS: readonly (readonly string[])[] = [
+  ['core'],
+  ['topics'],
+  ['streams'],
+  ['queues'],
+  ['operator'],
+  ['engine.ts', 'host', 'admission'],
+];
+
 /** Tests of a whole broker: they mirror no room. */
 const OF_THE_WHOLE = [
   'bench',
@@ -163,6 +173,33 @@ test('tidy: rooms import only what the table of rooms names', () => {
   expectNone(unknown, 'a room that the table does not name');
   const found = SOURCES.flatMap(({ path, imports }) => imports.filter((to) => !mayImport(path, to)).map((to) => `${path} imports ${to}`));
   expectNone(found, 'see the table of rooms in src/CONTRIBUTING.md');
+});
+
+test('tidy: no layer of the broker imports a higher one (types included)', () => {
+  const isInBroker = (path: string): boolean => roomOf(path) === 'broker';
+  const layerOf = (path: string): number => BROKER_LAYERS.findIndex((entries) => entries.includes(path.split('/')[2]));
+  const files = SOURCES.filter(({ path }) => isInBroker(path));
+  const unplaced = files.map(({ path }) => path).filter((path) => layerOf(path) < 0);
+  expectNone(unplaced, 'put the file into one of the layers of src/broker/README.md');
+  const found = files.flatMap(({ path, imports }) =>
+    imports.filter((to) => isInBroker(to) && layerOf(to) > layerOf(path)).map((to) => `${path} imports ${to}`),
+  );
+  expectNone(found, 'move the shared part down, or let the lower layer declare a port that the engine fills');
+});
+
+test('tidy: no chain of imports leads from the queues to ShardContext', () => {
+  // Following whole chains also finds aliases, and objects that expose the context as a field.
+  const context = PRODUCT.find(({ code }) => /\bclass ShardContext\b/.test(code));
+  const chains = new Map(listFiles('src/broker/queues', '.ts').map((path) => [path, path]));
+  assert.ok(context !== undefined && chains.size > 0, 'ShardContext and the queues exist');
+  const found: string[] = [];
+  for (const [path, chain] of chains) {
+    for (const to of BY_PATH.get(path)?.imports ?? []) {
+      if (to === context.path) found.push(`${chain} -> ${to}`);
+      else if (!chains.has(to)) chains.set(to, `${chain} -> ${to}`);
+    }
+  }
+  expectNone(found, 'take ShardCore (core/shard-core.ts) or a port instead');
 });
 
 test('tidy: every imported file is there', () => {

@@ -14,6 +14,7 @@ import type { PeerLinks, RunLinks } from '../../src/broker/topics/ports.js';
 import type { NodeQuotas } from '../../src/broker/topics/quotas/ports.js';
 import { QuotaTable } from '../../src/broker/topics/quotas/quota-table.js';
 import { ShardBroker } from '../../src/broker/topics/shard-broker.js';
+import { StreamResolver } from '../../src/broker/topics/streams/stream-resolver.js';
 import { groupsOfLane } from '../../src/journal/placement.js';
 import { ShardJournal } from '../../src/journal/shard-journal.js';
 import { MqttEngine } from '../../src/protocols/mqtt/adapter.js';
@@ -152,7 +153,10 @@ export class MqttStage {
       delayed: new DelayedMessages(journal, 0),
       quotas: NO_LIMITS,
       overload: { lagMaxMs: Number.POSITIVE_INFINITY, memoryMaxBytes: 1, memoryBytes: () => 0 },
-      streams: { streams: [] },
+      resolver: new StreamResolver(journal, []),
+      registry: { topicIdSeed: unused, nameOf: unused, allowanceOf: unused, change: unused },
+      checkers: { checkerOf: unused },
+      nodeName: 'stage',
       replayLogs: () => [],
       storageUse: () => new Map(),
       countsHeldBytes: () => false,

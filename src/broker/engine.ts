@@ -1,8 +1,10 @@
 import type { Identity } from '../auth/ports.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupLog } from '../journal/ports.js';
+import type { PayloadCheckers } from '../schemas/ports.js';
 import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
+import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
 import {
   type Backlog,
@@ -16,6 +18,12 @@ import {
   showSession,
 } from './operator/inspection.js';
 import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
+import { ShardRelays } from './queues/relays/shard-relays.js';
+import { ShardQueues } from './queues/shard-queues.js';
+import type { TopicsPort } from './queues/topics-port.js';
+import { ShardIntake } from './streams/intake/shard-intake.js';
+import { ShardRecords } from './streams/records/shard-records.js';
+import { ShardStreams } from './streams/shard-streams.js';
 import { CAUSE } from './topics/cause.js';
 import type { Protocol } from './topics/clients/protocol.js';
 import { type BrokerParts, ShardContext } from './topics/context.js';
@@ -34,6 +42,7 @@ import { releaseJournal, releaseStalled } from './topics/flow/throttle.js';
 import { ClusterStorage } from './topics/gate/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './topics/gate/connections.js';
 import { measureStorage } from './topics/gate/storage.js';
+import { intakeOn } from './topics/intake/ports.js';
 import { onAppend } from './topics/links/serve-append.js';
 import { currentValues } from './topics/observe/current-values.js';
 import { passedOver } from './topics/observe/drop-for.js';
@@ -43,7 +52,7 @@ import type { AppendRequest, ForwardedRun } from './topics/ports.js';
 import { onCommitted, takeLostRuns } from './topics/publish/committed-runs.js';
 import { gateOf } from './topics/publish/hand-out-pace.js';
 import { releaseRuns } from './topics/publish/held-runs.js';
-import { serveBatches } from './topics/publish/publish-batch.js';
+import { appendMadeBatch, serveBatches } from './topics/publish/publish-batch.js';
 import { handlePublishes } from './topics/publish/publish-in-group.js';
 import type { RemoteBatches } from './topics/publish/remote-batches.js';
 import { handleCopies } from './topics/publish/store-copy.js';
@@ -67,24 +76,37 @@ import { onDeadline } from './topics/sessions/session-end.js';
 import { serveHomes } from './topics/sessions/take-over.js';
 import { SessionQueueHost } from './topics/shared/queue-host.js';
 import { leadQueues } from './topics/shared/taking.js';
+import type { StreamRegistry } from './topics/streams/ports.js';
+import type { StreamResolver } from './topics/streams/stream-resolver.js';
 import { changeTenants } from './topics/tenants/change-tenants.js';
 import type { TenantFacts } from './topics/tenants/tenants.js';
 
-/** So long a turn for work that can wait goes on beginning pieces of it, each of about a millisecond. */
+/** A spare turn starts no further piece of deferred work after this time. A piece takes about a millisecond. */
 const SPARE_MS = 2;
-/** The space of delayed messages that were published is given back every so many ticks. */
+/** The interval at which the disk space of published delayed messages is freed. */
 const TRIM_TICKS = 50;
-/** Rounds of giving and taking that one turn makes, where members need no acknowledgement. */
+/** Limits the rounds of delivery in one turn to members of shared subscriptions that do not acknowledge. */
 const QUEUE_ROUNDS_MAX = 8;
 
-/*
-  The broker of one shard, as the runtime sees it: it owns the life of every message, whichever protocol brought it. All calls come on the shard's
-  thread. After each of them the runtime calls `transport.submit()`.
-*/
+export interface BrokerEngineParts extends BrokerParts {
+  readonly resolver: StreamResolver;
+  readonly registry: StreamRegistry;
+  readonly checkers: PayloadCheckers;
+  readonly nodeName: string;
+}
+
+/**
+ * Builds the layers of one shard's broker, and passes turns, ticks and commits to them. All calls come on the shard's thread. After each of
+ * them the runtime calls `transport.submit()`.
+ */
 export class BrokerEngine {
-  /** For the protocols. */
   readonly context: ShardContext;
-  /** There is more to do at once, and nothing that will bring a turn. */
+  readonly topics: TopicsPort;
+  readonly streams: ShardStreams;
+  readonly records: ShardRecords;
+  readonly queues: ShardQueues;
+  readonly relays: ShardRelays;
+  /** Work remains that no event will trigger, so the runtime must schedule another turn. */
   wantsTurn = false;
   #ticks = 0;
   readonly #replays: ReplayServer;
@@ -95,7 +117,7 @@ export class BrokerEngine {
   readonly #storage: ClusterStorage;
   readonly #retained: () => readonly LogTarget[];
 
-  constructor(parts: BrokerParts) {
+  constructor(parts: BrokerEngineParts) {
     const context: ShardContext = new ShardContext(
       parts,
       (session, message) => isKeptFrom(context, session, message),
@@ -103,7 +125,7 @@ export class BrokerEngine {
     );
     this.context = context;
     this.#retained = parts.retained.targets;
-    const { broker, runLinks } = parts;
+    const { broker, runLinks, resolver, checkers, nodeName } = parts;
     context.rates.onPassedOver = (connection, count) => passedOver(context, connection, count);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
     broker.queues.host = new SessionQueueHost(context);
@@ -123,7 +145,7 @@ export class BrokerEngine {
     this.#forwarded = new ForwardedRuns(context, this.#pushes);
     this.#marks = new PushMarker(context);
     new PushDrain(context.peers, [...context.led.keys()]);
-    serveMissed(context, parts.streams);
+    serveMissed(context, resolver);
     this.#batches = serveBatches(context);
     this.#storage = new ClusterStorage(context.peers);
     serveRoundTrips(context);
@@ -141,9 +163,16 @@ export class BrokerEngine {
     serveWatches(context);
     leadQueues(context);
     broker.queues.onStreamsChanged(); // Their parts in memory are new.
+
+    this.streams = new ShardStreams(context, resolver, parts.registry);
+    this.records = new ShardRecords(context, this.streams, resolver);
+    context.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName });
+    this.topics = topicsPortOf(context);
+    this.queues = new ShardQueues(context);
+    this.relays = new ShardRelays(context, this.topics, this.records, this.queues);
   }
 
-  /** Before `start`: sessions that were kept are made by their protocols. */
+  /** Call it before `start`, because a protocol restores its own stored sessions. */
   addProtocol(protocol: Protocol): void {
     this.context.protocols.set(protocol.name, protocol);
   }
@@ -154,7 +183,7 @@ export class BrokerEngine {
     if (this.context.spare.length > 0) tell();
   }
 
-  /** Within a turn: what operators set is other from now on. @param letsStay if who may come in is, too; else null. */
+  /** Applies changed settings, within a turn. @param letsStay checks connected clients again; null if the rules for login are the same. */
   takeRules(rules: BrokerRules, letsStay: ((listener: string, identity: Identity) => boolean) | null): void {
     takeRules(this.context, rules);
     if (letsStay !== null) endUnwelcome(this.context, letsStay);
@@ -166,9 +195,10 @@ export class BrokerEngine {
     if (why !== null) for (const connection of this.context.connections) connection?.end(CAUSE.unavailable, why);
   }
 
-  /** Which tenants there are. The sessions of those that are gone end. */
+  /** Takes the current tenants. Deleted tenants lose their sessions, retained messages and delayed messages. */
   onTenantsChanged(tenants: ReadonlyMap<string, TenantFacts>): void {
-    changeTenants(this.context, tenants);
+    const deleted = changeTenants(this.context, tenants);
+    for (const tenant of deleted) void clearDelayed(this.context, { tenant, filter: '#' });
   }
 
   /** Within a turn. */
@@ -176,22 +206,22 @@ export class BrokerEngine {
     takeClientQuotas(this.context, quotas);
   }
 
-  /** Rules of topic rewrite: all there are. */
+  /** Replaces all topic rewrite rules. */
   onRewritesChanged(rules: readonly RewriteSettings[]): void {
     this.context.tenants.updateRewrites(compileRewrites(rules, this.context.log));
   }
 
-  /** Within a turn. Main says so: to whoever on this node subscribed to it. */
+  /** Publishes the main thread's messages to their subscribers on this node, within a turn. */
   publishServerMessages(messages: readonly ServerMessage[]): void {
     for (const { topic, text } of messages) publishServerMessage(this.context, DEFAULT_TENANT, topic, () => text);
   }
 
-  /** What `$SYS` says from now on to those who subscribe. */
+  /** Sets the values that new subscribers of `$SYS` topics receive. */
   setCurrentValues(values: readonly ServerMessage[]): void {
     this.context.currentValues = currentValues(values, this.context.nowMs);
   }
 
-  /** Within a turn. What listeners want from now on; what those before have heard was taken. */
+  /** Chooses the live events to collect, within a turn. Events that `takeEvents` has not returned yet are dropped. */
   listen(wants: EventWants): void {
     const { context } = this;
     context.live = wants.clients || wants.taps.length > 0 ? new LiveEvents(wants) : null;
@@ -205,7 +235,7 @@ export class BrokerEngine {
     return this.context.overload.level;
   }
 
-  /** Topics may go to other logs from now on: whoever waits for one of them follows it there. */
+  /** Topics may be stored in other log groups now, so the filters of persistent sessions follow them. */
   onStreamsChanged(): void {
     const { versions } = this.context.broker.filters;
     this.context.homes.relocate((filter) => versions.hasNewGroups(filter));
@@ -369,11 +399,24 @@ export class BrokerEngine {
     context.broker.tellSharedLoads(context.memberChoice);
   }
 
-  /** A turn for work that can wait: some of it, not all. @returns whether there is more. */
+  /** Runs deferred work for up to `SPARE_MS`. @returns whether there is more. */
   onSpareTurn(): boolean {
     const { spare, clock } = this.context;
     const endMs = clock.monotonicMs() + SPARE_MS;
     for (let left = spare.length; left > 0 && clock.monotonicMs() < endMs; left -= 1) spare.shift()?.();
     return spare.length > 0;
   }
+}
+
+function topicsPortOf(context: ShardContext): TopicsPort {
+  return {
+    gate: context.gate,
+    intake: intakeOn(context),
+    hasTenant: (name) => context.tenants.facts.has(name),
+    knowsSubscribers: () => context.broker.knowsLiveInterest,
+    appendBatch: (log, request) => appendMadeBatch(context, log.holderOf(request.target.stream), request),
+    setFeed: (feed) => {
+      context.feed = feed;
+    },
+  };
 }

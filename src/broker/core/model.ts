@@ -1,8 +1,7 @@
 import type { StreamIntake } from '../../base/stream-intake.js';
 import type { GroupId, PartitionSettings, Sequence, StreamId } from '../../journal/ports.js';
-import type { KeyTemplate } from '../topics/streams/key-template.js';
 
-/* The nouns that all rooms of the broker share. */
+/* The types that all layers of the broker share. */
 
 export type ShardId = number;
 
@@ -30,6 +29,9 @@ export interface Receiver<S> {
   /** What it gets of what it publishes itself, where some of its subscriptions have no local and others not; null: the same, or nothing. */
   readonly own: Receiver<S> | null;
 }
+
+/** A parsed template for the keys of records. A part is literal bytes, the number of a level, or 0 for the whole topic. */
+export type KeyTemplate = readonly (Uint8Array | number)[];
 
 /** Where the log of a topic is. */
 export interface LogTarget {

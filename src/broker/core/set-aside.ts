@@ -1,21 +1,18 @@
 import { describeError } from '../../base/errors.js';
-import type { Logger } from '../../base/logger.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
+import type { ShardCore } from './shard-core.js';
 
 /** What the journal keeps for clients, as the log names it. */
 export type StoredKind = 'session' | 'will' | 'retained message' | 'delayed message' | 'range of records' | 'message between log groups';
 
-interface Witness {
-  readonly counts: Float64Array;
-  readonly log: Logger;
-}
+type Reporting = Pick<ShardCore, 'counts' | 'log'>;
 
 /**
- * Takes up one thing that an earlier process stored. This is the one place where an assertion does not end the thread: each new shard would read the
- * same and end too, and nobody would be served any more. What fails is named and counted, and stays on the disk for a version that can read it.
- * @returns whether it was taken up.
+ * Restores one stored item. Only here does a failed assertion not end the thread, because every replacement would read the same item and end
+ * too. The item is logged and counted, and stays on the disk for a version that can read it.
+ * @returns whether it was restored.
  */
-export function takeUp(context: Witness, kind: StoredKind, name: string, take: () => void): boolean {
+export function takeUp(context: Reporting, kind: StoredKind, name: string, take: () => void): boolean {
   try {
     take();
     return true;
@@ -25,7 +22,7 @@ export function takeUp(context: Witness, kind: StoredKind, name: string, take: (
   }
 }
 
-export function setAside({ counts, log }: Witness, kind: StoredKind, name: string, why: unknown): void {
+export function setAside({ counts, log }: Reporting, kind: StoredKind, name: string, why: unknown): void {
   counts[COUNT.setAside] += 1;
   log.error('stored.set-aside', `a ${kind} of the disk cannot be taken up again: it is set aside, and the rest goes on`, {
     kind,

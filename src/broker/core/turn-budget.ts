@@ -1,4 +1,4 @@
-import type { ShardContext } from '../topics/context.js';
+import type { ShardCore } from './shard-core.js';
 
 /*
   A request may bring more work than one turn should do. Such work checks the clock between its steps and continues in a later turn, so that the
@@ -8,18 +8,18 @@ import type { ShardContext } from '../topics/context.js';
 /** A turn that has lasted this long starts no further step of a request. */
 const TURN_MS_MAX = 20;
 
-export function isTurnSpent({ clock, nowMs: turnBeganMs }: ShardContext): boolean {
+export function isTurnSpent({ clock, nowMs: turnBeganMs }: ShardCore): boolean {
   return clock.nowMs() - turnBeganMs >= TURN_MS_MAX;
 }
 
 /** Does the work now, or in a later turn if this one is spent. */
-export function whenTurnAllows(context: ShardContext, work: () => void): void {
+export function whenTurnAllows(context: ShardCore, work: () => void): void {
   if (isTurnSpent(context)) context.later(work);
   else work();
 }
 
 /** Calls `step` until it returns false: in this turn while there is time, then in later turns. */
-export function stepInTurns(context: ShardContext, step: () => boolean): void {
+export function stepInTurns(context: ShardCore, step: () => boolean): void {
   while (step()) {
     if (!isTurnSpent(context)) continue;
     context.later(() => stepInTurns(context, step));
@@ -29,12 +29,12 @@ export function stepInTurns(context: ShardContext, step: () => boolean): void {
 
 /** Processes items in the order in which they were added: at once while the turn has time, otherwise in later turns. */
 export class PacedQueue<Item> {
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
   readonly #process: (item: Item) => void;
   /** The item that is being processed stays at the head, so that items added meanwhile queue behind it. */
   readonly #items: Item[] = [];
 
-  constructor(context: ShardContext, process: (item: Item) => void) {
+  constructor(context: ShardCore, process: (item: Item) => void) {
     this.#context = context;
     this.#process = process;
   }

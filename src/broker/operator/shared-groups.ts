@@ -44,10 +44,17 @@ function factsOf(view: QueueView | null): SharedGroupFacts[] {
   const { key, strategy, isQueued, members, waiting, inHand } = view;
   return [
     {
-      ...{ key, ...shared, tenant: tenantOfFilter(key), strategy, isKept: isQueued, members: members.length },
+      key,
+      ...shared,
+      tenant: tenantOfFilter(key),
+      strategy,
+      isKept: isQueued,
+      members: members.length,
       durableMembers: members.filter(({ isDurable }) => isDurable).length,
       onlineMembers: members.filter(({ window }) => window > 0).length,
-      ...{ waiting, inHand, oldestAtMs: view.oldestAtMs },
+      waiting,
+      inHand,
+      oldestAtMs: view.oldestAtMs,
     },
   ];
 }

@@ -1,5 +1,5 @@
 import type { GroupLog } from '../../journal/ports.js';
-import type { ShardContext } from '../topics/context.js';
+import type { ShardCore } from '../core/shard-core.js';
 import type { Attachment } from './attachments.js';
 
 /**
@@ -7,14 +7,14 @@ import type { Attachment } from './attachments.js';
  * node still leads the group. Nothing is called back if the lead ends first, and nothing within the call.
  */
 export class Commits {
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
   readonly #log: GroupLog;
   /** The callbacks of `whenCurrent`, oldest first. */
   readonly #waiting = new Set<() => void>();
   /** The callbacks of `tellEarly`. They come before all that wait for a commit, so a delivery precedes the confirm of its message. */
   #early: (() => void)[] = [];
 
-  constructor(context: ShardContext, log: GroupLog) {
+  constructor(context: ShardCore, log: GroupLog) {
     this.#context = context;
     this.#log = log;
   }

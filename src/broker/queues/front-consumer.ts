@@ -1,5 +1,5 @@
 import type { GroupId } from '../../journal/ports.js';
-import type { ShardContext } from '../topics/context.js';
+import type { ShardCore } from '../core/shard-core.js';
 import type { Consumer, ConsumerEnd, ConsumerEvents, ConsumerOptions, Delivery, QueueName, Settlement } from './ports.js';
 import { ATTACH, COMMAND, type Command, type CommandAnswer, groupOfQueue } from './requests.js';
 
@@ -9,7 +9,7 @@ const NONE = 0;
 /** A consumer on the shard of its connection. It keeps what the next leader of its queue has to be told. */
 export class FrontConsumer implements Consumer {
   readonly group: GroupId;
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
   /** The consumers of the shard by the number of their attachment. */
   readonly #attached: Map<number, FrontConsumer>;
   readonly #queue: QueueName;
@@ -24,7 +24,7 @@ export class FrontConsumer implements Consumer {
   #isCancelled = false;
 
   constructor(
-    context: ShardContext,
+    context: ShardCore,
     attached: Map<number, FrontConsumer>,
     queue: QueueName,
     options: ConsumerOptions,

@@ -4,8 +4,8 @@ import type { GroupLog } from '../../journal/ports.js';
 import type { GroupRole } from '../core/leadership/ports.js';
 import type { Front } from '../core/peers/ports.js';
 import { readLater } from '../core/read-later.js';
+import type { ShardCore } from '../core/shard-core.js';
 import { isTurnSpent } from '../core/turn-budget.js';
-import type { ShardContext } from '../topics/context.js';
 import { Attachment } from './attachments.js';
 import { Commits } from './commits.js';
 import { packDeliveries } from './packing.js';
@@ -37,7 +37,7 @@ export interface Attached {
 /** The queues of one log group and their consumers, for one lead. */
 export class GroupQueues implements GroupRole, QueueHost {
   readonly commits: Commits;
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
   readonly #log: GroupLog;
   readonly #routeDeadLetter: DeadLetterRouter;
   readonly #rows: QueueRows;
@@ -54,7 +54,7 @@ export class GroupQueues implements GroupRole, QueueHost {
   #ticks = 0;
   #hasEnded = false;
 
-  constructor(context: ShardContext, log: GroupLog, routeDeadLetter: DeadLetterRouter) {
+  constructor(context: ShardCore, log: GroupLog, routeDeadLetter: DeadLetterRouter) {
     this.#context = context;
     this.#log = log;
     this.#routeDeadLetter = routeDeadLetter;

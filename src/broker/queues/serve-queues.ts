@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
-import type { Call } from '../core/peers/ports.js';
-import type { ShardContext } from '../topics/context.js';
 import { mayAppend } from '../core/outbox/may-append.js';
+import type { Call } from '../core/peers/ports.js';
+import type { ShardCore } from '../core/shard-core.js';
 import { type Attached, GroupQueues } from './group-queues.js';
 import { unpackMessages } from './packing.js';
 import { type DeadLetterRouter, MESSAGE_BYTES_MAX, type PublishOutcome, type QueueMessage } from './ports.js';
@@ -23,7 +23,7 @@ import {
 } from './requests.js';
 
 /** Restores the queues of the groups that this shard leads, and serves the requests about them. */
-export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRouter): ReadonlyMap<GroupId, GroupQueues> {
+export function serveQueues(context: ShardCore, routeDeadLetter: DeadLetterRouter): ReadonlyMap<GroupId, GroupQueues> {
   const { peers, outbox, journal } = context;
   const groups = context.leadership.add((log) => new GroupQueues(context, log, routeDeadLetter), 'on-disk');
   const groupOf = ({ id }: GroupLog): GroupQueues => {
@@ -130,14 +130,14 @@ export function serveQueues(context: ShardContext, routeDeadLetter: DeadLetterRo
   return groups;
 }
 
-export function publishIn(context: ShardContext, group: GroupQueues, name: string, messages: readonly QueueMessage[]): PublishOutcome[] {
+export function publishIn(context: ShardCore, group: GroupQueues, name: string, messages: readonly QueueMessage[]): PublishOutcome[] {
   const queue = group.find(name);
   const outcomes = messages.map((message) => publish(context, queue, message));
   if (queue !== undefined) group.onAppended(queue);
   return outcomes;
 }
 
-function publish({ journal }: ShardContext, queue: Queue | undefined, message: QueueMessage): PublishOutcome {
+function publish({ journal }: ShardCore, queue: Queue | undefined, message: QueueMessage): PublishOutcome {
   if (queue === undefined) return 'no-queue';
   if (sizeOf(message) > MESSAGE_BYTES_MAX) return 'too-large';
   return journal.state === 'writable' ? queue.append(message, true) : 'no-room';

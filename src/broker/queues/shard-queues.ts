@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
 import type { OutboxOutcome } from '../core/outbox/ports.js';
 import type { RequestKind } from '../core/peers/ports.js';
-import type { ShardContext } from '../topics/context.js';
+import type { ShardCore } from '../core/shard-core.js';
 import { FrontConsumer } from './front-consumer.js';
 import type { GroupQueues } from './group-queues.js';
 import { packMessages, unpackDeliveries } from './packing.js';
@@ -27,15 +27,17 @@ import { publishIn, serveQueues } from './serve-queues.js';
 
 /** Both halves of the queues on one shard. Every shard must open it before it starts, because any of them may lead a queue. */
 export class ShardQueues implements Queues {
-  readonly #context: ShardContext;
+  /** The protocol sets it before the shard starts. Without a router, dead letters stay in their queues. */
+  routeDeadLetter: DeadLetterRouter = () => null;
+  readonly #context: ShardCore;
   readonly #groups: ReadonlyMap<GroupId, GroupQueues>;
   readonly #consumers = new Map<number, FrontConsumer>();
 
-  constructor(context: ShardContext, routeDeadLetter: DeadLetterRouter) {
+  constructor(context: ShardCore) {
     const { peers } = context;
     const consumers = this.#consumers;
     this.#context = context;
-    this.#groups = serveQueues(context, routeDeadLetter);
+    this.#groups = serveQueues(context, (letter) => this.routeDeadLetter(letter));
     peers.serveFront(DELIVER, ({ attachment, packed }, answer) => {
       const consumer = consumers.get(attachment);
       if (consumer === undefined) answer(true);

@@ -14,6 +14,9 @@ import { Leadership } from '../core/leadership/leadership.js';
 import type { LogTarget } from '../core/model.js';
 import { Outboxes } from '../core/outbox/outboxes.js';
 import { Peers } from '../core/peers/peers.js';
+import type { Call } from '../core/peers/ports.js';
+import { setAside } from '../core/set-aside.js';
+import type { Extension, ShardCore } from '../core/shard-core.js';
 import type { Connection } from './clients/connection.js';
 import { PendingRuns } from './clients/pending-runs.js';
 import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
@@ -52,11 +55,9 @@ import type { ReplayLogs } from './replay/ports.js';
 import { OutgoingBatches, type RetainedStream } from './retained/outgoing-batches.js';
 import type { Deliveries, Plans, ReceiverLag } from './routes/ports.js';
 import type { Holder } from './sessions/ports.js';
-import { setAside } from '../core/set-aside.js';
 import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
-import type { StreamDefinition } from './streams/definition.js';
 import type { Partitions } from './streams/ports.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
 import type { PatientAnswer } from './waiting.js';
@@ -93,7 +94,6 @@ export interface BrokerParts {
   readonly accessEvents?: AccessEvents;
   readonly delayed: Delayed;
   readonly replayLogs: ReplayLogs;
-  readonly streams: { readonly streams: Iterable<StreamDefinition> };
   readonly storageUse: StorageUse;
   /** Whether all nodes count held messages to the storage quotas. */
   readonly countsHeldBytes: () => boolean;
@@ -113,22 +113,14 @@ export interface LedGroup {
   readonly partitions: Partitions;
 }
 
-/** A part of the broker that the runtime opens for a protocol. */
-export interface Extension {
-  /** Every 100 ms. */
-  onTick(): void;
-  /** Sends what the turn has collected. @returns whether there was anything. */
-  endTurn(): boolean;
-}
-
 /** The parts of the context that need the context themselves. The engine makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
   'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate'
 >;
 
-/** The state of the broker of one shard, handed to each of its parts. Protocols have it too. */
-export class ShardContext {
+/** The core of a shard, and the state of its topics, connections and sessions. Take `ShardCore` instead where that is enough. */
+export class ShardContext implements ShardCore {
   readonly transport: Transport;
   /** The transport's; while there are traces one that notes what passes. */
   commands: CommandSink;
@@ -177,7 +169,7 @@ export class ShardContext {
   live: LiveEvents | null = null;
   /** Null while no queue is bound to a topic, and none has been. */
   feed: TopicFeed | null = null;
-  /** Origins, stored events and bound schemas. The runtime sets it before the shard starts. */
+  /** Origins, stored events and bound schemas. The engine sets it before the shard starts. */
   intake: Intake | null = null;
   readonly extensions: Extension[] = [];
   readonly survey: BacklogSurvey = new BacklogSurvey();
@@ -191,7 +183,6 @@ export class ShardContext {
   readonly plans: Plans;
   readonly deliveries: Deliveries;
   readonly receiverLag: ReceiverLag;
-  /** Milliseconds since the epoch as of the last tick or turn: exact enough for expiry. */
   nowMs: number;
   readonly run: RunView = new RunView();
   readonly memberChoice: MemberChoice;
@@ -240,7 +231,6 @@ export class ShardContext {
   /** Set by the engine: there is some. */
   onSpareWork: () => void = () => {};
   readonly metrics: ShardMetrics;
-  /** A slot each, by COUNT, DROP and the others of telemetry/metrics: `counts[DROP.expired] += 1`. */
   readonly counts: Float64Array;
   readonly commitTimes: CommitTimes = new CommitTimes();
   /** From anywhere: what a shard that died had asked may still be answered to this one. */
@@ -318,16 +308,11 @@ export class ShardContext {
     return known.makeSession(key);
   }
 
-  /** Runs a piece of work soon, in a turn in which other things may be done before and after it. */
   later(run: () => void): void {
     this.spare.push(run);
     if (this.spare.length === 1) this.onSpareWork();
   }
 
-  /**
-   * Calls `done` when it is certain that this shard still led the group at the time of this call. A deposed leader does not know that its
-   * tables are old, and never gets there. Outside a cluster `done` is called at once, and so it is on a full disk, where reading must go on.
-   */
   whenLeadConfirmed(log: GroupLog, done: () => void): void {
     if (!this.peers.isClustered || !this.journal.hasReserve) {
       done();
@@ -346,7 +331,10 @@ export class ShardContext {
     return wasAnyCalled || hasSent;
   }
 
-  /** Names a request or a run that another shard answers. It has 31 bits, so that it is a small integer. */
+  isLinkFull({ from }: Pick<Call<never>, 'from'>): boolean {
+    return this.runLinks.isFull(from);
+  }
+
   takeTicket(): number {
     this.#ticketLast = this.#ticketLast === 0x7fff_ffff ? 1 : this.#ticketLast + 1;
     return this.#ticketLast;

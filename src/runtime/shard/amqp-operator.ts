@@ -20,7 +20,7 @@ function siteOf(parts: ShardParts, turns: Turns): OperatorSite {
   return {
     model: amqp.model,
     topology: amqp.topology,
-    queues: amqp.queues,
+    queues: parts.engine.queues,
     vhosts: amqp.access.vhosts,
     gate: parts.engine.context.gate,
     accessOf: (vhost, user) => amqp.access.operatorAccess(vhost, user),

@@ -1,12 +1,7 @@
 import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Login } from '../../broker/admission/ports.js';
-import type { DeadLetterRouter } from '../../broker/queues/ports.js';
-import { ShardRelays } from '../../broker/queues/relays/shard-relays.js';
-import { ShardQueues } from '../../broker/queues/shard-queues.js';
-import type { ShardRecords } from '../../broker/streams/records/shard-records.js';
+import type { BrokerEngine } from '../../broker/engine.js';
 import type { Connection } from '../../broker/topics/clients/connection.js';
-import type { ShardContext } from '../../broker/topics/context.js';
-import type { Streams } from '../../broker/topics/streams/ports.js';
 import { allowsLevel, LEVEL_AMQP } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
@@ -25,9 +20,7 @@ import { openAmqpTopology } from './amqp-topology.js';
 
 /** What AMQP is built on. */
 export interface AmqpGround {
-  readonly context: ShardContext;
-  readonly streams: Streams;
-  readonly records: ShardRecords;
+  readonly broker: BrokerEngine;
   readonly catalogue: ThreadCatalogue;
   readonly books: AccessBooks;
   readonly settings: () => Settings;
@@ -36,8 +29,6 @@ export interface AmqpGround {
 /** The parts of AMQP on one shard, built and connected. The shard of a lane has them too, because it leads queues. */
 export class AmqpParts implements WireParts {
   readonly access: ShardAccess;
-  readonly queues: ShardQueues;
-  readonly relays: ShardRelays;
   readonly topology: ShardTopology;
   readonly model: ShardModel;
   readonly wires: WireParts['wires'] = {
@@ -46,29 +37,20 @@ export class AmqpParts implements WireParts {
   };
   /** It is made with the first request of an operator. */
   operator: ShardOperator | null = null;
-  /** Tests of the queues alone replace it. */
-  routeDeadLetter: DeadLetterRouter = (letter) => this.model.routeDeadLetter(letter);
   readonly #ground: AmqpGround;
   readonly #crossing: ShardCrossing;
   #isEnabled = false;
   #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
 
   constructor(ground: AmqpGround) {
-    const { context } = ground;
+    const { context, streams, records, queues, relays } = ground.broker;
     this.#ground = ground;
     this.access = openAmqpAccess(context, ground.catalogue.reader, ground.books, ground.settings);
-    this.queues = new ShardQueues(context, (letter) => this.routeDeadLetter(letter));
-    this.topology = openAmqpTopology(context, {
-      queues: this.queues,
-      vhosts: this.access.vhosts,
-      isEnabled: () => this.isEnabled(),
-    });
-    const { queues, topology } = this;
     const { vhosts } = this.access;
+    const topology = openAmqpTopology(context, { queues, vhosts, isEnabled: () => this.isEnabled() });
+    this.topology = topology;
     countQueueStorage(context, queues, topology, vhosts);
-    const { streams, records } = ground;
-    this.relays = new ShardRelays(context, records, queues);
-    this.#crossing = new ShardCrossing({ topology, vhosts, streams, records, relays: this.relays, clock: context.clock, log: context.log });
+    this.#crossing = new ShardCrossing({ topology, vhosts, streams, records, relays, clock: context.clock, log: context.log });
     this.model = new ShardModel({
       queues,
       topology,
@@ -80,6 +62,7 @@ export class AmqpParts implements WireParts {
       later: (work) => context.later(work),
       settings: () => this.settings(),
     });
+    queues.routeDeadLetter = this.model.routeDeadLetter;
   }
 
   settings(): AmqpSettings {
@@ -103,7 +86,7 @@ export class AmqpParts implements WireParts {
   }
 
   onTick(): void {
-    this.queues.onTick();
+    this.#ground.broker.queues.onTick(); // It runs here, so that AMQP flushes the resulting deliveries in the same tick.
     this.topology.onTick();
     this.#crossing.onTick();
     this.model.onTick();

@@ -3,7 +3,6 @@ import { ShardAdmission } from '../../broker/admission/shard-admission.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { DiskWatch } from '../../broker/host/disk-watch.js';
 import { ShardHost } from '../../broker/host/shard-host.js';
-import type { Streams } from '../../broker/topics/streams/ports.js';
 import { AmqpEngine } from '../../protocols/amqp/engine.js';
 import type { WireParts } from '../../protocols/amqp/ports.js';
 import { KafkaEngine } from '../../protocols/kafka/engine.js';
@@ -19,31 +18,21 @@ export type Engines = Readonly<Record<ProtocolName, ProtocolEngine>> & { readonl
 
 export interface EngineParts {
   readonly broker: BrokerEngine;
-  readonly streams: Streams;
   readonly mqttRules: MqttRules;
   readonly connectionsOfNode: () => number;
   readonly kafkaNode: KafkaNode;
   readonly kafkaCatalogue: KafkaCatalogue;
   readonly amqp: WireParts;
-  readonly rocketMq: Omit<RocketMqGround, 'context' | 'host' | 'streams'>;
+  readonly rocketMq: Omit<RocketMqGround, 'broker' | 'host'>;
 }
 
-export function openEngines({
-  broker,
-  streams,
-  mqttRules,
-  connectionsOfNode,
-  kafkaNode,
-  kafkaCatalogue,
-  amqp,
-  rocketMq,
-}: EngineParts): Engines {
-  const { context } = broker;
+export function openEngines({ broker, mqttRules, connectionsOfNode, kafkaNode, kafkaCatalogue, amqp, rocketMq }: EngineParts): Engines {
+  const { context, streams } = broker;
   const disks = new DiskWatch(context);
   return {
     mqtt: new MqttEngine(broker, { ...mqttRules, connectionsOfNode }),
     kafka: new KafkaEngine(broker, new ShardAdmission(context, 'kafka'), streams, kafkaNode, kafkaCatalogue),
     amqp: new AmqpEngine(new ShardHost(context, 'amqp', disks), amqp),
-    rocketmq: openRocketMq({ ...rocketMq, context, streams, host: new ShardHost(context, 'rocketmq', disks) }),
+    rocketmq: openRocketMq({ ...rocketMq, broker, host: new ShardHost(context, 'rocketmq', disks) }),
   };
 }

@@ -7,11 +7,8 @@ import { FRAME_BYTES_ROOM } from '../../base/packet-room.js';
 import { BrokerEngine } from '../../broker/engine.js';
 import type { ConnectorPort } from '../../broker/queues/connectors/ports.js';
 import { openConnectors } from '../../broker/queues/connectors/shard-connectors.js';
-import { ShardRecords } from '../../broker/streams/records/shard-records.js';
-import { ShardStreams } from '../../broker/streams/shard-streams.js';
 import type { Session } from '../../broker/topics/clients/session.js';
 import { DelayedMessages } from '../../broker/topics/delayed/delayed-messages.js';
-import { ShardIntake } from '../../broker/streams/intake/shard-intake.js';
 import { ShardBroker } from '../../broker/topics/shard-broker.js';
 import { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
@@ -107,7 +104,7 @@ export interface ClusterSite {
 export type OpenProtocol = (
   broker: BrokerEngine,
   take: (connection: ConnectionId) => void,
-  queues: Pick<AmqpParts, 'queues' | 'routeDeadLetter' | 'topology' | 'access' | 'model'>,
+  amqp: Pick<AmqpParts, 'topology' | 'access' | 'model'>,
   connectors: ConnectorPort,
 ) => ProtocolEngine;
 
@@ -168,26 +165,13 @@ export function buildShard(
   };
   const broker = openBroker(base, handOver, catalogue);
   const rules = mqttRules(handOver);
-  const engine = openEngine(base, catalogue, broker, rules, front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor));
-  const registry = streamRegistry(base.streamRequests, catalogue, () => handOver.settings.journal);
-  const streams = new ShardStreams(engine.context, resolver, registry);
-  const records = new ShardRecords(engine.context, streams, resolver);
-  const checkers = payloadCheckersOf(catalogue.reader, clock);
-  engine.context.intake = new ShardIntake({ context: engine.context, resolver, records, checkers, nodeName: settings.node.id });
-  const amqp = new AmqpParts({
-    context: engine.context,
-    streams,
-    records,
-    catalogue,
-    books: base.access,
-    settings: () => handOver.settings,
-  });
+  const arrivals = front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor);
+  const engine = openEngine(base, handOver, catalogue, broker, rules, arrivals);
+  const amqp = new AmqpParts({ broker: engine, catalogue, books: base.access, settings: () => handOver.settings });
   const engines = openEngines({
     broker: engine,
-    streams,
     amqp,
     rocketMq: {
-      records,
       catalogue,
       listeners: base.rocketMqListeners,
       settings: () => handOver.settings,
@@ -199,7 +183,8 @@ export function buildShard(
     kafkaCatalogue: new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   });
   const isDeleted = deletedConnectors(catalogue.reader);
-  const connectors = openConnectors({ context: engine.context, streams, records, relays: amqp.relays, isDeleted });
+  const { context, topics, streams, records, relays } = engine;
+  const connectors = openConnectors({ context, topics, streams, records, relays, isDeleted });
   const others: ProtocolEngine[] = protocols.map((open, i) =>
     open(engine, (connection) => connections.open(connection, others[i], 0), amqp, connectors),
   );
@@ -238,6 +223,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
 
 function openEngine(
   parts: BaseParts,
+  handOver: ShardHandOver,
   catalogue: ThreadCatalogue,
   broker: ShardBroker<Session>,
   rules: MqttRules,
@@ -264,7 +250,10 @@ function openEngine(
     originOf: (connection) => origins.of(connection),
     delayed,
     replayLogs: replayLogs(journal, resolver),
-    streams: resolver,
+    resolver,
+    registry: streamRegistry(parts.streamRequests, catalogue, () => handOver.settings.journal),
+    checkers: payloadCheckersOf(catalogue.reader, clock),
+    nodeName: handOver.settings.node.id,
     storageUse: storageUse(journal, resolver),
     countsHeldBytes: () => allowsLevel(catalogue.reader, LEVEL_BATCHES),
     retained: retainedStream(resolver, catalogue),

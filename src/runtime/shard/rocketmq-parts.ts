@@ -4,6 +4,7 @@ import type { Identity, Origin } from '../../auth/ports.js';
 import { authorityOf } from '../../base/authority.js';
 import { partitionOfKey } from '../../base/murmur2.js';
 import { secretKeyIn } from '../../base/secret-keys.js';
+import type { BrokerEngine } from '../../broker/engine.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
 import { groupsOf } from '../../broker/operator/list-consumer-groups.js';
 import type { OutcomeChecker } from '../../broker/queues/held/ports.js';
@@ -11,10 +12,6 @@ import { ShardHeld } from '../../broker/queues/held/shard-held.js';
 import { ShardLeases } from '../../broker/queues/leases/shard-leases.js';
 import { PartitionDirectory } from '../../broker/streams/partitions/partition-directory.js';
 import { ShardPartitions } from '../../broker/streams/partitions/shard-partitions.js';
-import type { Records } from '../../broker/streams/records/ports.js';
-import type { ShardContext } from '../../broker/topics/context.js';
-import { intakeOn } from '../../broker/topics/intake/ports.js';
-import type { Streams } from '../../broker/topics/streams/ports.js';
 import { BatchError } from '../../journal/batch/batch-error.js';
 import { inflateRecords } from '../../journal/batch/inflate.js';
 import { CODEC } from '../../journal/batch/layout.js';
@@ -35,10 +32,8 @@ const LOOPBACK = '127.0.0.1';
 
 /** What RocketMQ is built on. */
 export interface RocketMqGround {
-  readonly context: ShardContext;
+  readonly broker: BrokerEngine;
   readonly host: ProtocolHost;
-  readonly streams: Streams;
-  readonly records: Records;
   readonly catalogue: ThreadCatalogue;
   readonly listeners: RocketMqListeners;
   readonly settings: () => Settings;
@@ -69,7 +64,8 @@ export class RocketMqListeners {
 }
 
 /** Call it while the shard is built. It sends nothing to other shards until a RocketMQ client has done something. */
-export function openRocketMq({ context, host, streams, records, catalogue, listeners, ...ground }: RocketMqGround): RocketMqEngine {
+export function openRocketMq({ broker, host, catalogue, listeners, ...ground }: RocketMqGround): RocketMqEngine {
+  const { context, topics, streams, records } = broker;
   const codec = new FilteringCodec();
   const directory = new PartitionDirectory(context, streams, {
     nameOf: (stream) => catalogue.reader.streamOfId(stream)?.name ?? null,
@@ -96,15 +92,15 @@ export function openRocketMq({ context, host, streams, records, catalogue, liste
     random: context.random,
     streams,
     partitions,
-    intake: intakeOn(context),
-    leases: new ShardLeases(directory, partitions.pages),
-    held: new ShardHeld(directory, checker),
+    intake: topics.intake,
+    leases: new ShardLeases(directory, partitions.pages, () => groupsOf(context).offsets),
+    held: new ShardHeld(directory, topics, checker),
     peers: context.peers,
     leads: context.leadership,
     journal: context.journal,
     consumerGroups: () => groupsOf(context),
     grantsOf: (identity: Identity) => records.grantsOf(identity),
-    hasTenant: (name) => context.tenants.facts.has(name),
+    hasTenant: topics.hasTenant,
     secretKeyOf: (tenant, name) => secretKeyIn(catalogue.reader.get('user', { tenant, name })?.scram ?? []),
     inflate,
     partitionOfKey,

@@ -38,12 +38,12 @@ export class QueueEngine implements ProtocolEngine {
   onReleased = (): void => {};
   afterTick = (): void => {};
 
-  constructor({ context }: BrokerEngine, opened: Parameters<OpenProtocol>[2], name = 'queues') {
+  constructor({ context, queues }: BrokerEngine, opened: Parameters<OpenProtocol>[2], name = 'queues') {
     this.name = name;
     this.amqp = opened;
     this.context = context;
-    this.queues = opened.queues;
-    opened.routeDeadLetter = routeByName;
+    this.queues = queues;
+    queues.routeDeadLetter = routeByName;
   }
 
   onOpen(): void {}

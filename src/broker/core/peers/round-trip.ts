@@ -1,19 +1,15 @@
 import { askAll } from '../../../base/ask-all.js';
-import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import type { GroupId } from '../../../journal/ports.js';
+import type { ShardCore } from '../shard-core.js';
 import type { GroupRequests, RequestKind } from './ports.js';
 
 const ROUND_TRIP: RequestKind<null, true> = { name: 'round-trip', whenLeadEnds: 'ask-again' };
 /** A deposed leader does not answer this one. */
 const CONFIRMED_TRIP: RequestKind<null, true> = { name: 'confirmed-round-trip', whenLeadEnds: 'ask-again' };
 
-interface Host {
-  readonly peers: GroupRequests;
-  whenLeadConfirmed(log: GroupLog, done: () => void): void;
-}
-
-export function serveRoundTrips(host: Host): void {
-  host.peers.serve(ROUND_TRIP, (_request, call) => call.answer(true));
-  host.peers.serve(CONFIRMED_TRIP, (_request, call) => host.whenLeadConfirmed(call.log, () => call.answer(true)));
+export function serveRoundTrips(core: ShardCore): void {
+  core.peers.serve(ROUND_TRIP, (_request, call) => call.answer(true));
+  core.peers.serve(CONFIRMED_TRIP, (_request, call) => core.whenLeadConfirmed(call.log, () => call.answer(true)));
 }
 
 /**

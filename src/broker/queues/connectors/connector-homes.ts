@@ -3,9 +3,10 @@ import { pack, unpack } from 'msgpackr';
 import type { GroupLog } from '../../../journal/ports.js';
 import { answerWhenCommitted } from '../../core/leadership/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
-import type { ShardRecords } from '../../streams/records/shard-records.js';
-import type { ShardContext } from '../../topics/context.js';
+import type { ShardCore } from '../../core/shard-core.js';
+import type { RecordPlaces } from '../../streams/records/open-batches.js';
 import type { ShardRelays } from '../relays/shard-relays.js';
+import type { TopicsPort } from '../topics-port.js';
 import type { ConnectorOwner, ConnectorRequests, IsConnectorDeleted, Push, Save, SaveOutcome, StoredState } from './ports.js';
 
 /*
@@ -31,8 +32,9 @@ interface StateRow extends StoredState {
 }
 
 export interface HomeParts {
-  readonly context: ShardContext;
-  readonly records: Pick<ShardRecords, 'placeOf'>;
+  readonly context: ShardCore;
+  readonly topics: TopicsPort;
+  readonly records: RecordPlaces;
   readonly relays: Pick<ShardRelays, 'forwarderIn' | 'hasRoomIn'>;
 }
 
@@ -95,14 +97,14 @@ function forward(parts: HomeParts, request: Push, call: Call<SaveOutcome>): bool
   return refusal === null;
 }
 
-function refusalOf({ context, records, relays }: HomeParts, request: Push, log: GroupLog): SaveOutcome | null {
+function refusalOf({ context, topics, records, relays }: HomeParts, request: Push, log: GroupLog): SaveOutcome | null {
   const { tenant } = request.owner;
   if (context.journal.state !== 'writable') return 'disk-full';
   if (!relays.hasRoomIn(log)) return 'busy';
-  if (!context.tenants.facts.has(tenant)) return 'no-stream';
+  if (!topics.hasTenant(tenant)) return 'no-stream';
   if (request.records.some(([destination, { key }]) => records.placeOf(tenant, destination, key) === null)) return 'no-stream';
   // Dead letters pass, because a sink that waited here would keep holding the very records that use up the quota.
-  return context.gate.isStorageFull(tenant) && request.records.some(([{ kind }]) => kind !== 'log') ? 'over-quota' : null;
+  return topics.gate.isStorageFull(tenant) && request.records.some(([{ kind }]) => kind !== 'log') ? 'over-quota' : null;
 }
 
 function rowOf(log: GroupLog, { id, revision }: ConnectorOwner): StateRow {

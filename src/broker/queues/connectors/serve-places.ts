@@ -1,8 +1,8 @@
 import type { Offset, RecordBatch } from '../../../journal/ports.js';
 import { isBusy } from '../../../storage/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import { committedBatches, ledPartition, locate } from '../../streams/records/serve-reads.js';
-import type { ShardContext } from '../../topics/context.js';
 import type { PartitionReader, Streams } from '../../topics/streams/ports.js';
 import type { ConnectorRequests, PartitionExtent, PlacesRequest, ReadPlace, RecordPage } from './ports.js';
 
@@ -21,11 +21,11 @@ const NO_BYTES = new Uint8Array(0);
 
 /** Serves the partitions that this shard leads to connectors. One request covers all partitions of a connector that have this leader. */
 export class PlaceServer {
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
   readonly #streams: Streams;
   readonly #waits = new Map<string, { readonly deadlineMs: number; readonly end: () => void }>();
 
-  constructor(context: ShardContext, streams: Streams) {
+  constructor(context: ShardCore, streams: Streams) {
     this.#context = context;
     this.#streams = streams;
     const { peers } = context;

@@ -4,7 +4,7 @@ import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
-import type { ShardContext } from '../../topics/context.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import type { Streams } from '../../topics/streams/ports.js';
 import { CLAIM, forgetDeletedStates, type HomeParts, PEEK, PUSH, SAVE, serveConnectorHomes } from './connector-homes.js';
 import type { ConnectorPort, ConnectorRequests, IsConnectorDeleted, PlacesRequest, ReadPlace } from './ports.js';
@@ -39,10 +39,10 @@ export function openConnectors(parts: ConnectorParts): ConnectorPort {
     },
     endTurn: () => false,
   });
-  return portOf(context, streams);
+  return portOf(parts);
 }
 
-function putHold({ journal }: ShardContext, log: GroupLog, { owner, places, bytesMax }: Parameters<ConnectorRequests['hold']>[0]): void {
+function putHold({ journal }: ShardCore, log: GroupLog, { owner, places, bytesMax }: Parameters<ConnectorRequests['hold']>[0]): void {
   const offsets = places
     .filter(({ streamId, partition }) => journal.groupOf(streamId, partition) === log.id)
     .map(({ streamId, partition, from }) => [partitionKeyOf(streamId, partition), from] as const);
@@ -60,7 +60,7 @@ function forgetDeleted(log: GroupLog, isDeleted: IsConnectorDeleted): void {
   forgetDeletedStates(log, isDeleted);
 }
 
-function portOf({ peers, journal, gate }: ShardContext, streams: Streams): ConnectorPort {
+function portOf({ context: { peers, journal }, topics, streams }: ConnectorParts): ConnectorPort {
   const groupOf = ({ streamId, partition }: ReadPlace): GroupId => journal.groupOf(streamId, partition);
 
   function ask<Request, Answer>(
@@ -100,7 +100,7 @@ function portOf({ peers, journal, gate }: ShardContext, streams: Streams): Conne
     peek: (owner, done) => ask(PEEK, homeOf(journal, owner.id), owner, done),
     save: (save, done) => ask(SAVE, homeOf(journal, save.owner.id), save, done),
     push: (push, done) => void peers.ask(PUSH, homeOf(journal, push.owner.id), push, (outcome) => done(outcome ?? 'unknown')),
-    admit: (request, done) => done({ refusal: gate.admit(request) }),
+    admit: (request, done) => done({ refusal: topics.gate.admit(request) }),
     hold(request, done) {
       let open = peers.leaders.length;
       for (const leader of peers.leaders)

@@ -3,11 +3,12 @@ import { pack, unpack } from 'msgpackr';
 import type { GroupLog, StateTable, StreamId } from '../../../journal/ports.js';
 import type { GroupRole } from '../../core/leadership/ports.js';
 import type { PartitionDirectory } from '../../streams/partitions/partition-directory.js';
-import type { OpenBatches } from '../../streams/records/open-batches.js';
+import { OpenBatches } from '../../streams/records/open-batches.js';
 import type { NewRecord } from '../../streams/records/ports.js';
 import { GroupLines } from '../relays/group-lines.js';
+import type { TopicsPort } from '../topics-port.js';
 import type { DelayedName } from './ports.js';
-import { mayRelease, releasedBatches } from './release.js';
+import { mayRelease } from './release.js';
 
 /*
   Delayed records wait in a timing wheel on the disk (../relays/group-lines.ts), so they cost no memory. An entry is the name and the record,
@@ -29,6 +30,7 @@ type WheelEntry = readonly [name: DelayedName, record: NewRecord | null];
 /** The delayed records of one log group, for one lead. */
 export class DelayedRecords implements GroupRole {
   readonly #directory: PartitionDirectory;
+  readonly #topics: TopicsPort;
   readonly #log: GroupLog;
   readonly #wheel: GroupLines;
   readonly #recalls: StateTable;
@@ -36,19 +38,20 @@ export class DelayedRecords implements GroupRole {
   #isStepArranged = false;
   #hasEnded = false;
 
-  constructor(directory: PartitionDirectory, log: GroupLog) {
+  constructor(directory: PartitionDirectory, topics: TopicsPort, log: GroupLog) {
     this.#directory = directory;
+    this.#topics = topics;
     this.#log = log;
     this.#wheel = new GroupLines(directory.context, log, { table: WHEEL_TABLE, stream: DELAYED_RECORDS_STREAM });
     this.#recalls = log.table(RECALL_TABLE);
-    this.#batches = releasedBatches(directory.context, log);
+    this.#batches = new OpenBatches((request) => topics.appendBatch(log, request));
   }
 
   /** The journal must be writable. */
   add(name: DelayedName, record: NewRecord): void {
     const bytes = pack([name, record] satisfies WheelEntry);
     this.#wheel.hold(name.dueMs, bytes);
-    this.#directory.context.gate.held.add(this.#log, name.address.tenant, bytes.length, name.dueMs);
+    this.#topics.gate.held.add(this.#log, name.address.tenant, bytes.length, name.dueMs);
   }
 
   /** The journal must be writable. */
@@ -83,7 +86,7 @@ export class DelayedRecords implements GroupRole {
 
   #step(): void {
     const { context } = this.#directory;
-    if (!mayRelease(context, this.#log) || context.journal.pendingBytes > PENDING_BYTES_MAX) return;
+    if (!mayRelease(context, this.#topics, this.#log) || context.journal.pendingBytes > PENDING_BYTES_MAX) return;
     const endMs = context.clock.monotonicMs() + STEP_MS;
     const early: Uint8Array[] = [];
     const progress = this.#wheel.turn(
@@ -101,7 +104,7 @@ export class DelayedRecords implements GroupRole {
   #release(bytes: Uint8Array): boolean {
     const [name, record] = unpack(bytes) as WheelEntry;
     if (record === null) this.#recalls.delete(recallKeyOf(name));
-    else if (this.#append(name, record)) this.#directory.context.gate.held.remove(this.#log, name.address.tenant, bytes.length);
+    else if (this.#append(name, record)) this.#topics.gate.held.remove(this.#log, name.address.tenant, bytes.length);
     else return false;
     return true;
   }

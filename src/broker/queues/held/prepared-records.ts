@@ -8,12 +8,13 @@ import { isTurnSpent } from '../../core/turn-budget.js';
 import type { PartitionDirectory } from '../../streams/partitions/partition-directory.js';
 import type { Position } from '../../streams/partitions/ports.js';
 import { positionOf } from '../../streams/partitions/positions.js';
-import type { OpenBatches } from '../../streams/records/open-batches.js';
+import { OpenBatches } from '../../streams/records/open-batches.js';
 import type { NewRecord } from '../../streams/records/ports.js';
 import { decodeJson, encodeJson } from '../queue-rows.js';
 import { LinePartitions } from '../relays/line.js';
+import type { TopicsPort } from '../topics-port.js';
 import type { OutcomeChecker, PreparedName, PreparedRecord, Resolution } from './ports.js';
-import { mayRelease, releasedBatches } from './release.js';
+import { mayRelease } from './release.js';
 
 /*
   A prepared record is the value of a record in a hidden partition, by msgpackr, and its number is that record's offset. The table
@@ -42,6 +43,7 @@ interface Row extends PreparedName {
 /** The prepared records of one log group, for one lead. */
 export class PreparedRecords implements GroupRole {
   readonly #directory: PartitionDirectory;
+  readonly #topics: TopicsPort;
   readonly #log: GroupLog;
   readonly #checker: OutcomeChecker;
   readonly #table: StateTable;
@@ -55,13 +57,14 @@ export class PreparedRecords implements GroupRole {
   #ticks = 0;
   #hasEnded = false;
 
-  constructor(directory: PartitionDirectory, log: GroupLog, checker: OutcomeChecker) {
+  constructor(directory: PartitionDirectory, topics: TopicsPort, log: GroupLog, checker: OutcomeChecker) {
     this.#directory = directory;
+    this.#topics = topics;
     this.#log = log;
     this.#checker = checker;
     this.#table = log.table(TABLE);
     this.#partitions = new LinePartitions(directory.context.journal, log, PREPARED_RECORDS_STREAM);
-    this.#batches = releasedBatches(directory.context, log);
+    this.#batches = new OpenBatches((request) => topics.appendBatch(log, request));
     const rows = Array.from(this.#table.entries(), ([key, value]) => [Number(key), decodeJson<Row>(value)] as const);
     this.#rows = new Map(rows.sort(([left], [right]) => left - right));
     for (const [number, { checkAtMs }] of rows) this.#checks.set(number, checkAtMs);
@@ -71,14 +74,14 @@ export class PreparedRecords implements GroupRole {
   /** The journal must be writable. */
   add({ address, id, owner }: PreparedName, record: NewRecord, checkAfterMs: number): Position | 'no-room' {
     if (this.#rows.size >= PREPARED_MAX) return 'no-room';
-    const { nowMs, journal, gate } = this.#directory.context;
+    const { nowMs, journal } = this.#directory.context;
     const bytes = pack(record);
     const batch = this.#partitions.open(0).open(nowMs);
     const number = batch.baseOffset + batch.count;
     batch.writer.append(nowMs, null, 0, 0, bytes, 0, bytes.length, null, 0, 0);
     batch.added(1);
     this.#put(number, { address, id, owner, storedMs: nowMs, checkAtMs: nowMs + checkAfterMs, checks: 0, bytes: bytes.length });
-    gate.held.add(this.#log, address.tenant, bytes.length, nowMs + AGE_MS_MAX);
+    this.#topics.gate.held.add(this.#log, address.tenant, bytes.length, nowMs + AGE_MS_MAX);
     return positionOf(journal, this.#log.id, number, true);
   }
 
@@ -98,7 +101,7 @@ export class PreparedRecords implements GroupRole {
     if (row.address.topicId !== topicId || row.id !== (id ?? row.id) || row.owner !== owner) return 'mismatch';
     if (isCommit && !this.#directory.isDeleted(row.address)) {
       const place = this.#directory.placeOf(row.address);
-      if (place === null || !mayRelease(context, this.#log)) return 'later';
+      if (place === null || !mayRelease(context, this.#topics, this.#log)) return 'later';
       const record = this.#read(number, row);
       if (record === 'later') return 'later';
       if (record === null) return 'mismatch';
@@ -134,7 +137,7 @@ export class PreparedRecords implements GroupRole {
     const { address, id, owner, checks, storedMs } = row;
     if (this.#directory.isDeleted(address)) this.#delete(number);
     // While a commit would have to wait, a producer's answer has no effect, so the check must not count.
-    else if (!mayRelease(context, this.#log)) this.#checks.set(number, context.nowMs + RETRY_MS);
+    else if (!mayRelease(context, this.#topics, this.#log)) this.#checks.set(number, context.nowMs + RETRY_MS);
     else if (checks >= this.#checker.checksMax || context.nowMs > storedMs + AGE_MS_MAX)
       this.#abandon(number, row, 'no producer has committed it');
     else
@@ -175,7 +178,7 @@ export class PreparedRecords implements GroupRole {
 
   #delete(number: Offset): void {
     const row = this.#rows.get(number);
-    if (row?.bytes !== undefined) this.#directory.context.gate.held.remove(this.#log, row.address.tenant, row.bytes);
+    if (row?.bytes !== undefined) this.#topics.gate.held.remove(this.#log, row.address.tenant, row.bytes);
     this.#rows.delete(number);
     this.#table.delete(String(number));
     this.#checks.delete(number);

@@ -6,6 +6,7 @@ import type { PartitionDirectory } from '../../streams/partitions/partition-dire
 import type { PartitionAddress, Position } from '../../streams/partitions/ports.js';
 import { splitPosition } from '../../streams/partitions/positions.js';
 import type { NewRecord } from '../../streams/records/ports.js';
+import type { TopicsPort } from '../topics-port.js';
 import { DelayedRecords } from './delayed-records.js';
 import type { DelayedName, HeldRecords, HoldFault, OutcomeChecker, PreparedName, PreparedRecord, Resolution } from './ports.js';
 import { PreparedRecords } from './prepared-records.js';
@@ -29,11 +30,11 @@ const RESOLVE: RequestKind<readonly [number: Offset, Resolution], ResolveOutcome
 export class ShardHeld implements HeldRecords {
   readonly #directory: PartitionDirectory;
 
-  constructor(directory: PartitionDirectory, checker: OutcomeChecker) {
+  constructor(directory: PartitionDirectory, topics: TopicsPort, checker: OutcomeChecker) {
     this.#directory = directory;
     const { leadership, journal, extensions } = directory.context;
-    const delayed = leadership.add((log) => new DelayedRecords(directory, log), 'on-disk');
-    const prepared = leadership.add((log) => new PreparedRecords(directory, log, checker), 'on-disk');
+    const delayed = leadership.add((log) => new DelayedRecords(directory, topics, log), 'on-disk');
+    const prepared = leadership.add((log) => new PreparedRecords(directory, topics, log, checker), 'on-disk');
     this.#serve(DELAY, delayed, (role, [name, record]) => {
       if (journal.state !== 'writable') return 'no-room';
       role.add(name, record);

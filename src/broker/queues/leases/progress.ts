@@ -2,8 +2,7 @@ import { sessionKey } from '../../../base/tenant-names.js';
 import type { Offset } from '../../../journal/ports.js';
 import { answerWhenCommitted } from '../../core/leadership/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
-import { groupsOf } from '../../operator/list-consumer-groups.js';
-import type { ShardContext } from '../../topics/context.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import type { OffsetsOfShard } from '../../topics/groups/ports.js';
 import type { CursorName } from './requests.js';
 
@@ -32,9 +31,9 @@ export type ProgressVerdict = 'current' | 'gone' | { readonly epoch: number; rea
 
 export const REPORT_PROGRESS: RequestKind<ProgressReport, ProgressVerdict> = { name: 'lease-progress', whenLeadEnds: 'ask-again' };
 
-export function serveProgress(context: ShardContext): void {
+export function serveProgress(context: ShardCore, offsets: () => OffsetsOfShard): void {
   context.peers.serve(REPORT_PROGRESS, (report, call) => {
-    const verdict = takeReport(groupsOf(context).offsets, report, context.nowMs);
+    const verdict = takeReport(offsets(), report, context.nowMs);
     if (verdict === 'current') call.answer(verdict);
     else answerWhenCommitted(context.leadership, call, verdict);
   });

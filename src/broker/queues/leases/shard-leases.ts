@@ -3,6 +3,7 @@ import { whenTurnAllows } from '../../core/turn-budget.js';
 import type { MessagePages } from '../../streams/partitions/message-pages.js';
 import type { PartitionDirectory } from '../../streams/partitions/partition-directory.js';
 import type { PartitionAddress, PlacedMessage } from '../../streams/partitions/ports.js';
+import type { OffsetsOfShard } from '../../topics/groups/ports.js';
 import { GroupLeases } from './group-leases.js';
 import type { LedCursor } from './led-cursor.js';
 import type { PollParts, WaitingPoll } from './poll-line.js';
@@ -26,7 +27,7 @@ export class ShardLeases<Message extends PlacedMessage> implements Leases<Messag
   readonly #deadlines = new DeadlineHeap<() => void>();
   #watchedPartitions = 0;
 
-  constructor(directory: PartitionDirectory, pages: MessagePages<Message>) {
+  constructor(directory: PartitionDirectory, pages: MessagePages<Message>, offsets: () => OffsetsOfShard) {
     const { context } = directory;
     const { peers, leadership, clock } = context;
     this.#parts = { directory, codec: pages.codec, takeKind: takeKind() };
@@ -36,7 +37,7 @@ export class ShardLeases<Message extends PlacedMessage> implements Leases<Messag
     peers.serve(this.#parts.takeKind, (request, call) => groups.get(call.log.id)?.take(request, call));
     peers.serve(CHANGE_LEASES, (request, call) => groups.get(call.log.id)?.change(request, call));
     peers.serve(SYNCHRONIZE_CURSOR, (name, call) => groups.get(call.log.id)?.synchronize(name, call));
-    serveProgress(context);
+    serveProgress(context, offsets);
     context.extensions.push({
       onTick: () => {
         for (const group of groups.values()) group.onTick();

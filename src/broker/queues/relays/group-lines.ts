@@ -1,5 +1,5 @@
 import type { GroupLog, Offset, StateTable, StreamId } from '../../../journal/ports.js';
-import type { ShardContext } from '../../topics/context.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import { Line, LinePartitions, RELAY_STREAM } from './line.js';
 
 /*
@@ -31,7 +31,7 @@ const LINES: number = 1 + BASE * DIGITS;
 const STEPS_MAX: number = BASE ** DIGITS - 1;
 const DUE_BYTES = 6;
 
-type Host = Pick<ShardContext, 'journal' | 'leadership' | 'log' | 'nowMs'>;
+type Host = Pick<ShardCore, 'journal' | 'leadership' | 'log' | 'nowMs'>;
 
 interface Slot {
   readonly number: number;

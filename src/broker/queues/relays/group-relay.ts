@@ -4,18 +4,18 @@ import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { type GroupRole, homeOf } from '../../core/leadership/ports.js';
 import { readLater } from '../../core/read-later.js';
+import { setAside } from '../../core/set-aside.js';
 import { OpenBatches } from '../../streams/records/open-batches.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import { DivertedWriter, divertedRecord } from '../../topics/intake/diverted-records.js';
-import { intakeOn } from '../../topics/intake/ports.js';
-import { appendMadeBatch } from '../../topics/publish/publish-batch.js';
-import { setAside } from '../../core/set-aside.js';
+import { topicMessageOf } from '../../topics/messages/topic-message.js';
 import type { QueueMessage, QueueName } from '../ports.js';
 import type { ShardQueues } from '../shard-queues.js';
+import type { TopicsPort } from '../topics-port.js';
 import { GroupLines, type Progress } from './group-lines.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAYED } from './parcels.js';
 import type { RelayRouter } from './ports.js';
-import { decodeDeferred, encodeDeferred, topicMessageOf } from './topic-messages.js';
+import { decodeDeferred, encodeDeferred } from './topic-messages.js';
 
 /** The relay's share of the group's outbox. Beyond it messages wait in lines, so that wills and retained messages still find room. */
 const OUTBOX_BYTES_MAX = 4 * 1024 * 1024;
@@ -24,6 +24,7 @@ const STEP_MS_MAX = 4;
 const NEW_STREAM_MS = 2000;
 
 export interface GroupRelayParts extends ParcelParts {
+  readonly topics: TopicsPort;
   readonly queues: Pick<ShardQueues, 'appendIn'>;
   readonly router: RelayRouter;
   /** The relays that have open parcels. */
@@ -66,13 +67,13 @@ export class GroupRelay extends Parcels implements GroupRole {
 
   /** See `OutboxReceiver`. */
   apply({ madeAtMs, queued, records, held }: Parcel): boolean | 'soon' {
-    const { context, queues, drop } = this.#parts;
+    const { context, topics, queues, drop } = this.#parts;
     if (context.journal.state !== 'writable') return false;
     if (records.length > 0) {
       const places = records.map(([tenant, destination, { key }]) => this.#parts.records.placeOf(tenant, destination, key));
-      if (!context.broker.knowsLiveInterest) return 'soon'; // Subscribers on other shards would miss them.
+      if (!topics.knowsSubscribers()) return 'soon'; // Subscribers on other shards would miss them.
       if (places.includes(null) && Math.abs(context.nowMs - madeAtMs) < NEW_STREAM_MS) return 'soon';
-      const batches = new OpenBatches<null>((request) => appendMadeBatch(context, this.#log.holderOf(request.target.stream), request));
+      const batches = new OpenBatches<null>((request) => topics.appendBatch(this.#log, request));
       for (const [at, [tenant, destination, record]] of records.entries()) {
         const place = places[at];
         if (place === null || durableSiblingOf(place.target.group) !== this.#log.id) this.toRecords(tenant, destination, record);
@@ -95,18 +96,18 @@ export class GroupRelay extends Parcels implements GroupRole {
       }
     for (const [dueMs, bytes] of held) {
       this.lines.hold(dueMs, bytes);
-      context.gate.held.add(this.#log, this.#parts.router.tenantNumberOf(bytes), bytes.length, dueMs);
+      topics.gate.held.add(this.#log, this.#parts.router.tenantNumberOf(bytes), bytes.length, dueMs);
     }
     return true;
   }
 
   /** A relayed record has no publisher who could be refused, so an invalid one is diverted. @returns whether the stream takes it. */
   #admit(intake: StreamIntake, { kind, name }: Destination, record: NewRecord): boolean {
-    const { context } = this.#parts;
-    const fault = intakeOn(context).faultOf(intake, record.value);
+    const { context, topics } = this.#parts;
+    const fault = topics.intake.faultOf(intake, record.value);
     if (fault === null) return true;
     const writer = new DivertedWriter(intake.stream, context.nowMs).add(divertedRecord(record, kind === 'topic' ? name : null, fault));
-    intakeOn(context).divertFrom(this.#log, intake.tenant, writer.finish());
+    topics.intake.divertFrom(this.#log, intake.tenant, writer.finish());
     return false;
   }
 
@@ -154,8 +155,8 @@ export class GroupRelay extends Parcels implements GroupRole {
   }
 
   #release(bytes: Uint8Array): void {
-    const { context, router } = this.#parts;
-    context.gate.held.remove(this.#log, router.tenantNumberOf(bytes), bytes.length);
+    const { topics, router } = this.#parts;
+    topics.gate.held.remove(this.#log, router.tenantNumberOf(bytes), bytes.length);
     router.onDue(bytes, this);
   }
 

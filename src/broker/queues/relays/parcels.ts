@@ -2,10 +2,10 @@ import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
+import type { ShardCore } from '../../core/shard-core.js';
+import type { RecordPlaces } from '../../streams/records/open-batches.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import { copyOfRecord } from '../../topics/messages/record-fields.js';
-import type { ShardRecords } from '../../streams/records/shard-records.js';
-import type { ShardContext } from '../../topics/context.js';
 import type { QueueMessage } from '../ports.js';
 import { sizeOf } from '../records.js';
 import { groupOfQueue } from '../requests.js';
@@ -43,8 +43,8 @@ export interface OpenParcel {
 }
 
 export interface ParcelParts {
-  readonly context: ShardContext;
-  readonly records: ShardRecords;
+  readonly context: ShardCore;
+  readonly records: RecordPlaces;
   drop(why: string, fields: Readonly<Record<string, string>>): void;
 }
 

@@ -1,4 +1,5 @@
-import type { Destination, NewRecord, SharedFields } from '../../streams/records/ports.js';
+import type { Destination, NewRecord } from '../../streams/records/ports.js';
+import type { TopicMessage } from '../../topics/messages/ports.js';
 import type { QueueSubscription } from '../../topics/publish/ports.js';
 import type { QueueMessage, QueueName } from '../ports.js';
 
@@ -18,13 +19,6 @@ export interface Forwarder {
   toRecords(tenant: string, destination: Destination, record: NewRecord): void;
   /** `RelayRouter.onDue` gets the bytes back. Messages with the same key come back in the order of their due times. */
   hold(key: string, dueMs: number, bytes: Uint8Array): void;
-}
-
-/** A message that was published to an MQTT topic. Its bytes are valid during the call that brings it. */
-export interface TopicMessage extends SharedFields {
-  readonly tenant: string;
-  readonly topic: string;
-  readonly payload: Uint8Array;
 }
 
 /** The protocol's side. Its methods run on the leaders of log groups, and for QoS 0 on the publisher's shard. */

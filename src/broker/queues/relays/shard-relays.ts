@@ -1,20 +1,22 @@
 import { assert } from '../../../base/assert.js';
+import { isMemoryGroup } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import { PacedQueue } from '../../core/turn-budget.js';
-import type { ShardRecords } from '../../streams/records/shard-records.js';
-import type { ShardContext } from '../../topics/context.js';
+import type { RecordPlaces } from '../../streams/records/open-batches.js';
+import { topicMessageOf } from '../../topics/messages/topic-message.js';
 import type { FedFrames, FedTopic, QueueSubscription, TopicFeed } from '../../topics/publish/ports.js';
 import type { QueueName } from '../ports.js';
 import { groupOfQueue } from '../requests.js';
 import type { ShardQueues } from '../shard-queues.js';
+import type { TopicsPort } from '../topics-port.js';
 import { GroupRelay } from './group-relay.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAY, RELAYED } from './parcels.js';
 import type { Forwarder, RelayRouter, Relays } from './ports.js';
-import { topicMessageOf } from './topic-messages.js';
 
 const ARM: RequestKind<null, true> = { name: 'relay-arm', whenLeadEnds: 'ask-again' };
 /** Unlogged messages are dropped while a shard has so many bytes of them on their way. */
@@ -51,7 +53,8 @@ class FrontParcels extends Parcels {
 
 /** The relays of one shard. Every shard must open them before it starts. */
 export class ShardRelays implements Relays, TopicFeed {
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
+  readonly #topics: TopicsPort;
   readonly #queues: Pick<ShardQueues, 'appendIn'>;
   readonly #parts: ParcelParts;
   readonly #unflushed = new Set<Parcels>();
@@ -65,8 +68,9 @@ export class ShardRelays implements Relays, TopicFeed {
   /** What the router said when it was last ready. */
   #hasBindings = false;
 
-  constructor(context: ShardContext, records: ShardRecords, queues: Pick<ShardQueues, 'appendIn'>) {
+  constructor(context: ShardCore, topics: TopicsPort, records: RecordPlaces, queues: Pick<ShardQueues, 'appendIn'>) {
     this.#context = context;
+    this.#topics = topics;
     this.#queues = queues;
     this.#parts = { context, records, drop: (why, fields) => this.drop(why, fields) };
     this.#unlogged = new FrontParcels(this.#parts, this.#unflushed);
@@ -77,10 +81,10 @@ export class ShardRelays implements Relays, TopicFeed {
     const context = this.#context;
     const { peers, leadership } = context;
     this.#router = router;
-    const parts = { ...this.#parts, queues: this.#queues, router, unflushed: this.#unflushed };
+    const parts = { ...this.#parts, topics: this.#topics, queues: this.#queues, router, unflushed: this.#unflushed };
     this.#groups = leadership.add((log) => new GroupRelay(parts, log), 'on-disk');
     this.#isAnyArmed = [...this.#groups.values()].some(({ lines }) => lines.isArmed);
-    if (this.#isAnyArmed) context.feed = this;
+    if (this.#isAnyArmed) this.#topics.setFeed(this);
     const answerDurably = (log: GroupLog, answer: () => void): void => {
       log.confirmLead();
       leadership.whenCommitted(log, answer, () => {});
@@ -94,7 +98,7 @@ export class ShardRelays implements Relays, TopicFeed {
     peers.serve(RELAY, (parcel, call) => arrivals.add([parcel, call]));
     peers.serve(ARM, (_, call) => {
       this.#isAnyArmed = true;
-      context.feed = this;
+      this.#topics.setFeed(this);
       if (this.#relayOf(call.log.id).lines.arm()) call.answer(true);
       else answerDurably(call.log, () => call.answer(true));
     });
@@ -110,7 +114,7 @@ export class ShardRelays implements Relays, TopicFeed {
   onBindingsChanged(): void {
     if (this.#router?.isReady !== true) return;
     this.#hasBindings = this.#router.hasBindings();
-    this.#context.feed = this.#hasBindings || this.#isAnyArmed ? this : null;
+    this.#topics.setFeed(this.#hasBindings || this.#isAnyArmed ? this : null);
   }
 
   subscriptions(tenant: string): Iterable<QueueSubscription> {
@@ -118,8 +122,8 @@ export class ShardRelays implements Relays, TopicFeed {
   }
 
   arm(done: () => void): void {
-    const { peers, broker } = this.#context;
-    const groups = this.#areAllArmed ? [] : broker.filters.groupsOnDisk;
+    const { peers, journal } = this.#context;
+    const groups = this.#areAllArmed ? [] : journal.allGroups.filter((group) => !isMemoryGroup(group));
     let open = groups.length;
     if (open === 0) done();
     for (const group of groups)
@@ -136,7 +140,7 @@ export class ShardRelays implements Relays, TopicFeed {
   }
 
   passesQuota(tenant: string): boolean {
-    const isFull = this.#context.gate.isStorageFull(tenant);
+    const isFull = this.#topics.gate.isStorageFull(tenant);
     if (isFull) this.drop('the storage quota of its tenant is used up', { tenant });
     return !isFull;
   }

@@ -1,9 +1,5 @@
-import { PROPERTY } from '../../../wire/frame/constants.js';
-import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
-import { HEADERS_MAX } from '../../topics/messages/header-scan.js';
-import type { Header } from '../../streams/records/ports.js';
-import { forEachUserProperty } from '../../topics/messages/record-headers.js';
-import type { TopicMessage } from './ports.js';
+import type { TopicMessage } from '../../topics/messages/ports.js';
+import { topicMessageOf } from '../../topics/messages/topic-message.js';
 
 /*
   A topic message that waits in the backlog of a log group:
@@ -11,40 +7,6 @@ import type { TopicMessage } from './ports.js';
     MQTT version u8 | received u48 (milliseconds since the epoch) | length u16, tenant | the PUBLISH frame
 */
 const TENANT_AT = 9;
-
-const view = new PublishView();
-
-/** Reads a PUBLISH frame that the broker has accepted. @param topic saves decoding it again. */
-export function topicMessageOf(
-  tenant: string,
-  topic: string | null,
-  bytes: Uint8Array,
-  version: 4 | 5,
-  receivedAtMs: number,
-): TopicMessage {
-  decodePublishProperties(bytes, 0, bytes.length, version, view);
-  const { properties, propertiesOffset, propertiesLength } = view;
-  const textAt = (at: number, length: number): string => Buffer.from(bytes.buffer, bytes.byteOffset + at, length).toString();
-  const fieldValue = (property: number): Uint8Array | null => {
-    const at = propertiesLength === 0 ? -1 : properties.offsetOf(property);
-    return at < 0 ? null : bytes.subarray(at, at + properties.lengthOf(property));
-  };
-  const userHeaders: Header[] = [];
-  forEachUserProperty(bytes, propertiesOffset, propertiesOffset + propertiesLength, (_, nameAt, nameLength, at, length) => {
-    if (userHeaders.length < HEADERS_MAX) userHeaders.push([textAt(nameAt, nameLength), bytes.subarray(at, at + length)]);
-  });
-  return {
-    tenant,
-    topic: topic ?? textAt(view.topicOffset, view.topicLength),
-    payload: bytes.subarray(view.payloadOffset),
-    qos: view.qos,
-    expiresAtMs: view.expirySeconds < 0 ? 0 : receivedAtMs + view.expirySeconds * 1000,
-    contentType: fieldValue(PROPERTY.contentType),
-    responseTopic: fieldValue(PROPERTY.responseTopic),
-    correlationData: fieldValue(PROPERTY.correlationData),
-    userHeaders,
-  };
-}
 
 export function encodeDeferred(tenant: string, frame: Uint8Array, version: 4 | 5, receivedAtMs: number): Uint8Array {
   const frameAt = TENANT_AT + Buffer.byteLength(tenant);

@@ -9,18 +9,18 @@ import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import { PacedQueue } from '../../core/turn-budget.js';
-import type { Place } from '../records/open-batches.js';
-import type { Header, NewRecord } from '../records/ports.js';
-import type { ShardRecords } from '../records/shard-records.js';
 import type { ShardContext } from '../../topics/context.js';
-import { originHeader } from '../../topics/messages/origin.js';
-import type { AcceptedBatch, CheckedBatch } from '../../topics/publish/checked-batch.js';
-import { appendMadeBatch } from '../../topics/publish/publish-batch.js';
 import { divertedRecord } from '../../topics/intake/diverted-records.js';
 import type { Intake } from '../../topics/intake/ports.js';
 import { siftBatch } from '../../topics/intake/sift-batch.js';
-import { type EventParts, StoredEvents } from './stored-events.js';
 import type { DivertedBatches } from '../../topics/intake/verdicts.js';
+import { originHeader } from '../../topics/messages/origin.js';
+import type { AcceptedBatch, CheckedBatch } from '../../topics/publish/checked-batch.js';
+import { appendMadeBatch } from '../../topics/publish/publish-batch.js';
+import type { Place } from '../records/open-batches.js';
+import type { Header, NewRecord } from '../records/ports.js';
+import type { ShardRecords } from '../records/shard-records.js';
+import { type EventParts, StoredEvents } from './stored-events.js';
 
 /** `stream` is the name of the stream that has the schema. */
 type DivertedBatch = readonly [tenant: string, stream: string, batch: Uint8Array];

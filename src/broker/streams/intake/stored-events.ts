@@ -1,12 +1,12 @@
 import { partitionOfKey } from '../../../base/murmur2.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
-import type { Place } from '../records/open-batches.js';
-import type { NewRecord } from '../records/ports.js';
-import type { ShardRecords } from '../records/shard-records.js';
 import type { ShardContext } from '../../topics/context.js';
 import { HEADER } from '../../topics/messages/header-names.js';
 import type { StreamResolver } from '../../topics/streams/stream-resolver.js';
+import type { Place } from '../records/open-batches.js';
+import type { NewRecord } from '../records/ports.js';
+import type { ShardRecords } from '../records/shard-records.js';
 
 /** Events are dropped while a shard has this many bytes of them on their way to the disk. No client waits for an event. */
 const UNSTORED_BYTES_MAX = 8 * 2 ** 20;

@@ -5,8 +5,8 @@ import type { GroupId, PartitionKey, StreamId } from '../../../journal/ports.js'
 import { PARTITIONS_PER_STREAM_MAX } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import type { Call } from '../../core/peers/ports.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import { whenTurnAllows } from '../../core/turn-budget.js';
-import type { ShardContext } from '../../topics/context.js';
 import type { PartitionReader, Streams } from '../../topics/streams/ports.js';
 import { streamIdOf } from '../../topics/streams/topic-id.js';
 import type { Place } from '../records/open-batches.js';
@@ -21,12 +21,12 @@ export interface StreamIds {
 
 /** Finds the logs that partition addresses name. */
 export class PartitionDirectory {
-  readonly context: ShardContext;
+  readonly context: ShardCore;
   readonly streams: Streams;
   readonly #ids: StreamIds;
   #waiting: (() => void)[] = [];
 
-  constructor(context: ShardContext, streams: Streams, ids: StreamIds) {
+  constructor(context: ShardCore, streams: Streams, ids: StreamIds) {
     this.context = context;
     this.streams = streams;
     this.#ids = ids;
@@ -83,13 +83,9 @@ export class PartitionDirectory {
   whenAnswerFits(call: Pick<Call<null>, 'isOpen' | 'from'>, work: () => void): void {
     whenTurnAllows(this.context, () => {
       if (!call.isOpen) return;
-      if (this.#isLinkFull(call)) this.afterTick(() => this.whenAnswerFits(call, work));
+      if (this.context.isLinkFull(call)) this.afterTick(() => this.whenAnswerFits(call, work));
       else work();
     });
-  }
-
-  #isLinkFull({ from }: Pick<Call<null>, 'from'>): boolean {
-    return this.context.runLinks.isFull(from);
   }
 
   /** Like `serve`, for a request whose answer has messages. */
@@ -99,7 +95,7 @@ export class PartitionDirectory {
     use: (log: PartitionReader) => void,
   ): void {
     this.serve(address, call, (log) => {
-      if (this.#isLinkFull(call)) this.afterTick(() => this.serveMessages(address, call, use));
+      if (this.context.isLinkFull(call)) this.afterTick(() => this.serveMessages(address, call, use));
       else use(log);
     });
   }

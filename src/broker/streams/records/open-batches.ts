@@ -1,9 +1,9 @@
 import { BatchWriter } from '../../../journal/batch/batch-writer.js';
 import type { LogTarget } from '../../core/model.js';
+import { writeRecord } from '../../topics/messages/record-fields.js';
 import type { BatchRequest, StreamTopics } from '../../topics/publish/ports.js';
 import { markAsTrusted } from '../../topics/publish/trusted-batch.js';
 import type { Destination, NewRecord } from './ports.js';
-import { writeRecord } from '../../topics/messages/record-fields.js';
 
 /** A batch is closed at these limits. Kafka's consumers expect batches of at most 1 MiB. */
 const RECORDS_MAX = 1024;
@@ -19,6 +19,11 @@ export interface Place {
   readonly topics: StreamTopics;
   /** The MQTT topic of a destination of that kind. */
   readonly topic: Uint8Array | null;
+}
+
+export interface RecordPlaces {
+  /** Returns null if the stream or the tenant does not exist. */
+  placeOf(tenant: string, destination: Destination, key: Uint8Array | null): Place | null;
 }
 
 interface OpenBatch<Receipt> {

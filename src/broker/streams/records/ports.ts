@@ -1,35 +1,14 @@
 import type { Identity } from '../../../auth/ports.js';
 import type { NamedAction } from '../../../base/access-actions.js';
 import type { Offset } from '../../../journal/ports.js';
-import type { RecordOrigin } from '../../../rules/ports.js';
+import type { Header, NewRecord, ReadRecord, SharedFields } from '../../topics/messages/ports.js';
 
 /*
   Streams and MQTT topics, for protocols that handle single messages instead of whole batches. Everything works from any shard of any node.
   Call it within a turn. Callbacks come within a turn, possibly within the call.
 */
 
-export type Header = readonly [name: string, value: Uint8Array];
-
-/** The properties of a message that all protocols understand. messages/header-names.ts says how they are stored. */
-export interface SharedFields {
-  readonly qos: 0 | 1 | 2;
-  /** Milliseconds since the epoch; 0: never. */
-  readonly expiresAtMs: number;
-  readonly contentType: Uint8Array | null;
-  readonly responseTopic: Uint8Array | null;
-  readonly correlationData: Uint8Array | null;
-  /** They may have any names. A reserved name has no effect here. */
-  readonly userHeaders: readonly Header[];
-}
-
-/** Relays store it with msgpackr, so its shape is part of the data format. */
-export interface NewRecord extends SharedFields {
-  /** Chooses the partition of a stream. The record of a topic gets the key that its stream prescribes instead. */
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array;
-  /** The protocol's own headers. Their names have its reserved prefix, such as `amqp:`. */
-  readonly ownHeaders: readonly Header[];
-}
+export type { Header, NewRecord, ReadRecord, SharedFields };
 
 /** MQTT subscribers get the records of a `stream` as they get those of Kafka producers, and nothing of a `log`. None reaches a relay. */
 export interface Destination {
@@ -39,24 +18,6 @@ export interface Destination {
 
 /** `failed`: the record was not stored, or may not have been. `invalid`: the stream's schema refuses it. A diverted one is `stored`. */
 export type AppendOutcome = 'stored' | 'no-stream' | 'failed' | 'invalid';
-
-/** Its bytes are valid until the reader is used again. */
-export interface ReadRecord extends SharedFields {
-  readonly partition: number;
-  readonly offset: Offset;
-  readonly timestampMs: number;
-  /** The MQTT topic that the record names, if its stream holds that topic. */
-  readonly topic: string | null;
-  readonly key: Uint8Array | null;
-  readonly value: Uint8Array | null;
-  /** The reserved headers without a field here. Empty unless the broker wrote the batch, so a Kafka producer cannot forge them. */
-  readonly ownHeaders: readonly Header[];
-  readonly isRetained: boolean;
-  /** Null unless the broker has stored who published the record. */
-  readonly origin: RecordOrigin | null;
-  /** The broker wrote the record about a client. No other record has a topic below `$events/`. */
-  readonly isEvent: boolean;
-}
 
 /** `last` is the beginning of the last batch. An offset or a time outside the log means its nearer end. */
 export type ReadStart = 'first' | 'last' | 'next' | { readonly offset: Offset } | { readonly timeMs: number };

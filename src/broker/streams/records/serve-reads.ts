@@ -2,7 +2,7 @@ import type { Offset } from '../../../journal/ports.js';
 import { isBusy } from '../../../storage/ports.js';
 import type { LogTarget } from '../../core/model.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
-import type { ShardContext } from '../../topics/context.js';
+import type { ShardCore } from '../../core/shard-core.js';
 import type { PartitionReader, Streams } from '../../topics/streams/ports.js';
 import type { ReadStart } from './ports.js';
 
@@ -45,12 +45,12 @@ const POLL_MS = 100;
 const BATCHES_BACK_MAX = 16;
 
 export class ReadServer {
-  readonly #context: ShardContext;
+  readonly #context: ShardCore;
   readonly #streams: Streams;
   /** Ends a wait, by its deadline. */
   readonly #waits = new Map<() => void, number>();
 
-  constructor(context: ShardContext, streams: Streams) {
+  constructor(context: ShardCore, streams: Streams) {
     this.#context = context;
     this.#streams = streams;
     context.peers.serve(LOCATE, (request, call) => {

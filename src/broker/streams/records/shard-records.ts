@@ -5,6 +5,7 @@ import type { Session } from '../../topics/clients/session.js';
 import type { ShardContext } from '../../topics/context.js';
 import { intakeOn } from '../../topics/intake/ports.js';
 import { withOrigin } from '../../topics/messages/origin.js';
+import { copyOfRecord } from '../../topics/messages/record-fields.js';
 import { isTopicName } from '../../topics/names/topic-syntax.js';
 import type { Route } from '../../topics/ports.js';
 import { APPENDED } from '../../topics/publish/appended.js';
@@ -13,9 +14,8 @@ import type { Streams } from '../../topics/streams/ports.js';
 import type { StreamResolver } from '../../topics/streams/stream-resolver.js';
 import { isStreamName } from '../../topics/streams/topic-name.js';
 import { IdentityGrants } from './grants.js';
-import { OpenBatches, type Place } from './open-batches.js';
+import { OpenBatches, type Place, type RecordPlaces } from './open-batches.js';
 import type { AppendOutcome, Destination, Grants, NewRecord, ReaderEvents, ReadStart, RecordReader, Records } from './ports.js';
-import { copyOfRecord } from '../../topics/messages/record-fields.js';
 import { LOCATE, ReadServer } from './serve-reads.js';
 import { StreamReader } from './stream-reader.js';
 
@@ -26,7 +26,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 const PRODUCER = { isOpen: true, phase: 'connected' } as const;
 
 /** Both halves of the records port on one shard. Every shard must open it before it starts, because any of them may lead a partition. */
-export class ShardRecords implements Records {
+export class ShardRecords implements Records, RecordPlaces {
   readonly #context: ShardContext;
   readonly #streams: Streams;
   readonly #resolver: Pick<StreamResolver, 'streamOf' | 'resolve'>;
@@ -159,7 +159,6 @@ export class ShardRecords implements Records {
     this.#context.later(run);
   }
 
-  /** Null if the stream or the tenant does not exist. */
   placeOf(tenant: string, { kind, name }: Destination, key: Uint8Array | null): Place | null {
     if (kind === 'topic') {
       const topic = Buffer.from(name);

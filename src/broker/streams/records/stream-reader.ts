@@ -5,11 +5,11 @@ import type { GroupId, Offset } from '../../../journal/ports.js';
 import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import type { ShardContext } from '../../topics/context.js';
+import { readRecord } from '../../topics/messages/record-fields.js';
 import { isTrusted } from '../../topics/publish/trusted-batch.js';
 import { TopicTrie } from '../../topics/routes/topic-trie.js';
 import type { Streams, StreamTopic } from '../../topics/streams/ports.js';
 import type { ReaderEvents, ReadRecord, ReadStart, RecordReader } from './ports.js';
-import { readRecord } from '../../topics/messages/record-fields.js';
 import { LOCATE, type PartitionName, READ } from './serve-reads.js';
 
 /** A reader has so many pages at hand or under way. With more partitions than that, it probes them before it reads. */

@@ -2,13 +2,13 @@ import type { GroupLog } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { packetIdOf } from '../../../wire/frame/frame.js';
+import { mayAppend } from '../../core/outbox/may-append.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import { CAUSE, type Cause } from '../cause.js';
 import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, mayRefuse, receive } from '../cursors/received-ids.js';
 import { appendDelayed } from '../messages/append-record.js';
-import { mayAppend } from '../../core/outbox/may-append.js';
 
 /** A message to be kept until it is due, by the log group of its topic. */
 export interface DelayRequest {

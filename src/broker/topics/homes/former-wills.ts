@@ -2,11 +2,11 @@ import { unpack } from 'msgpackr';
 import { assert } from '../../../base/assert.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { GroupLog } from '../../../journal/ports.js';
+import { takeUp } from '../../core/set-aside.js';
 import type { ShardContext } from '../context.js';
 import { FORMER_SESSION_TABLE, WILL_TABLE } from '../sessions/lane-rows.js';
 import { frameOfWill } from '../sessions/publish-will.js';
 import { sessionRowOf } from '../sessions/rows.js';
-import { takeUp } from '../../core/set-aside.js';
 
 /**
  * Sends the wills that the migration to format 9 could not leave in the row of a session (sessions/lane-rows.ts). Each row goes in the

@@ -1,8 +1,8 @@
 import { BatchWriter } from '../../../journal/batch/batch-writer.js';
-import { topicMessageOf } from '../../queues/relays/topic-messages.js';
-import type { Header, NewRecord } from '../../streams/records/ports.js';
-import { writeRecord } from '../messages/record-fields.js';
 import { HEADER } from '../messages/header-names.js';
+import type { Header, NewRecord } from '../messages/ports.js';
+import { writeRecord } from '../messages/record-fields.js';
+import { topicMessageOf } from '../messages/topic-message.js';
 import { markAsTrusted } from '../publish/trusted-batch.js';
 import type { DivertedBatches } from './verdicts.js';
 

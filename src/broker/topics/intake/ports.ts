@@ -2,7 +2,7 @@ import type { Identity } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
 import type { StreamIntake } from '../../../base/stream-intake.js';
 import type { GroupLog, StreamId } from '../../../journal/ports.js';
-import type { Header, NewRecord } from '../../streams/records/ports.js';
+import type { Header, NewRecord } from '../messages/ports.js';
 import type { AcceptedBatch, CheckedBatch } from '../publish/checked-batch.js';
 import type { DivertedBatches } from './verdicts.js';
 

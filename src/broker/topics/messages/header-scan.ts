@@ -6,8 +6,8 @@ import { hasChecksum } from './delivery-headers.js';
 import { FoundHeaders } from './found-headers.js';
 import { HEADER } from './header-names.js';
 import { decodeOrigin } from './origin.js';
+import type { Header } from './ports.js';
 import { isReservedName, USER_PREFIX } from './record-headers.js';
-import type { Header } from '../../streams/records/ports.js';
 
 /** A record may have hundreds of thousands of headers. Those beyond this number are not read. */
 export const HEADERS_MAX = 4096;

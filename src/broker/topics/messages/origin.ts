@@ -1,8 +1,8 @@
 import type { Identity } from '../../../auth/ports.js';
 import { parseBoundedJson } from '../../../base/bounded-json.js';
 import type { RecordOrigin } from '../../../rules/ports.js';
-import type { Header, NewRecord } from '../../streams/records/ports.js';
 import { HEADER } from './header-names.js';
+import type { Header, NewRecord } from './ports.js';
 
 /*
   The header `mq:origin` is a JSON array of client identifier, user name and address. It counts only in a batch that has the broker's mark

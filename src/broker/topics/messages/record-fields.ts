@@ -5,9 +5,9 @@ import { addressChecksum, messageChecksum } from '../../../journal/record-checks
 import type { LogTarget } from '../../core/model.js';
 import { writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
-import { isReservedName, RecordHeaders, USER_PREFIX } from './record-headers.js';
 import { HeaderScan } from './header-scan.js';
-import type { Header, NewRecord, ReadRecord } from '../../streams/records/ports.js';
+import type { Header, NewRecord, ReadRecord } from './ports.js';
+import { isReservedName, RecordHeaders, USER_PREFIX } from './record-headers.js';
 
 const NO_KEY = new Uint8Array(0);
 const NO_HEADERS: readonly Header[] = [];

@@ -30,6 +30,13 @@ export function publishServerMessage(context: ShardContext, tenant: string, topi
 /** Of QoS 0, for MQTT 5. */
 export function frameOf(topic: Uint8Array, payload: Uint8Array): Uint8Array {
   return buildPublish({
-    ...{ version: 5, topic, qos: 0, isRetained: false, isDuplicate: false, packetId: 0, properties: NO_PROPERTIES, payload },
+    version: 5,
+    topic,
+    qos: 0,
+    isRetained: false,
+    isDuplicate: false,
+    packetId: 0,
+    properties: NO_PROPERTIES,
+    payload,
   });
 }

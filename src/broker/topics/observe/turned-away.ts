@@ -39,8 +39,13 @@ export class TurnedAwayClients {
     this.#clients.delete(key);
     if (this.#clients.size >= CLIENTS_MAX) this.#forgetOldest();
     this.#clients.set(key, {
-      ...{ how, why: cut(why), user: cut(user), address },
-      ...{ count: isOfRow ? known.count + 1 : 1, firstAtMs: isOfRow ? known.firstAtMs : nowMs, lastAtMs: nowMs },
+      how,
+      why: cut(why),
+      user: cut(user),
+      address,
+      count: isOfRow ? known.count + 1 : 1,
+      firstAtMs: isOfRow ? known.firstAtMs : nowMs,
+      lastAtMs: nowMs,
     });
   }
 

@@ -50,7 +50,10 @@ export type CheckedBatch = AcceptedBatch | RefusedBatch;
 
 /** By the names that Kafka has for them. Not every Node can compress with zstd. */
 export const COMPRESSIONS: Readonly<Record<string, number>> = {
-  ...{ uncompressed: CODEC.none, gzip: CODEC.gzip, snappy: CODEC.snappy, lz4: CODEC.lz4 },
+  uncompressed: CODEC.none,
+  gzip: CODEC.gzip,
+  snappy: CODEC.snappy,
+  lz4: CODEC.lz4,
   ...(HAS_ZSTD ? { zstd: CODEC.zstd } : {}),
 };
 

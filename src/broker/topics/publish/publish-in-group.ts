@@ -1,13 +1,13 @@
 import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { qosOf, topicBytesOf } from '../../../wire/frame/frame.js';
+import { mayAppend } from '../../core/outbox/may-append.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { ShardContext } from '../context.js';
 import { admitInGroup } from '../intake/frame-checks.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
 import { isOfMovingTopic, routeOf } from '../routes/route.js';
 import { appendTaken } from './log-publish.js';
-import { mayAppend } from '../../core/outbox/may-append.js';
 import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 
 /*

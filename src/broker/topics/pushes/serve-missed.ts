@@ -7,7 +7,7 @@ import { FrameSink } from '../../../wire/frame/frame-sink.js';
 import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { Front } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
-import type { BrokerParts, ShardContext } from '../context.js';
+import type { ShardContext } from '../context.js';
 import { isLogOnly } from '../intake/log-only.js';
 import { isTooLong, messageOf, topicOf } from '../messages/record.js';
 import type { Route } from '../ports.js';
@@ -16,6 +16,7 @@ import { BATCH_RECORDS_MAX } from '../publish/hand-out-pace.js';
 import { routeOf } from '../routes/route.js';
 import { RETAINED, type StreamDefinition } from '../streams/definition.js';
 import { ownTopicOf } from '../streams/held-topics.js';
+import type { StreamResolver } from '../streams/stream-resolver.js';
 import { type MissedPage, READ_MISSED } from './ports.js';
 
 /** The limits of one page, which is read in one turn. */
@@ -28,20 +29,20 @@ const frames = new FrameSink();
 const found = new Float64Array(1);
 
 /** The leader's side of catching up. No index has the filters of clean sessions, so it reads all records of the group. */
-export function serveMissed(context: ShardContext, streams: BrokerParts['streams']): void {
+export function serveMissed(context: ShardContext, streams: Pick<StreamResolver, 'streams'>): void {
   context.peers.serve(READ_MISSED, (from, call) => call.answer(new PageReader(context, streams, call.log, call.from).read(from)));
 }
 
 class PageReader {
   readonly #context: ShardContext;
-  readonly #streams: BrokerParts['streams'];
+  readonly #streams: Pick<StreamResolver, 'streams'>;
   readonly #log: GroupLog;
   readonly #front: Front;
   /** Null for a stream whose records are not pushed. */
   readonly #streamsById = new Map<StreamId, StreamDefinition | null>();
   readonly #records: MissedPage['records'][number][] = [];
 
-  constructor(context: ShardContext, streams: BrokerParts['streams'], log: GroupLog, front: Front) {
+  constructor(context: ShardContext, streams: Pick<StreamResolver, 'streams'>, log: GroupLog, front: Front) {
     this.#context = context;
     this.#streams = streams;
     this.#log = log;

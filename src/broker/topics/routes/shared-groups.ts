@@ -8,8 +8,11 @@ import { TopicTrie } from './topic-trie.js';
 
 /** By turns, and kept only for members that outlive their connection. */
 export const BY_TURNS: SharedPolicies = () => ({
-  ...{ strategy: 'round-robin', isDurable: false, keepMs: 0 },
-  ...{ messagesMax: Number.MAX_SAFE_INTEGER, bytesMax: Number.MAX_SAFE_INTEGER },
+  strategy: 'round-robin',
+  isDurable: false,
+  keepMs: 0,
+  messagesMax: Number.MAX_SAFE_INTEGER,
+  bytesMax: Number.MAX_SAFE_INTEGER,
 });
 
 /** Groups whose load is counted in one tick. */

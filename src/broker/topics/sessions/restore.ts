@@ -1,5 +1,6 @@
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
+import { setAside, takeUp } from '../../core/set-aside.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
@@ -13,7 +14,6 @@ import { publishWill } from './publish-will.js';
 import { isKept, progressRowOf, type SessionRow, sessionRowOf, TRANSIENT } from './rows.js';
 import { keepSession, scheduleExpiry, scheduleWill, setDeadline } from './session-end.js';
 import { arrive } from './session-state.js';
-import { setAside, takeUp } from '../../core/set-aside.js';
 
 /**
  * The home has no holder for a session: this front holds it from now on, offline, as its rows have it.

@@ -1,4 +1,5 @@
-import { type KeyTemplate, parseTemplate } from './key-template.js';
+import type { KeyTemplate } from '../../core/model.js';
+import { parseTemplate } from './key-template.js';
 
 const NAMESPACE = new TextEncoder().encode('spBv1.0/');
 const SLASH = 0x2f;

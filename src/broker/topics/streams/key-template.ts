@@ -1,3 +1,5 @@
+import type { KeyTemplate } from '../../core/model.js';
+
 /*
   What becomes the key of a record, of a topic like `site/7/pump/3`:
 
@@ -27,9 +29,6 @@ export function keyOf(template: string, topic: string): string {
     name === 'topic' ? topic : (levels[Number(name.slice('level:'.length)) - 1] ?? ''),
   );
 }
-
-/** A parsed template. A part is literal bytes, the number of a level, or 0 for the whole topic. */
-export type KeyTemplate = readonly (Uint8Array | number)[];
 
 export function parseTemplate(template: string): KeyTemplate {
   return template.split(PART).map((part, at) => {

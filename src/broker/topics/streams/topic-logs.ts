@@ -1,10 +1,10 @@
 import { partitionOfKey } from '../../../base/murmur2.js';
-import type { LogTarget } from '../../core/model.js';
+import type { KeyTemplate, LogTarget } from '../../core/model.js';
 import { ByteTrie } from '../routes/byte-trie.js';
 import type { StreamDefinition } from './definition.js';
 import { CATCH_ALL } from './definition.js';
 import { EDGE_NODE_KEY, isOfEdgeNode } from './edge-node.js';
-import { KeyBuilder, type KeyTemplate, parseTemplate, WHOLE_TOPIC } from './key-template.js';
+import { KeyBuilder, parseTemplate, WHOLE_TOPIC } from './key-template.js';
 import { topicOfDottedName } from './topic-name.js';
 
 /** A stream as one of its filters or names selects it. Among several that match a topic, the lowest `order` wins. */

@@ -1,5 +1,4 @@
 import type { Identity } from '../../../auth/ports.js';
-import { clearDelayed } from '../../operator/delayed.js';
 import { CAUSE } from '../cause.js';
 import type { ShardContext } from '../context.js';
 import type { TenantLimits } from '../quotas/ports.js';
@@ -7,8 +6,8 @@ import { countAnew } from '../rules.js';
 import { endByTenant } from '../sessions/entry-checks.js';
 import type { TenantFacts } from './tenants.js';
 
-/** Takes over the tenants that there are now. What one had that was deleted ends, also if there is one of its name again. */
-export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string, TenantFacts>): void {
+/** Applies a new list of tenants. @returns the deleted ones, including those whose name a new tenant has taken. */
+export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string, TenantFacts>): ReadonlySet<string> {
   const deleted = new Set<string>();
   for (const [name, { number }] of context.tenants.facts) if (tenants.get(name)?.number !== number) deleted.add(name);
   const haveLimitsChanged = [...context.tenants.facts].some(([name, { limits }]) => !isSame(limits, tenants.get(name)?.limits ?? null));
@@ -22,10 +21,8 @@ export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string
   if (deleted.size > 0 || (isFirst && tenants.size > 0))
     context.consumerGroups?.forgetTenants((tenant) => deleted.has(tenant) || !tenants.has(tenant));
   if (haveLimitsChanged) countAnew(context);
-  for (const tenant of deleted) {
-    context.broker.forgetTenant(tenant);
-    void clearDelayed(context, { tenant, filter: '#' });
-  }
+  for (const tenant of deleted) context.broker.forgetTenant(tenant);
+  return deleted;
 }
 
 /** Connections without a session, such as Kafka's, would otherwise belong to the next tenant of that name. */

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type { TopicMessage } from '../../../broker/queues/relays/ports.js';
 import type { ReadRecord, SharedFields } from '../../../broker/streams/records/ports.js';
+import type { TopicMessage } from '../../../broker/topics/messages/ports.js';
 import type { Message } from '../message/ports.js';
 import { messageOf } from '../message/record.js';
 import { type FieldValue, type Properties, textField } from '../wire/fields.js';

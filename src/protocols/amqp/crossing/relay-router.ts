@@ -1,4 +1,5 @@
-import type { Forwarder, RelayRouter, TopicMessage } from '../../../broker/queues/relays/ports.js';
+import type { Forwarder, RelayRouter } from '../../../broker/queues/relays/ports.js';
+import type { TopicMessage } from '../../../broker/topics/messages/ports.js';
 import type { QueueSubscription } from '../../../broker/topics/publish/ports.js';
 import type { Vhost } from '../access/ports.js';
 import { openKeysOf } from '../message/dead-letter.js';

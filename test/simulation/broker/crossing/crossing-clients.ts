@@ -53,9 +53,9 @@ export class CrossingCrowd {
   protocolsOf(thread: Actor): OpenProtocol[] {
     return [
       (broker, _take, amqp) => {
-        const { routeDeadLetter } = amqp;
+        const { routeDeadLetter } = broker.queues;
         const engine = new QueueEngine(broker, amqp, 'crossing');
-        amqp.routeDeadLetter = routeDeadLetter;
+        broker.queues.routeDeadLetter = routeDeadLetter;
         this.#clients.push(new CrossingClient(engine, thread, this));
         return engine;
       },
