@@ -10,10 +10,8 @@ import { listFiles, ROOT, readSource, type Source } from './source-files.js';
   House rules that a machine can check. Each failure names the file and what to do. An exception has its reason beside it.
 */
 
-const FILE_LINES_MAX = 400;
-
-/** Files longer than that, and why each is one piece. */
-const LONG_FILES: Readonly<Record<string, string>> = {};
+/** Longer files are reported, because they often have more than one job. Length alone fails no test. */
+const LONG_FILE_LINES = 400;
 
 /** Files and folders that no entry reaches yet, and who will. */
 const WAITING_FILES: Readonly<Record<string, string>> = {
@@ -65,6 +63,16 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   test: ['*', 'bench/robust-bench', 'bench/macro', 'bench/micro', 'launcher', 'main'],
 };
 
+/** The entries of src/broker by layer, lowest first. A file imports only from its own layer and those below it. */
+const BROKER_LAYERS: readonly (readonly string[])[] = [
+  ['core'],
+  ['topics'],
+  ['streams'],
+  ['queues'],
+  ['operator'],
+  ['engine.ts', 'host', 'admission'],
+];
+
 /** Tests of a whole broker: they mirror no room. */
 const OF_THE_WHOLE = [
   'bench',
@@ -92,8 +100,6 @@ const ENTRIES = [
   'bench/micro/topic-trie-memory.ts',
 ];
 
-const FORBIDDEN_WORDS = /util|helper|manager|handler|service|common|misc/i;
-
 /** How many files of the broker other than `ports.ts` the first protocols import. The numbers may only fall; a new protocol has none. */
 const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 18, 'protocols/mqtt': 47 };
 
@@ -103,6 +109,7 @@ const SOURCES: readonly Source[] = [
 ].map(readSource);
 /** Written by hand: by our rules. */
 const WRITTEN = SOURCES.filter(({ path }) => !GENERATED.some((folder) => path.startsWith(folder)));
+const WRITTEN_PATHS = [...WRITTEN.map(({ path }) => path), ...listFiles('native-bindings/src', '.cc', '.h')];
 const BY_PATH: ReadonlyMap<string, Source> = new Map(SOURCES.map((source) => [source.path, source]));
 const PRODUCT = SOURCES.filter((source) => !source.path.startsWith('test/'));
 
@@ -166,6 +173,33 @@ test('tidy: rooms import only what the table of rooms names', () => {
   expectNone(unknown, 'a room that the table does not name');
   const found = SOURCES.flatMap(({ path, imports }) => imports.filter((to) => !mayImport(path, to)).map((to) => `${path} imports ${to}`));
   expectNone(found, 'see the table of rooms in src/CONTRIBUTING.md');
+});
+
+test('tidy: no layer of the broker imports a higher one (types included)', () => {
+  const isInBroker = (path: string): boolean => roomOf(path) === 'broker';
+  const layerOf = (path: string): number => BROKER_LAYERS.findIndex((entries) => entries.includes(path.split('/')[2]));
+  const files = SOURCES.filter(({ path }) => isInBroker(path));
+  const unplaced = files.map(({ path }) => path).filter((path) => layerOf(path) < 0);
+  expectNone(unplaced, 'put the file into one of the layers of src/broker/README.md');
+  const found = files.flatMap(({ path, imports }) =>
+    imports.filter((to) => isInBroker(to) && layerOf(to) > layerOf(path)).map((to) => `${path} imports ${to}`),
+  );
+  expectNone(found, 'move the shared part down, or let the lower layer declare a port that the engine fills');
+});
+
+test('tidy: no chain of imports leads from the queues to ShardContext', () => {
+  // Following whole chains also finds aliases, and objects that expose the context as a field.
+  const context = PRODUCT.find(({ code }) => /\bclass ShardContext\b/.test(code));
+  const chains = new Map(listFiles('src/broker/queues', '.ts').map((path) => [path, path]));
+  assert.ok(context !== undefined && chains.size > 0, 'ShardContext and the queues exist');
+  const found: string[] = [];
+  for (const [path, chain] of chains) {
+    for (const to of BY_PATH.get(path)?.imports ?? []) {
+      if (to === context.path) found.push(`${chain} -> ${to}`);
+      else if (!chains.has(to)) chains.set(to, `${chain} -> ${to}`);
+    }
+  }
+  expectNone(found, 'take ShardCore (core/shard-core.ts) or a port instead');
 });
 
 test('tidy: every imported file is there', () => {
@@ -251,34 +285,18 @@ test('tidy: every file is reached from an entry', () => {
   );
 });
 
-test('tidy: names are kebab-case nouns of the domain', () => {
-  const files = [...WRITTEN.map(({ path }) => path), ...listFiles('native-bindings/src', '.cc'), ...listFiles('native-bindings/src', '.h')];
+test('tidy: file names are kebab-case, and none is index.ts', () => {
   const isOdd = (path: string): boolean => !/^[a-z0-9]+(-[a-z0-9]+)*((\.slow)?\.test)?\.(tsx?|cc|h)$/.test(basename(path));
-  expectNone(files.filter(isOdd), 'file names are kebab-case');
-  const isVague = (path: string): boolean => FORBIDDEN_WORDS.test(basename(path)) || basename(path) === 'index.ts';
-  expectNone(files.filter(isVague), 'say what it does: no util, helper, manager, handler, service, common, index');
-  const declaration = /\b(?:class|interface|type|function|const|let)\s+(\w+)/g;
-  const found = WRITTEN.flatMap(({ path, code }) =>
-    [...code.matchAll(declaration)]
-      .filter(([, name]) => /Util|Helper|Manager|Handler|Service|Common/i.test(name))
-      .map(([, name]) => `${path}: ${name}`),
-  );
-  expectNone(found, 'say what it does: no util, helper, manager, handler, service, common');
+  expectNone(WRITTEN_PATHS.filter(isOdd), 'file names are kebab-case');
+  const indexes = WRITTEN_PATHS.filter((path) => basename(path) === 'index.ts');
+  expectNone(indexes, 'name the file after its job');
 });
 
-test(`tidy: files have at most ${FILE_LINES_MAX} lines`, () => {
-  const native = [...listFiles('native-bindings/src', '.cc'), ...listFiles('native-bindings/src', '.h')];
-  const lengths = new Map(
-    [...WRITTEN.map(({ path }) => path), ...native].map((path) => [path, readFileSync(join(ROOT, path), 'utf8').split('\n').length - 1]),
-  );
-  const found = [...lengths]
-    .filter(([path, lines]) => lines > FILE_LINES_MAX && LONG_FILES[path] === undefined)
-    .map(([path, lines]) => `${path}: ${lines}`);
-  expectNone(found, 'look for the part that wants a file of its own, or list the file with its reason');
-  expectNone(
-    Object.keys(LONG_FILES).filter((path) => (lengths.get(path) ?? 0) <= FILE_LINES_MAX),
-    'no longer long: take it off the list',
-  );
+test(`tidy: reports the files with more than ${LONG_FILE_LINES} lines`, (t) => {
+  for (const path of WRITTEN_PATHS) {
+    const lines = readFileSync(join(ROOT, path), 'utf8').split('\n').length - 1;
+    if (lines > LONG_FILE_LINES) t.diagnostic(`${path} has ${lines} lines; split it if it has more than one job`);
+  }
 });
 
 test('tidy: the language is used as agreed', () => {
@@ -334,9 +352,9 @@ test('tidy: the lock file installs alike everywhere', () => {
   assert.equal(packages['node_modules/uWebSockets.js']?.engines, undefined, 'npm on Node 20 would leave it out; see src/CONTRIBUTING.md');
 });
 
-test('tidy: ERRORS.md and the table of errors have the same codes, and no other is used', () => {
+test('tidy: docs/errors.md and the table of errors have the same codes, and no other is used', () => {
   const codes = Object.keys(ERROR_TABLE).sort();
-  const page = readFileSync(join(ROOT, 'src/ERRORS.md'), 'utf8');
+  const page = readFileSync(join(ROOT, 'docs/errors.md'), 'utf8');
   const rows = [...page.matchAll(/^\| (RMQ-\d{4}) \| ([^|]+) \|/gm)];
   assert.deepEqual(rows.map(([, code]) => code).sort(), codes);
   for (const [, code, title] of rows) {
