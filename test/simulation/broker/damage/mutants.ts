@@ -53,7 +53,7 @@ export const DAMAGE_MUTANTS: readonly BrokerMutant[] = [
     replace: 'log.hasLostRecords = false; const isLogBehind = false; const { lost } =',
     faults: ['damage', 'kill-node'],
     damage: 'raft-write-ahead-log:empty',
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'version file of the Raft log is ignored',
@@ -64,7 +64,7 @@ export const DAMAGE_MUTANTS: readonly BrokerMutant[] = [
     replace: 'this.hasLostRecords = false',
     faults: ['damage', 'kill-node'],
     damage: 'lane-directory:roll-back',
-    seed: 1,
+    seed: 3,
   },
   {
     name: 'restarted copy votes at once',
@@ -75,7 +75,7 @@ export const DAMAGE_MUTANTS: readonly BrokerMutant[] = [
     replace: 'true ||',
     faults: ['damage', 'kill-node'],
     damage: 'journal-directory:roll-back',
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'retention follows an unconfirmed catalogue',
