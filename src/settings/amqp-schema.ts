@@ -1,64 +1,35 @@
 import { z } from 'zod';
 import { count, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
-import { HTTP_TLS_SCHEMA, type HttpTlsSettings } from './http-schema.js';
-import {
-  type BaseListenerSettings,
-  baseFields,
-  enabledOrAuto,
-  type TableSchema,
-  TLS_FIELDS,
-  type TlsListenerSettings,
-} from './listener-schema.js';
+import { HTTP_TLS_SCHEMA } from './http-schema.js';
+import type { Infer } from './infer.js';
+import { baseFields, enabledOrAuto, TLS_FIELDS } from './listener-schema.js';
 
 /* Settings of AMQP 0-9-1 and 1.0, which share their listeners, and of RabbitMQ's management API. */
-
-export interface AmqpManagementSettings {
-  /** auto: if its port is free. */
-  readonly enabled: boolean | 'auto';
-  readonly host: string;
-  readonly port: number;
-  readonly tls: HttpTlsSettings;
-}
-
-export interface AmqpSection {
-  readonly tcp: Omit<BaseListenerSettings, 'enabled'> & { readonly enabled: boolean | 'auto' };
-  readonly tls: BaseListenerSettings & TlsListenerSettings;
-  readonly management: AmqpManagementSettings;
-  readonly channel_max: number;
-  readonly frame_max: number;
-  /** Milliseconds. */
-  readonly heartbeat: number;
-  /** Milliseconds. */
-  readonly handshake_timeout: number;
-  readonly message_bytes_max: number;
-  readonly guest: 'loopback' | 'anywhere' | 'off';
-  readonly product: string;
-  readonly version: string;
-}
 
 const KIB = 1024;
 const U16_MAX = 65_535;
 
-const TCP_SCHEMA: TableSchema<AmqpSection['tcp']> = z.strictObject({
+const TCP_SCHEMA = z.strictObject({
   ...baseFields(', AMQP over TCP', 5672),
   enabled: enabledOrAuto('Open this listener, AMQP over TCP'),
 });
 
-const TLS_SCHEMA: TableSchema<AmqpSection['tls']> = z.strictObject({
+const TLS_SCHEMA = z.strictObject({
   ...baseFields(', AMQP over TLS', 5671),
   enabled: z.boolean().default(false).describe('Open this listener, AMQP over TLS'),
   ...TLS_FIELDS,
 });
 
-const MANAGEMENT_SCHEMA: TableSchema<AmqpManagementSettings> = z.strictObject({
+const MANAGEMENT_SCHEMA = z.strictObject({
   enabled: enabledOrAuto("Serve RabbitMQ's management API over HTTP"),
   host: host('listen', 'Address to listen on'),
   port: count(15_672, 0, U16_MAX, 'Port to listen on; 0 picks a free one'),
   tls: HTTP_TLS_SCHEMA.prefault({}),
 });
+export type AmqpManagementSettings = Infer<typeof MANAGEMENT_SCHEMA>;
 
-export const AMQP_SCHEMA: z.ZodType<AmqpSection, Partial<Record<keyof AmqpSection, unknown>>> = z.strictObject({
+export const AMQP_SCHEMA = z.strictObject({
   tcp: TCP_SCHEMA.prefault({}),
   tls: TLS_SCHEMA.prefault({}),
   management: MANAGEMENT_SCHEMA.prefault({}),
@@ -78,3 +49,4 @@ export const AMQP_SCHEMA: z.ZodType<AmqpSection, Partial<Record<keyof AmqpSectio
     .default('4.3.0')
     .describe('Version that clients are told: the release of RabbitMQ whose behavior the broker follows'),
 });
+export type AmqpSection = Infer<typeof AMQP_SCHEMA>;

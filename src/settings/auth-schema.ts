@@ -1,8 +1,9 @@
 import { z } from 'zod';
 import { MACHINE } from '../base/machine.js';
 import { BUILT_IN_SOURCES, UNVERIFIED_SOURCE } from './auth-chain.js';
-import { type AuthSourceSettings, authSourceSchema } from './auth-source-schema.js';
+import { authSourceSchema } from './auth-source-schema.js';
 import { count, DAY, duration, SECOND } from './forms.js';
+import type { Infer } from './infer.js';
 
 /* Who is let in: which sources are asked in which order, and what a node does with those who fail. Durations are milliseconds. */
 
@@ -10,33 +11,6 @@ import { count, DAY, duration, SECOND } from './forms.js';
 const HASHING_THREAD_BYTES = 512 * 2 ** 20;
 /** After a restart everybody comes at once, and a password costs some 15 ms of a core. */
 const HASHING_THREADS = Math.max(1, Math.floor(Math.min(64, MACHINE.cores / 2, MACHINE.memoryBytes / HASHING_THREAD_BYTES)));
-
-/** What a listener does otherwise than the rest. */
-export interface AuthListenerSettings {
-  /** As in the settings: `mqtt.tls`. */
-  readonly name: string;
-  /** Empty: auth.chain. */
-  readonly chain: readonly string[];
-  /** auto: auth.anonymous. */
-  readonly anonymous: boolean | 'auto';
-}
-
-export interface AuthSettings {
-  /** auto: with the profiles local and open. */
-  readonly anonymous: boolean | 'auto';
-  readonly chain: readonly string[];
-  readonly methods: readonly ('SCRAM-SHA-256' | 'SCRAM-SHA-512')[];
-  readonly refresh: number;
-  readonly requests_max: number;
-  readonly answer_within: number;
-  readonly hashing_threads: number;
-  readonly hashes_waiting_max: number;
-  readonly failures_max: number;
-  readonly backoff: number;
-  readonly backoff_max: number;
-  readonly sources: readonly AuthSourceSettings[];
-  readonly listeners: readonly AuthListenerSettings[];
-}
 
 const SOURCES_MAX = 32;
 const LISTENERS_MAX = 64;
@@ -49,13 +23,13 @@ const anonymous = z
 
 const chain = z.array(z.string().min(1).max(64)).max(SOURCES_MAX);
 
-const listener: z.ZodType<AuthListenerSettings, Readonly<Record<string, unknown>>> = z.strictObject({
+const listener = z.strictObject({
   name: z.string().min(1).max(64).describe('Name of the listener, such as mqtt.tls'),
   chain: chain.default([]).describe('Authentication sources of this listener, in order; empty: as auth.chain'),
   anonymous: anonymous.describe('Allow anonymous clients on this listener; auto: as auth.anonymous'),
 });
 
-export const AUTH_SCHEMA: z.ZodType<AuthSettings, Partial<Record<keyof AuthSettings, unknown>>> = z.strictObject({
+export const AUTH_SCHEMA = z.strictObject({
   anonymous: anonymous.describe('Allow anonymous clients; auto: unless security.profile is hardened'),
   chain: chain.default([...BUILT_IN_SOURCES]).describe('Authentication sources, in the order in which they are tried'),
   methods: z
@@ -82,6 +56,7 @@ export const AUTH_SCHEMA: z.ZodType<AuthSettings, Partial<Record<keyof AuthSetti
     .describe('Authentication sources in addition to the built-in ones (certificate, psk, users)'),
   listeners: z.array(listener).max(LISTENERS_MAX).default([]).describe('Listeners with authentication settings of their own'),
 });
+export type AuthSettings = Infer<typeof AUTH_SCHEMA>;
 
 /** What is wrong with the parts together. @param listeners that there are. */
 export function faultsOfAuth(auth: AuthSettings, listeners: readonly string[]): readonly (readonly [path: string, what: string])[] {

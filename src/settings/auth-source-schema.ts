@@ -2,138 +2,12 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import { count, DAY, duration, FILE, SECOND, secretFile, secretFiles } from './forms.js';
 import { host } from './hosts.js';
+import type { Infer } from './infer.js';
 
 /*
   Sources that know who clients are. Where a text has placeholders (${username}, ${clientid}, ${tenant}, ${address}), what takes their place is
   bound as a parameter or escaped, never pasted: a name cannot change what is asked.
 */
-
-interface Basics<T extends string> {
-  readonly name: string;
-  readonly type: T;
-  /** Empty: all. */
-  readonly listeners: readonly string[];
-  /** `*`: all. Empty: the tenant of the listener, and others only if the source is asked with ${tenant}. */
-  readonly tenants: readonly string[];
-  /** Milliseconds. */
-  readonly timeout: number;
-  /** Milliseconds; 0: nothing is remembered. */
-  readonly cache_ttl: number;
-  /** When it does not answer. deny: the client is refused. ignore: the next source is asked. */
-  readonly on_failure: 'deny' | 'ignore';
-  /** Questions under way at a time, and connections of its pool. */
-  readonly connections: number;
-}
-
-export interface AuthTlsSettings {
-  readonly enabled: boolean;
-  /** PEM file of the authority; empty: those of the system. */
-  readonly ca: string;
-  readonly verify: boolean;
-}
-
-/** How a source keeps passwords. */
-export interface HashSettings {
-  readonly algorithm: 'phc' | 'sha256' | 'sha512' | 'pbkdf2-sha256' | 'pbkdf2-sha512';
-  readonly salt: 'none' | 'prefix' | 'suffix';
-  readonly iterations: number;
-}
-
-export interface PasswordFileSettings extends Basics<'password-file'> {
-  readonly path: string;
-}
-
-export interface JwtSettings extends Basics<'jwt'> {
-  readonly from: 'password' | 'username';
-  readonly algorithms: readonly string[];
-  readonly secret: string;
-  /** PEM file. */
-  readonly public_key: string;
-  readonly jwks_url: string;
-  readonly jwks_refresh: number;
-  readonly issuer: string;
-  readonly audience: string;
-  readonly leeway: number;
-  readonly user_claim: string;
-  readonly claims: Readonly<Record<string, string>>;
-  readonly rules_claim: string;
-  readonly superuser_claim: string;
-}
-
-export interface HttpSettings extends Basics<'http'> {
-  readonly url: string;
-  readonly method: 'POST' | 'GET';
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: Readonly<Record<string, string>>;
-  readonly refresh_url: string;
-  readonly tls: AuthTlsSettings;
-}
-
-export interface LdapSettings extends Basics<'ldap'> {
-  readonly url: string;
-  readonly start_tls: boolean;
-  readonly tls: AuthTlsSettings;
-  readonly bind_dn: string;
-  readonly bind_password: string;
-  readonly base_dn: string;
-  readonly filter: string;
-  /** Instead of a search. */
-  readonly user_dn: string;
-  readonly method: 'bind' | 'compare';
-  readonly password_attribute: string;
-  readonly superuser_attribute: string;
-  readonly publish_attribute: string;
-  readonly subscribe_attribute: string;
-}
-
-interface Database<T extends string> extends Basics<T> {
-  readonly host: string;
-  readonly port: number;
-  readonly user: string;
-  readonly password: string;
-  readonly tls: AuthTlsSettings;
-  readonly hash: HashSettings;
-}
-
-interface Sql<T extends string> extends Database<T> {
-  readonly database: string;
-  /** Gives password_hash, and if it likes salt and is_superuser. */
-  readonly query: string;
-  /** Gives permission, action, topic, and if it likes qos and retain, in their order. Empty: no rules from here. */
-  readonly rules_query: string;
-}
-
-export type PostgresqlSettings = Sql<'postgresql'>;
-export type MysqlSettings = Sql<'mysql'>;
-
-export interface RedisSettings extends Database<'redis'> {
-  readonly database: number;
-  /** Of a hash with password_hash, and if it likes salt and is_superuser. */
-  readonly key: string;
-  /** Of a hash by topic: publish, subscribe or all; or of a list of rules as JSON. Empty: no rules from here. */
-  readonly rules_key: string;
-}
-
-export interface MongodbSettings extends Basics<'mongodb'> {
-  readonly url: string;
-  readonly database: string;
-  readonly tls: AuthTlsSettings;
-  readonly collection: string;
-  readonly filter: Readonly<Record<string, string>>;
-  readonly rules_collection: string;
-  readonly rules_filter: Readonly<Record<string, string>>;
-  readonly hash: HashSettings;
-}
-
-export type AuthSourceSettings =
-  | PasswordFileSettings
-  | JwtSettings
-  | HttpSettings
-  | LdapSettings
-  | PostgresqlSettings
-  | MysqlSettings
-  | RedisSettings
-  | MongodbSettings;
 
 const text = (max = 1024) => z.string().min(1).max(max);
 const optional = (max = 1024) => z.string().max(max).default('');
@@ -169,6 +43,7 @@ const tls = z
     verify: z.boolean().default(true).describe('Verify the certificate of the server; false: for tests only'),
   })
   .prefault({});
+export type AuthTlsSettings = Infer<typeof tls>;
 
 const hash = z
   .strictObject({
@@ -180,6 +55,8 @@ const hash = z
     iterations: count(100_000, 1, 10_000_000, 'Iterations of PBKDF2'),
   })
   .prefault({});
+/** How a source keeps passwords. */
+export type HashSettings = Infer<typeof hash>;
 
 /** A URL of the operator's: nothing that a client says is ever a part of it. */
 function fixedUrl(protocols: readonly string[]) {
@@ -232,6 +109,7 @@ const jwt = z
     message: 'algorithms: HS256, HS384 and HS512 go with secret, the others with public_key or jwks_url',
   })
   .refine(({ secret }) => secret === '' || Buffer.byteLength(secret) >= 32, { message: 'secret: must have 32 bytes or more' });
+export type JwtSettings = Infer<typeof jwt>;
 
 const http = z.strictObject({
   type: z.literal('http').describe(KIND),
@@ -256,6 +134,7 @@ const http = z.strictObject({
     .describe('URL that is asked again for connected clients, without a password; empty: none'),
   tls,
 });
+export type HttpSettings = Infer<typeof http>;
 
 const ldap = z
   .strictObject({
@@ -289,6 +168,7 @@ const ldap = z
     message: 'needs either user_dn, or base_dn and filter',
   })
   .refine(({ user_dn, method }) => user_dn === '' || method === 'bind', { message: 'user_dn goes with method = "bind"' });
+export type LdapSettings = Infer<typeof ldap>;
 
 function database(port: number) {
   return {
@@ -314,6 +194,8 @@ function sql<T extends 'postgresql' | 'mysql'>(type: T, port: number) {
     ),
   });
 }
+export type PostgresqlSettings = Infer<ReturnType<typeof sql<'postgresql'>>>;
+export type MysqlSettings = Infer<ReturnType<typeof sql<'mysql'>>>;
 
 const redis = z.strictObject({
   type: z.literal('redis').describe(KIND),
@@ -330,6 +212,7 @@ const redis = z.strictObject({
     'Key of access rules: a hash of topics with publish, subscribe or all, or a list of rules as JSON; empty: none',
   ),
 });
+export type RedisSettings = Infer<typeof redis>;
 
 /** Fields and the texts that they must be. An operator ($where, $expr) would read what clients say instead of comparing it. */
 const fields = templates
@@ -355,8 +238,9 @@ const mongodb = z.strictObject({
   rules_filter: fields.describe('Fields of a rule document and their values'),
   hash,
 });
+export type MongodbSettings = Infer<typeof mongodb>;
 
-export const AUTH_SOURCE_SCHEMA: z.ZodType<AuthSourceSettings, Readonly<Record<string, unknown>>> = z.discriminatedUnion('type', [
+export const AUTH_SOURCE_SCHEMA = z.discriminatedUnion('type', [
   passwordFile,
   jwt,
   http,
@@ -368,6 +252,7 @@ export const AUTH_SOURCE_SCHEMA: z.ZodType<AuthSourceSettings, Readonly<Record<s
   redis,
   mongodb,
 ]);
+export type AuthSourceSettings = Infer<typeof AUTH_SOURCE_SCHEMA>;
 
 /** For whoever may need it: to make the forms of all sources takes a good part of a start. */
 export function authSourceSchema(): typeof AUTH_SOURCE_SCHEMA {

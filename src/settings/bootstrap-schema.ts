@@ -1,25 +1,8 @@
 import { z } from 'zod';
 import { secretFile } from './forms.js';
+import type { Infer } from './infer.js';
 
 /* Accounts that the broker creates by itself, so that a container is usable without a first command. */
-
-export interface BootstrapUser {
-  readonly name: string;
-  readonly password: string;
-  readonly superuser: boolean;
-  readonly secret_key: boolean;
-}
-
-export interface BootstrapSettings {
-  readonly user: string;
-  /** If it is empty, `user` is not created. */
-  readonly password: string;
-  readonly secret_key: boolean;
-  readonly operator: string;
-  /** If it is empty, `operator` is not created. */
-  readonly operator_password: string;
-  readonly users: readonly BootstrapUser[];
-}
 
 /** Each password is hashed during the first start, which takes about 50 ms. */
 const USERS_MAX = 100;
@@ -37,7 +20,7 @@ const secretKey = z
   .default(false)
   .describe('Also store the password in a recoverable form, so that RocketMQ clients can sign with it');
 
-export const BOOTSTRAP_SCHEMA: z.ZodType<BootstrapSettings, Partial<Record<keyof BootstrapSettings, unknown>>> = z.strictObject({
+export const BOOTSTRAP_SCHEMA = z.strictObject({
   user: name.default('admin').describe('Name of a superuser for clients of all protocols, which is created once'),
   password: password.default('').describe('Initial password of that user; empty: the user is not created'),
   password_file: secretFile('password'),
@@ -65,6 +48,8 @@ export const BOOTSTRAP_SCHEMA: z.ZodType<BootstrapSettings, Partial<Record<keyof
     .default([])
     .describe('Further users of the default tenant, each of which is created once'),
 });
+export type BootstrapSettings = Infer<typeof BOOTSTRAP_SCHEMA>;
+export type BootstrapUser = Omit<BootstrapSettings['users'][number], 'password_file'>;
 
 export function bootstrapUsersOf(settings: BootstrapSettings): readonly BootstrapUser[] {
   if (settings.password === '') return settings.users;

@@ -1,37 +1,8 @@
 import { z } from 'zod';
 import { count, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
+import type { Infer } from './infer.js';
 
 /* Bridges to other MQTT brokers: [[mqtt.bridges]], each with its [[mqtt.bridges.topics]]. Durations are milliseconds. */
-
-export interface BridgeTopicSettings {
-  readonly direction: 'out' | 'in' | 'both';
-  readonly filter: string;
-  readonly qos: number;
-  readonly local_prefix: string;
-  readonly remote_prefix: string;
-}
-
-export interface BridgeSettings {
-  readonly name: string;
-  readonly url: string;
-  readonly version: number;
-  readonly client_id: string;
-  readonly user: string;
-  readonly password: string;
-  readonly keep_alive: number;
-  readonly ca: string;
-  readonly cert: string;
-  readonly key: string;
-  readonly verify: boolean;
-  readonly tenant: string;
-  readonly local_user: string;
-  readonly inflight: number;
-  readonly queue_messages_max: number;
-  readonly queue_bytes_max: number;
-  readonly reconnect_min: number;
-  readonly reconnect_max: number;
-  readonly topics: readonly BridgeTopicSettings[];
-}
 
 const topic = z.strictObject({
   direction: z
@@ -51,6 +22,7 @@ const topic = z.strictObject({
     .default('')
     .describe('Prefix of the topics on the remote broker'),
 });
+export type BridgeTopicSettings = Infer<typeof topic>;
 
 const bridge = z.strictObject({
   name: z
@@ -90,12 +62,9 @@ const bridge = z.strictObject({
   reconnect_max: duration(60 * SECOND, 100, 86_400 * SECOND, 'Longest delay before reconnecting'),
   topics: z.array(topic).min(1).max(1000).describe('Topics that are bridged'),
 });
+export type BridgeSettings = Infer<typeof bridge>;
 
-export const BRIDGES_SCHEMA: z.ZodDefault<z.ZodArray<z.ZodType<BridgeSettings, Readonly<Record<string, unknown>>>>> = z
-  .array(bridge as z.ZodType<BridgeSettings, Readonly<Record<string, unknown>>>)
-  .max(100)
-  .default([])
-  .describe('Bridges to other MQTT brokers');
+export const BRIDGES_SCHEMA = z.array(bridge).max(100).default([]).describe('Bridges to other MQTT brokers');
 
 /** What is wrong with them together. */
 export function faultsOfBridges(bridges: readonly BridgeSettings[]): readonly (readonly [path: string, what: string])[] {

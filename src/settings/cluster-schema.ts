@@ -4,18 +4,9 @@ import { advertisedAddress } from './metadata-schema.js';
 
 /* Settings of the links that carry messages between the nodes of a cluster. They listen on `grpc.host` and use `grpc.tls` and `metadata.token`. */
 
-export interface ClusterSettings {
-  /** auto: `CLUSTER_PORT_USUAL` of peers.ts, or a free port if that one is taken. 0 picks a free one. */
-  readonly port: number | 'auto';
-  /** The host:port at which other nodes reach the links. Empty: the host of the gRPC address, and the real port. */
-  readonly advertised: string;
-  /** Bytes per second that this node pulls to fill its copies. 0: no limit. */
-  readonly copy_rate: number;
-}
-
 const PORT_FORM = 'must be "auto" or a port from 0 to 65535';
 
-export const CLUSTER_SCHEMA: z.ZodType<ClusterSettings, Partial<Record<keyof ClusterSettings, unknown>>> = z.strictObject({
+export const CLUSTER_SCHEMA = z.strictObject({
   port: z
     .union([z.string(), z.number()], PORT_FORM)
     .refine((value) => value === 'auto' || (/^\d{1,5}$/.test(String(value)) && Number(value) <= 65_535), PORT_FORM)

@@ -2,44 +2,9 @@ import { z } from 'zod';
 import { parseAllowedTarget } from '../base/allowed-target.js';
 import { CONNECTOR_NAME, SECRET_NAME } from './connector-names.js';
 import { count, MIB, secretFile, size } from './forms.js';
+import type { Infer } from './infer.js';
 
 /* The section [connectors]. */
-
-interface Named {
-  readonly name: string;
-  readonly tenant: string;
-}
-
-export interface SourceSettings extends Named {
-  readonly url: string;
-  readonly password: string;
-  readonly options: Readonly<Record<string, string | number | boolean>>;
-  readonly secrets: Readonly<Record<string, string>>;
-}
-
-export interface SinkSettings extends SourceSettings {
-  readonly filters: readonly string[];
-  readonly streams: readonly string[];
-  readonly sql: string;
-  readonly rule: string;
-  readonly from: string;
-  readonly until: string;
-}
-
-export interface ConnectorDefinitions {
-  readonly sinks: readonly SinkSettings[];
-  readonly sources: readonly SourceSettings[];
-  readonly rules: readonly (Named & { readonly sql: string })[];
-  readonly secrets: readonly (Named & { readonly value: string; readonly server: string })[];
-}
-
-export interface ConnectorsSection extends ConnectorDefinitions {
-  /** 0: automatic. */
-  readonly threads: number;
-  /** `parseAllowedTarget` reads each entry. */
-  readonly allow: readonly string[];
-  readonly hold_bytes_max: number;
-}
 
 const ALLOWED_FORMS = 'a host, *.domain, address or network, each with an optional :port, or file:///folder';
 
@@ -69,6 +34,7 @@ const SOURCE = z.strictObject({
     .default({})
     .describe('Names of secrets, by what they stand for: password, url or a secret option'),
 });
+export type SourceSettings = Infer<typeof SOURCE>;
 
 const SINK = SOURCE.extend({
   filters: z.array(z.string().min(1).max(4096)).max(100).default([]).describe('Topic filters of the messages to write'),
@@ -82,6 +48,7 @@ const SINK = SOURCE.extend({
     .default('')
     .describe('Time from which records are left out; empty: never'),
 });
+export type SinkSettings = Infer<typeof SINK>;
 
 const RULE = z.strictObject({ ...NAMED, sql: z.string().min(1).max(49_152).describe('The rule in SQL') });
 
@@ -93,7 +60,7 @@ const SECRET = z.strictObject({
   server: text(4096, 'URL of the only server that may get it; empty: that of the connectors that use it'),
 });
 
-export const CONNECTORS_SCHEMA: z.ZodType<ConnectorsSection, Partial<Record<keyof ConnectorsSection, unknown>>> = z.strictObject({
+export const CONNECTORS_SCHEMA = z.strictObject({
   threads: count(0, 0, 64, 'Threads that run sinks and sources; 0: automatic'),
   allow: z
     .array(z.string().refine((text) => parseAllowedTarget(text) !== null, `must be ${ALLOWED_FORMS}`))
@@ -106,6 +73,8 @@ export const CONNECTORS_SCHEMA: z.ZodType<ConnectorsSection, Partial<Record<keyo
   rules: tables(RULE, 'Named rules that sinks can use'),
   secrets: tables(SECRET, 'Named secrets that sinks and sources can use'),
 });
+export type ConnectorsSection = Infer<typeof CONNECTORS_SCHEMA>;
+export type ConnectorDefinitions = Pick<ConnectorsSection, 'sinks' | 'sources' | 'rules' | 'secrets'>;
 
 /** The faults that show without a broker. A start or reload also checks URLs, options and SQL. */
 export function faultsOfConnectors(definitions: ConnectorDefinitions): (readonly [path: string, what: string])[] {

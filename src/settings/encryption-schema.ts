@@ -4,17 +4,11 @@ import { secretFile } from './forms.js';
 const KEYS_MAX = 8;
 const KEY_FORM = /^[\x21-\x7e]{32,256}$/;
 
-export interface EncryptionSettings {
-  /** Keys, separated by commas. */
-  readonly key: string;
-  readonly key_file: string;
-}
-
 export function encryptionKeysIn(text: string): string[] {
   return text === '' ? [] : text.split(',').map((key) => key.trim());
 }
 
-export const ENCRYPTION_SCHEMA: z.ZodType<EncryptionSettings, object> = z.strictObject({
+export const ENCRYPTION_SCHEMA = z.strictObject({
   key: z
     .string()
     .refine(

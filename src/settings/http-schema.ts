@@ -1,36 +1,25 @@
 import { z } from 'zod';
 import { count, secretFile } from './forms.js';
 import { host } from './hosts.js';
-import { type TableSchema, TLS_FIELDS, type TlsListenerSettings } from './listener-schema.js';
+import type { Infer } from './infer.js';
+import { TLS_FIELDS } from './listener-schema.js';
 
 /* Settings of the HTTP port, by which monitoring and operators' programs reach the node. */
 
-/** As that of a listener, without what is about certificates of clients. */
-export interface HttpTlsSettings extends Pick<TlsListenerSettings, 'cert' | 'key' | 'version_min' | 'version_max' | 'ciphers' | 'sni'> {
-  readonly enabled: boolean;
-}
-
-export interface HttpSettings {
-  readonly enabled: boolean;
-  readonly host: string;
-  /** 0 picks a free one. */
-  readonly port: number;
-  /** Of whoever may use the API; empty: one is made at the first start, in data_path/secrets/http-token. */
-  readonly token: string;
-  /** Who may read `/metrics` without the token. */
-  readonly metrics: 'loopback' | 'anybody' | 'nobody';
-  /** A proxy in front has the TLS connections, and says in headers who came. */
-  readonly behind_proxy: boolean;
-  readonly tls: HttpTlsSettings;
-}
-
 const { cert, key, version_min, version_max, ciphers, sni } = TLS_FIELDS;
-export const HTTP_TLS_SCHEMA: TableSchema<HttpTlsSettings> = z.strictObject({
+export const HTTP_TLS_SCHEMA = z.strictObject({
   enabled: z.boolean().default(false).describe('Serve this port over TLS (https)'),
-  ...{ cert, key, version_min, version_max, ciphers, sni },
+  cert,
+  key,
+  version_min,
+  version_max,
+  ciphers,
+  sni,
 });
+/** As that of a listener, without what is about certificates of clients. */
+export type HttpTlsSettings = Infer<typeof HTTP_TLS_SCHEMA>;
 
-export const HTTP_SCHEMA: z.ZodType<HttpSettings, Partial<Record<keyof HttpSettings, unknown>>> = z.strictObject({
+export const HTTP_SCHEMA = z.strictObject({
   enabled: z.boolean().default(true).describe('Serve the dashboard, the API, metrics and health checks over HTTP'),
   host: host('listen', 'Address to listen on'),
   port: count(58_080, 0, 65_535, 'Port to listen on; 0 picks a free one'),
@@ -50,3 +39,4 @@ export const HTTP_SCHEMA: z.ZodType<HttpSettings, Partial<Record<keyof HttpSetti
     .describe('A reverse proxy in front terminates TLS: operators may sign in through it, and its X-Forwarded headers are trusted'),
   tls: HTTP_TLS_SCHEMA.prefault({}),
 });
+export type HttpSettings = Infer<typeof HTTP_SCHEMA>;

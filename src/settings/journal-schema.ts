@@ -1,50 +1,11 @@
 import { z } from 'zod';
 import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
-import { SCHEMA_ACTIONS, type SchemaAction } from '../base/stream-intake.js';
+import { SCHEMA_ACTIONS } from '../base/stream-intake.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
+import type { Infer } from './infer.js';
 import { formatSize } from './units.js';
 
 /* Settings of the journal, and of the streams in it. Durations are milliseconds, sizes bytes. */
-
-export interface JournalSettings {
-  readonly groups: number;
-  readonly replicas: number;
-  readonly streams_max: number;
-  readonly partitions_max: number;
-  readonly segment_bytes: number;
-  readonly segment_age: number;
-  readonly interval_flush: number;
-  readonly flush_deadline: number;
-  readonly pending_bytes_max: number;
-  readonly tail_bytes: number;
-  readonly cache_bytes: number;
-  readonly free_space_min: number;
-  readonly scrub_rate: number;
-  readonly scrub_interval: number;
-  readonly unsafe_ack_before_flush: boolean;
-}
-
-export interface StreamSettings {
-  readonly name: string;
-  readonly filters: readonly string[];
-  readonly key: string;
-  readonly partitions: number;
-  readonly storage: 'lmdb' | 'memory';
-  readonly flush: 'commit' | 'interval' | 'none';
-  readonly retention_time: number;
-  readonly retention_bytes: number;
-  readonly retention_records: number;
-  readonly compact: boolean;
-  readonly tombstone_time: number;
-  readonly qos0: boolean;
-  readonly tier: 'off' | 'behind' | 'direct';
-  readonly local_retention_time: number;
-  readonly local_retention_bytes: number;
-  readonly store_origin: boolean;
-  readonly schema_subject: string;
-  readonly schema_message: string;
-  readonly schema_action: SchemaAction;
-}
 
 const TIB = 2 ** 40;
 export const PARTITIONS_MAX = 100_000;
@@ -52,13 +13,13 @@ export const PARTITIONS_DEFAULT = 16;
 
 /** Each change of a stream, and each request about all topics, takes time in proportion to these. */
 export type StreamLimits = Pick<JournalSettings, 'streams_max' | 'partitions_max'>;
-export const STREAM_LIMITS_DEFAULT: StreamLimits = { streams_max: 20_000, partitions_max: 200_000 };
+export const STREAM_LIMITS_DEFAULT = { streams_max: 20_000, partitions_max: 200_000 };
 
-export const RETENTION_TIME_DEFAULT: number = 7 * DAY;
-export const RETENTION_BYTES_DEFAULT: number = 1024 * MIB;
+export const RETENTION_TIME_DEFAULT = 7 * DAY;
+export const RETENTION_BYTES_DEFAULT = 1024 * MIB;
 const YEARS_100 = 36_500 * DAY;
 
-export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof JournalSettings, unknown>>> = z.strictObject({
+export const JOURNAL_SCHEMA = z.strictObject({
   groups: count(
     16,
     1,
@@ -98,6 +59,7 @@ export const JOURNAL_SCHEMA: z.ZodType<JournalSettings, Partial<Record<keyof Jou
     .default(false)
     .describe('Acknowledge messages before they are on the disk; a crash loses them. For tests only'),
 });
+export type JournalSettings = Infer<typeof JOURNAL_SCHEMA>;
 
 const stream = z.strictObject({
   name: z
@@ -156,6 +118,7 @@ const stream = z.strictObject({
     .default('divert')
     .describe('What happens to a message that does not match the schema; divert stores it in the stream invalid.NAME'),
 });
+export type StreamSettings = Infer<typeof stream>;
 
 /** A tiered stream has no size limit unless one is given, because the usual limit would delete what the tier is meant to keep. */
 export function usualRetentionBytes(tier: StreamSettings['tier']): number {
@@ -207,7 +170,7 @@ export function doubtOfTier(retentionBytes: number, localBytes: number): string 
   );
 }
 
-export const STREAMS_SCHEMA: z.ZodDefault<z.ZodArray<typeof STREAM_SCHEMA>> = z
+export const STREAMS_SCHEMA = z
   .array(STREAM_SCHEMA)
   .max(10_000)
   .default([])

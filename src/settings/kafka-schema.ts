@@ -1,49 +1,23 @@
 import { z } from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
+import type { Infer, InferFields } from './infer.js';
 import { PARTITIONS_MAX } from './journal-schema.js';
-import type { FieldsOf } from './listener-schema.js';
-import {
-  type BaseListenerSettings,
-  baseFields,
-  enabledOrAuto,
-  type TableSchema,
-  TLS_FIELDS,
-  type TlsListenerSettings,
-} from './listener-schema.js';
+import { baseFields, enabledOrAuto, TLS_FIELDS } from './listener-schema.js';
 
 /* Settings of Kafka's protocol. */
 
-/** Kafka's clients ask where the brokers are, and go there: what they hear has to be an address that they can reach. */
-export interface AdvertisedSettings {
-  /** Empty: the host of the listener. */
-  readonly advertised_host: string;
-  /** 0: the port of the listener. */
-  readonly advertised_port: number;
-}
-
-export type KafkaListenerSettings = BaseListenerSettings & AdvertisedSettings;
-
-export interface KafkaSettings {
-  /** auto: where its port is free. */
-  readonly tcp: Omit<KafkaListenerSettings, 'enabled'> & { readonly enabled: boolean | 'auto' };
-  readonly tls: KafkaListenerSettings & TlsListenerSettings;
-  readonly auto_create_topics: boolean;
-  /** 0: the default of the data directory. */
-  readonly default_partitions: number;
-  readonly transaction_timeout_max: number;
-  readonly request_bytes_max: number;
-}
-
 const U16_MAX = 65_535;
 
-export const ADVERTISED_FIELDS: FieldsOf<AdvertisedSettings> = {
+export const ADVERTISED_FIELDS = {
   advertised_host: host(
     'advertise',
     'Host name or address by which clients reach this listener; empty: node.advertised_host, else host, or an address of this machine if host is 0.0.0.0 or ::',
   ),
   advertised_port: count(0, 0, U16_MAX, 'Port by which clients reach this listener; 0: port'),
 };
+/** Kafka's clients ask where the brokers are, and go there: what they hear has to be an address that they can reach. */
+export type AdvertisedSettings = InferFields<typeof ADVERTISED_FIELDS>;
 
 function listenerFields(what: string, port: number) {
   return {
@@ -53,7 +27,7 @@ function listenerFields(what: string, port: number) {
   };
 }
 
-const SCHEMAS: { readonly tcp: TableSchema<KafkaSettings['tcp']>; readonly tls: TableSchema<KafkaSettings['tls']> } = {
+const SCHEMAS = {
   tcp: z.strictObject({
     ...listenerFields(', Kafka over TCP', 9092),
     enabled: enabledOrAuto('Open this listener, Kafka over TCP'),
@@ -61,7 +35,7 @@ const SCHEMAS: { readonly tcp: TableSchema<KafkaSettings['tcp']>; readonly tls: 
   tls: z.strictObject({ ...listenerFields(', Kafka over TLS', 9093), ...TLS_FIELDS }),
 };
 
-export const KAFKA_SCHEMA: z.ZodType<KafkaSettings, Partial<Record<keyof KafkaSettings, unknown>>> = z.strictObject({
+export const KAFKA_SCHEMA = z.strictObject({
   tcp: SCHEMAS.tcp.prefault({}),
   tls: SCHEMAS.tls.prefault({}),
   auto_create_topics: z.boolean().default(true).describe("Create a topic when a client first uses it (Kafka's auto.create.topics.enable)"),
@@ -79,3 +53,4 @@ export const KAFKA_SCHEMA: z.ZodType<KafkaSettings, Partial<Record<keyof KafkaSe
   ),
   request_bytes_max: size(100 * MIB, MIB, 100 * MIB, "Size of the largest request (Kafka's socket.request.max.bytes)"),
 });
+export type KafkaSettings = Infer<typeof KAFKA_SCHEMA>;

@@ -1,41 +1,11 @@
 import { z } from 'zod';
 import { count, duration, SECOND, size } from './forms.js';
+import type { Infer } from './infer.js';
 
 /*
   What clients may use: [mqtt.limits]. Rates are per second and let a second's worth through at once; 0 is no limit. What is counted for an address,
   a user or the node is counted over all shards. Tenants have quotas in the catalogue.
 */
-
-export interface RateSettings {
-  readonly messages_per_second: number;
-  readonly bytes_per_second: number;
-  /** To clients. */
-  readonly messages_out_per_second: number;
-  readonly bytes_out_per_second: number;
-}
-
-export interface SharedLimitSettings extends RateSettings {
-  readonly connections: number;
-  readonly connections_per_second: number;
-}
-
-export interface LimitSettings {
-  /** What becomes of a publish beyond a rate. */
-  readonly on_excess: 'pause' | 'reject' | 'disconnect';
-  readonly client: RateSettings;
-  readonly address: SharedLimitSettings;
-  readonly user: SharedLimitSettings;
-  readonly node: SharedLimitSettings;
-}
-
-/** When a shard has more to do than it can, and what of it it leaves undone. */
-export interface OverloadSettings {
-  readonly enabled: boolean;
-  /** How late a tick may come, in milliseconds. */
-  readonly lag_max: number;
-  /** Bytes of memory of the process; 0: nine tenths of what there is. */
-  readonly memory_max: number;
-}
 
 const RATE_MAX = 2 ** 30;
 const COUNT_MAX = 10_000_000;
@@ -59,7 +29,7 @@ function sharedLimits(whose: string) {
     .prefault({});
 }
 
-export const LIMITS_SCHEMA: z.ZodType<LimitSettings, Partial<Record<keyof LimitSettings, unknown>>> = z.strictObject({
+export const LIMITS_SCHEMA = z.strictObject({
   on_excess: z
     .enum(['pause', 'reject', 'disconnect'])
     .default('pause')
@@ -71,8 +41,11 @@ export const LIMITS_SCHEMA: z.ZodType<LimitSettings, Partial<Record<keyof LimitS
   user: sharedLimits('one user'),
   node: sharedLimits('all clients of the node together'),
 });
+export type RateSettings = LimitSettings['client'];
+export type SharedLimitSettings = LimitSettings['node'];
+export type LimitSettings = Infer<typeof LIMITS_SCHEMA>;
 
-export const OVERLOAD_SCHEMA: z.ZodType<OverloadSettings, Partial<Record<keyof OverloadSettings, unknown>>> = z.strictObject({
+export const OVERLOAD_SCHEMA = z.strictObject({
   enabled: z.boolean().default(true).describe('Shed load when the server cannot keep up'),
   lag_max: duration(2 * SECOND, 100, 60 * SECOND, "Delay of a shard's event loop above which it sheds load"),
   memory_max: size(

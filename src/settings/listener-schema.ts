@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { z } from 'zod';
 import { count, DAY, duration, FILE, file, SECOND } from './forms.js';
 import { host } from './hosts.js';
+import type { InferFields } from './infer.js';
 import { DEFAULT_NAMES, isTlsKind, type ListenedSettings, type ListenerDefinition, listenersOf, pathOfListener } from './listeners.js';
 
 /*
@@ -12,78 +13,6 @@ import { DEFAULT_NAMES, isTlsKind, type ListenedSettings, type ListenerDefinitio
     tls   base, tls                  wss   base, web, tls
     unix  base with a path for host and port
 */
-
-export type ListenerKind = 'tcp' | 'tls' | 'ws' | 'wss' | 'unix';
-
-export interface BaseListenerSettings {
-  readonly enabled: boolean;
-  readonly host: string;
-  /** 0 picks a free one. */
-  readonly port: number;
-  /** 0: no limit of its own. */
-  readonly connections_max: number;
-  /** 0: no limit. */
-  readonly connections_per_second_max: number;
-  readonly proxy_protocol: 'off' | 'v1' | 'v2' | 'any';
-  /** Addresses and networks. */
-  readonly proxy_trusted: readonly string[];
-  /** Of clients that name none; empty: the default. */
-  readonly tenant: string;
-}
-
-export interface WebListenerSettings {
-  /** Of the upgrade request. */
-  readonly path: string;
-  readonly engine: 'auto' | 'uws' | 'ws';
-}
-
-export interface ServerNameSettings {
-  /** `mqtt.example`, or `*.example` for one label. */
-  readonly host: string;
-  readonly cert: string;
-  readonly key: string;
-}
-
-/** Files are PEM. */
-export interface TlsListenerSettings {
-  /** Empty: one of the development authority. */
-  readonly cert: string;
-  readonly key: string;
-  readonly ca: string;
-  readonly crl: string;
-  readonly verify: 'none' | 'optional' | 'required';
-  readonly identity_from: 'cn' | 'san-dns' | 'san-uri' | 'san-email' | 'subject' | 'fingerprint';
-  readonly tenant_from: 'none' | 'o' | 'ou' | 'client';
-  readonly version_min: '1.2' | '1.3';
-  readonly version_max: '1.2' | '1.3';
-  readonly ciphers: string;
-  readonly sni: readonly ServerNameSettings[];
-  readonly psk_file: string;
-  readonly handshakes_max: number;
-  /** Milliseconds. */
-  readonly handshake_timeout: number;
-}
-
-export type TcpListenerSettings = BaseListenerSettings;
-export type WebSocketListenerSettings = BaseListenerSettings & WebListenerSettings;
-
-/** An element of [[mqtt.listeners]]. What its kind does not need has its default. */
-export interface FurtherListenerSettings extends BaseListenerSettings, WebListenerSettings, TlsListenerSettings {
-  readonly name: string;
-  readonly kind: ListenerKind;
-  /** Path of a unix socket. */
-  readonly socket: string;
-  /** Its mode, in octal. */
-  readonly socket_mode: string;
-}
-
-export interface ListenersSettings {
-  readonly tcp: TcpListenerSettings;
-  readonly tls: BaseListenerSettings & TlsListenerSettings;
-  readonly ws: WebSocketListenerSettings;
-  readonly wss: WebSocketListenerSettings & TlsListenerSettings;
-  readonly listeners: readonly FurtherListenerSettings[];
-}
 
 const U16_MAX = 65_535;
 /** With the listeners of all protocols, no more than counters tell apart: telemetry/metrics/slots.ts. */
@@ -99,10 +28,7 @@ function isNetwork(text: string): boolean {
   return bits === undefined || (/^\d{1,3}$/.test(bits) && Number(bits) <= (family === 4 ? 32 : 128));
 }
 
-/** The fields of a table of settings. */
-export type FieldsOf<T> = { readonly [Key in keyof T]: z.ZodType<T[Key], unknown> };
-
-export function baseFields(what: string, port: number): FieldsOf<BaseListenerSettings> {
+export function baseFields(what: string, port: number) {
   return {
     enabled: z.boolean().default(true).describe(`Open this listener${what}`),
     host: host('listen', 'Address to listen on'),
@@ -134,8 +60,9 @@ const WEB_FIELDS = {
     .describe('URL path of the WebSocket'),
   engine: z.enum(['auto', 'uws', 'ws']).default('auto').describe('WebSocket library; auto: uWebSockets.js (uws) where it runs, else ws'),
 };
+export type WebListenerSettings = InferFields<typeof WEB_FIELDS>;
 
-export const TLS_FIELDS: FieldsOf<TlsListenerSettings> = {
+export const TLS_FIELDS = {
   cert: file('Server certificate and its chain (PEM file); empty: a generated development certificate'),
   key: file('Private key of the certificate (PEM file)'),
   ca: file('CA certificates that client certificates are verified with (PEM file)'),
@@ -173,17 +100,11 @@ export const TLS_FIELDS: FieldsOf<TlsListenerSettings> = {
   handshakes_max: count(128, 1, 65_536, 'Concurrent TLS handshakes per shard; others wait'),
   handshake_timeout: duration(10 * SECOND, 100, DAY, 'Longest duration of a TLS handshake'),
 };
-
-export type TableSchema<T> = z.ZodType<T, Partial<Record<keyof T, unknown>>>;
+/** Files are PEM. */
+export type TlsListenerSettings = InferFields<typeof TLS_FIELDS>;
 
 /** Each key of [mqtt] that says something of listeners. */
-export const LISTENER_SCHEMAS: {
-  readonly tcp: TableSchema<ListenersSettings['tcp']>;
-  readonly tls: TableSchema<ListenersSettings['tls']>;
-  readonly ws: TableSchema<ListenersSettings['ws']>;
-  readonly wss: TableSchema<ListenersSettings['wss']>;
-  readonly listeners: z.ZodDefault<z.ZodType<ListenersSettings['listeners']>>;
-} = {
+export const LISTENER_SCHEMAS = {
   tcp: z.strictObject(baseFields(', MQTT over TCP', 1883)),
   tls: z.strictObject({ ...baseFields(', MQTT over TLS', 1884), ...TLS_FIELDS }),
   ws: z.strictObject({ ...baseFields(', MQTT over WebSocket', 8083), ...WEB_FIELDS }),
@@ -213,6 +134,10 @@ export const LISTENER_SCHEMAS: {
     .default([])
     .describe('Additional listeners, of any kind'),
 };
+export type ListenersSettings = InferFields<typeof LISTENER_SCHEMAS>;
+/** An element of [[mqtt.listeners]]. What its kind does not need has its default. */
+export type FurtherListenerSettings = ListenersSettings['listeners'][number];
+export type ListenerKind = FurtherListenerSettings['kind'];
 
 /** What is wrong with a listener's settings together, and with listeners beside each other. */
 export function faultsOfListeners(settings: ListenedSettings): readonly (readonly [path: string, what: string])[] {
@@ -269,7 +194,7 @@ function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string
 }
 
 /** The `enabled` of a listener that by default gives way to another program on its port. */
-export function enabledOrAuto(meaning: string): z.ZodType<boolean | 'auto', boolean | 'auto' | 'true' | 'false' | undefined> {
+export function enabledOrAuto(meaning: string): z.ZodDefault<z.ZodType<boolean | 'auto'>> {
   return z
     .union([z.boolean(), z.enum(['auto', 'true', 'false'])])
     .transform((value) => (typeof value === 'string' && value !== 'auto' ? value === 'true' : value))

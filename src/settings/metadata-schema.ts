@@ -1,37 +1,10 @@
 import { z } from 'zod';
 import { count, file, MIB, secretFile, size } from './forms.js';
 import { host, isReachableAddress } from './hosts.js';
+import type { Infer } from './infer.js';
 import { peersOf, VOTERS_MAX } from './peers.js';
 
 /* Settings of the metadata service and of the gRPC port, by which nodes and operators reach it. Sizes are bytes. */
-
-export interface MetadataSettings {
-  /** `name=host:port` of each first voter, this node among them; none: a cluster of one. Only looked at while there is no cluster in data_path. */
-  readonly peers: readonly string[];
-  /** The host:port of members whose cluster a node with an empty data_path joins at its start. */
-  readonly join: readonly string[];
-  /** Shared by the nodes of a cluster, and by whoever may change it. */
-  readonly token: string;
-  readonly snapshot_bytes: number;
-}
-
-export interface GrpcTlsSettings {
-  /** Paths of PEM files; all three or none. */
-  readonly cert: string;
-  readonly key: string;
-  readonly ca: string;
-}
-
-export interface GrpcSettings {
-  readonly enabled: boolean;
-  readonly host: string;
-  /** 0 picks a free one. */
-  readonly port: number;
-  /** host:port by which others reach this node; empty: host and port. */
-  readonly advertised: string;
-  readonly require_token: boolean;
-  readonly tls: GrpcTlsSettings;
-}
 
 const PEER_FORM = /^([A-Za-z0-9][A-Za-z0-9._-]{0,62})=(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
 const ADDRESS_FORM = /^$|^(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):(\d{1,5})$/;
@@ -48,7 +21,7 @@ export function advertisedAddress(meaning: string): z.ZodDefault<z.ZodString> {
     .describe(meaning);
 }
 
-export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof MetadataSettings, unknown>>> = z.strictObject({
+export const METADATA_SCHEMA = z.strictObject({
   peers: z
     .array(
       z
@@ -72,8 +45,9 @@ export const METADATA_SCHEMA: z.ZodType<MetadataSettings, Partial<Record<keyof M
   token_file: secretFile('token'),
   snapshot_bytes: size(64 * MIB, 64 * 1024, 1024 * MIB, 'Size of the metadata log at which a snapshot is taken'),
 });
+export type MetadataSettings = Infer<typeof METADATA_SCHEMA>;
 
-export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSettings, unknown>>> = z.strictObject({
+export const GRPC_SCHEMA = z.strictObject({
   enabled: z.boolean().default(true).describe('Serve gRPC, for other nodes and for operators'),
   host: host('listen', 'Address to listen on'),
   port: count(1228, 0, 65_535, 'Port to listen on; 0 picks a free one'),
@@ -90,6 +64,8 @@ export const GRPC_SCHEMA: z.ZodType<GrpcSettings, Partial<Record<keyof GrpcSetti
     })
     .prefault({}),
 });
+export type GrpcSettings = Infer<typeof GRPC_SCHEMA>;
+export type GrpcTlsSettings = GrpcSettings['tls'];
 
 /** What is wrong with the two together. */
 export function faultsOfMetadata(

@@ -3,31 +3,9 @@ import { count, DAY, duration, size } from './forms.js';
 
 /* Settings of what MQTT keeps in the journal beside sessions: delayed and retained messages. They stand in the section `mqtt`. */
 
-export interface MqttKeptSettings {
-  readonly exclusive_subscriptions: boolean;
-  readonly replays_max: number;
-  readonly delayed_messages_max: number;
-  /** Milliseconds. */
-  readonly delayed_max: number;
-  /** Bytes; 0: no limit. */
-  readonly retained_bytes_max: number;
-  /** Bytes; 0: no limit. */
-  readonly retained_payload_bytes_max: number;
-  /** Milliseconds; 0: no limit. */
-  readonly retained_expiry: number;
-}
-
 const YEARS_10 = 3650 * DAY;
 
-export const MQTT_KEPT: {
-  readonly exclusive_subscriptions: z.ZodDefault<z.ZodBoolean>;
-  readonly replays_max: ReturnType<typeof count>;
-  readonly delayed_messages_max: ReturnType<typeof count>;
-  readonly delayed_max: ReturnType<typeof duration>;
-  readonly retained_bytes_max: ReturnType<typeof size>;
-  readonly retained_payload_bytes_max: ReturnType<typeof size>;
-  readonly retained_expiry: ReturnType<typeof duration>;
-} = {
+export const MQTT_KEPT = {
   exclusive_subscriptions: z.boolean().default(true).describe('Allow $exclusive/... subscriptions, which one session at a time can have'),
   replays_max: count(8, 0, 1000, '$replay/... subscriptions that one connection may have; 0: none'),
   delayed_messages_max: count(1_000_000, 0, 2 ** 30, 'Delayed messages that may wait on the node; 0: none'),

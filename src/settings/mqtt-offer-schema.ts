@@ -2,15 +2,6 @@ import { z } from 'zod';
 
 /* What an MQTT server offers its clients in CONNACK, and where it sends them instead. They stand in the section `mqtt`. */
 
-export interface MqttOfferSettings {
-  readonly qos_max: 0 | 1 | 2;
-  readonly retain_available: boolean;
-  readonly response_information: string;
-  readonly reveal_denials: boolean;
-  readonly redirect: string;
-  readonly redirect_when: 'shutdown' | 'always' | 'moved';
-}
-
 /** Text that goes into a packet as it is. */
 function line(meaning: string): z.ZodDefault<z.ZodString> {
   return z
@@ -21,14 +12,7 @@ function line(meaning: string): z.ZodDefault<z.ZodString> {
     .describe(meaning);
 }
 
-export const MQTT_OFFER: {
-  readonly qos_max: z.ZodDefault<z.ZodLiteral<0 | 1 | 2>>;
-  readonly retain_available: z.ZodDefault<z.ZodBoolean>;
-  readonly response_information: z.ZodDefault<z.ZodString>;
-  readonly reveal_denials: z.ZodDefault<z.ZodBoolean>;
-  readonly redirect: z.ZodDefault<z.ZodString>;
-  readonly redirect_when: z.ZodDefault<z.ZodEnum<{ shutdown: 'shutdown'; always: 'always'; moved: 'moved' }>>;
-} = {
+export const MQTT_OFFER = {
   qos_max: z.literal([0, 1, 2]).default(2).describe('Highest QoS for publishes and subscriptions'),
   retain_available: z.boolean().default(true).describe('Allow retained messages'),
   response_information: line(

@@ -1,40 +1,12 @@
 import { z } from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
-import { ADVERTISED_FIELDS, type AdvertisedSettings } from './kafka-schema.js';
-import {
-  type BaseListenerSettings,
-  baseFields,
-  enabledOrAuto,
-  type TableSchema,
-  TLS_FIELDS,
-  type TlsListenerSettings,
-} from './listener-schema.js';
+import type { Infer } from './infer.js';
+import { ADVERTISED_FIELDS } from './kafka-schema.js';
+import { baseFields, enabledOrAuto, TLS_FIELDS } from './listener-schema.js';
 
 /* Settings of RocketMQ's remoting and gRPC protocols. */
 
-export interface RocketMqListenerSettings extends Omit<BaseListenerSettings, 'enabled'>, TlsListenerSettings {
-  /** auto: if its port is free. */
-  readonly enabled: boolean | 'auto';
-  readonly tls_mode: 'disabled' | 'permissive' | 'enforcing';
-}
-
-/** Times are in milliseconds. */
-export interface RocketMqSection {
-  readonly name_server: RocketMqListenerSettings;
-  readonly broker: RocketMqListenerSettings & AdvertisedSettings;
-  readonly grpc: RocketMqListenerSettings;
-  readonly cluster_name: string;
-  readonly broker_name: string;
-  readonly auto_create_topics: boolean;
-  readonly default_queues: number;
-  readonly message_bytes_max: number;
-  readonly delay_levels: string;
-  readonly transaction_timeout: number;
-  readonly transaction_check_interval: number;
-  readonly transaction_checks_max: number;
-}
-
-function listenerFields(what: string, port: number, tlsMode: RocketMqListenerSettings['tls_mode']) {
+function listenerFields(what: string, port: number, tlsMode: 'disabled' | 'permissive') {
   return {
     ...baseFields(what, port),
     enabled: enabledOrAuto(`Open this listener${what}`),
@@ -54,14 +26,14 @@ function name(fallback: string, meaning: string): z.ZodDefault<z.ZodString> {
     .describe(`${meaning}; the same on all nodes`);
 }
 
-const NAME_SERVER: TableSchema<RocketMqListenerSettings> = z.strictObject(listenerFields(", RocketMQ's name server", 9876, 'disabled'));
-const BROKER: TableSchema<RocketMqSection['broker']> = z.strictObject({
+const NAME_SERVER = z.strictObject(listenerFields(", RocketMQ's name server", 9876, 'disabled'));
+const BROKER = z.strictObject({
   ...listenerFields(", RocketMQ's remoting protocol", 10_911, 'disabled'),
   ...ADVERTISED_FIELDS,
 });
-const GRPC: TableSchema<RocketMqListenerSettings> = z.strictObject(listenerFields(", RocketMQ's gRPC protocol", 8081, 'permissive'));
+const GRPC = z.strictObject(listenerFields(", RocketMQ's gRPC protocol", 8081, 'permissive'));
 
-export const ROCKETMQ_SCHEMA: z.ZodType<RocketMqSection, Partial<Record<keyof RocketMqSection, unknown>>> = z.strictObject({
+export const ROCKETMQ_SCHEMA = z.strictObject({
   name_server: NAME_SERVER.prefault({}),
   broker: BROKER.prefault({}),
   grpc: GRPC.prefault({}),
@@ -95,3 +67,5 @@ export const ROCKETMQ_SCHEMA: z.ZodType<RocketMqSection, Partial<Record<keyof Ro
     "Checks without an outcome after which it is rolled back (RocketMQ's transactionCheckMax)",
   ),
 });
+/** Times are in milliseconds. */
+export type RocketMqSection = Infer<typeof ROCKETMQ_SCHEMA>;

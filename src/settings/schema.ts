@@ -1,105 +1,37 @@
 import { z } from 'zod';
-import { LOG_LEVELS, type LogLevel } from '../base/logger.js';
+import { LOG_LEVELS } from '../base/logger.js';
 import { MACHINE } from '../base/machine.js';
-import { AUDIT_SCHEMA, type AuditSettings, FLAPPING_SCHEMA, type FlappingSettings } from './access-schema.js';
-import { AMQP_SCHEMA, type AmqpSection } from './amqp-schema.js';
-import { AUTH_SCHEMA, type AuthSettings } from './auth-schema.js';
-import { BOOTSTRAP_SCHEMA, type BootstrapSettings } from './bootstrap-schema.js';
-import { BRIDGES_SCHEMA, type BridgeSettings } from './bridge-schema.js';
-import { CLUSTER_SCHEMA, type ClusterSettings } from './cluster-schema.js';
-import { CONNECTORS_SCHEMA, type ConnectorsSection } from './connectors-schema.js';
-import { ENCRYPTION_SCHEMA, type EncryptionSettings } from './encryption-schema.js';
+import { AUDIT_SCHEMA, FLAPPING_SCHEMA } from './access-schema.js';
+import { AMQP_SCHEMA } from './amqp-schema.js';
+import { AUTH_SCHEMA } from './auth-schema.js';
+import { BOOTSTRAP_SCHEMA } from './bootstrap-schema.js';
+import { BRIDGES_SCHEMA } from './bridge-schema.js';
+import { CLUSTER_SCHEMA } from './cluster-schema.js';
+import { CONNECTORS_SCHEMA } from './connectors-schema.js';
+import { ENCRYPTION_SCHEMA } from './encryption-schema.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
-import { HTTP_SCHEMA, type HttpSettings } from './http-schema.js';
-import { JOURNAL_SCHEMA, type JournalSettings, STREAMS_SCHEMA, type StreamSettings } from './journal-schema.js';
-import { KAFKA_SCHEMA, type KafkaSettings } from './kafka-schema.js';
-import { LIMITS_SCHEMA, type LimitSettings, OVERLOAD_SCHEMA, type OverloadSettings } from './limits-schema.js';
-import { LISTENER_SCHEMAS, type ListenersSettings } from './listener-schema.js';
-import { GRPC_SCHEMA, type GrpcSettings, METADATA_SCHEMA, type MetadataSettings } from './metadata-schema.js';
-import { MQTT_KEPT, type MqttKeptSettings } from './mqtt-kept-schema.js';
-import { MQTT_OFFER, type MqttOfferSettings } from './mqtt-offer-schema.js';
+import { HTTP_SCHEMA } from './http-schema.js';
+import type { Infer } from './infer.js';
+import { JOURNAL_SCHEMA, STREAMS_SCHEMA } from './journal-schema.js';
+import { KAFKA_SCHEMA } from './kafka-schema.js';
+import { LIMITS_SCHEMA, OVERLOAD_SCHEMA } from './limits-schema.js';
+import { LISTENER_SCHEMAS } from './listener-schema.js';
+import { GRPC_SCHEMA, METADATA_SCHEMA } from './metadata-schema.js';
+import { MQTT_KEPT } from './mqtt-kept-schema.js';
+import { MQTT_OFFER } from './mqtt-offer-schema.js';
 import { DATA_PATH_DEFAULT } from './places.js';
-import type { RocketMqSection } from './rocketmq-schema.js';
 import { ROCKETMQ_SCHEMA } from './rocketmq-schema.js';
 import { SHARDS_MAX, shardsFor } from './shards-default.js';
-import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA, type SharedGroupSettings, type SharedStrategySetting } from './shared-schema.js';
-import { SLOW_SCHEMA, type SlowSubscriptionSettings } from './slow-schema.js';
-import { STORAGE_SCHEMA, type StorageSettings } from './storage-schema.js';
-import { ALARMS_SCHEMA, type AlarmSettings, SYS_SHAPE, type SysSettings } from './watch-schema.js';
+import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA } from './shared-schema.js';
+import { SLOW_SCHEMA } from './slow-schema.js';
+import { STORAGE_SCHEMA } from './storage-schema.js';
+import { ALARMS_SCHEMA, SYS_SHAPE } from './watch-schema.js';
 
 /*
   Every setting: its name, form, default and meaning. The names are those of the TOML file, of `--set` and (in capitals, behind
   ROBUST_MQ_SERVER_) of the environment. In this object durations are milliseconds and sizes bytes.
 */
-
-export type Role = 'meta' | 'broker' | 'journal';
-
-export interface MqttSettings extends MqttKeptSettings, MqttOfferSettings, ListenersSettings, SysSettings {
-  readonly slow_subscriptions: SlowSubscriptionSettings;
-  readonly connections_max: number;
-  /** Milliseconds. */
-  readonly connect_timeout: number;
-  /** Bytes. */
-  readonly packet_bytes_max: number;
-  readonly topic_alias_max: number;
-  readonly receive_max: number;
-  /** Milliseconds; 0: the client chooses. */
-  readonly keep_alive_max: number;
-  /** Milliseconds. */
-  readonly session_expiry_max: number;
-  /** Bytes. */
-  readonly client_id_bytes_max: number;
-  readonly inflight_max: number;
-  readonly queue_messages_max: number;
-  /** Bytes. */
-  readonly queue_bytes_max: number;
-  readonly queue_overflow: 'drop-oldest' | 'drop-newest';
-  readonly subscriptions_max: number;
-  readonly shared_subscription_strategy: SharedStrategySetting;
-  readonly shared_groups: readonly SharedGroupSettings[];
-  readonly topic_levels_max: number;
-  readonly retained_messages_max: number;
-  /** Bytes. */
-  readonly output_high_mark: number;
-  /** Bytes. */
-  readonly output_low_mark: number;
-  /** Bytes. */
-  readonly output_bytes_max: number;
-  readonly topics_max: number;
-  readonly limits: LimitSettings;
-  readonly overload: OverloadSettings;
-  readonly flapping: FlappingSettings;
-  readonly bridges: readonly BridgeSettings[];
-}
-
-export interface Settings {
-  readonly node: { readonly id: string; readonly zone: string; readonly advertised_host: string };
-  readonly roles: readonly Role[];
-  /** Absolute. */
-  readonly data_path: string;
-  readonly runtime: { readonly shards: number; readonly transport: 'auto' | 'native' | 'node'; readonly descriptors_reserved: number };
-  readonly log: { readonly level: LogLevel; readonly format: 'auto' | 'pretty' | 'json' };
-  readonly security: { readonly profile: 'local' | 'hardened' | 'open' };
-  readonly encryption: EncryptionSettings;
-  readonly journal: JournalSettings;
-  /** Streams that are there in any case, and the topics that are bound to them. */
-  readonly streams: readonly StreamSettings[];
-  readonly storage: StorageSettings;
-  readonly metadata: MetadataSettings;
-  readonly grpc: GrpcSettings;
-  readonly cluster: ClusterSettings;
-  readonly auth: AuthSettings;
-  readonly bootstrap: BootstrapSettings;
-  readonly audit: AuditSettings;
-  readonly http: HttpSettings;
-  readonly mqtt: MqttSettings;
-  readonly kafka: KafkaSettings;
-  readonly amqp: AmqpSection;
-  readonly rocketmq: RocketMqSection;
-  readonly connectors: ConnectorsSection;
-  readonly alarms: AlarmSettings;
-}
 
 const U16_MAX = 65_535;
 /** MQTT 5.0 §1.5.5: four bytes of remaining length, and the fixed header before it. */
@@ -149,8 +81,9 @@ const mqtt = z.strictObject({
   flapping: FLAPPING_SCHEMA.prefault({}),
   bridges: BRIDGES_SCHEMA,
 });
+export type MqttSettings = Infer<typeof mqtt>;
 
-export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
+export const SETTINGS_SCHEMA = z.strictObject({
   node: z
     .strictObject({
       id: z
@@ -224,3 +157,4 @@ export const SETTINGS_SCHEMA: z.ZodType<Settings> = z.strictObject({
   connectors: CONNECTORS_SCHEMA.prefault({}),
   alarms: ALARMS_SCHEMA,
 });
+export type Settings = Infer<typeof SETTINGS_SCHEMA>;

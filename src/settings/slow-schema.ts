@@ -3,20 +3,7 @@ import { count, DAY, duration, SECOND } from './forms.js';
 
 /* Settings of the statistics of slow subscriptions. */
 
-export interface SlowSubscriptionSettings {
-  readonly enabled: boolean;
-  /** Milliseconds. */
-  readonly threshold: number;
-  readonly span: 'whole' | 'internal' | 'response';
-  readonly entries_max: number;
-  /** Milliseconds. */
-  readonly stays: number;
-}
-
-export const SLOW_SCHEMA: z.ZodType<
-  SlowSubscriptionSettings,
-  Partial<Readonly<Record<keyof SlowSubscriptionSettings, unknown>>>
-> = z.strictObject({
+export const SLOW_SCHEMA = z.strictObject({
   enabled: z.boolean().default(false).describe('Measure how long QoS 1 and 2 deliveries take'),
   threshold: duration(500, 1, DAY, 'Duration from which a delivery counts as slow'),
   span: z

@@ -1,38 +1,9 @@
 import { z } from 'zod';
 import { DAY, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
+import type { Infer } from './infer.js';
 import { mayHaveSecret } from './secrets.js';
 
 /* Settings of the remote store that tiered streams use. Durations are milliseconds, sizes bytes. */
-
-export interface RemoteSettings {
-  /** Empty if the node has no remote store. */
-  readonly url: string;
-  readonly endpoint: string;
-  readonly region: string;
-  readonly addressing: 'auto' | 'path' | 'virtual';
-  readonly server_side_encryption: 'none' | 'AES256' | 'aws:kms' | 'aws:kms:dsse';
-  readonly kms_key_id: string;
-  readonly proxy: string;
-  readonly access_key_id: string;
-  readonly secret_access_key: string;
-  readonly instance_credentials: boolean;
-  readonly user: string;
-  readonly token: string;
-  readonly ca_file: string;
-  readonly cache_bytes: number;
-  readonly request_timeout: number;
-  readonly object_bytes: number;
-  readonly upload_interval: number;
-  readonly direct_interval: number;
-  readonly delete_grace: number;
-  readonly orphan_grace: number;
-  readonly evict_below: number;
-  readonly checkpoint_interval: number;
-}
-
-export interface StorageSettings {
-  readonly remote: RemoteSettings;
-}
 
 const MINUTE = 60 * SECOND;
 const GIB = 1024 * MIB;
@@ -75,10 +46,12 @@ const REMOTE_SCHEMA = z.strictObject({
   evict_below: size(GIB, 0, 2 ** 50, 'Free disk space below which uploaded records are evicted, whatever their local retention is'),
   checkpoint_interval: duration(MINUTE, 0, DAY, 'Time between the checkpoints in the store from which a cluster can be restored; 0: none'),
 });
+export type RemoteSettings = Infer<typeof REMOTE_SCHEMA>;
 
-export const STORAGE_SCHEMA: z.ZodType<StorageSettings, Partial<Record<keyof StorageSettings, unknown>>> = z.strictObject({
+export const STORAGE_SCHEMA = z.strictObject({
   remote: REMOTE_SCHEMA.prefault({}),
 });
+export type StorageSettings = Infer<typeof STORAGE_SCHEMA>;
 
 /** The messages never repeat a value, because a wrong one may contain a secret. The engine checks the rest of the URL. */
 export function faultsOfStorage({ remote }: StorageSettings): (readonly [path: string, what: string])[] {

@@ -1,36 +1,13 @@
 import { z } from 'zod';
 import { count, DAY, duration, percent, SECOND, size } from './forms.js';
+import type { Infer } from './infer.js';
 
 /* Settings of what the node says of itself: alarms, the tree under $SYS, and what clients do. */
 
 const MINUTE = 60 * SECOND;
 const GIB = 2 ** 30;
 
-export interface AlarmSettings {
-  readonly enabled: boolean;
-  /** Per cent of all cores. */
-  readonly cpu_high: number;
-  /** Per cent of the memory of the machine or its container. */
-  readonly memory_high: number;
-  /** Bytes. */
-  readonly disk_free_low: number;
-  /** Milliseconds; 0 turns the alarm off. */
-  readonly disk_full_within: number;
-  /** Per cent of mqtt.connections_max. */
-  readonly connections_high: number;
-  /** Milliseconds. */
-  readonly certificate_expires_within: number;
-  /** Milliseconds. */
-  readonly connector_unavailable_for: number;
-  /** Milliseconds that a state must last before its alarm is raised or cleared. */
-  readonly hold: number;
-  /** Milliseconds that the alarm of an event stays. */
-  readonly event_stays: number;
-  /** Alarms that are over and are remembered. */
-  readonly history_max: number;
-}
-
-export const ALARMS_SCHEMA: z.ZodType<AlarmSettings, Record<string, unknown> | undefined> = z
+export const ALARMS_SCHEMA = z
   .strictObject({
     enabled: z.boolean().default(true).describe('Raise alarms'),
     cpu_high: percent(80, 'CPU use of the process that raises an alarm, as a share of all cores'),
@@ -50,15 +27,10 @@ export const ALARMS_SCHEMA: z.ZodType<AlarmSettings, Record<string, unknown> | u
     history_max: count(1000, 0, 100_000, 'Resolved alarms that are kept in the history'),
   })
   .prefault({});
-
-export interface SysSettings {
-  /** Milliseconds; 0: nothing is published. */
-  readonly sys_interval: number;
-  readonly client_events: boolean;
-}
+export type AlarmSettings = Infer<typeof ALARMS_SCHEMA>;
 
 /** Of mqtt. */
-export const SYS_SHAPE: { readonly sys_interval: ReturnType<typeof duration>; readonly client_events: z.ZodDefault<z.ZodBoolean> } = {
+export const SYS_SHAPE = {
   sys_interval: duration(60 * SECOND, 0, DAY, 'Interval at which statistics are published under $SYS; 0: never'),
   client_events: z.boolean().default(true).describe('Publish client events (connected, disconnected, subscribed, unsubscribed) under $SYS'),
 };
