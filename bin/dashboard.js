@@ -9,12 +9,34 @@
   Each name changes with its content, so browsers may keep all but index.html for ever.
 */
 
+const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 
 const ROOT = path.resolve(__dirname, '..');
 const PAGE = path.join(ROOT, 'dist/dashboard');
 const ENTRIES = { app: 'dashboard/main.tsx', style: 'dashboard/style/all.css', icon: 'dashboard/icon.svg' };
+
+/**
+ * Runs dashboard/api/operations.ts and replaces it with its table of routes, so that browsers load neither the schemas nor zod.
+ * @type {import('esbuild').Plugin}
+ */
+const ROUTE_TABLE = {
+  name: 'route-table',
+  setup(build) {
+    build.onLoad({ filter: /\/dashboard\/api\/operations\.ts$/ }, async ({ path: file }) => {
+      const { outputFiles } = await build.esbuild.build({
+        stdin: { contents: `import { ROUTES } from ${JSON.stringify(file)}; console.log(JSON.stringify(ROUTES));`, resolveDir: ROOT },
+        bundle: true,
+        format: 'esm',
+        platform: 'node',
+        write: false,
+      });
+      const routes = execFileSync(process.execPath, ['--input-type=module'], { input: outputFiles[0].text, encoding: 'utf8' });
+      return { contents: `export const ROUTES = ${routes};` };
+    });
+  },
+};
 
 /** @returns {Promise<string[]>} the files that are part of it. */
 exports.bundleDashboard = async function bundleDashboard() {
@@ -32,6 +54,7 @@ exports.bundleDashboard = async function bundleDashboard() {
     tsconfigRaw: {}, // That of the broker is not about browsers.
     loader: { '.svg': 'copy' },
     legalComments: 'none', // Texts of licences are in LICENSES.txt of the bundles.
+    plugins: [ROUTE_TABLE],
     metafile: true,
     logLevel: 'warning',
   });

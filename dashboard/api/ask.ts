@@ -1,17 +1,12 @@
-import type { Question } from '../../src/admin/questions/question.js';
+import type { Checked, FieldsOf, Operation, ResponseOf } from './fields.js';
+import { ROUTES } from './operations.js';
 import { onAnswer, onSilence } from './presence.js';
 
 /*
-  The HTTP API of the node that this page came from. Forms of answers are those of `src/admin/questions`:
+  Calls the HTTP API of the node that served this page. Names, fields and responses are those of `src/admin/questions`:
 
-    const { items } = await get<typeof CLIENT_LIST>('/mqtt/clients', { sort: 'drops' });
+    const { items } = await ask('client-list', { sort: 'drops' });
 */
-
-/** What a question is answered with. An answer may also be named by its own type. */
-export type AnswerOf<Q> = Q extends Question<infer _Asked, infer R> ? R : Q;
-
-/** Fields of a question. Those that are undefined, false or empty are left out: the server has defaults for them. */
-export type Fields = Readonly<Record<string, unknown>>;
 
 /** Why a request has no answer, as the server says it (RFC 9457). Status 0: the server did not answer. */
 export class Problem extends Error {
@@ -37,48 +32,59 @@ export function whenSignedOut(listener: () => void): void {
   onSignedOut = listener;
 }
 
-/**
- * Any text as one segment of a path for `urlOf`. Browsers remove the segments `.` and `..`, so these are marked to go into the query.
- * @param field the name of that segment in the API.
- */
-export function part(text: string, field = 'name'): string {
-  return text === '.' || text === '..' ? `{${field}=${text}}` : encodeURIComponent(text.toWellFormed());
+export interface HttpRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly body: string | null;
 }
 
-export function urlOf(path: string, fields: Fields = {}): string {
+/** Puts each field into the path, the query or the body. A query omits null, false and empty fields, so the server's defaults apply. */
+export function encodeRequest(name: Operation, fields: object): HttpRequest {
+  const { method, path } = ROUTES[name];
+  const rest = new Map<string, unknown>(Object.entries(fields));
   const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(fields))
-    if (value !== undefined && value !== '' && value !== null && value !== false) query.set(name, String(value));
-  const plain = path.replace(/\{(\w+)=(\.+)\}/g, (_, field: string, dots: string) => {
-    query.set(field, dots);
+  const filled = path.replace(/\{(\w+)\}/g, (_, field: string) => {
+    const text = String(rest.get(field));
+    rest.delete(field);
+    if (text !== '.' && text !== '..') return encodeURIComponent(text.toWellFormed());
+    // Browsers remove these two segments from a path, so the API takes them from the query.
+    query.set(field, text);
     return '-';
   });
+  const hasBody = method === 'POST' || method === 'PUT';
+  for (const [field, value] of hasBody ? [] : rest)
+    if (value !== undefined && value !== '' && value !== null && value !== false)
+      query.set(field, typeof value === 'object' ? JSON.stringify(value) : String(value));
   // Relative to /dashboard/, because a proxy may serve the node below a path.
-  return `../api/v1${plain}${query.size === 0 ? '' : `?${query}`}`;
+  const url = `../api/v1${filled}${query.size === 0 ? '' : `?${query}`}`;
+  return { method, url, body: hasBody ? JSON.stringify(Object.fromEntries(rest)) : null };
+}
+
+export function urlOf<Name extends Operation, const Given extends FieldsOf<Name>>(name: Name, fields: Checked<Name, Given>): string {
+  return encodeRequest(name, fields).url;
 }
 
 /** @throws Problem, also when the server is away. */
-export function get<Q>(path: string, fields: Fields = {}, signal?: AbortSignal): Promise<AnswerOf<Q>> {
-  return request(urlOf(path, fields), { signal: signal ?? null });
+export function ask<Name extends Operation, const Given extends FieldsOf<Name>>(
+  name: Name,
+  fields: Checked<Name, Given>,
+  signal?: AbortSignal,
+): Promise<ResponseOf<Name>> {
+  return send(encodeRequest(name, fields), signal);
 }
 
-/** @throws Problem. */
-export function change<Q>(method: 'POST' | 'PUT' | 'DELETE', path: string, fields: Fields = {}): Promise<AnswerOf<Q>> {
-  if (method === 'DELETE') return request(urlOf(path, fields), { method });
-  return request(urlOf(path), { method, headers: { 'content-type': 'application/json' }, body: JSON.stringify(fields) });
-}
-
-async function request<R>(url: string, options: RequestInit): Promise<R> {
+export async function send<R>({ url, ...options }: HttpRequest, stop?: AbortSignal): Promise<R> {
+  const headers = options.body === null ? {} : { 'content-type': 'application/json' };
   const tooLong = AbortSignal.timeout(ANSWER_MS_MAX);
-  const signal = options.signal ? AbortSignal.any([options.signal, tooLong]) : tooLong;
+  const signal = stop ? AbortSignal.any([stop, tooLong]) : tooLong;
   let answer: Response;
   let body: unknown;
   try {
-    answer = await fetch(url, { ...options, signal });
+    answer = await fetch(url, { ...options, headers, signal });
     body = await answer.json().catch(() => ({})); // 204 has none.
-    options.signal?.throwIfAborted();
+    stop?.throwIfAborted();
   } catch (error) {
-    if (options.signal?.aborted) throw error;
+    if (stop?.aborted) throw error;
     onSilence();
     throw new Problem(0, error instanceof Error ? error.message : String(error));
   }

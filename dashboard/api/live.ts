@@ -86,7 +86,7 @@ function urlOfWishes(): string {
   const all = [...wishes.keys()];
   const topics = [...new Set(['numbers', ...all.flatMap((wish) => wish.topics)])].join();
   const { filter = '', tenant = '' } = all.findLast((wish) => wish.filter !== undefined) ?? {};
-  return urlOf('/events', { topics, filter, tenant });
+  return urlOf('event-stream', { topics, filter, tenant });
 }
 
 function open(url: string): void {

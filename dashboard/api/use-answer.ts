@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
-import { type AnswerOf, type Fields, get, Problem, urlOf } from './ask.js';
+import { encodeRequest, type HttpRequest, Problem, send } from './ask.js';
+import type { Checked, FieldsOf, Operation, ResponseOf } from './fields.js';
 import { presenceNow, whenPresenceChanges } from './presence.js';
 
 export interface Answered<R> {
@@ -19,11 +20,20 @@ export interface AnswerOptions {
 
 /**
  * An answer of the API that stays up to date. While the fields change, rows of before stay where they are.
- * @param path null: nothing is asked.
+ * No request is sent while the name or the fields are null.
  */
-export function useAnswer<Q>(path: string | null, fields: Fields = {}, { everyMs = 0 }: AnswerOptions = {}): Answered<AnswerOf<Q>> {
-  const url = path === null ? null : urlOf(path, fields);
-  const [state, setState] = useState<{ value: AnswerOf<Q> | null; problem: Problem | null; url: string | null }>({
+export function useAnswer<Name extends Operation, const Given extends FieldsOf<Name>>(
+  name: Name | null,
+  fields: Checked<Name, Given> | null,
+  { everyMs = 0 }: AnswerOptions = {},
+): Answered<ResponseOf<Name>> {
+  return useResponse(name && fields && encodeRequest(name, fields), everyMs);
+}
+
+/** The part that `useAnswer` and `useList` share. Pages call those two, which check the fields. */
+export function useResponse<R>(request: HttpRequest | null, everyMs: number): Answered<R> {
+  const url = request?.url ?? null;
+  const [state, setState] = useState<{ value: R | null; problem: Problem | null; url: string | null }>({
     value: null,
     problem: null,
     url: null,
@@ -32,13 +42,13 @@ export function useAnswer<Q>(path: string | null, fields: Fields = {}, { everyMs
   const again = useCallback(() => setRound((before) => before + 1), []);
 
   useEffect(() => {
-    if (path === null) return;
+    if (request === null) return;
     const stop = new AbortController();
     let timer = 0;
     const ask = async (): Promise<void> => {
       clearTimeout(timer);
       try {
-        const value = await get<Q>(path, fields, stop.signal);
+        const value = await send<R>(request, stop.signal);
         if (!stop.signal.aborted) setState({ value, problem: null, url });
       } catch (error) {
         if (stop.signal.aborted) return;

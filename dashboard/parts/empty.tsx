@@ -1,5 +1,5 @@
 import type { ComponentChildren, JSX } from 'preact';
-import type { ClientAddress, OVERVIEW } from '../../src/admin/questions/overview.js';
+import type { ClientAddress } from '../../src/admin/questions/overview.js';
 import { useAnswer } from '../api/use-answer.js';
 import { t } from '../texts/texts.js';
 import { protocolName } from './badge.js';
@@ -26,7 +26,7 @@ export interface EmptyProps {
 }
 
 export function Empty({ title, about, examples = [], topic, command, children }: EmptyProps): JSX.Element {
-  const { value } = useAnswer<typeof OVERVIEW>(examples.length === 0 ? null : '/overview');
+  const { value } = useAnswer(examples.length === 0 ? null : 'overview', {});
   const addresses = (value?.addresses ?? []).map((address) => ({ ...address, host: address.host || location.hostname }));
   return (
     <div class="empty-state">

@@ -7,7 +7,7 @@ import { ProblemNotice } from './notice.js';
 /*
   Fields with their labels, and forms that report their result. A form has one column, unless it `isInline`.
 
-    <Form submit="Add" onSubmit={async (fields) => { await change('PUT', ...); return 'Added.'; }}>
+    <Form submit="Add" onSubmit={async (fields) => { await ask('mqtt-user-put', ...); return 'Added.'; }}>
       <Field name="name" label="Name" required />
       <Choice name="action" label="Action" options={[['publish', 'Publish'], ['subscribe', 'Subscribe']]} />
     </Form>
@@ -221,4 +221,9 @@ export function Form({
 export function textOf(fields: FormData, name: string): string {
   const value = fields.get(name);
   return typeof value === 'string' ? value : '';
+}
+
+/** The number in a field or a query parameter; undefined if it is empty or absent. */
+export function numberIn(text: string | null): number | undefined {
+  return text ? Number(text) : undefined;
 }

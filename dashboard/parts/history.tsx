@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { HISTORY_READ, HistoryKind, SeriesAnswer } from '../../src/admin/questions/history.js';
+import type { HistoryKind, SeriesAnswer } from '../../src/admin/questions/history.js';
 import { useAnswer } from '../api/use-answer.js';
 import { t } from '../texts/texts.js';
 import { Chart, type Line } from './chart.js';
@@ -33,7 +33,7 @@ const AGAIN_MS = 5000;
 
 export function History({ kind, tenant, name, charts }: HistoryProps): JSX.Element {
   const [seconds, setSeconds] = usePeriod();
-  const { value, problem } = useAnswer<typeof HISTORY_READ>(`/history/${kind}`, { tenant, name, seconds }, { everyMs: AGAIN_MS });
+  const { value, problem } = useAnswer('history-read', { kind, tenant, name, seconds }, { everyMs: AGAIN_MS });
   return (
     <>
       <ProblemNotice problem={problem} />

@@ -1,7 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Fields } from '../api/ask.js';
-import { type Answered, useAnswer } from '../api/use-answer.js';
+import { encodeRequest } from '../api/ask.js';
+import type { Checked, FieldsOf, Operation, ResponseOf } from '../api/fields.js';
+import { type Answered, useResponse } from '../api/use-answer.js';
 import { t } from '../texts/texts.js';
 import { ProblemNotice } from './notice.js';
 import { count } from './numbers.js';
@@ -11,7 +12,7 @@ import { Table, type TableProps } from './table.js';
 /*
   A list of the API, page by page: the server sorts and filters, the browser never has more than one page.
 
-    const list = useList<ClientRow>('/mqtt/clients', { match, sort }, 5000);
+    const list = useList('client-list', { match, sort }, 5000);
     <List list={list} caption=... columns=... keyOf=... />
 */
 
@@ -32,12 +33,21 @@ export interface ListState<Row> extends Answered<PageOfRows<Row>> {
   readonly limit: number;
 }
 
-/** @param everyMs it is asked for again after so long. */
-export function useList<Row>(path: string | null, fields: Fields, everyMs = 0, limit: number = ROWS): ListState<Row> {
-  const asked = JSON.stringify([path, fields]);
+type ListOperation = { [Name in Operation]: ResponseOf<Name> extends PageOfRows<unknown> ? Name : never }[Operation];
+type RowOf<Page> = Page extends PageOfRows<infer Row> ? Row : never;
+
+/** @param everyMs the interval at which the list is reloaded. */
+export function useList<Name extends ListOperation, const Given extends FieldsOf<Name>>(
+  name: Name | null,
+  fields: Checked<Name, Given>,
+  everyMs = 0,
+  limit: number = ROWS,
+): ListState<RowOf<ResponseOf<Name>>> {
+  const asked = JSON.stringify([name, fields]);
   const [place, setPlace] = useState<{ readonly asked: string; readonly before: readonly string[] }>({ asked, before: [] });
   const before = place.asked === asked ? place.before : []; // Another filter or order begins at its first page.
-  const answered = useAnswer<PageOfRows<Row>>(path, { ...fields, limit, after: before.at(-1) }, { everyMs });
+  const request = name && encodeRequest(name, { ...fields, limit, after: before.at(-1) });
+  const answered = useResponse<PageOfRows<RowOf<ResponseOf<Name>>>>(request, everyMs);
   return { ...answered, before, limit, goTo: (places) => setPlace({ asked, before: places }) };
 }
 

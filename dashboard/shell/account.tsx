@@ -1,11 +1,12 @@
 import type { JSX } from 'preact';
-import { change, Problem } from '../api/ask.js';
+import { ask, Problem } from '../api/ask.js';
+import type { Operator } from '../api/operations.js';
 import { AskFirst } from '../parts/ask-first.js';
 import { Badge } from '../parts/badge.js';
 import { Choice, Field, textOf } from '../parts/form.js';
 import { Icon } from '../parts/icon.js';
 import { t } from '../texts/texts.js';
-import { type Operator, signOut } from './operator.js';
+import { signOut } from './operator.js';
 import { type Theme, takeTheme, themeNow } from './theme.js';
 
 const THEMES: readonly Theme[] = ['system', 'light', 'dark'];
@@ -47,8 +48,7 @@ function OwnPassword({ name }: { readonly name: string }): JSX.Element {
   const onDo = async (fields: FormData): Promise<string> => {
     const password = textOf(fields, 'password');
     if (password !== textOf(fields, 'again')) throw new Problem(1, t.account.notSame);
-    const ask = { current: textOf(fields, 'current'), password };
-    return (await change<{ readonly text: string }>('PUT', '/session/password', ask)).text;
+    return (await ask('own-password', { current: textOf(fields, 'current'), password })).text;
   };
   return (
     <AskFirst isForViewers action={t.account.password} about={t.account.passwordAbout} onDo={onDo}>

@@ -1,16 +1,8 @@
-import { change, get } from '../api/ask.js';
+import { ask } from '../api/ask.js';
+import type { FieldsOf } from '../api/fields.js';
+import type { Operator } from '../api/operations.js';
 
 /* Who is signed in. The server judges each request; what somebody may not do anyway is not offered. */
-
-export interface Operator {
-  readonly name: string;
-  readonly role: 'viewer' | 'operator' | 'admin';
-  /** Null: of all. */
-  readonly tenant: string | null;
-  /** Signed in by name and password, not by a token or link. */
-  readonly hasPassword: boolean;
-  readonly endsAtMs: number;
-}
 
 const TENANT_KEPT_AS = 'tenant';
 
@@ -18,19 +10,19 @@ let operator: Operator | null = null;
 
 /** @returns null: nobody is. @throws Problem: the server has no answer. */
 export async function findOperator(): Promise<Operator | null> {
-  const answer = await get<Partial<Operator>>('/session', { quiet: true }); // Quiet: nobody is no fault, which browsers would report.
-  operator = answer.role === undefined ? null : (answer as Operator);
+  const answer = await ask('signed-in', { quiet: true }); // Quiet: nobody is no fault, which browsers would report.
+  operator = answer.role === undefined ? null : answer;
   return operator;
 }
 
 /** By name and password, by a token, or by the key of a link that works once. @throws Problem. */
-export async function signIn(by: { name: string; password: string } | { token: string } | { key: string }): Promise<Operator> {
-  operator = await change<Operator>('POST', '/session', by);
+export async function signIn(by: FieldsOf<'sign-in'>): Promise<Operator> {
+  operator = await ask('sign-in', by);
   return operator;
 }
 
 export async function signOut(): Promise<void> {
-  await change('DELETE', '/session');
+  await ask('sign-out', {});
   operator = null;
 }
 

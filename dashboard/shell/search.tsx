@@ -1,12 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import type { CLIENTS } from '../../src/admin/questions/clients.js';
-import type { GROUP_LIST } from '../../src/admin/questions/groups.js';
-import type { USER_LIST } from '../../src/admin/questions/mqtt-access.js';
-import type { SESSIONS } from '../../src/admin/questions/mqtt-sessions.js';
-import type { STREAM_LIST } from '../../src/admin/questions/streams.js';
-import type { TOPIC_TREE } from '../../src/admin/questions/topics.js';
-import { get } from '../api/ask.js';
+import { ask } from '../api/ask.js';
 import { protocolName } from '../parts/badge.js';
 import { ForeignText } from '../parts/foreign-text.js';
 import { rate } from '../parts/numbers.js';
@@ -139,12 +133,12 @@ async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
   const match = `*${text}*`;
   const scope = { tenant: chosenTenant(), limit: OF_EACH };
   const [clients, sessions, groups, streams, topics, users] = await Promise.allSettled([
-    get<typeof CLIENTS>('/clients', { ...scope, match }, signal),
-    get<typeof SESSIONS>('/mqtt/sessions', { ...scope, match }, signal),
-    get<typeof GROUP_LIST>('/groups', { ...scope, match }, signal),
-    get<typeof STREAM_LIST>('/streams', { ...scope, match }, signal),
-    get<typeof TOPIC_TREE>('/topics', { ...scope, tenant: ownTenant(), match }, signal),
-    get<typeof USER_LIST>('/users', { ...scope, prefix: text }, signal),
+    ask('client-list', { ...scope, match }, signal),
+    ask('mqtt-session-list', { ...scope, match }, signal),
+    ask('group-list', { ...scope, match }, signal),
+    ask('stream-list', { ...scope, match }, signal),
+    ask('topic-list', { ...scope, tenant: ownTenant(), match }, signal),
+    ask('mqtt-user-list', { ...scope, prefix: text }, signal),
   ]);
   const found = [
     ...rowsOf(clients).map(({ clientId, tenant, protocol }) =>

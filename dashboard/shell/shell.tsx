@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
-import type { OVERVIEW } from '../../src/admin/questions/overview.js';
 import { whenSignedOut } from '../api/ask.js';
+import type { Operator } from '../api/operations.js';
 import { presenceNow, whenPresenceChanges } from '../api/presence.js';
 import { useAnswer } from '../api/use-answer.js';
 import { Icon, Mark } from '../parts/icon.js';
@@ -11,7 +11,7 @@ import { t } from '../texts/texts.js';
 import { Account } from './account.js';
 import { Health } from './health.js';
 import { Menu } from './menu.js';
-import { findOperator, isOfAll, type Operator } from './operator.js';
+import { findOperator, isOfAll } from './operator.js';
 import { type PageEntry, pagesNow } from './pages.js';
 import { linkTo, useRoute } from './route.js';
 import { Search } from './search.js';
@@ -52,7 +52,7 @@ function AwayNotice(): JSX.Element {
 function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly onSignOut: () => void }): JSX.Element {
   const { path, query } = useRoute();
   const [isOpen, setIsOpen] = useState(false);
-  const overview = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: HEALTH_MS });
+  const overview = useAnswer('overview', {}, { everyMs: HEALTH_MS });
   const address = JSON.stringify(path);
   useEffect(() => setIsOpen(false), [address]);
   const [name = '', ...rest] = path;

@@ -1,12 +1,13 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { Problem } from '../api/ask.js';
+import type { Operator } from '../api/operations.js';
 import { Command } from '../parts/command.js';
 import { Field, Form, textOf } from '../parts/form.js';
 import { Mark } from '../parts/icon.js';
 import { ProblemNotice } from '../parts/notice.js';
 import { t } from '../texts/texts.js';
-import { type Operator, signIn } from './operator.js';
+import { signIn } from './operator.js';
 import { routeOf } from './route.js';
 
 export interface SignInProps {

@@ -1,6 +1,4 @@
 import type { JSX } from 'preact';
-import type { Tenant } from '../../src/admin/questions/mqtt-rules.js';
-import type { Page } from '../../src/admin/questions/question.js';
 import { useAnswer } from '../api/use-answer.js';
 import { plainText } from '../parts/foreign-text.js';
 import { t } from '../texts/texts.js';
@@ -13,7 +11,7 @@ const NAME_LENGTH_MAX = 60;
 /** Narrows all lists to one tenant. Only for operators of all tenants. */
 export function TenantSelector(): JSX.Element {
   const chosen = useTenant();
-  const { value, again } = useAnswer<Page<Tenant>>('/tenants', { limit: TENANTS_MAX }, { everyMs: AGAIN_MS });
+  const { value, again } = useAnswer('mqtt-tenant-list', { limit: TENANTS_MAX }, { everyMs: AGAIN_MS });
   // A tenant that was deleted stays in the list while it is selected, because it still filters the pages.
   const names = new Set(['', 'default', ...(value?.items.map(({ name }) => name) ?? []), chosen]);
   return (

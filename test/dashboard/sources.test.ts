@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { brotliCompressSync } from 'node:zlib';
 import { PUBLISHING, VERDICTS } from '../../src/launcher/ctl/mqtt/explain.js';
+import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
 
 const BUILT = fileURLToPath(new URL('../../dashboard/', import.meta.url));
 /** Of script and style, as browsers get them. */
@@ -38,4 +39,17 @@ test('dashboard: why a client gets nothing is told in the words of robust-ctl', 
     .join();
   for (const verdicts of [VERDICTS, PUBLISHING])
     for (const [verdict, sentence] of Object.entries(verdicts)) assert.ok(texts.includes(`${verdict}: '${sentence}'`), sentence);
+});
+
+test('dashboard: the script has the routes that the server serves, and none of its schemas', () => {
+  const script = readFileSync(BUILT + readdirSync(BUILT).find((name) => name.endsWith('.js')), 'utf8');
+  const routes = [...script.matchAll(/([\w-]+)"?:\{method:"(\w+)",path:"([^"]+)"\}/g)].map((match) => match.slice(1).join(' '));
+  assert.ok(routes.includes('mqtt-delayed-cancel DELETE /mqtt/delayed/{id}'));
+  assert.ok(routes.includes('sink-pause POST /sinks/{name}/pause'));
+  const served = new Set(QUESTIONS.map(({ name, http }) => `${name} ${http?.method} ${http?.path}`));
+  assert.deepEqual(
+    routes.filter((route) => !served.has(route) && !/ \/(?:session|events)\b/.test(route)),
+    [],
+  );
+  assert.ok(!script.includes('ZodObject'));
 });

@@ -1,4 +1,4 @@
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 
 /* Rules that go with a new user. */
 
@@ -13,13 +13,18 @@ export async function allowUser(
 ): Promise<void> {
   for (const [action, text] of Object.entries(filters)) {
     for (const [place, filter] of text.split(/\s+/).filter(Boolean).entries())
-      await change('PUT', `/acl-rules/${part(`${user} ${action} ${place + 1}`)}`, {
-        ...{ tenant, permission: 'allow', principal: { kind: 'user', value: user }, actions: [action], filter },
+      await ask('mqtt-acl-rule-put', {
+        name: `${user} ${action} ${place + 1}`,
+        tenant,
+        permission: 'allow',
+        principal: { kind: 'user', value: user },
+        actions: [action],
+        filter,
       });
   }
 }
 
 /** With the first rule everything that no rule allows is forbidden: this keeps it as it is. @throws Problem. */
 export async function allowOthers(tenant: string): Promise<void> {
-  await change('PUT', `/acl-rules/${part('the-rest')}`, { tenant, permission: 'allow', filter: '#', order: LAST });
+  await ask('mqtt-acl-rule-put', { name: 'the-rest', tenant, permission: 'allow', filter: '#', order: LAST });
 }

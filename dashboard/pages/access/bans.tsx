@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { Ban } from '../../../src/admin/questions/mqtt-access.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
@@ -22,17 +22,16 @@ const AUTHOR_COLUMN: Column<Ban> = { name: t.bans.by, isExtra: true, cell: ({ by
 
 /** Who is kept out, whatever the password is. */
 export function BansPage(): JSX.Element {
-  const list = useList<Ban>('/bans', { tenant: useTenant() });
+  const list = useList('mqtt-ban-list', { tenant: useTenant() });
   const onCreate = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time')];
-    const path = `/bans/${part(textOf(fields, 'kind'))}/${part(textOf(fields, 'value'), 'value')}`;
     const ban = { tenant: ownTenant(), untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
-    const { text } = await change<{ readonly text: string }>('PUT', path, ban);
+    const { text } = await ask('mqtt-ban-put', { kind: textOf(fields, 'kind'), value: textOf(fields, 'value'), ...ban });
     list.again();
     return text;
   };
   const onLift = async ({ tenant, kind, value }: Ban): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', `/bans/${part(kind)}/${part(value, 'value')}`, { tenant });
+    const { text } = await ask('mqtt-ban-delete', { kind, value, tenant });
     list.again();
     return text;
   };

@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
-import type { ConnectedClient } from '../../../src/admin/questions/clients.js';
-import type { AclRule, USER_LIST, UserRow } from '../../../src/admin/questions/mqtt-access.js';
-import { change, part } from '../../api/ask.js';
+import type { UserRow } from '../../../src/admin/questions/mqtt-access.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge, ProtocolBadge } from '../../parts/badge.js';
@@ -26,16 +25,17 @@ const RULES_MAX = 1000;
 /** One user: rights, connections, and what the rules come to. */
 export function UserPage({ rest }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const found = useAnswer<typeof USER_LIST>('/users', { tenant, prefix: name, limit: 1 });
+  const found = useAnswer('mqtt-user-list', { tenant, prefix: name, limit: 1 });
   const user = found.value?.items.find((row) => row.name === name);
-  const clients = useList<ConnectedClient>('/clients', { tenant, user: name }, AGAIN_MS);
-  const rules = useList<AclRule>('/acl-rules', { tenant }, 0, RULES_MAX);
+  const clients = useList('client-list', { tenant, user: name }, AGAIN_MS);
+  const rules = useList('mqtt-acl-rule-list', { tenant }, 0, RULES_MAX);
   const about = rules.value?.items.filter(
     ({ principal }) => principal.kind === 'any' || (principal.kind === 'user' && principal.value === name),
   );
 
   const onPassword = async (fields: FormData): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('PUT', `/users/${part(name)}`, {
+    const { text } = await ask('mqtt-user-put', {
+      name,
       tenant,
       password: textOf(fields, 'password'),
       when: 'change',
@@ -43,7 +43,7 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
     return text;
   };
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', `/users/${part(name)}`, { tenant });
+    await ask('mqtt-user-delete', { name, tenant });
     goTo(linkTo(['users']));
     return '';
   };

@@ -1,7 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { OperatorRow, TOKEN_ADD, TokenRow } from '../../../src/admin/questions/operators.js';
-import { change, part } from '../../api/ask.js';
+import type { OperatorRow } from '../../../src/admin/questions/operators.js';
+import { ask } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Command } from '../../parts/command.js';
@@ -27,9 +28,9 @@ export function OperatorsPage(): JSX.Element {
 }
 
 function Operators(): JSX.Element {
-  const list = useList<OperatorRow>('/operators', {});
+  const list = useList('operator-list', {});
   const onAdd = async (fields: FormData): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('POST', '/operators', {
+    const { text } = await ask('operator-add', {
       ...rightsOf(fields),
       password: textOf(fields, 'password'),
     });
@@ -37,7 +38,7 @@ function Operators(): JSX.Element {
     return text;
   };
   const onPassword = async ({ name }: OperatorRow, fields: FormData): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('PUT', `/operators/${part(name)}`, { password: textOf(fields, 'password') });
+    const { text } = await ask('operator-change', { name, password: textOf(fields, 'password') });
     return text;
   };
   const password = (
@@ -79,7 +80,7 @@ function Operators(): JSX.Element {
                 >
                   {password}
                 </AskFirst>{' '}
-                <Delete path={`/operators/${part(row.name)}`} about={t.operators.deleteAbout} onDone={list.again} />
+                <Delete kind="operator" name={row.name} about={t.operators.deleteAbout} onDone={list.again} />
               </>
             ),
           },
@@ -90,12 +91,12 @@ function Operators(): JSX.Element {
 }
 
 function Tokens(): JSX.Element {
-  const list = useList<TokenRow>('/tokens', {});
+  const list = useList('token-list', {});
   const [token, setToken] = useState('');
   const onAdd = async (fields: FormData): Promise<string> => {
     const days = Number(textOf(fields, 'days'));
-    const ask = { ...rightsOf(fields), endsAtMs: days === 0 ? 0 : Date.now() + days * DAY_MS };
-    const { text, token: made } = await change<typeof TOKEN_ADD>('POST', '/tokens', ask);
+    const request = { ...rightsOf(fields), endsAtMs: days === 0 ? 0 : Date.now() + days * DAY_MS };
+    const { text, token: made } = await ask('token-add', request);
     setToken(made);
     list.again();
     return text;
@@ -133,7 +134,7 @@ function Tokens(): JSX.Element {
           {
             name: t.words.actions,
             isActions: true,
-            cell: ({ name }) => <Delete path={`/tokens/${part(name)}`} about={t.operators.deleteTokenAbout} onDone={list.again} />,
+            cell: ({ name }) => <Delete kind="token" name={name} about={t.operators.deleteTokenAbout} onDone={list.again} />,
           },
         ]}
       />
@@ -158,13 +159,20 @@ function Rights(): JSX.Element {
   );
 }
 
-function rightsOf(fields: FormData): object {
+function rightsOf(fields: FormData): Pick<FieldsOf<'token-add'>, 'name' | 'role' | 'tenant'> {
   return { name: textOf(fields, 'name'), role: textOf(fields, 'role'), tenant: textOf(fields, 'tenant') || null };
 }
 
-function Delete({ path, about, onDone }: { readonly path: string; readonly about: string; readonly onDone: () => void }): JSX.Element {
+interface DeleteProps {
+  readonly kind: 'operator' | 'token';
+  readonly name: string;
+  readonly about: string;
+  readonly onDone: () => void;
+}
+
+function Delete({ kind, name, about, onDone }: DeleteProps): JSX.Element {
   const onDelete = async (): Promise<string> => {
-    const { text } = await change<{ readonly text: string }>('DELETE', path);
+    const { text } = await ask(`${kind}-delete`, { name });
     onDone();
     return text;
   };

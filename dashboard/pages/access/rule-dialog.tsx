@@ -1,9 +1,8 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { AclRule } from '../../../src/admin/questions/mqtt-access.js';
-import type { FIRST_RULE_TEST } from '../../../src/admin/questions/mqtt-access-test.js';
-import type { RULE_PUT_TEST } from '../../../src/admin/questions/rule-tests.js';
-import { change, get, Problem, part, urlOf } from '../../api/ask.js';
+import { ask, Problem, urlOf } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -21,10 +20,7 @@ const PREVIEW_AFTER_MS = 300;
 const NO_NAME = '(new rule)';
 
 /** The request for the preview of a rule. */
-interface Draft {
-  readonly path: string;
-  readonly ask: { readonly [field: string]: string | number };
-}
+type Draft = FieldsOf<'acl-put-test'> & { readonly principalKind: string };
 
 /** What the dialog's fields tell the button that saves the rule. */
 interface Link {
@@ -37,24 +33,25 @@ export function NewRule({ tenant, onCreated }: { readonly tenant: string; readon
   const [link] = useState<Link>({ onEdit: () => {}, shownUrl: '' });
   const onCreate = async (fields: FormData): Promise<string> => {
     const name = textOf(fields, 'name');
-    const { path, ask } = draftOf(tenant, fields);
-    const preview = await get<typeof RULE_PUT_TEST>(path, ask);
+    const draft = draftOf(tenant, fields);
+    const preview = await ask('acl-put-test', draft);
     const allowsRest = fields.has('others');
     // An operator who submits faster than the preview appears must still see it.
     const { affected, queues } = impactOf(preview, allowsRest);
     const isRisky = affected + queues.affected > 0 || (preview.isFirst && !allowsRest);
-    if (isRisky && link.shownUrl !== urlOf(path, ask)) {
+    if (isRisky && link.shownUrl !== urlOf('acl-put-test', draft)) {
       link.onEdit();
       throw new Problem(1, t.rules.review);
     }
     // The rule for the rest is saved first, so that no client is locked out in between.
-    if (allowsRest && preview.rest !== null) await change('PUT', `/acl-rules/${part(preview.rest.rule.name)}`, { ...preview.rest.rule });
-    await change('PUT', `/acl-rules/${part(name)}`, {
+    if (allowsRest && preview.rest !== null) await ask('mqtt-acl-rule-put', preview.rest.rule);
+    await ask('mqtt-acl-rule-put', {
+      name,
       tenant,
-      permission: ask['permission'],
+      permission: draft.permission,
       order: Number(textOf(fields, 'order')),
-      filter: ask['filter'],
-      principal: { kind: ask['principalKind'], value: ask['principal'] },
+      filter: draft.filter,
+      principal: { kind: draft.principalKind, value: draft.principal },
       actions: textOf(fields, 'actions').split(','),
     });
     onCreated();
@@ -79,17 +76,15 @@ export function NewRule({ tenant, onCreated }: { readonly tenant: string; readon
 function draftOf(tenant: string, fields: FormData): Draft {
   const principalKind = textOf(fields, 'kind');
   return {
-    path: `/acl-rules/${part(textOf(fields, 'name') || NO_NAME)}/put-test`,
-    ask: {
-      tenant,
-      permission: textOf(fields, 'permission'),
-      principalKind,
-      principal: principalKind === 'any' ? '' : textOf(fields, 'value'),
-      actions: textOf(fields, 'actions'),
-      filter: textOf(fields, 'filter'),
-      order: Number(textOf(fields, 'order')),
-      limit: IMPACT_ROWS,
-    },
+    name: textOf(fields, 'name') || NO_NAME,
+    tenant,
+    permission: textOf(fields, 'permission'),
+    principalKind,
+    principal: principalKind === 'any' ? '' : textOf(fields, 'value'),
+    actions: textOf(fields, 'actions'),
+    filter: textOf(fields, 'filter'),
+    order: Number(textOf(fields, 'order')),
+    limit: IMPACT_ROWS,
   };
 }
 
@@ -99,13 +94,13 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
   const [draft, setDraft] = useState<Draft | null>(null);
   const [restChoice, setRestChoice] = useState<boolean | null>(null);
   const actionSets = Object.entries(t.rules.actionSets[resource]);
-  const first = useAnswer<typeof FIRST_RULE_TEST>('/acl-first-test', { tenant, action: actionSets[0][0].split(',')[0] });
-  const firstOfTopics = useAnswer<typeof FIRST_RULE_TEST>(resource === 'stream' ? '/acl-first-test' : null, { tenant });
-  const preview = useAnswer<typeof RULE_PUT_TEST>(draft?.path ?? null, draft?.ask);
+  const first = useAnswer('mqtt-acl-first-test', { tenant, action: actionSets[0][0].split(',')[0] });
+  const firstOfTopics = useAnswer(resource === 'stream' ? 'mqtt-acl-first-test' : null, { tenant });
+  const preview = useAnswer('acl-put-test', draft);
   const isShown = draft !== null && !preview.isAsking && preview.problem === null;
   const isFirst = first.value?.isFirst === true && !first.isAsking && (resource !== 'stream' || firstOfTopics.value !== null);
   const widens = resource === 'stream' && firstOfTopics.value?.isFirst === false;
-  link.shownUrl = isShown ? urlOf(draft.path, draft.ask) : '';
+  link.shownUrl = isShown ? urlOf('acl-put-test', draft) : '';
 
   useEffect(() => {
     let timer = 0;
@@ -115,8 +110,7 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
       timer = window.setTimeout(() => {
         const form = document.querySelector<HTMLFormElement>('dialog[open] form');
         const next = form === null ? null : draftOf(tenant, new FormData(form));
-        const isComplete =
-          next !== null && next.ask['filter'] !== '' && (next.ask['principalKind'] === 'any' || next.ask['principal'] !== '');
+        const isComplete = next !== null && next.filter !== '' && (next.principalKind === 'any' || next.principal !== '');
         setDraft(isComplete ? next : null);
       }, PREVIEW_AFTER_MS);
     };

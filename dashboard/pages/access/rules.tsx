@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
 import type { AclRule } from '../../../src/admin/questions/mqtt-access.js';
-import type { RULE_DELETE_TEST } from '../../../src/admin/questions/rule-tests.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
@@ -20,7 +19,7 @@ import { TryOut } from './try-out.js';
 /** The access rules of one tenant, in the order in which they are checked. */
 export function RulesPage({ query }: PlaceProps): JSX.Element {
   const tenant = query.get('tenant') ?? ownTenant();
-  const list = useList<AclRule>('/acl-rules', { tenant });
+  const list = useList('mqtt-acl-rule-list', { tenant });
   return (
     <Page title={t.rules.title} about={t.rules.about(tenant)} actions={<NewRule tenant={tenant} onCreated={list.again} />}>
       <List
@@ -40,7 +39,7 @@ export function RulesPage({ query }: PlaceProps): JSX.Element {
 
 export function DeleteRule({ rule, onDone }: { readonly rule: AclRule; readonly onDone: () => void }): JSX.Element {
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', `/acl-rules/${part(rule.name)}`, { tenant: rule.tenant });
+    await ask('mqtt-acl-rule-delete', { name: rule.name, tenant: rule.tenant });
     onDone();
     return '';
   };
@@ -53,7 +52,7 @@ export function DeleteRule({ rule, onDone }: { readonly rule: AclRule; readonly 
 
 /** It is only rendered, and so only asks, while its dialog is open. */
 function DeleteImpact({ rule: { tenant, name } }: { readonly rule: AclRule }): JSX.Element {
-  const { value, problem } = useAnswer<typeof RULE_DELETE_TEST>(`/acl-rules/${part(name)}/delete-test`, { tenant, limit: IMPACT_ROWS });
+  const { value, problem } = useAnswer('acl-delete-test', { name, tenant, limit: IMPACT_ROWS });
   return (
     <>
       <ProblemNotice problem={problem} />

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Tenant } from '../../../src/admin/questions/mqtt-rules.js';
 import type { TenantUsageRow } from '../../../src/admin/questions/tenant-usage.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { Amount, amountOf } from '../../parts/amount.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -50,17 +50,17 @@ const COLUMNS: readonly Column<TenantUsageRow>[] = [
 /** Tenants, with their use against their quotas. */
 export function TenantsPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('match') ?? '';
-  const list = useList<TenantUsageRow>('/tenant-usage', { tenant: useTenant(), prefix }, AGAIN_MS);
+  const list = useList('tenant-usage-list', { tenant: useTenant(), prefix }, AGAIN_MS);
   /** @param expected 0 for a new tenant, so that it cannot replace one of the same name. */
   const onPut = async (name: string, fields: FormData, expected: number | null): Promise<string> => {
     const limitOf = (quota: Quota): number => (AMOUNTS[quota] ? (amountOf(fields, quota) ?? 0) : Number(textOf(fields, quota)));
-    const quotas = Object.fromEntries(QUOTAS.map((quota) => [quota, limitOf(quota)]));
-    await change('PUT', `/tenants/${part(name)}`, { quotas, comment: textOf(fields, 'comment'), expected });
+    const quotas: Partial<Record<Quota, number>> = Object.fromEntries(QUOTAS.map((quota) => [quota, limitOf(quota)]));
+    await ask('mqtt-tenant-put', { name, quotas, comment: textOf(fields, 'comment'), expected });
     list.again();
     return '';
   };
   const onDelete = async (name: string, fields: FormData): Promise<string> => {
-    await change('DELETE', `/tenants/${part(name)}${fields.has('everything') ? '/everything' : ''}`);
+    await ask(fields.has('everything') ? 'mqtt-tenant-clear' : 'mqtt-tenant-delete', { name });
     list.again();
     return '';
   };

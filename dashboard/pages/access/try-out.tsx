@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ACCESS_TEST, AccessTestAnswer } from '../../../src/admin/questions/mqtt-access-test.js';
-import { get } from '../../api/ask.js';
+import type { AccessTestAnswer } from '../../../src/admin/questions/mqtt-access-test.js';
+import { ask } from '../../api/ask.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, Form, textOf } from '../../parts/form.js';
 import { Box, State, type Tone } from '../../parts/page.js';
@@ -13,8 +13,8 @@ const TONES: Readonly<Record<AccessTestAnswer['verdict'], Tone>> = { allow: 'goo
 export function TryOut({ tenant, user }: { readonly tenant: string; readonly user: string }): JSX.Element {
   const [answer, setAnswer] = useState<AccessTestAnswer | null>(null);
   const onSubmit = async (fields: FormData): Promise<string> => {
-    const ask = { tenant, user: user || textOf(fields, 'user'), action: textOf(fields, 'action'), topic: textOf(fields, 'topic') };
-    setAnswer(await get<typeof ACCESS_TEST>('/acl-test', ask));
+    const request = { tenant, user: user || textOf(fields, 'user'), action: textOf(fields, 'action'), topic: textOf(fields, 'topic') };
+    setAnswer(await ask('mqtt-acl-test', request));
     return '';
   };
   return (

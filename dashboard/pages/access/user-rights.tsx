@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { FIRST_RULE_TEST } from '../../../src/admin/questions/mqtt-access-test.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { Field, Tick, textOf } from '../../parts/form.js';
 import { t } from '../../texts/texts.js';
@@ -7,7 +6,7 @@ import { allowOthers, allowUser } from './allow.js';
 
 /** Fields for the topics of a user. If they would be the tenant's first rules, it offers not to lock all other clients out. */
 export function RightsFields({ tenant }: { readonly tenant: string }): JSX.Element {
-  const { value } = useAnswer<typeof FIRST_RULE_TEST>('/mqtt/acl-first-test', { tenant });
+  const { value } = useAnswer('mqtt-acl-first-test', { tenant });
   return (
     <>
       <Field name="publish" label={t.users.mayPublish} hint={t.users.filtersHint} />

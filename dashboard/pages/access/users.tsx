@@ -1,7 +1,5 @@
 import type { JSX } from 'preact';
-import type { UserRow } from '../../../src/admin/questions/mqtt-access.js';
-import type { FIRST_RULE_TEST } from '../../../src/admin/questions/mqtt-access-test.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -21,14 +19,14 @@ import { RightsFields, saveRights } from './user-rights.js';
 export function UsersPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const tenant = query.get('tenant') ?? ownTenant();
-  const list = useList<UserRow>('/users', { prefix, tenant: useTenant() });
-  const rules = useAnswer<typeof FIRST_RULE_TEST>('/mqtt/acl-first-test', { tenant });
+  const list = useList('mqtt-user-list', { prefix, tenant: useTenant() });
+  const rules = useAnswer('mqtt-acl-first-test', { tenant });
   const isOpen = rules.value?.isFirst === true;
 
   const onCreate = async (fields: FormData): Promise<string> => {
     const name = textOf(fields, 'name');
-    const user = { tenant, password: textOf(fields, 'password'), comment: textOf(fields, 'comment'), when: 'create' };
-    const { text } = await change<{ readonly text: string }>('PUT', `/users/${part(name)}`, user);
+    const user = { tenant, name, password: textOf(fields, 'password'), comment: textOf(fields, 'comment') };
+    const { text } = await ask('mqtt-user-put', { ...user, when: 'create' });
     await saveRights(tenant, name, fields);
     list.again();
     rules.again();

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { ALARM_LIST, AlarmRow } from '../../../src/admin/questions/alarms.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { List, useList } from '../../parts/list.js';
@@ -16,8 +15,8 @@ const ACTIVE_MAX = 1000;
 
 /** Active alarms with what to do about each, and those that are resolved. */
 export function AlarmsPage(): JSX.Element {
-  const active = useAnswer<typeof ALARM_LIST>('/alarms', { limit: ACTIVE_MAX }, { everyMs: AGAIN_MS });
-  const past = useList<AlarmRow>('/alarms', { isPast: true }, AGAIN_MS);
+  const active = useAnswer('alarm-list', { limit: ACTIVE_MAX }, { everyMs: AGAIN_MS });
+  const past = useList('alarm-list', { isPast: true }, AGAIN_MS);
   return (
     <Page title={t.alarms.title} about={t.alarms.about}>
       <Box title={t.alarms.active}>

@@ -1,6 +1,5 @@
 import type { JSX } from 'preact';
-import type { AMQP_PUBLISH } from '../../../src/admin/questions/amqp-queues.js';
-import { change } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -80,7 +79,7 @@ export interface PublishProps {
 
 export function Publish({ tenant, exchange, routingKey, onDone }: PublishProps): JSX.Element {
   const onDo = async (fields: FormData): Promise<string> => {
-    const { isRouted } = await change<typeof AMQP_PUBLISH>('POST', '/amqp/publish', {
+    const { isRouted } = await ask('amqp-publish', {
       tenant,
       exchange,
       routingKey: routingKey ?? textOf(fields, 'key'),

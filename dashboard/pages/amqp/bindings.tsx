@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { AmqpBinding } from '../../../src/admin/questions/amqp-routing.js';
-import { change } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
@@ -29,16 +29,15 @@ const DESTINATION: Column<AmqpBinding> = {
 
 /** The bindings from an exchange, or to a queue or an exchange. */
 export function Bindings({ title, tenant, end }: { readonly title: string; readonly tenant: string; readonly end: End }): JSX.Element {
-  const list = useList<AmqpBinding>('/amqp/bindings', { tenant, ...end }, AGAIN_MS);
+  const list = useList('amqp-binding-list', { tenant, ...end }, AGAIN_MS);
   const onAdd = async (fields: FormData): Promise<string> => {
-    const other =
+    const ends =
       'source' in end
-        ? { destination: textOf(fields, 'other'), destinationKind: textOf(fields, 'kind') }
-        : { source: textOf(fields, 'other') };
-    await change('POST', '/amqp/bindings', {
+        ? { ...end, destination: textOf(fields, 'other'), destinationKind: textOf(fields, 'kind') }
+        : { ...end, source: textOf(fields, 'other') };
+    await ask('amqp-binding-add', {
       tenant,
-      ...end,
-      ...other,
+      ...ends,
       routingKey: textOf(fields, 'key'),
       arguments: tableOf(fields, 'arguments'),
     });
@@ -47,7 +46,7 @@ export function Bindings({ title, tenant, end }: { readonly title: string; reado
   };
   const unbind = ({ source, destination, destinationKind, propertiesKey }: AmqpBinding): JSX.Element => {
     const onDo = async (): Promise<string> => {
-      await change('DELETE', '/amqp/bindings', { tenant, source, destination, destinationKind, propertiesKey });
+      await ask('amqp-binding-remove', { tenant, source, destination, destinationKind, propertiesKey });
       list.again();
       return '';
     };

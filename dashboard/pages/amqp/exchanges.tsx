@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AMQP_EXCHANGE_DECLARE, AMQP_ROUTE_EXPLAIN, AmqpExchange } from '../../../src/admin/questions/amqp-routing.js';
-import { change, get, part } from '../../api/ask.js';
+import type { AmqpExchange } from '../../../src/admin/questions/amqp-routing.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -37,9 +37,10 @@ const COLUMNS: readonly Column<AmqpExchange>[] = [
 
 export function ExchangesPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
-  const list = useList<AmqpExchange>('/amqp/exchanges', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
+  const list = useList('amqp-exchange-list', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
   const onCreate = async (fields: FormData): Promise<string> => {
-    const { text } = await change<typeof AMQP_EXCHANGE_DECLARE>('PUT', `/amqp/exchanges/${part(textOf(fields, 'name'))}`, {
+    const { text } = await ask('amqp-exchange-declare', {
+      name: textOf(fields, 'name'),
       tenant: textOf(fields, 'tenant') || ownTenant(),
       type: textOf(fields, 'type'),
       isInternal: fields.has('internal'),
@@ -74,8 +75,7 @@ export function ExchangesPage({ query }: PlaceProps): JSX.Element {
 export function ExchangePage({ rest }: PlaceProps): JSX.Element {
   const [tenant, given = ''] = rest;
   const name = given === 'amq.default' ? '' : given;
-  const path = `/amqp/exchanges/${part(name)}`;
-  const { value: exchange, problem } = useAnswer<AmqpExchange>(name === '' ? null : path, { tenant }, { everyMs: AGAIN_MS });
+  const { value: exchange, problem } = useAnswer(name === '' ? null : 'amqp-exchange-show', { name, tenant }, { everyMs: AGAIN_MS });
   const parent = { title: t.exchanges.title, link: linkTo(['exchanges']) };
   if (name === '')
     return (
@@ -84,7 +84,7 @@ export function ExchangePage({ rest }: PlaceProps): JSX.Element {
       </Page>
     );
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', path, { tenant });
+    await ask('amqp-exchange-delete', { name, tenant });
     goTo(parent.link);
     return '';
   };
@@ -108,7 +108,7 @@ export function ExchangePage({ rest }: PlaceProps): JSX.Element {
       {exchange !== null && (
         <>
           <Bindings title={t.bindings.title} tenant={tenant} end={{ source: name }} />
-          <Route key={path} tenant={tenant} exchange={name} hasHeaders={exchange.type === 'headers'} />
+          <Route key={name} tenant={tenant} exchange={name} hasHeaders={exchange.type === 'headers'} />
           <Bindings title={t.bindings.incoming} tenant={tenant} end={{ destination: name, destinationKind: 'exchange' }} />
         </>
       )}
@@ -126,8 +126,8 @@ interface RouteProps {
 function Route({ tenant, exchange, hasHeaders }: RouteProps): JSX.Element {
   const [sentences, setSentences] = useState<readonly string[]>([]);
   const onSubmit = async (fields: FormData): Promise<string> => {
-    const ask = { tenant, exchange, routingKey: textOf(fields, 'key'), headers: JSON.stringify(tableOf(fields, 'headers')) };
-    setSentences((await get<typeof AMQP_ROUTE_EXPLAIN>('/amqp/explain', ask)).sentences);
+    const request = { tenant, exchange, routingKey: textOf(fields, 'key'), headers: tableOf(fields, 'headers') };
+    setSentences((await ask('amqp-explain', request)).sentences);
     return '';
   };
   return (

@@ -1,8 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AmqpConsumer } from '../../../src/admin/questions/amqp-connections.js';
-import type { AMQP_QUEUE_PURGE, AMQP_TAKE, AmqpMessage, AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
-import { change, part } from '../../api/ask.js';
+import type { AmqpMessage, AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -34,15 +33,14 @@ interface QueueProps {
 export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
   const tab = tabOf(query, ['consumers', 'bindings', 'messages', 'settings']);
-  const path = `/amqp/queues/${part(name)}`;
-  const { value: queue, problem, again } = useAnswer<AmqpQueue>(path, { tenant }, { everyMs: AGAIN_MS });
+  const { value: queue, problem, again } = useAnswer('amqp-queue-show', { name, tenant }, { everyMs: AGAIN_MS });
   const onPurge = async (): Promise<string> => {
-    const { text } = await change<typeof AMQP_QUEUE_PURGE>('DELETE', `${path}/messages`, { tenant });
+    const { text } = await ask('amqp-queue-purge', { name, tenant });
     again();
     return text;
   };
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', path, { tenant });
+    await ask('amqp-queue-delete', { name, tenant });
     goTo(linkTo(['queues']));
     return '';
   };
@@ -78,7 +76,7 @@ export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
           {tab === 'bindings' && (
             <Bindings title={t.bindings.title} tenant={tenant} end={{ destination: name, destinationKind: 'queue' }} />
           )}
-          {tab === 'messages' && <Messages key={path} of={queue} />}
+          {tab === 'messages' && <Messages key={name} of={queue} />}
           {tab === 'settings' && <Settings of={queue} />}
         </>
       )}
@@ -107,7 +105,7 @@ function Figures({ of: { type, ready, readyBytes, unacknowledged, consumers, rat
 }
 
 function Consumers({ of: { tenant, name } }: QueueProps): JSX.Element {
-  const list = useList<AmqpConsumer>('/amqp/consumers', { tenant, queue: name }, AGAIN_MS);
+  const list = useList('amqp-consumer-list', { tenant, queue: name }, AGAIN_MS);
   return (
     <List
       list={list}
@@ -137,8 +135,8 @@ function Messages({ of: { tenant, name, type } }: QueueProps): JSX.Element {
     );
   if (!mayChange()) return <p class="quiet">{t.queues.getForOperators}</p>;
   const onSubmit = async (fields: FormData): Promise<string> => {
-    const ask = { tenant, count: Number(textOf(fields, 'count')), payloadBytesMax: PAYLOAD_BYTES_MAX };
-    setMessages((await change<typeof AMQP_TAKE>('POST', `/amqp/queues/${part(name)}/take`, ask)).messages);
+    const request = { tenant, count: Number(textOf(fields, 'count')), payloadBytesMax: PAYLOAD_BYTES_MAX };
+    setMessages((await ask('amqp-take', { name, ...request })).messages);
     return '';
   };
   const payloadOf = ({ payload, encoding, bytes }: AmqpMessage): JSX.Element => (

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
-import type { AMQP_QUEUE_DECLARE, AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
-import { change, part } from '../../api/ask.js';
+import type { AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
 import { Choice, Field, FilterField, textOf } from '../../parts/form.js';
@@ -37,9 +37,10 @@ const COLUMNS: readonly Column<AmqpQueue>[] = [
 export function QueuesPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const sort = query.get('sort') ?? 'name';
-  const list = useList<AmqpQueue>('/amqp/queues', { tenant: useTenant(), match: match && `*${match}*`, sort }, AGAIN_MS);
+  const list = useList('amqp-queue-list', { tenant: useTenant(), match: match && `*${match}*`, sort }, AGAIN_MS);
   const onCreate = async (fields: FormData): Promise<string> => {
-    const { text } = await change<typeof AMQP_QUEUE_DECLARE>('PUT', `/amqp/queues/${part(textOf(fields, 'name'))}`, {
+    const { text } = await ask('amqp-queue-declare', {
+      name: textOf(fields, 'name'),
       tenant: textOf(fields, 'tenant') || ownTenant(),
       arguments: { 'x-queue-type': textOf(fields, 'type'), ...tableOf(fields, 'arguments') },
     });

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { ClientDetails } from '../../../src/admin/questions/clients.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
 import { isOfAll } from '../../shell/operator.js';
@@ -22,24 +22,24 @@ export interface ClientActionsProps {
 export function ClientActions({ details, isBanned, onDone }: ClientActionsProps): JSX.Element {
   const { tenant, clientId, protocol, client, session } = details;
   const onDisconnect = async (): Promise<string> => {
-    await change('DELETE', `/clients/${part(clientId, 'clientId')}`, { tenant, protocol });
+    await ask('client-disconnect', { clientId, tenant, protocol });
     onDone();
     return '';
   };
   const onBan = async (fields: FormData): Promise<string> => {
     const time = BAN_MS[textOf(fields, 'time') as BanTime];
     const ban = { tenant, untilMs: time === 0 ? 0 : Date.now() + time, reason: textOf(fields, 'reason') };
-    await change('PUT', `/bans/client/${part(clientId, 'value')}`, ban);
+    await ask('mqtt-ban-put', { kind: 'client', value: clientId, ...ban });
     onDone();
     return t.client.banned;
   };
   const onUnban = async (): Promise<string> => {
-    await change('DELETE', `/bans/client/${part(clientId, 'value')}`, { tenant });
+    await ask('mqtt-ban-delete', { kind: 'client', value: clientId, tenant });
     onDone();
     return '';
   };
   const onEnd = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/sessions/${part(clientId, 'clientId')}`, { tenant });
+    await ask('mqtt-session-delete', { clientId, tenant });
     onDone();
     return t.client.ended;
   };

@@ -60,7 +60,7 @@ export function ClientsPage({ query }: PlaceProps): JSX.Element {
   const protocol = query.get('protocol') ?? '';
   const sort = query.get('sort') ?? 'messagesInRate';
   const filter = { protocol, match: containing(query, 'match'), user: containing(query, 'user'), address: containing(query, 'address') };
-  const list = useList<ConnectedClient>('/clients', { ...filter, tenant: useTenant(), sort }, AGAIN_MS);
+  const list = useList('client-list', { ...filter, tenant: useTenant(), sort }, AGAIN_MS);
   const isFiltered = Object.values(filter).some((text) => text !== '');
   const filters = (
     <>

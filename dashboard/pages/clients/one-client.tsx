@@ -1,8 +1,5 @@
 import type { JSX } from 'preact';
-import type { CLIENT_DETAILS, ClientDetails } from '../../../src/admin/questions/clients.js';
-import type { BANS } from '../../../src/admin/questions/mqtt-access.js';
-import type { CLIENT_EXPLAIN } from '../../../src/admin/questions/mqtt-explain.js';
-import { part } from '../../api/ask.js';
+import type { ClientDetails } from '../../../src/admin/questions/clients.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { Badge, ProtocolBadge, protocolName } from '../../parts/badge.js';
 import { type ChartPlan, History } from '../../parts/history.js';
@@ -43,11 +40,11 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
   const topic = query.get('topic') ?? '';
   const name = { tenant, protocol: query.get('protocol') ?? '' };
   const options = { everyMs: AGAIN_MS };
-  const shown = useAnswer<typeof CLIENT_DETAILS>(`/clients/${part(clientId, 'clientId')}`, { ...name, allowUnknown: true }, options);
+  const shown = useAnswer('client-show', { clientId, ...name, allowUnknown: true }, options);
   // If several protocols have this ID, the explanation must be about the client that is shown.
   const explainAsk = { tenant, clientId, protocol: shown.value?.protocol ?? name.protocol, topic: topic || ANY_TOPIC };
-  const explained = useAnswer<typeof CLIENT_EXPLAIN>('/explain', explainAsk, options);
-  const bans = useAnswer<typeof BANS.list>('/bans', { tenant, prefix: `client\0${clientId}`.slice(0, PREFIX_LENGTH_MAX) }, options);
+  const explained = useAnswer('explain', explainAsk, options);
+  const bans = useAnswer('mqtt-ban-list', { tenant, prefix: `client\0${clientId}`.slice(0, PREFIX_LENGTH_MAX) }, options);
   const details = shown.value;
   const client = details?.client ?? null;
   const isKnown = details !== null && details.state !== 'unknown';

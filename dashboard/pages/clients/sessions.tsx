@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { SessionRow } from '../../../src/admin/questions/mqtt-sessions.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { List, useList } from '../../parts/list.js';
@@ -19,7 +18,7 @@ const AGAIN_MS = 5000;
 export function SessionsPage({ query }: PlaceProps): JSX.Element {
   const match = containing(query, 'match');
   const sort = query.get('sort') ?? 'behindMs';
-  const list = useList<SessionRow>('/mqtt/sessions', { match, tenant: useTenant(), sort }, AGAIN_MS);
+  const list = useList('mqtt-session-list', { match, tenant: useTenant(), sort }, AGAIN_MS);
   return (
     <Page title={t.clients.sessions} about={t.sessions.about}>
       <List

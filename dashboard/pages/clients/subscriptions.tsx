@@ -1,8 +1,6 @@
 import type { JSX } from 'preact';
-import type { SharedGroupRow } from '../../../src/admin/questions/mqtt-shared.js';
-import type { SLOW_LIST } from '../../../src/admin/questions/mqtt-slow.js';
 import type { SubscriptionRow } from '../../../src/admin/questions/mqtt-subscriptions.js';
-import { change } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -41,10 +39,10 @@ export function SubscriptionsPage({ query }: PlaceProps): JSX.Element {
 
 function AllSubscriptions({ query }: TabProps): JSX.Element {
   const filter = { match: containing(query, 'match'), filter: containing(query, 'filter'), topic: query.get('topic') ?? '' };
-  const list = useList<SubscriptionRow>('/mqtt/subscriptions', { ...filter, tenant: useTenant() }, AGAIN_MS);
+  const list = useList('mqtt-subscription-list', { ...filter, tenant: useTenant() }, AGAIN_MS);
   const isFiltered = Object.values(filter).some((text) => text !== '');
   const onRemove = async (row: SubscriptionRow): Promise<string> => {
-    await change('DELETE', '/mqtt/subscriptions', { tenant: row.tenant, clientId: row.clientId, filter: row.filter });
+    await ask('mqtt-subscription-remove', { tenant: row.tenant, clientId: row.clientId, filter: row.filter });
     list.again();
     return '';
   };
@@ -89,7 +87,7 @@ function optionsText({ noLocal, retainAsPublished, retainHandling }: Subscriptio
 
 function SharedSubscriptions({ query }: TabProps): JSX.Element {
   const group = containing(query, 'match');
-  const list = useList<SharedGroupRow>('/mqtt/shared', { group, tenant: useTenant() }, AGAIN_MS);
+  const list = useList('mqtt-shared-list', { group, tenant: useTenant() }, AGAIN_MS);
   const words = t.subscriptions;
   const empty = <Empty title={words.noShared} about={words.noSharedAbout} examples={['mqtt-subscribe']} topic="$share/workers/jobs/#" />;
   return (
@@ -121,8 +119,8 @@ function SharedSubscriptions({ query }: TabProps): JSX.Element {
 }
 
 function SlowSubscribers(): JSX.Element {
-  const ask = { tenant: useTenant(), limit: SLOW_ROWS };
-  const { value, problem } = useAnswer<typeof SLOW_LIST>('/slow-subscribers', ask, { everyMs: AGAIN_MS });
+  const request = { tenant: useTenant(), limit: SLOW_ROWS };
+  const { value, problem } = useAnswer('slow-subscriber-list', request, { everyMs: AGAIN_MS });
   const words = t.subscriptions;
   const empty =
     value?.isMeasured === false ? (

@@ -1,9 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ConnectorDetails, ConnectorSaved, ConnectorTest } from '../../../src/admin/questions/connector-forms.js';
-import type { SINKS } from '../../../src/admin/questions/connectors.js';
-import type { RuleRow } from '../../../src/admin/questions/sql-rules.js';
-import { type AnswerOf, change } from '../../api/ask.js';
+import type { ConnectorDetails, ConnectorSaved } from '../../../src/admin/questions/connector-forms.js';
+import { ask } from '../../api/ask.js';
+import type { ResponseOf } from '../../api/fields.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Choice, Field, TextArea, Tick, textOf } from '../../parts/form.js';
 import { useList } from '../../parts/list.js';
@@ -12,13 +11,13 @@ import { moment } from '../../parts/numbers.js';
 import { Trial } from '../../parts/trial.js';
 import { chosenTenant } from '../../shell/operator.js';
 import { t } from '../../texts/texts.js';
-import { type Kind, pathOf } from './connector-parts.js';
+import type { Kind } from './connector-parts.js';
 import { OPTION_FIELD, requestOf } from './connector-request.js';
 import { ConnectionFindings } from './findings.js';
 import { NameFields } from './name-fields.js';
 import { SqlEditor } from './rule-trial.js';
 
-type ConnectorType = AnswerOf<typeof SINKS.types>['items'][number];
+type ConnectorType = ResponseOf<'sink-type-list'>['items'][number];
 
 const INPUTS = ['filters', 'streams', 'rule', 'sql'] as const;
 /** These options are shown at once, even if the type does not require them. */
@@ -32,16 +31,16 @@ interface EditProps {
 
 export function ConnectorDialog({ kind, of, onSaved }: EditProps & { readonly onSaved: (saved: ConnectorSaved) => void }): JSX.Element {
   const onDo = async (fields: FormData): Promise<string> => {
-    const request = { ...requestOf(fields, of), shouldTest: !fields.has('skipTest') };
+    const { from, ...request } = { ...requestOf(fields, of), shouldTest: !fields.has('skipTest') };
     const saved = await (of === undefined
-      ? change<ConnectorSaved>('POST', `/${kind}s`, { ...request, name: textOf(fields, 'name') })
-      : change<ConnectorSaved>('PUT', pathOf(of), request));
+      ? ask(`${kind}-create`, { ...request, from, name: textOf(fields, 'name') })
+      : ask(`${kind}-update`, { ...request, name: of.name }));
     onSaved(saved);
     return of === undefined ? saved.text : '';
   };
   const onTry = async (fields: FormData): Promise<JSX.Element> => {
-    const path = `${pathOf({ kind, name: textOf(fields, 'name') })}/test`;
-    return <ConnectionFindings of={await change<ConnectorTest>('POST', path, requestOf(fields, of))} sql={textOf(fields, 'sql')} />;
+    const findings = await ask(`${kind}-test`, { ...requestOf(fields, of), name: textOf(fields, 'name') });
+    return <ConnectionFindings of={findings} sql={textOf(fields, 'sql')} />;
   };
   const texts = of
     ? { action: t.words.edit, submit: t.words.save, about: t.connectors.editAbout }
@@ -58,7 +57,7 @@ export function ConnectorDialog({ kind, of, onSaved }: EditProps & { readonly on
 }
 
 function TargetFields({ kind, of }: EditProps): JSX.Element {
-  const { value, problem } = useList<ConnectorType>(`/${kind}-types`, {});
+  const { value, problem } = useList(`${kind}-type-list`, {});
   const [chosen, choose] = useState(of?.type ?? 'postgresql');
   const types = value?.items ?? [];
   const type = types.find(({ name }) => name === chosen) ?? (of ? undefined : types.at(0));
@@ -129,7 +128,7 @@ function OptionFields({ type, of }: { readonly type: ConnectorType | undefined; 
 function InputFields({ of }: EditProps): JSX.Element {
   const used: readonly string[] = INPUTS.filter((name) => of !== undefined && of[name].length > 0);
   const [input, setInput] = useState(used.at(0) ?? 'filters');
-  const rules = useList<RuleRow>(input === 'rule' ? '/rules' : null, { tenant: of?.tenant ?? chosenTenant() }).value?.items ?? [];
+  const rules = useList(input === 'rule' ? 'rule-list' : null, { tenant: of?.tenant ?? chosenTenant() }).value?.items ?? [];
   const { inputs, onePerLine } = t.connectors;
   // A sink can read filters and streams together.
   const lists = input === 'filters' || input === 'streams' ? (['filters', 'streams'] as const) : [];

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { ConnectorRow, RecordExcerpt } from '../../../src/admin/questions/connector-forms.js';
-import { Problem, part } from '../../api/ask.js';
+import { Problem } from '../../api/ask.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { textOf } from '../../parts/form.js';
@@ -26,10 +26,6 @@ const TONES: Readonly<Record<ConnectorRow['state'], Tone>> = {
   paused: 'plain',
   finished: 'plain',
 };
-
-export function pathOf({ kind, name }: Pick<ConnectorRow, 'kind' | 'name'>): string {
-  return `/${kind}s/${part(name)}`;
-}
 
 export function keyOfNamed({ tenant, name }: NameLinkProps): string {
   return JSON.stringify([tenant, name]);

@@ -1,5 +1,5 @@
 import type { ConnectorDetails } from '../../../src/admin/questions/connector-forms.js';
-import type { Fields } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { textOf } from '../../parts/form.js';
 import { t } from '../../texts/texts.js';
 import { pairsOf, tenantOf } from './connector-parts.js';
@@ -8,7 +8,7 @@ import { pairsOf, tenantOf } from './connector-parts.js';
 export const OPTION_FIELD = 'option:';
 
 /** Turns the dialog of a connector into a request. @param before the connector that is edited. @throws Problem. */
-export function requestOf(fields: FormData, before: ConnectorDetails | undefined): Fields {
+export function requestOf(fields: FormData, before: ConnectorDetails | undefined): Omit<FieldsOf<'sink-test'>, 'name'> {
   const given = (name: string): string | undefined => textOf(fields, name) || undefined;
   const lines = (name: string): string[] | undefined => given(name)?.split(/\r?\n/).filter(Boolean);
   const options = new Map<string, string>();

@@ -31,7 +31,7 @@ export function SourcesPage(): JSX.Element {
 
 function Connectors({ kind }: { readonly kind: Kind }): JSX.Element {
   const texts = t[kind];
-  const list = useList<ConnectorRow>(`/${kind}s`, { tenant: useTenant() }, AGAIN_MS);
+  const list = useList(`${kind}-list`, { tenant: useTenant() }, AGAIN_MS);
   const [saved, setSaved] = useState<ConnectorSaved | null>(null);
   const onSaved = (answer: ConnectorSaved): void => {
     setSaved(answer);

@@ -1,23 +1,20 @@
 import type { JSX } from 'preact';
-import type { ConnectorRow, DeadLetterRow } from '../../../src/admin/questions/connector-forms.js';
-import type { Done } from '../../../src/admin/questions/question.js';
-import { change } from '../../api/ask.js';
+import type { ConnectorRow } from '../../../src/admin/questions/connector-forms.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, textOf } from '../../parts/form.js';
+import { Field, numberIn, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { moment } from '../../parts/numbers.js';
 import { Box } from '../../parts/page.js';
 import { t } from '../../texts/texts.js';
-import { AGAIN_MS, Excerpt, pathOf } from './connector-parts.js';
+import { AGAIN_MS, Excerpt } from './connector-parts.js';
 
 export function DeadLetters({ of, onDone }: { readonly of: ConnectorRow; readonly onDone: (text: string) => void }): JSX.Element {
-  const { tenant, kind } = of;
-  const path = `${pathOf(of)}/dead-letters`;
-  const list = useList<DeadLetterRow>(path, { tenant }, AGAIN_MS);
-  const order = (method: 'POST' | 'DELETE', below: string) => async (fields: FormData) => {
-    const through = textOf(fields, 'through');
-    const { text } = await change<Done>(method, path + below, { tenant, through: through === '' ? undefined : Number(through) });
+  const { tenant, kind, name } = of;
+  const list = useList(`${kind}-dead-letter-list`, { name, tenant }, AGAIN_MS);
+  const order = (operation: 'sink-retry' | `${typeof kind}-discard`) => async (fields: FormData) => {
+    const { text } = await ask(operation, { name, tenant, through: numberIn(textOf(fields, 'through')) });
     list.goTo([]);
     list.again();
     onDone(text);
@@ -27,11 +24,11 @@ export function DeadLetters({ of, onDone }: { readonly of: ConnectorRow; readonl
   const actions = (
     <div class="actions">
       {kind === 'sink' && (
-        <AskFirst action={t.deadLetters.retry} about={t.deadLetters.retryAbout} onDo={order('POST', '/retry')}>
+        <AskFirst action={t.deadLetters.retry} about={t.deadLetters.retryAbout} onDo={order('sink-retry')}>
           {through}
         </AskFirst>
       )}
-      <AskFirst isForAdmins isDanger action={t.deadLetters.discard} about={t.deadLetters.discardAbout} onDo={order('DELETE', '')}>
+      <AskFirst isForAdmins isDanger action={t.deadLetters.discard} about={t.deadLetters.discardAbout} onDo={order(`${kind}-discard`)}>
         {through}
       </AskFirst>
     </div>

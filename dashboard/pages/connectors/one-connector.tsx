@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ConnectorDetails, ConnectorSaved } from '../../../src/admin/questions/connector-forms.js';
-import { change } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -15,7 +15,7 @@ import { Tabs, tabOf } from '../../parts/tabs.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ConnectorDialog, FromField } from './connector-dialog.js';
-import { AGAIN_MS, isFailing, type Kind, OriginBadge, PAGE_OF, pathOf, RuleLink, SourceText, StateBadge } from './connector-parts.js';
+import { AGAIN_MS, isFailing, type Kind, OriginBadge, PAGE_OF, RuleLink, SourceText, StateBadge } from './connector-parts.js';
 import { DeadLetters } from './dead-letters.js';
 import { Findings } from './findings.js';
 import { Positions } from './positions.js';
@@ -37,8 +37,7 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
   const [isDeleting, setIsDeleting] = useState(false);
   const [saved, setSaved] = useState<ConnectorSaved | null>(null);
   const [done, setDone] = useState('');
-  const path = pathOf({ kind, name });
-  const { value: connector, problem, again } = useAnswer<ConnectorDetails>(isDeleting ? null : path, { tenant }, { everyMs: AGAIN_MS });
+  const { value: connector, problem, again } = useAnswer(isDeleting ? null : `${kind}-show`, { name, tenant }, { everyMs: AGAIN_MS });
   const parent = { title: t[kind].title, link: linkTo([PAGE_OF[kind]]) };
   const onDone = (text: string, answer: ConnectorSaved | null = null): void => {
     setDone(text);
@@ -48,7 +47,7 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
   const onDelete = async (fields: FormData): Promise<string> => {
     setIsDeleting(true);
     try {
-      await change('DELETE', path, { tenant, withDeadLetters: fields.has('withDeadLetters') });
+      await ask(`${kind}-delete`, { name, tenant, withDeadLetters: fields.has('withDeadLetters') });
     } catch (error) {
       setIsDeleting(false);
       throw error;
@@ -112,10 +111,10 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
 }
 
 function Controls({ of, onDone }: ConnectorProps & { readonly onDone: (text: string) => void }): JSX.Element {
-  const { kind, tenant, state } = of;
-  const order = (verb: string) => async (fields: FormData) => {
+  const { kind, tenant, name, state } = of;
+  const order = (verb: 'pause' | 'resume' | 'reset') => async (fields: FormData) => {
     const from = textOf(fields, 'from') || undefined;
-    const { text } = await change<{ readonly text: string }>('POST', `${pathOf(of)}/${verb}`, { tenant, from });
+    const { text } = await ask(`${kind}-${verb}`, { name, tenant, from });
     onDone(text);
     return '';
   };

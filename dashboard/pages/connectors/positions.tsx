@@ -1,10 +1,9 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ConnectorDetails } from '../../../src/admin/questions/connector-forms.js';
-import type { SINK_EXPLAIN } from '../../../src/admin/questions/sink-explain.js';
-import { get } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, Form, textOf } from '../../parts/form.js';
+import { Field, Form, numberIn, textOf } from '../../parts/form.js';
 import { count } from '../../parts/numbers.js';
 import { Box } from '../../parts/page.js';
 import { Table } from '../../parts/table.js';
@@ -18,8 +17,8 @@ export function Positions({ of: { tenant, name, partitions } }: { readonly of: C
   const streams = [...new Set(used.map(({ stream }) => stream))];
   const onSubmit = async (fields: FormData): Promise<string> => {
     setSentences([]);
-    const place = Object.fromEntries(['stream', 'partition', 'offset'].map((field) => [field, textOf(fields, field)]));
-    const { sinks } = await get<typeof SINK_EXPLAIN>('/sink-explain', { tenant, sink: name, ...place });
+    const [partition, offset] = ['partition', 'offset'].map((field) => numberIn(textOf(fields, field)));
+    const { sinks } = await ask('sink-explain', { tenant, sink: name, stream: textOf(fields, 'stream'), partition, offset });
     setSentences(sinks.flatMap((sink) => [t.connectors.verdicts[sink.verdict], ...sink.sentences]));
     return '';
   };

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { DryRunAnswer } from '../../../src/admin/questions/sql-rules.js';
-import { change, Problem } from '../../api/ask.js';
+import { ask, Problem } from '../../api/ask.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, TextArea, textOf } from '../../parts/form.js';
 import { State } from '../../parts/page.js';
@@ -32,7 +32,7 @@ export function RuleTrial(): JSX.Element {
     const [sql, topic, payload, clientId] = ['sql', 'topic', 'payload', 'clientId'].map((name) => textOf(fields, name));
     if (sql === '') throw new Problem(1, t.sqlRules.needsSql);
     if (isSample && topic === '') throw new Problem(1, t.sqlRules.needsTopic);
-    const run = await change<DryRunAnswer>('POST', '/rule-test', { tenant: tenantOf(fields), sql, topic, payload, clientId });
+    const run = await ask('rule-test', { tenant: tenantOf(fields), sql, topic, payload, clientId });
     return (
       <>
         {run.mistake === null && (

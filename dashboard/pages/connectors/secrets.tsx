@@ -1,8 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Done } from '../../../src/admin/questions/question.js';
 import type { SecretRow } from '../../../src/admin/questions/secrets.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
@@ -16,15 +15,15 @@ import { keyOfNamed, OriginBadge, tenantOf } from './connector-parts.js';
 import { NameFields } from './name-fields.js';
 
 export function SecretsPage(): JSX.Element {
-  const list = useList<SecretRow>('/secrets', { tenant: useTenant() });
+  const list = useList('secret-list', { tenant: useTenant() });
   const onSet = async (fields: FormData): Promise<string> => {
     const secret = { tenant: tenantOf(fields), value: textOf(fields, 'value'), url: textOf(fields, 'url') };
-    const { text } = await change<Done>('PUT', `/secrets/${part(textOf(fields, 'name'))}`, secret);
+    const { text } = await ask('secret-set', { name: textOf(fields, 'name'), ...secret });
     list.again();
     return text;
   };
   const onDelete = async ({ tenant, name }: SecretRow): Promise<string> => {
-    await change('DELETE', `/secrets/${part(name)}`, { tenant });
+    await ask('secret-delete', { name, tenant });
     list.again();
     return '';
   };

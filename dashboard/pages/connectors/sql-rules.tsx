@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { RULE_CREATE, RuleFindings, RuleRow } from '../../../src/admin/questions/sql-rules.js';
-import { change, part } from '../../api/ask.js';
+import type { RuleFindings, RuleRow } from '../../../src/admin/questions/sql-rules.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
@@ -20,11 +20,11 @@ import { NameFields } from './name-fields.js';
 import { RuleTrial, SqlEditor } from './rule-trial.js';
 
 export function SqlRulesPage(): JSX.Element {
-  const list = useList<RuleRow>('/rules', { tenant: useTenant() });
+  const list = useList('rule-list', { tenant: useTenant() });
   const [saved, setSaved] = useState<RuleFindings | null>(null);
   const onCreate = async (fields: FormData): Promise<string> => {
     const rule = { tenant: tenantOf(fields), name: textOf(fields, 'name'), sql: textOf(fields, 'sql') };
-    const answer = await change<typeof RULE_CREATE>('POST', '/rules', rule);
+    const answer = await ask('rule-create', rule);
     setSaved(answer);
     list.again();
     return answer.text;
@@ -55,18 +55,17 @@ export function SqlRulesPage(): JSX.Element {
 
 export function SqlRulePage({ rest }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const path = `/rules/${part(name)}`;
-  const { value: rule, problem, again } = useAnswer<RuleRow>(path, { tenant });
+  const { value: rule, problem, again } = useAnswer('rule-show', { name, tenant });
   const [saved, setSaved] = useState<RuleFindings | null>(null);
   const parent = { title: t.sqlRules.title, link: linkTo(['sql-rules']) };
   const onSave = async (fields: FormData): Promise<string> => {
-    const answer = await change<typeof RULE_CREATE>('PUT', path, { tenant, sql: textOf(fields, 'sql') });
+    const answer = await ask('rule-update', { name, tenant, sql: textOf(fields, 'sql') });
     setSaved(answer);
     again();
     return answer.text;
   };
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', path, { tenant });
+    await ask('rule-delete', { name, tenant });
     goTo(parent.link);
     return '';
   };

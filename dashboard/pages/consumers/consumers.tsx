@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { ConsumerRow } from '../../../src/admin/questions/consumers.js';
 import { Empty } from '../../parts/empty.js';
 import { Choice, FilterField } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
@@ -16,7 +15,7 @@ export function ConsumersPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const kind = query.get('kind') ?? '';
   const sort = query.get('sort') ?? 'lag';
-  const list = useList<ConsumerRow>('/consumers', { tenant: useTenant(), match: match && `*${match}*`, kind, sort }, AGAIN_MS);
+  const list = useList('consumer-list', { tenant: useTenant(), match: match && `*${match}*`, kind, sort }, AGAIN_MS);
   const filters = (
     <>
       <FilterField label={t.words.filterByName} value={match} onFilter={(text) => replaceQuery({ match: text })} />

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
-import type { GROUP_SHOW, GroupPartitionRow, GroupRow, MemberRow } from '../../../src/admin/questions/groups.js';
-import { change, part } from '../../api/ask.js';
+import type { GroupPartitionRow, GroupRow } from '../../../src/admin/questions/groups.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -31,10 +31,9 @@ const CHARTS: readonly ChartPlan[] = [
 /** One consumer group: its lag, partitions and members. */
 export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const path = `/groups/${part(name, 'group')}`;
   const tab = tabOf(query, ['partitions', 'members']);
-  const { value, problem, again } = useAnswer<typeof GROUP_SHOW>(path, { tenant }, { everyMs: AGAIN_MS });
-  const partitions = useList<GroupPartitionRow>(value && `${path}/partitions`, { tenant }, AGAIN_MS);
+  const { value, problem, again } = useAnswer('group-show', { group: name, tenant }, { everyMs: AGAIN_MS });
+  const partitions = useList(value && 'group-partition-list', { group: name, tenant }, AGAIN_MS);
   const group = value?.group;
   const protocol = group?.protocolType === 'rocketmq' ? 'rocketmq' : 'kafka';
   const isBlocked = longOpen(value?.transactions ?? []).length > 0;
@@ -43,14 +42,14 @@ export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
     partitions.again();
   };
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', path, { tenant });
+    await ask('group-delete', { group: name, tenant });
     goTo(linkTo(['consumers']));
     return '';
   };
   const topics = [...new Set(partitions.value?.items.map(({ topic }) => topic))];
   const actions = group && (
     <>
-      <ResetOffsets path={path} group={group} topics={topics} onDone={onReset} />
+      <ResetOffsets group={group} topics={topics} onDone={onReset} />
       <AskFirst isForAdmins isDanger isDisabled={group.members > 0} action={t.words.delete} about={t.group.deleteAbout} onDo={onDelete}>
         <StopFirst members={group.members} />
       </AskFirst>
@@ -79,7 +78,7 @@ export function GroupPage({ rest, query }: PlaceProps): JSX.Element {
             ]}
           />
           {tab === 'members' ? (
-            <Members path={path} tenant={tenant} protocol={protocol} />
+            <Members group={name} tenant={tenant} protocol={protocol} />
           ) : (
             <Partitions list={partitions} tenant={tenant} protocol={protocol} isBlocked={isBlocked} />
           )}
@@ -140,8 +139,8 @@ function Partitions({ list, tenant, protocol, isBlocked }: PartitionsProps): JSX
   );
 }
 
-function Members({ path, tenant, protocol }: Readonly<Record<'path' | 'tenant' | 'protocol', string>>): JSX.Element {
-  const list = useList<MemberRow>(`${path}/members`, { tenant }, AGAIN_MS);
+function Members({ group, tenant, protocol }: Readonly<Record<'group' | 'tenant' | 'protocol', string>>): JSX.Element {
+  const list = useList('group-member-list', { group, tenant }, AGAIN_MS);
   return (
     <List
       list={list}

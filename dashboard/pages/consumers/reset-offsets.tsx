@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { GROUP_RESET, GroupResetRow, GroupRow, ResetPlace } from '../../../src/admin/questions/groups.js';
+import type { GroupResetRow, GroupRow, ResetPlace } from '../../../src/admin/questions/groups.js';
 import type { Page } from '../../../src/admin/questions/question.js';
-import { change, type Fields } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Choice, Field, textOf } from '../../parts/form.js';
@@ -16,8 +17,8 @@ const LIMIT = 1000;
 
 interface Reset {
   readonly to: ResetPlace;
-  /** Null while the field is empty. */
-  readonly value: number | null;
+  /** NaN while the field is empty. */
+  readonly value: number;
   readonly topic: string;
   readonly partition: number | null;
 }
@@ -25,8 +26,6 @@ interface Reset {
 const TO_LATEST: Reset = { to: 'latest', value: 0, topic: '', partition: null };
 
 export interface ResetOffsetsProps {
-  /** The group's path in the API. */
-  readonly path: string;
   readonly group: GroupRow;
   /** Suggestions for the topic field. */
   readonly topics: readonly string[];
@@ -34,14 +33,14 @@ export interface ResetOffsetsProps {
 }
 
 /** A dialog that shows the new offsets before it sets them. */
-export function ResetOffsets({ path, group: { tenant, members }, topics, onDone }: ResetOffsetsProps): JSX.Element {
+export function ResetOffsets({ group: { group, tenant, members }, topics, onDone }: ResetOffsetsProps): JSX.Element {
   const [reset, setReset] = useState(TO_LATEST);
   const onDo = async (fields: FormData): Promise<string> => {
     let partitions = 0;
     try {
       for (let after: string | null = ''; after !== null; ) {
-        const ask = { ...resetOf(fields), tenant, after, limit: LIMIT };
-        const page: Page<GroupResetRow> = await change<typeof GROUP_RESET>('PUT', `${path}/offsets`, ask);
+        const request: FieldsOf<'group-reset'> = { ...resetOf(fields), group, tenant, after, limit: LIMIT };
+        const page: Page<GroupResetRow> = await ask('group-reset', request);
         partitions += page.items.length;
         after = page.next;
       }
@@ -74,7 +73,7 @@ export function ResetOffsets({ path, group: { tenant, members }, topics, onDone 
         <Field name="topic" label={t.group.topic} placeholder={t.reset.allTopics} suggestions={topics} />
         <Field name="partition" label={t.records.partition} type="number" min={0} placeholder={t.reset.allPartitions} />
       </div>
-      {reset.value !== null && <Preview path={path} ask={{ ...reset, tenant }} />}
+      {!Number.isNaN(reset.value) && <Preview of={{ ...reset, group, tenant }} />}
     </AskFirst>
   );
 }
@@ -96,14 +95,14 @@ function resetOf(fields: FormData): Reset {
   const partition = Number.parseInt(textOf(fields, 'partition'), 10);
   return {
     to,
-    value: Number.isNaN(value) ? null : value,
+    value,
     topic: textOf(fields, 'topic').trim(),
     partition: partition >= 0 ? partition : null,
   };
 }
 
-function Preview({ path, ask }: { readonly path: string; readonly ask: Fields }): JSX.Element {
-  const { value, problem, isAsking } = useAnswer<typeof GROUP_RESET>(`${path}/offsets`, { ...ask, whileActive: true, limit: LIMIT });
+function Preview({ of }: { readonly of: FieldsOf<'group-reset'> }): JSX.Element {
+  const { value, problem, isAsking } = useAnswer('group-reset-test', { ...of, whileActive: true, limit: LIMIT });
   if (problem !== null) return <ProblemNotice problem={problem} />;
   const moves = value?.items.map(({ before, offset }) => offset - (before ?? offset)) ?? [];
   const sumOf = (sign: 1 | -1): string => count(moves.reduce((sum, move) => sum + Math.max(0, sign * move), 0));

@@ -49,7 +49,7 @@ const COLUMNS: readonly Column<TransactionRow>[] = [
 
 export function TransactionsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
-  const list = useList<TransactionRow>('/transactions', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
+  const list = useList('transaction-list', { tenant: useTenant(), match: match && `*${match}*` }, AGAIN_MS);
   return (
     <Page title={t.transactions.title} about={t.transactions.about}>
       <PartialNotice of={list.value} />

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { ConnectedClient } from '../../../src/admin/questions/clients.js';
 import { ProtocolBadge } from '../../parts/badge.js';
 import { linkToCause } from '../../parts/causes.js';
 import { Empty } from '../../parts/empty.js';
@@ -15,7 +14,7 @@ const AGAIN_MS = 3000;
 
 /** The clients that send the most messages now, over all protocols. */
 export function BusiestClients(): JSX.Element {
-  const list = useList<ConnectedClient>('/clients', { tenant: useTenant(), sort: 'messagesInRate' }, AGAIN_MS, ROWS);
+  const list = useList('client-list', { tenant: useTenant(), sort: 'messagesInRate' }, AGAIN_MS, ROWS);
   const busy = list.value && { ...list.value, items: list.value.items.filter((row) => row.messagesInRate > 0) };
   return (
     <Box title={t.overview.sends} side={<a href={linkToCause('busiest')}>{t.overview.allClients}</a>}>

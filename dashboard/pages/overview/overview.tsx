@@ -1,9 +1,6 @@
 import type { JSX } from 'preact';
-import type { AlarmRow } from '../../../src/admin/questions/alarms.js';
 import type { ConsumerPage } from '../../../src/admin/questions/consumers.js';
-import type { OverviewPage as NodeNow, OVERVIEW } from '../../../src/admin/questions/overview.js';
-import type { Page as Rows } from '../../../src/admin/questions/question.js';
-import type { RATES } from '../../../src/admin/questions/rates.js';
+import type { OverviewPage as NodeNow } from '../../../src/admin/questions/overview.js';
 import { useLive } from '../../api/live.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { protocolName } from '../../parts/badge.js';
@@ -38,9 +35,9 @@ const CONSUMERS_SHOWN = 5;
 export function OverviewPage(): JSX.Element {
   const tenant = useTenant();
   const [seconds, setSeconds] = usePeriod();
-  const { value: now, problem } = useAnswer<typeof OVERVIEW>('/overview', {}, { everyMs: NOW_MS });
-  const history = useAnswer<typeof RATES>('/rates', { seconds, step: STEP_SECONDS }, { everyMs: CHARTS_MS });
-  const consumers = useAnswer<ConsumerPage>('/consumers', { tenant, sort: 'lag', limit: CONSUMERS_SHOWN }, { everyMs: CHARTS_MS });
+  const { value: now, problem } = useAnswer('overview', {}, { everyMs: NOW_MS });
+  const history = useAnswer('rates', { seconds, step: STEP_SECONDS }, { everyMs: CHARTS_MS });
+  const consumers = useAnswer('consumer-list', { tenant, sort: 'lag', limit: CONSUMERS_SHOWN }, { everyMs: CHARTS_MS });
   const protocols = now?.protocols.map(({ protocol }) => protocol) ?? [];
   const about = now && aboutText(now);
   return (
@@ -100,7 +97,7 @@ function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {
 }
 
 function ActiveAlarms(): JSX.Element | null {
-  const { value, again } = useAnswer<Rows<AlarmRow>>('/alarms', { limit: ALARMS_SHOWN }, { everyMs: CHARTS_MS });
+  const { value, again } = useAnswer('alarm-list', { limit: ALARMS_SHOWN }, { everyMs: CHARTS_MS });
   useLive({ topics: ['alarms'] }, { alarm: again });
   if (value === null || value.items.length === 0) return null;
   return (

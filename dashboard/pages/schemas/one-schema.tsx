@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
 import type { SchemaDetails } from '../../../src/admin/questions/schemas.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
-import { Choice, textOf } from '../../parts/form.js';
+import { Choice, numberIn, textOf } from '../../parts/form.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { Box, Facts, Page } from '../../parts/page.js';
 import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
@@ -25,20 +25,19 @@ const LEVELS: readonly SchemaDetails['compatibility'][] = [
 
 export function SchemaPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, subject = ''] = rest;
-  const path = `/schemas/${part(subject, 'subject')}`;
-  const { value: schema, problem, again } = useAnswer<SchemaDetails>(path, { tenant, version: query.get('version') });
+  const { value: schema, problem, again } = useAnswer('schema-show', { subject, tenant, version: numberIn(query.get('version')) });
   const parent = { title: t.schemas.title, link: linkTo(['schemas']) };
   const onRegistered = (): void => {
     replaceQuery({ version: '' });
     again();
   };
   const onConfigure = async (fields: FormData): Promise<string> => {
-    await change('PUT', '/schema-config', { tenant, subject, compatibility: textOf(fields, 'compatibility') });
+    await ask('schema-configure', { tenant, subject, compatibility: textOf(fields, 'compatibility') });
     again();
     return '';
   };
   const onDelete = async (fields: FormData): Promise<string> => {
-    await change('DELETE', path, { tenant, version: textOf(fields, 'version') });
+    await ask('schema-delete', { subject, tenant, version: numberIn(textOf(fields, 'version')) });
     goTo(parent.link);
     return '';
   };

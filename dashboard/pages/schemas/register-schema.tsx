@@ -1,7 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { SCHEMA_REGISTER, SCHEMA_TEST, SchemaDetails } from '../../../src/admin/questions/schemas.js';
-import { type AnswerOf, change, part } from '../../api/ask.js';
+import type { SchemaDetails } from '../../../src/admin/questions/schemas.js';
+import { ask } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, TextArea, textOf } from '../../parts/form.js';
@@ -22,7 +23,7 @@ export interface RegisterSchemaProps {
 export function RegisterSchema({ of, onDone }: RegisterSchemaProps): JSX.Element {
   const [type, setType] = useState<string>(of?.type ?? 'json');
   const onDo = async (fields: FormData): Promise<string> => {
-    const { text } = await send<typeof SCHEMA_REGISTER>(fields, '');
+    const { text } = await ask('schema-register', requestOf(fields));
     onDone();
     return text;
   };
@@ -49,7 +50,7 @@ export function referenceLines({ references }: SchemaDetails): string {
 }
 
 async function testCompatibility(fields: FormData): Promise<JSX.Element> {
-  const { isCompatible, reasons } = await send<typeof SCHEMA_TEST>(fields, '/test');
+  const { isCompatible, reasons } = await ask('schema-test', requestOf(fields));
   if (isCompatible) return <State tone="good">{t.schemas.compatible}</State>;
   return (
     <div class="notice bad lines">
@@ -61,11 +62,16 @@ async function testCompatibility(fields: FormData): Promise<JSX.Element> {
   );
 }
 
-function send<Q>(fields: FormData, below: string): Promise<AnswerOf<Q>> {
+function requestOf(fields: FormData): FieldsOf<'schema-register'> {
   const references = pairsOf(fields, 'references', t.schemas.references).map(([name, target]) => {
     const [, subject, version = LATEST] = /^(.*?)(?::(\d+))?$/s.exec(target.trim()) ?? [];
     return { name, subject, version: Number(version) };
   });
-  const request = { tenant: tenantOf(fields), type: textOf(fields, 'type'), schema: textOf(fields, 'schema'), references };
-  return change<Q>('POST', `/schemas/${part(textOf(fields, 'name'), 'subject')}${below}`, request);
+  return {
+    subject: textOf(fields, 'name'),
+    tenant: tenantOf(fields),
+    type: textOf(fields, 'type'),
+    schema: textOf(fields, 'schema'),
+    references,
+  };
 }

@@ -1,8 +1,6 @@
 import type { JSX } from 'preact';
-import type { Done } from '../../../src/admin/questions/question.js';
 import type { SchemaRow } from '../../../src/admin/questions/schemas.js';
-import type { STREAM_SHOW } from '../../../src/admin/questions/streams.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -19,12 +17,12 @@ export function SchemaBindings({ of, onDone }: { readonly of: SchemaRow; readonl
   const { tenant, subject, type, streams } = of;
   const onBind = async (fields: FormData): Promise<string> => {
     const binding = { tenant, subject, action: textOf(fields, 'action'), message: textOf(fields, 'message') };
-    const { text } = await change<Done>('PUT', pathOf(textOf(fields, 'stream')), binding);
+    const { text } = await ask('schema-bind', { stream: textOf(fields, 'stream'), ...binding });
     onDone();
     return text;
   };
   const onUnbind = async (stream: string): Promise<string> => {
-    await change('DELETE', pathOf(stream), { tenant });
+    await ask('schema-unbind', { stream, tenant });
     onDone();
     return '';
   };
@@ -58,17 +56,13 @@ export function SchemaBindings({ of, onDone }: { readonly of: SchemaRow; readonl
   );
 }
 
-function pathOf(stream: string): string {
-  return `/streams/${part(stream, 'stream')}/schema`;
-}
-
 function StreamField({ tenant }: { readonly tenant: string }): JSX.Element {
-  const names = useList<{ readonly name: string }>('/streams', { tenant }).value?.items.map(({ name }) => name) ?? [];
+  const names = useList('stream-list', { tenant }).value?.items.map(({ name }) => name) ?? [];
   return <Field name="stream" label={t.connectors.stream} required suggestions={names} />;
 }
 
 function BoundAction({ tenant, name }: { readonly tenant: string; readonly name: string }): JSX.Element | null {
-  const settings = useAnswer<typeof STREAM_SHOW>(`/streams/${part(name)}`, { tenant }, { everyMs: AGAIN_MS }).value?.settings;
+  const settings = useAnswer('stream-show', { name, tenant }, { everyMs: AGAIN_MS }).value?.settings;
   return settings ? (
     <ForeignText of={[t.schemas.actions[settings.schema_action], settings.schema_message].filter(Boolean).join(' · ')} />
   ) : null;

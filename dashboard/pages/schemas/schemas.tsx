@@ -29,7 +29,7 @@ const COLUMNS: readonly Column<SchemaRow>[] = [
 
 export function SchemasPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
-  const list = useList<SchemaRow>('/schemas', { tenant: useTenant(), prefix });
+  const list = useList('schema-list', { tenant: useTenant(), prefix });
   return (
     <Page title={t.schemas.title} about={t.schemas.about} actions={<RegisterSchema onDone={list.again} />}>
       <List

@@ -18,7 +18,7 @@ const FAILURES = ['refused', 'failed'];
 /** Who did what to which object, and the outcome. A change has two records in the log, and one row here. */
 export function AuditPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
-  const list = useList<AuditRow>('/audit', { match }, AGAIN_MS);
+  const list = useList('audit-list', { match }, AGAIN_MS);
   const value = list.value && { ...list.value, items: list.value.items.filter(({ entry }) => !entry.isRepeat) };
   return (
     <Page title={t.audit.title} about={t.audit.about}>

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AUTH_SOURCE_TEST, AuthSourceAnswer, AuthSourceRow } from '../../../src/admin/questions/auth-sources.js';
-import { change, part } from '../../api/ask.js';
+import type { AuthSourceAnswer, AuthSourceRow } from '../../../src/admin/questions/auth-sources.js';
+import { ask } from '../../api/ask.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -27,7 +27,7 @@ const OUTCOMES: Readonly<Record<AuthSourceAnswer['outcome'], Tone>> = {
 
 /** Who says whether a client is who it says: states, and a try-out. */
 export function AuthSourcesPage(): JSX.Element {
-  const list = useList<AuthSourceRow>('/auth/sources', {}, AGAIN_MS);
+  const list = useList('auth-source-list', {}, AGAIN_MS);
   const names = list.value?.items.map(({ name }) => name) ?? [];
   return (
     <Page title={t.authSources.title} about={t.authSources.about}>
@@ -54,8 +54,8 @@ export function AuthSourcesPage(): JSX.Element {
 function TryOut({ names }: { readonly names: readonly string[] }): JSX.Element {
   const [answer, setAnswer] = useState<AuthSourceAnswer | null>(null);
   const onSubmit = async (fields: FormData): Promise<string> => {
-    const ask = { tenant: ownTenant(), user: textOf(fields, 'user'), password: textOf(fields, 'password') || null };
-    setAnswer(await change<typeof AUTH_SOURCE_TEST>('POST', `/auth/sources/${part(textOf(fields, 'source'))}/test`, ask));
+    const request = { tenant: ownTenant(), user: textOf(fields, 'user'), password: textOf(fields, 'password') || null };
+    setAnswer(await ask('auth-source-test', { name: textOf(fields, 'source'), ...request }));
     return '';
   };
   return (

@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import type { BridgeRow } from '../../../src/admin/questions/bridges.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -22,7 +21,7 @@ const TONES: Readonly<Record<string, Tone>> = { running: 'good', connecting: 'wa
 
 /** Connections to other brokers, and what holds them up. */
 export function BridgesPage(): JSX.Element {
-  const list = useList<BridgeRow>('/bridges', {}, AGAIN_MS);
+  const list = useList('bridge-list', {}, AGAIN_MS);
   return (
     <Page title={t.bridges.title} about={t.bridges.about}>
       <List

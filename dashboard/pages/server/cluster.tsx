@@ -1,7 +1,5 @@
 import type { JSX } from 'preact';
-import type { CLUSTER_SHOW, ClusterPage as Cluster } from '../../../src/admin/questions/cluster.js';
-import type { CLUSTER_LANES } from '../../../src/admin/questions/cluster-lanes.js';
-import type { NODE_SHOW } from '../../../src/admin/questions/node.js';
+import type { ClusterPage as Cluster } from '../../../src/admin/questions/cluster.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { Badge } from '../../parts/badge.js';
 import { ProblemNotice } from '../../parts/notice.js';
@@ -20,9 +18,9 @@ const LANES_AGAIN_MS = 2000;
 
 /** The nodes of the cluster, and what this one is doing. */
 export function ClusterPage(): JSX.Element {
-  const cluster = useAnswer<typeof CLUSTER_SHOW>('/cluster', {}, { everyMs: AGAIN_MS });
-  const node = useAnswer<typeof NODE_SHOW>('/node', {}, { everyMs: AGAIN_MS });
-  const lanes = useAnswer<typeof CLUSTER_LANES>('/cluster/lanes', {}, { everyMs: LANES_AGAIN_MS });
+  const cluster = useAnswer('cluster-show', {}, { everyMs: AGAIN_MS });
+  const node = useAnswer('node-show', {}, { everyMs: AGAIN_MS });
+  const lanes = useAnswer('cluster-lanes', {}, { everyMs: LANES_AGAIN_MS });
   const replicated = lanes.value?.isReplicated === true ? lanes.value : null;
   const leader = cluster.value === null ? null : cluster.value.leaderName;
   return (

@@ -13,7 +13,7 @@ import { t } from '../../texts/texts.js';
 export function SettingsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const isChanged = query.get('changed') === 'true';
-  const list = useList<SettingRow>('/settings', { match: match === '' ? '' : `*${match}*`, isChanged });
+  const list = useList('setting-list', { match: match === '' ? '' : `*${match}*`, isChanged });
   return (
     <Page title={t.settings.title} about={<Prose of={t.settings.about} />}>
       <List

@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { CONSUMER_LIST, ConsumerPage, ConsumerRow } from '../../../src/admin/questions/consumers.js';
-import type { STREAM_SHOW, StreamPage as Stream } from '../../../src/admin/questions/streams.js';
-import { change, part } from '../../api/ask.js';
+import type { ConsumerPage } from '../../../src/admin/questions/consumers.js';
+import type { StreamPage as Stream } from '../../../src/admin/questions/streams.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
@@ -37,15 +37,15 @@ const CHARTS: readonly ChartPlan[] = [
 export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
   const tab = tabOf(query, ['records', 'consumers', 'partitions', 'history', 'settings']);
-  const { value: stream, problem, again } = useAnswer<typeof STREAM_SHOW>(`/streams/${part(name)}`, { tenant }, { everyMs: AGAIN_MS });
-  const { value: readers } = useAnswer<typeof CONSUMER_LIST>('/consumers', { tenant, stream: name, limit: 1 }, { everyMs: AGAIN_MS });
+  const { value: stream, problem, again } = useAnswer('stream-show', { name, tenant }, { everyMs: AGAIN_MS });
+  const { value: readers } = useAnswer('consumer-list', { tenant, stream: name, limit: 1 }, { everyMs: AGAIN_MS });
   const [produced, setProduced] = useState(0);
   const onProduced = (): void => {
     setProduced(produced + 1);
     again();
   };
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', `/streams/${part(name)}`, { tenant });
+    await ask('stream-delete', { name, tenant });
     goTo(linkTo(['streams']));
     return '';
   };
@@ -133,7 +133,7 @@ function Figures({ of: { tenant, name, records, bytes, settings }, readers }: Fi
 }
 
 function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly sort: string }): JSX.Element {
-  const list = useList<ConsumerRow>('/consumers', { tenant, stream: name, sort }, AGAIN_MS);
+  const list = useList('consumer-list', { tenant, stream: name, sort }, AGAIN_MS);
   return (
     <List
       list={list}
@@ -148,7 +148,7 @@ function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly
 }
 
 function Sinks({ of: { tenant, name } }: { readonly of: Stream }): JSX.Element | null {
-  const list = useList<ConsumerRow>('/consumers', { tenant, stream: name, kind: 'sink' }, AGAIN_MS);
+  const list = useList('consumer-list', { tenant, stream: name, kind: 'sink' }, AGAIN_MS);
   if (!list.value?.total) return null;
   const columns = [{ ...NAME_COLUMN, name: t.consumers.kinds.sink }, ...LAG_COLUMNS];
   return <List list={list} caption={t.sink.title} keyOf={keyOfConsumer} columns={columns} />;

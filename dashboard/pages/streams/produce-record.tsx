@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
-import type { STREAM_PRODUCE } from '../../../src/admin/questions/stream-records.js';
 import type { StreamRow } from '../../../src/admin/questions/streams.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Field, TextArea, Tick, textOf } from '../../parts/form.js';
 import { t } from '../../texts/texts.js';
@@ -10,7 +9,8 @@ export function ProduceRecord({ of: stream, onDone }: { readonly of: StreamRow; 
   const { name, tenant, partitions, settings } = stream;
   const onDo = async (fields: FormData): Promise<string> => {
     const chosen = textOf(fields, 'partition');
-    const { partition, offset } = await change<typeof STREAM_PRODUCE>('POST', `/streams/${part(name)}/records`, {
+    const { partition, offset } = await ask('stream-produce', {
+      name,
       tenant,
       key: textOf(fields, 'key') || null,
       payload: fields.has('tombstone') ? null : textOf(fields, 'value'),

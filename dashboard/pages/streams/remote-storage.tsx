@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import type { RemoteStatus, STORAGE_STATUS, StreamScope } from '../../../src/admin/questions/remote-storage.js';
+import type { RemoteStatus, StreamScope } from '../../../src/admin/questions/remote-storage.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { count, duration, share, size } from '../../parts/numbers.js';
@@ -13,13 +13,13 @@ const words = t.remoteStorage;
 
 /** Whether forms should offer a tier. An operator of one tenant may not see the store, and is always offered one. */
 export function useOffersTier(): boolean {
-  const { value } = useAnswer<typeof STORAGE_STATUS>(isOfAll() ? '/storage/status' : null);
+  const { value } = useAnswer(isOfAll() ? 'storage-status' : null, {});
   return !isOfAll() || (value !== null && value.nodes.length > 0);
 }
 
 /** The remote store as a whole, or the part of one stream. It shows nothing without a store, or for a stream that does not use it. */
 export function RemoteStorage({ of: scope }: { readonly of?: StreamScope }): JSX.Element | null {
-  const { value } = useAnswer<typeof STORAGE_STATUS>(isOfAll() ? '/storage/status' : null, { ...scope }, { everyMs: AGAIN_MS });
+  const { value } = useAnswer(isOfAll() ? 'storage-status' : null, { ...scope }, { everyMs: AGAIN_MS });
   if (value === null || value.nodes.length === 0 || (scope !== undefined && value.streamCount === 0)) return null;
   const sizes: Stat[] = [
     { label: words.local, value: size(value.localBytes), about: scope === undefined && words.localAbout },

@@ -1,7 +1,8 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { StreamRow, StreamRowSettings } from '../../../src/admin/questions/streams.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
+import type { FieldsOf } from '../../api/fields.js';
 import { Amount, amountOf } from '../../parts/amount.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, Form, TextArea, Tick, textOf } from '../../parts/form.js';
@@ -112,7 +113,7 @@ export function basicsOf(fields: FormData): Retention & Pick<Editable, 'compact'
 }
 
 /** The API refuses small numbers without a unit, which are usually meant as something else. */
-export function withUnits(settings: Partial<Editable>): Record<string, unknown> {
+export function withUnits(settings: Partial<Editable>): Pick<FieldsOf<'stream-change'>, keyof Editable> {
   const unitOf = (name: string): string => (name.endsWith('_time') ? 'ms' : name.endsWith('_bytes') ? 'B' : '');
   return Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, unitOf(name) ? `${value}${unitOf(name)}` : value]));
 }
@@ -145,7 +146,7 @@ export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow
     const edited = editedOf(fields, saved);
     const changes = Object.entries(edited).filter(([field, value]) => String(value) !== String(saved[field as keyof Editable]));
     if (changes.length === 0) return words.unchanged;
-    await change('PUT', `/streams/${part(name)}`, { ...withUnits(Object.fromEntries(changes)), tenant });
+    await ask('stream-change', { name, ...withUnits(Object.fromEntries(changes)), tenant });
     setSaved(edited);
     setIsLower(false);
     onSaved();

@@ -1,8 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { STORAGE_SHOW } from '../../../src/admin/questions/stream-storage.js';
-import type { STREAM_CREATE, StreamListRow, StreamRow } from '../../../src/admin/questions/streams.js';
-import { change } from '../../api/ask.js';
+import type { StreamListRow, StreamRow } from '../../../src/admin/questions/streams.js';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
@@ -53,7 +52,7 @@ const COLUMNS: readonly Column<StreamListRow>[] = [
 export function StreamsPage({ query }: PlaceProps): JSX.Element {
   const match = query.get('match') ?? '';
   const sort = query.get('sort') ?? 'name';
-  const list = useList<StreamListRow>('/streams', { tenant: useTenant(), match: match && `*${match}*`, sort, activity: true }, AGAIN_MS);
+  const list = useList('stream-list', { tenant: useTenant(), match: match && `*${match}*`, sort, activity: true }, AGAIN_MS);
   return (
     <Page title={t.streams.title} about={t.streams.about} actions={<NewStream onDone={list.again} />}>
       <List
@@ -103,7 +102,7 @@ function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
       name: textOf(fields, 'name'),
       tenant: textOf(fields, 'tenant') || ownTenant(),
     };
-    await change<typeof STREAM_CREATE>('POST', '/streams', stream);
+    await ask('stream-create', stream);
     onDone();
     return t.streams.created(stream.name);
   };
@@ -131,13 +130,13 @@ function NewRetention(): JSX.Element {
 }
 
 export function TenantField(): JSX.Element {
-  const names = useList<{ readonly name: string }>('/tenants', {}).value?.items.map(({ name }) => name) ?? [];
+  const names = useList('mqtt-tenant-list', {}).value?.items.map(({ name }) => name) ?? [];
   return <Field name="tenant" label={t.words.tenant} required defaultValue={ownTenant()} suggestions={names} />;
 }
 
 /** Explains why the journal is larger than the streams. */
 function Storage(): JSX.Element | null {
-  const { value } = useAnswer<typeof STORAGE_SHOW>('/storage', {}, { everyMs: STORAGE_AGAIN_MS });
+  const { value } = useAnswer('storage-show', {}, { everyMs: STORAGE_AGAIN_MS });
   if (value === null) return null;
   return (
     <section class="list" aria-label={t.storage.title}>

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { RecordPage, RecordRow } from '../../../src/admin/questions/stream-records.js';
-import { get, Problem, part } from '../../api/ask.js';
+import { ask, Problem } from '../../api/ask.js';
+import { numberIn } from '../../parts/form.js';
 import { type Direction, RecordWindow } from './record-window.js';
 
 /*
@@ -97,7 +98,7 @@ export function useRecords(wish: RecordsWish | null, isTailing: boolean, answers
 
 /** Answers until there are rows for a page, or nothing is left. @throws Problem. */
 async function readPages(
-  { name, from, ...fields }: RecordsWish,
+  { from, partition, ...fields }: RecordsWish,
   direction: Direction | null,
   answersMax: number,
   shown: RecordWindow,
@@ -108,8 +109,8 @@ async function readPages(
   let found = 0;
   for (let answers = 1; ; answers += 1) {
     const isFirst = direction === null && answers === 1;
-    const place = isFirst ? { from } : towards === 'older' ? { before: shown.previous } : { after: shown.next };
-    const page = await get<RecordPage>(`/streams/${part(name)}/records`, { ...fields, ...place, limit: ROWS }, signal);
+    const place = isFirst ? { from } : towards === 'older' ? { before: shown.previous ?? '' } : { after: shown.next };
+    const page = await ask('stream-record-list', { ...fields, ...place, partition: numberIn(partition), limit: ROWS }, signal);
     if (signal.aborted) return;
     shown.add(page, towards);
     found += page.items.length;

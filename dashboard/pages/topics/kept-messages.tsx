@@ -1,7 +1,5 @@
 import type { JSX } from 'preact';
-import type { DelayedRow } from '../../../src/admin/questions/mqtt-delayed.js';
-import type { RetainedRow } from '../../../src/admin/questions/mqtt-retained.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Empty } from '../../parts/empty.js';
 import { List, useList } from '../../parts/list.js';
@@ -19,7 +17,7 @@ const AGAIN_MS = 5000;
 
 export function RetainedMessages({ tenant, query }: TopicsTabProps): JSX.Element {
   const filter = query.get('filter') ?? '';
-  const list = useList<RetainedRow>('/mqtt/retained', { tenant, filter }, AGAIN_MS);
+  const list = useList('mqtt-retained-list', { tenant, filter }, AGAIN_MS);
   const words = t.topics;
   const empty = <Empty title={words.noRetained} about={words.noRetainedAbout} />;
   return (
@@ -53,7 +51,7 @@ export interface DeleteRetainedProps {
 
 export function DeleteRetained({ tenant, topic, onDone }: DeleteRetainedProps): JSX.Element {
   const onDelete = async (): Promise<string> => {
-    await change('DELETE', `/mqtt/retained/${part(topic, 'topic')}`, { tenant });
+    await ask('mqtt-retained-delete', { topic, tenant });
     onDone();
     return '';
   };
@@ -62,11 +60,11 @@ export function DeleteRetained({ tenant, topic, onDone }: DeleteRetainedProps): 
 
 export function DelayedMessages({ tenant, query }: TopicsTabProps): JSX.Element {
   const filter = query.get('filter') ?? '';
-  const list = useList<DelayedRow>('/mqtt/delayed', { tenant, filter }, AGAIN_MS);
+  const list = useList('mqtt-delayed-list', { tenant, filter }, AGAIN_MS);
   const words = t.topics;
   const empty = <Empty title={words.noDelayed} about={words.noDelayedAbout} examples={['mqtt-publish']} topic="$delayed/60/alerts" />;
   const onCancel = async (id: string): Promise<string> => {
-    await change('DELETE', `/mqtt/delayed/${part(id, 'id')}`);
+    await ask('mqtt-delayed-cancel', { id });
     list.again();
     return '';
   };

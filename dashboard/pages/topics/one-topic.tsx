@@ -1,8 +1,6 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { RETAINED_LIST, RETAINED_SHOW } from '../../../src/admin/questions/mqtt-retained.js';
-import type { TOPIC_DETAILS, TopicDetails } from '../../../src/admin/questions/topics.js';
-import { part } from '../../api/ask.js';
+import type { TopicDetails } from '../../../src/admin/questions/topics.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { type ChartPlan, History } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
@@ -28,7 +26,7 @@ const CHARTS: readonly ChartPlan[] = [
 export function TopicPage({ rest }: PlaceProps): JSX.Element {
   const [tenant, topic = ''] = rest;
   const [round, setRound] = useState(0);
-  const shown = useAnswer<typeof TOPIC_DETAILS>(`/topics/${part(topic, 'topic')}`, { tenant }, { everyMs: AGAIN_MS });
+  const shown = useAnswer('topic-show', { topic, tenant }, { everyMs: AGAIN_MS });
   const details = shown.value;
   return (
     <Page
@@ -76,9 +74,9 @@ function statsOf({ tenant, messagesRate, bytesRate, lastAtMs, stream, storesQos0
 
 function Retained({ tenant, topic }: { readonly tenant: string; readonly topic: string }): JSX.Element {
   // The list is asked first, because it has no error for a topic without a retained message.
-  const found = useAnswer<typeof RETAINED_LIST>('/mqtt/retained', { tenant, filter: topic, limit: 1 });
+  const found = useAnswer('mqtt-retained-list', { tenant, filter: topic, limit: 1 });
   const row = found.value?.items[0];
-  const { value } = useAnswer<typeof RETAINED_SHOW>(row === undefined ? null : `/mqtt/retained/${part(topic, 'topic')}`, { tenant });
+  const { value } = useAnswer(row === undefined ? null : 'mqtt-retained-show', { topic, tenant });
   const isThere = row !== undefined && value !== null;
   return (
     <Box title={t.topic.retained} side={isThere && <DeleteRetained tenant={tenant} topic={topic} onDone={found.again} />}>

@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FollowAnswer } from '../../../src/admin/questions/mqtt-follow.js';
-import { change } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Form, TextArea, Tick, textOf } from '../../parts/form.js';
 import { count, duration } from '../../parts/numbers.js';
@@ -34,7 +34,7 @@ export function Publish({ tenant, topic, onPublished }: PublishProps): JSX.Eleme
   if (!mayChange()) return null;
   const onSubmit = async (fields: FormData): Promise<string> => {
     const message = { tenant, topic, payload: textOf(fields, 'payload'), qos: Number(textOf(fields, 'qos')), retain: fields.has('retain') };
-    setFollowed(await change<FollowAnswer>('POST', '/follow', message));
+    setFollowed(await ask('follow', message));
     onPublished();
     return '';
   };

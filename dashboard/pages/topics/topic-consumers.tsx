@@ -1,6 +1,4 @@
 import type { JSX } from 'preact';
-import type { ConsumerRow } from '../../../src/admin/questions/consumers.js';
-import type { SubscriptionRow } from '../../../src/admin/questions/mqtt-subscriptions.js';
 import type { TopicDetails } from '../../../src/admin/questions/topics.js';
 import { ProtocolBadge } from '../../parts/badge.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
@@ -47,7 +45,7 @@ export function TopicClients({ details: { tenant, writers, readers } }: TopicPro
 
 /** The consumer groups of the topic's stream. Their lag is that of the whole stream. */
 export function TopicGroups({ details: { tenant, stream, isStream } }: TopicProps): JSX.Element | null {
-  const list = useList<ConsumerRow>(stream === null ? null : '/consumers', { tenant, stream }, AGAIN_MS, ROWS);
+  const list = useList(stream === null ? null : 'consumer-list', { tenant, stream: stream ?? '' }, AGAIN_MS, ROWS);
   if (stream === null) return null;
   const title = isStream ? t.topic.groups : t.topic.groupsOf(stream);
   return (
@@ -70,7 +68,7 @@ export function TopicGroups({ details: { tenant, stream, isStream } }: TopicProp
 
 /** Each row links to the explanation of whether that client receives the messages. */
 export function TopicSubscribers({ details: { tenant, topic } }: TopicProps): JSX.Element {
-  const list = useList<SubscriptionRow>('/mqtt/subscriptions', { topic, tenant }, AGAIN_MS, ROWS);
+  const list = useList('mqtt-subscription-list', { topic, tenant }, AGAIN_MS, ROWS);
   return (
     <Box title={t.topic.subscribers}>
       <List

@@ -21,7 +21,7 @@ export function TopicTree({ tenant, query }: TopicsTabProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const match = containing(query, 'match');
   const sort = query.get('sort') ?? 'messagesRate';
-  const list = useList<TopicTreeRow>('/topics', { tenant, prefix, match, sort }, AGAIN_MS);
+  const list = useList('topic-list', { tenant, prefix, match, sort }, AGAIN_MS);
   const highest = Math.max(0, ...(list.value?.items ?? []).map(({ messagesRate }) => messagesRate));
   const levelLink = (to: string): string => linkTo(['topics'], { ...Object.fromEntries(query), prefix: to });
   const isCut = list.value !== null && 'isCut' in list.value && list.value.isCut === true;

@@ -1,7 +1,6 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { TRACE_READ } from '../../../src/admin/questions/mqtt-traces.js';
-import { get, Problem, part } from '../../api/ask.js';
+import { ask, Problem } from '../../api/ask.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { Box, Page } from '../../parts/page.js';
@@ -24,7 +23,7 @@ export function TracePage({ rest }: PlaceProps): JSX.Element {
     let timer = 0;
     const read = async (): Promise<void> => {
       try {
-        const page = await get<typeof TRACE_READ>(`/mqtt/traces/${part(name)}`, { offset: offset.current }, stop.signal);
+        const page = await ask('mqtt-trace-read', { name, offset: offset.current }, stop.signal);
         const bytes = Uint8Array.from(atob(page.base64), (sign) => sign.charCodeAt(0));
         offset.current += bytes.length;
         setProblem(null);

@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 import type { TraceListRow } from '../../../src/admin/questions/mqtt-traces.js';
-import { change, part } from '../../api/ask.js';
+import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
@@ -17,16 +17,14 @@ const AGAIN_MS = 3000;
 
 /** Packets of one client, topic or address, written down for a while. */
 export function TracesPage(): JSX.Element {
-  const list = useList<TraceListRow>('/mqtt/traces', {}, AGAIN_MS);
+  const list = useList('mqtt-trace-list', {}, AGAIN_MS);
   const onStart = async (fields: FormData): Promise<string> => {
     const { text } = await startTrace(textOf(fields, 'name'), textOf(fields, 'kind'), textOf(fields, 'value'), ownTenant(), fields);
     list.again();
     return text;
   };
   const onEnd = async ({ name, isRunning }: TraceListRow): Promise<string> => {
-    const path = `/mqtt/traces/${part(name)}`;
-    const ended = isRunning ? change<{ readonly text: string }>('POST', `${path}/stop`) : change<{ readonly text: string }>('DELETE', path);
-    const { text } = await ended;
+    const { text } = await ask(isRunning ? 'mqtt-trace-stop' : 'mqtt-trace-delete', { name });
     list.again();
     return text;
   };
@@ -105,5 +103,5 @@ export function startTrace(
   limits: FormData,
 ): Promise<{ readonly text: string }> {
   const seconds = Number(textOf(limits, 'minutes')) * 60;
-  return change('POST', '/mqtt/traces', { name, kind, value, tenant, seconds, payloadBytesMax: Number(textOf(limits, 'payload')) });
+  return ask('mqtt-trace-start', { name, kind, value, tenant, seconds, payloadBytesMax: Number(textOf(limits, 'payload')) });
 }

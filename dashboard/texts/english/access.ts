@@ -3,8 +3,9 @@
 export const ACCESS = {
   users: {
     title: 'Users',
-    about: 'Accounts that MQTT and Kafka clients log in with.',
-    aboutOpen: 'Accounts that MQTT and Kafka clients log in with. There are no access rules yet, so every client may use every topic.',
+    about: 'Accounts that MQTT, Kafka, AMQP and RocketMQ clients log in with.',
+    aboutOpen:
+      'Accounts that MQTT, Kafka, AMQP and RocketMQ clients log in with. There are no access rules yet, so every client may use every topic.',
     none: 'No users yet',
     noneAbout: 'Once a tenant has a user, the broker checks the names and passwords of its clients.',
     prefix: 'Name starts with',
@@ -16,7 +17,9 @@ export const ACCESS = {
     passwordLogin: 'Password login',
     noPassword: 'No password',
     create: 'New user',
-    createAbout: 'Once a tenant has a user, its clients that send a user name must send a valid password. Only a hash of it is stored.',
+    createAbout:
+      'Once a tenant has a user, its clients that send a user name must send a valid password. Only a hash of it is stored. ' +
+      'RocketMQ clients need a secret key instead: create their users with robust-ctl user add --secret-key.',
     mayPublish: 'May publish to',
     maySubscribe: 'May subscribe to',
     filtersHint: 'Topic filters, separated by spaces. Each becomes an access rule.',
@@ -69,7 +72,7 @@ export const ACCESS = {
   },
   operators: {
     title: 'Operators',
-    about: 'People and programs that may use this dashboard and the HTTP API. Accounts of MQTT and Kafka clients are under Users.',
+    about: 'People and programs that may use this dashboard and the HTTP API. Accounts of messaging clients are under Users.',
     accounts: 'Accounts',
     none: 'No accounts yet',
     noneAbout: 'Until there is one, sign in with the access token or with a one-time link:',
