@@ -16,7 +16,7 @@ export const HTTP_TLS_SCHEMA = z.strictObject({
   ciphers,
   sni,
 });
-/** As that of a listener, without what is about certificates of clients. */
+/** The TLS settings of a listener, without those for client certificates. */
 export type HttpTlsSettings = Infer<typeof HTTP_TLS_SCHEMA>;
 
 export const HTTP_SCHEMA = z.strictObject({

@@ -157,4 +157,5 @@ export const SETTINGS_SCHEMA = z.strictObject({
   connectors: CONNECTORS_SCHEMA.prefault({}),
   alarms: ALARMS_SCHEMA,
 });
+/** After `parse.ts` has read them, `data_path` is absolute. */
 export type Settings = Infer<typeof SETTINGS_SCHEMA>;

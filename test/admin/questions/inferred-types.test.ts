@@ -7,9 +7,9 @@ import { TOPIC_LIST } from '../../../src/admin/questions/mqtt-topics.js';
 test('questions: a response keeps the fields of a newer server, but its type has only the declared ones', () => {
   const sent = { items: [{ tenant: 'default', topic: 'a', lastAtMs: 1, colour: 'red' }], next: null, silent: [], later: true };
   const page = TOPIC_LIST.answers.parse(sent);
-  assert.deepEqual(page, sent);
   // @ts-expect-error: The schema does not declare this field.
   assert.equal(page.items[0].colour, 'red');
+  assert.deepEqual(page, sent);
 });
 
 test('questions: the OpenAPI document describes the fields of a page and of its rows', () => {
