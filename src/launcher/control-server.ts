@@ -1,16 +1,15 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
+import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
 import { askControl } from './control-client.js';
 import {
   BACKUP_SILENCE_MS_MAX,
-  CONTROL_REQUEST,
   type ControlAnswer,
-  type ControlQuestion,
   type ControlRequest,
   controlPathOf,
   LineBuffer,
-  parseLine,
+  parseRequest,
   REQUEST_BYTES_MAX,
   type ReloadRequest,
 } from './control-wire.js';
@@ -27,7 +26,7 @@ export interface ControlVerbs {
   stop(): void;
   /** The bytes of a backup; undefined if this node cannot make one now. */
   backup?(): AsyncIterable<Uint8Array> | undefined;
-  ask(question: ControlQuestion): Promise<unknown>;
+  ask(question: NodeQuestion): Promise<unknown>;
 }
 
 /** The request must be there by then. */
@@ -80,22 +79,19 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
   socket.setEncoding('utf8');
   socket.setTimeout(REQUEST_MS_MAX, () => socket.destroy());
   socket.on('error', () => socket.destroy()); // The client went away.
-  socket.on('data', (chunk) => {
+  socket.on('data', async (chunk) => {
     try {
       const line = buffer.push(String(chunk));
       if (line === null) return;
       socket.removeAllListeners('data');
       socket.setTimeout(ANSWER_MS_MAX);
-      const request = parseLine(line, CONTROL_REQUEST);
+      const request = await parseRequest(line);
       if (request === null)
         throw new BrokerError('RMQ-1015', '(the request has an unexpected format)', {
           cure: 'Use the robust-ctl that has the same version as the server',
         });
       if (request.verb === 'backup') return streamBackup(socket, verbs.backup?.());
-      Promise.resolve(bodyOf(request, verbs)).then(
-        (body) => answer(socket, { ok: true, body: body ?? null }),
-        (error) => refuse(socket, error),
-      );
+      answer(socket, { ok: true, body: (await bodyOf(request, verbs)) ?? null });
     } catch (error) {
       refuse(socket, error);
     }

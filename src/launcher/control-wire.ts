@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
+import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import { BrokerError } from '../base/errors.js';
-import { STREAM_CHANGES_SCHEMA, STREAM_SCHEMA, type StreamChanges, type StreamSettings } from '../settings/journal-schema.js';
 
 /*
   The control channel: a socket in the data directory that only the owner of the directory may open. One request, one answer, each
@@ -19,10 +19,6 @@ export const REQUEST_BYTES_MAX = 1_048_576;
 export const ANSWER_BYTES_MAX: number = 384 * 2 ** 20;
 /** Each side gives a backup up after this time without progress. The largest object takes 17 minutes at the lowest speed limit. */
 export const BACKUP_SILENCE_MS_MAX: number = 20 * 60_000;
-/** Of one `stream-read`. */
-export const PLACES_MAX = 500;
-/** Of one `session-list`. */
-export const SESSIONS_MAX = 1000;
 
 /** The kernel's limit for the path of a socket, with its final zero. */
 const SOCKET_PATH_BYTES_MAX = 107;
@@ -31,7 +27,7 @@ export type ControlRequest =
   | { readonly verb: 'status' | 'arguments' | 'stop' }
   | { readonly verb: 'backup' }
   | ReloadRequest
-  | ControlQuestion;
+  | NodeQuestion;
 
 /** Settings beside those that the server was started with. */
 export interface OtherSettings {
@@ -47,79 +43,22 @@ export interface ReloadRequest {
   readonly other?: OtherSettings | undefined;
 }
 
-/** What the node is asked. */
-export type ControlQuestion =
-  /** Without a tenant, these are about the tenant `default`. A list with a tenant of null has all tenants. */
-  | { readonly verb: 'stream-list'; readonly tenant?: string | null | undefined }
-  | { readonly verb: 'stream-describe'; readonly name: string; readonly tenant?: string | undefined }
-  | { readonly verb: 'stream-create'; readonly stream: StreamSettings; readonly tenant?: string | undefined }
-  | { readonly verb: 'stream-change'; readonly name: string; readonly changes: StreamChanges; readonly tenant?: string | undefined }
-  | { readonly verb: 'stream-delete'; readonly name: string; readonly tenant?: string | undefined }
-  | {
-      readonly verb: 'stream-read';
-      readonly stream: number;
-      readonly from: readonly (readonly [partition: number, offset: number])[];
-      /** Only records with this key, and with this text in them. */
-      readonly key?: string | undefined;
-      readonly search?: string | undefined;
-    }
-  | { readonly verb: 'stream-seek'; readonly stream: number; readonly timestampMs: number }
-  | { readonly verb: 'session-list'; readonly after: string; readonly limit: number; readonly match: string }
-  | { readonly verb: 'session-show'; readonly clientId: string }
-  | { readonly verb: 'session-delete'; readonly clientId: string }
-  | { readonly verb: 'journal-status' }
-  /** One of admin/questions. Its form is checked where it is answered. */
-  | { readonly verb: 'ask'; readonly question: string; readonly ask: unknown }
-  | { readonly verb: 'cluster-status' | 'cluster-members' | 'cluster-health' }
-  | { readonly verb: 'cluster-begin-anew' }
-  | { readonly verb: 'cluster-join'; readonly address: string; readonly token: string; readonly discardsMessages?: boolean | undefined }
-  | { readonly verb: 'cluster-transfer'; readonly node: string }
-  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined }
-  | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
-
-const whole = z.int().min(0);
-const tenant = z.string().optional();
-
-export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
-  z.strictObject({
-    verb: z.enum([
-      'status',
-      'arguments',
-      'stop',
-      'backup',
-      'journal-status',
-      'cluster-status',
-      'cluster-members',
-      'cluster-health',
-      'cluster-begin-anew',
-    ]),
-  }),
+const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
+  z.strictObject({ verb: z.enum(['status', 'arguments', 'stop', 'backup']) }),
   z.strictObject({
     verb: z.enum(['reload', 'compare']),
     other: z.strictObject({ config: z.string().nullable(), set: z.array(z.string()) }).optional(),
   }),
-  z.strictObject({ verb: z.literal('stream-list'), tenant: tenant.nullable() }),
-  z.strictObject({ verb: z.enum(['stream-describe', 'stream-delete']), name: z.string(), tenant }),
-  z.strictObject({ verb: z.literal('stream-create'), stream: STREAM_SCHEMA, tenant }),
-  z.strictObject({ verb: z.literal('stream-change'), name: z.string(), changes: STREAM_CHANGES_SCHEMA, tenant }),
-  z.strictObject({
-    ...{ verb: z.literal('stream-read'), stream: whole, from: z.array(z.tuple([whole, whole])).max(PLACES_MAX) },
-    ...{ key: z.string().optional(), search: z.string().optional() },
-  }),
-  z.strictObject({ verb: z.literal('stream-seek'), stream: whole, timestampMs: z.number() }),
-  z.strictObject({ verb: z.literal('session-list'), after: z.string(), limit: whole.max(SESSIONS_MAX), match: z.string() }),
-  z.strictObject({ verb: z.enum(['session-show', 'session-delete']), clientId: z.string() }),
   z.strictObject({ verb: z.literal('ask'), question: z.string(), ask: z.unknown() }),
-  z.strictObject({ verb: z.literal('cluster-join'), address: z.string(), token: z.string(), discardsMessages: z.boolean().optional() }),
-  z.strictObject({ verb: z.literal('cluster-transfer'), node: z.string() }),
-  z.strictObject({
-    verb: z.literal('cluster-leave'),
-    node: z.string(),
-    discardsMessages: z.boolean().default(false),
-    cancels: z.boolean().optional(),
-  }),
-  z.strictObject({ verb: z.literal('cluster-unite'), node: z.string(), discardsMessages: z.boolean().default(false) }),
 ]);
+const ANY_REQUEST = z.looseObject({ verb: z.string() });
+
+/** The schemas of the other verbs are loaded at first use, to keep the start short. @returns null if the request is invalid. */
+export async function parseRequest(line: string): Promise<ControlRequest | null> {
+  const request = parseLine(line, ANY_REQUEST);
+  if (request === null) return null;
+  return CONTROL_REQUEST.safeParse(request).data ?? (await import('../admin/questions/socket-verbs.js')).parseVerb(request);
+}
 
 export const CONTROL_ANSWER: z.ZodType<ControlAnswer> = z.union([
   z.strictObject({ ok: z.literal(true), body: z.unknown() }),

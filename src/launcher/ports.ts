@@ -1,11 +1,11 @@
 import type { BackupProgress, BackupReport, BackupRestoreRequest, SaveRequest } from '../admin/backup-report.js';
+import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import type { RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import type { BrokerError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import type { SettingsThread } from '../settings/live-settings.js';
 import type { Settings } from '../settings/schema.js';
 import type { SettingOrigins } from '../settings/setting-rows.js';
-import type { ControlQuestion } from './control-wire.js';
 
 /*
   What the launcher sees of a started node. `runtime/main/node.ts` makes one; `main.ts` brings the two together.
@@ -45,7 +45,7 @@ export interface RunningNode {
   dashboardUrl(): string;
   connections(): number;
   /** Plain data; see control-wire.ts. Rejects with BrokerError. */
-  query(question: ControlQuestion): Promise<object>;
+  query(question: NodeQuestion): Promise<object>;
   /** The bytes of a backup. A node that has only the role meta cannot make one. */
   backup?(): AsyncIterable<Uint8Array>;
   /**

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { needOf } from '../../src/admin/http/roles.js';
+import { z } from 'zod';
+import type { AnyQuestion } from '../../src/admin/questions/question.js';
+import { secret, withoutSecrets } from '../../src/admin/questions/secret-fields.js';
+import { SOCKET_VERBS } from '../../src/admin/questions/socket-verbs.js';
 import { fieldsOf } from '../../src/launcher/ctl/question-fields.js';
-import { changedBy } from '../../src/runtime/audit/audited-changes.js';
 import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { auditedRequest } from '../../src/runtime/operators/requests.js';
+import { NOT_SHOWN } from '../../src/telemetry/audit/not-shown.js';
 
 /** The released operations by role, tenant scope and auditing. The fields that the audit log masks are in parentheses. */
 const RELEASED = {
@@ -65,14 +69,72 @@ function rowsOf(table: Readonly<Record<string, string>>): string[] {
   return Object.entries(table).flatMap(([rights, names]) => (names.match(/\S+/g) ?? []).map((name) => `${name} ${rights}`));
 }
 
+function maskedFields(question: AnyQuestion): string[] {
+  const shown = withoutSecrets(question.asks, Object.fromEntries(fieldsOf(question).map(({ name }) => [name, 'x'])));
+  return Object.entries(shown).flatMap(([name, value]) => (value === 'x' ? [] : [name]));
+}
+
+function rowOf(question: AnyQuestion): string {
+  const { name, role, tenantScope, isAudited } = question;
+  const masked = isAudited ? maskedFields(question) : [];
+  return `${name}${masked.length > 0 ? `(${masked})` : ''} ${role} ${tenantScope}${isAudited ? ' audited' : ''}`;
+}
+
 test('operations: the released ones keep their role, tenant scope, auditing and masked fields', () => {
-  const rows = QUESTIONS.map((question) => {
-    const fields = fieldsOf(question).map(({ name }) => name);
-    const { role, tenant } = needOf(question, fields.includes('tenant'));
-    const change = changedBy({ verb: 'ask', question: question.name, ask: Object.fromEntries(fields.map((name) => [name, 'x'])) });
-    const masked = fields.filter((name) => change !== null && Reflect.get(change, 'ask')[name] !== 'x');
-    return `${question.name}${masked.length > 0 ? `(${masked})` : ''} ${role} ${tenant}${change === null ? '' : ' audited'}`;
+  const rows = new Map(QUESTIONS.map((question) => [question.name, rowOf(question)]));
+  assert.equal(rows.size, QUESTIONS.length, 'two operations have the same name');
+  for (const row of rowsOf(RELEASED)) assert.equal(rows.get(row.split(/[ (]/)[0]), row);
+  assert.deepEqual(SOCKET_VERBS.map(rowOf).sort(), rowsOf(RELEASED_VERBS).sort());
+});
+
+test('operations: the declarations of each one agree with its route and fields', () => {
+  for (const question of QUESTIONS) {
+    const { name, http, tenantScope, isAudited } = question;
+    const fields = fieldsOf(question).map((field) => field.name);
+    if (tenantScope === 'own') assert.ok(fields.includes('tenant'), `${name} needs a field "tenant" for the scope "own"`);
+    if (http?.method === 'PUT' || http?.method === 'DELETE') assert.ok(isAudited, `${name} changes something, and must be audited`);
+    for (const field of fields.filter((it) => isAudited && /^(password|passwordHash|token|payload)$/.test(it)))
+      assert.ok(maskedFields(question).includes(field), `wrap the field "${field}" of ${name} in secret()`);
+  }
+});
+
+test('operations: the registry, which HTTP and gRPC serve, has no verb of the control socket', () => {
+  const shared = SOCKET_VERBS.map(({ name }) => name).filter((name) => QUESTIONS.some((question) => question.name === name));
+  assert.deepEqual(shared, ['stream-list', 'stream-create', 'stream-change', 'stream-delete', 'cluster-leave'], 'these are namesakes');
+  for (const verb of SOCKET_VERBS) assert.ok(!QUESTIONS.includes(verb), verb.name);
+});
+
+test('secret fields: a mark counts inside other schemas, and does not spread to fields that share the schema', () => {
+  const text = z.string();
+  const schema = z.object({
+    plain: text,
+    refined: secret(text).max(9).describe('A key'),
+    wrapped: secret(text).nullable().default(null),
+    nested: z.array(z.object({ key: secret(text) })),
   });
-  assert.deepEqual(rows.sort(), rowsOf(RELEASED).sort());
-  for (const row of rowsOf(RELEASED_VERBS)) assert.equal(changedBy({ verb: row.split(/[ (]/)[0] }) !== null, row.endsWith('audited'), row);
+  assert.deepEqual(withoutSecrets(schema.transform(String), { plain: 'a', refined: 'b', wrapped: 'c', nested: [{ key: 'd' }] }), {
+    plain: 'a',
+    refined: NOT_SHOWN,
+    wrapped: NOT_SHOWN,
+    nested: NOT_SHOWN,
+  });
+});
+
+test('secret fields: a misspelt field or operation shows no value, and a connector shows its server and option names', async () => {
+  const shown = async (question: string, ask: unknown): Promise<unknown> => (await auditedRequest({ verb: 'ask', question, ask }))?.ask;
+  assert.deepEqual(await shown('mqtt-user-put', { name: 'ann', pasword: 'S', valueOf: 'S' }), {
+    name: 'ann',
+    pasword: NOT_SHOWN,
+    valueOf: NOT_SHOWN,
+  });
+  assert.deepEqual(await shown('mqtt-usr-put', { password: 'S' }), { password: NOT_SHOWN });
+  assert.deepEqual(await shown('mqtt-user-put', 'S'), {});
+  assert.deepEqual(
+    await shown('sink-create', { url: 'postgresql://ann:S@db:5432/x', options: { table: 'S', 'key: S': '' }, secrets: 'S' }),
+    {
+      url: 'postgresql://db:5432',
+      options: ['table', NOT_SHOWN],
+      secrets: NOT_SHOWN,
+    },
+  );
 });

@@ -5,10 +5,11 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
 import { BrokerError } from '../../src/base/errors.js';
 import { askControl, RemoteError } from '../../src/launcher/control-client.js';
 import { openControlServer } from '../../src/launcher/control-server.js';
-import { type ControlQuestion, controlPathOf } from '../../src/launcher/control-wire.js';
+import { controlPathOf } from '../../src/launcher/control-wire.js';
 import { receiveBackup } from '../../src/launcher/ctl/receive-backup.js';
 import { eventually } from '../resilience/deadline.js';
 
@@ -22,7 +23,7 @@ const verbs = {
     throw new BrokerError('RMQ-1002', '(x)', { cure: 'Correct x' });
   },
   stop: () => {},
-  ask: (question: ControlQuestion) => Promise.resolve({ asked: question }),
+  ask: (question: NodeQuestion) => Promise.resolve({ asked: question }),
 };
 
 test('control: an answer of several packets arrives whole, and only the owner may open the socket', async () => {
@@ -46,7 +47,7 @@ test('control: an error of the server arrives as its line', async () => {
 test('control: a question carries its arguments, checked, and its answer may take its time', async () => {
   const server = await openControlServer(directory, {
     ...verbs,
-    ask: async (question: ControlQuestion) => {
+    ask: async (question: NodeQuestion) => {
       await new Promise((resolve) => setImmediate(resolve));
       if (question.verb === 'session-show') throw new BrokerError('RMQ-1023', `(session "${question.clientId}")`);
       return { asked: question, long: 'x'.repeat(3 * 2 ** 20) };

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Membership } from '../../src/admin/questions/socket-responses.js';
 import { BrokerError } from '../../src/base/errors.js';
-import type { ClusterHealth, Membership } from '../../src/launcher/ctl/cluster-health.js';
+import type { ClusterHealth } from '../../src/launcher/ctl/cluster-health.js';
 import { follow, joinProgress, leaveProgress } from '../../src/launcher/ctl/cluster-progress.js';
 import { problemsOf } from '../../src/launcher/ctl/cluster-status.js';
 import type { RunCall } from '../../src/launcher/ctl/verb.js';

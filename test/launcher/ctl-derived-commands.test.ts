@@ -6,6 +6,8 @@ import { EXIT } from '../../src/launcher/command-line.js';
 import { isCtlLine, parseCtlLine } from '../../src/launcher/ctl/command-line.js';
 import { runWithStub, type StubRun } from './stub-node.js';
 
+const RIGHTS = { role: 'admin', tenantScope: 'none', isAudited: true } as const;
+
 /* Questions that exist only here: robust-ctl knows nothing about them but their definitions. */
 const QUESTIONS: readonly AnyQuestion[] = [
   {
@@ -18,6 +20,7 @@ const QUESTIONS: readonly AnyQuestion[] = [
     }),
     answers: pageOf(z.looseObject({ name: z.string() })),
     http: { method: 'GET', path: '/widgets' },
+    ...RIGHTS,
   },
   {
     name: 'widget-put',
@@ -32,6 +35,7 @@ const QUESTIONS: readonly AnyQuestion[] = [
     }),
     answers: DONE,
     http: { method: 'PUT', path: '/widgets/{widgetId}' },
+    ...RIGHTS,
   },
   {
     name: 'stream-widget-delete',
@@ -39,6 +43,7 @@ const QUESTIONS: readonly AnyQuestion[] = [
     asks: z.strictObject({ name: z.string() }),
     answers: DONE,
     http: { method: 'DELETE', path: '/streams/{name}/widget' },
+    ...RIGHTS,
   },
 ];
 

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
 import { type ControlServer, openControlServer } from '../../src/launcher/control-server.js';
-import type { ControlQuestion } from '../../src/launcher/control-wire.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { type Hole, holeText, jsonLine, readSpans, type StreamRecord, textLine } from '../../src/launcher/ctl/records.js';
 
@@ -20,8 +20,8 @@ function record(offset: number): Record<string, unknown> {
 /** A node whose streams have offsets 0 to 9 in each partition, and that gives three records of a partition at a time. */
 async function serve(
   bend: (page: Record<string, unknown>) => Record<string, unknown> = (page) => page,
-): Promise<{ server: ControlServer; asked: ControlQuestion[] }> {
-  const asked: ControlQuestion[] = [];
+): Promise<{ server: ControlServer; asked: NodeQuestion[] }> {
+  const asked: NodeQuestion[] = [];
   const server = await openControlServer(directory, {
     status: () => 0,
     arguments: () => 0,

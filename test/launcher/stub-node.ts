@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { ControlQuestion } from '../../src/launcher/control-wire.js';
+import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
 import type { CtlLine } from '../../src/launcher/ctl/command-line.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { saveBackup } from '../../src/runtime/backup/save-backup.js';
@@ -11,15 +11,15 @@ export interface StubRun {
   readonly out: string;
   readonly err: string;
   /** The requests, as they would cross the control socket. */
-  readonly asked: readonly ControlQuestion[];
+  readonly asked: readonly NodeQuestion[];
 }
 
 /** Runs a command without a broker. @param respond returns the response to a request, or undefined to stop the command there. */
-export async function runWithStub({ run, form }: CtlLine, respond: (request: ControlQuestion) => unknown): Promise<StubRun> {
-  const asked: ControlQuestion[] = [];
+export async function runWithStub({ run, form }: CtlLine, respond: (request: NodeQuestion) => unknown): Promise<StubRun> {
+  const asked: NodeQuestion[] = [];
   const stop = new Error('no response');
   class StubNode extends NodeClient {
-    override async ask<T>(request: ControlQuestion, schema: z.ZodType<T>): Promise<T> {
+    override async ask<T>(request: NodeQuestion, schema: z.ZodType<T>): Promise<T> {
       asked.push(JSON.parse(JSON.stringify(request)));
       const response = respond(request);
       if (response === undefined) throw stop;

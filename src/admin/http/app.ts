@@ -5,6 +5,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { EXPOSITION_TYPE } from '../../telemetry/metrics/exposition.js';
 import type { AdminAccess } from '../ports.js';
+import type { Need } from '../questions/question.js';
 import type { AccessToken } from './access-token.js';
 import { type Caller, Callers, isLoopback } from './callers.js';
 import { addDashboard } from './dashboard-files.js';
@@ -17,7 +18,7 @@ import { PROBLEM_TYPE, problem, problemOf } from './problem.js';
 import { askOf, routesOf } from './question-routes.js';
 import { addRegistry } from './registry-routes.js';
 import { PARAMETER_LENGTH_MAX } from './request-limits.js';
-import { ADMIN_OF_ALL, askOfCaller, checkNeed, type Need, needOf } from './roles.js';
+import { ADMIN_OF_ALL, askOfCaller, checkNeed } from './roles.js';
 import { isSameOrigin } from './same-origin.js';
 import { addSessionRoutes } from './session-routes.js';
 import type { Sessions } from './sessions.js';
@@ -50,9 +51,9 @@ declare module 'fastify' {
 }
 
 const TO_ANYBODY = { config: { isOpenTo: () => true } };
-const TO_VIEWERS: Need = { role: 'viewer', tenant: 'any' };
+const TO_VIEWERS: Need = { role: 'viewer', tenantScope: 'any' };
 /** Metrics name the consumer groups and topics of every tenant. */
-const TO_SCRAPERS: Need = { role: 'viewer', tenant: 'none' };
+const TO_SCRAPERS: Need = { role: 'viewer', tenantScope: 'none' };
 
 /** Largest body: a message with its payload as base64. */
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
@@ -148,16 +149,15 @@ export async function openAdminApp({
   const routes = routesOf(await access.questions());
   for (const route of routes) {
     const { url, http, question } = route;
-    const needs = needOf(question, 'tenant' in route.fields);
     app.route<{ Params: Record<string, string>; Querystring: Record<string, unknown> }>({
       method: http.method,
       url,
-      config: { needs },
+      config: { needs: question },
       handler: async ({ params, query, body, raw, ip, caller: before }) => {
         const caller = before === null ? null : callers.stillOf(raw, ip, before); // A body may come long after its headers.
         if (caller === null) throw notAuthenticated();
-        checkNeed(needs, caller);
-        return await access.ask(question.name, askOfCaller(question.name, askOf(route, params, query, body), needs, caller), caller.by);
+        checkNeed(question, caller);
+        return await access.ask(question.name, askOfCaller(question, askOf(route, params, query, body), caller), caller.by);
       },
     });
   }

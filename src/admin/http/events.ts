@@ -4,11 +4,12 @@ import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { Listening, NodeEvents } from '../ports.js';
 import { AFTER_LENGTH_MAX, EVENTS_READ, type EventsAsk, type NodeEvent } from '../questions/events.js';
+import type { Need } from '../questions/question.js';
 import type { Caller, Callers } from './callers.js';
 import { refusalOfStream } from './event-shares.js';
 import { EventStream } from './event-stream.js';
 import { API_PREFIX } from './question-routes.js';
-import { askOfCaller, type Need } from './roles.js';
+import { askOfCaller } from './roles.js';
 
 /* `GET /api/v1/events`: what happens on the node, as long as somebody listens. */
 
@@ -19,7 +20,7 @@ const HEADERS = {
   'x-accel-buffering': 'no', // nginx would keep events until it has some kilobytes.
 };
 
-const NEEDS: Need = { role: 'viewer', tenant: 'own' };
+const NEEDS: Need = { role: 'viewer', tenantScope: 'own' };
 
 /** Who may see what. The numbers of the node tell nothing of a single tenant. */
 export function maySee({ tenant }: Caller, event: NodeEvent): boolean {
@@ -102,7 +103,7 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
 function askOf({ headers, query }: FastifyRequest, caller: Caller): EventsAsk {
   const last = headers['last-event-id']; // Browsers say it when they connect again.
   const after = typeof last === 'string' ? { after: last.slice(0, AFTER_LENGTH_MAX) } : {};
-  const asked = EVENTS_READ.asks.safeParse({ ...askOfCaller('events', query as object, NEEDS, caller), ...after });
+  const asked = EVENTS_READ.asks.safeParse({ ...askOfCaller(EVENTS_READ, query as object, caller), ...after });
   if (asked.success) return asked.data;
   throw new BrokerError('RMQ-1036', `(${asked.error.issues.map(({ path, message }) => `${path.join('.')}: ${message}`).join('; ')})`);
 }

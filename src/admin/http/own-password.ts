@@ -36,7 +36,7 @@ export function addOwnPassword(app: FastifyInstance, { access, callers, sessions
     }
   };
 
-  app.put(`${API_PREFIX}/session/password`, { config: { needs: { role: 'viewer', tenant: 'any' } } }, async (request) => {
+  app.put(`${API_PREFIX}/session/password`, { config: { needs: { role: 'viewer', tenantScope: 'any' } } }, async (request) => {
     const { caller } = request;
     if (caller?.session?.by !== 'operator')
       throw new BrokerError('RMQ-1040', '(only an operator who signed in with a password can change it)');

@@ -82,7 +82,7 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
     return shown(caller);
   });
 
-  app.delete(url, { config: { needs: { role: 'viewer', tenant: 'any' } } }, async (request, reply) => {
+  app.delete(url, { config: { needs: { role: 'viewer', tenantScope: 'any' } } }, async (request, reply) => {
     const session = request.caller?.session ?? null;
     if (session !== null) sessions.end(session);
     reply.header('set-cookie', settingOf(callers.cookieOf(request.raw), '', 0));

@@ -25,5 +25,8 @@ export const ALARM_LIST = defineQuestion({
   }),
   answers: pageOf(alarmRow),
   http: { method: 'GET', path: '/alarms' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type AlarmListAsk = AskOf<typeof ALARM_LIST>;

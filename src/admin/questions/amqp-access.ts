@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { NAME_PATTERN_LENGTH_MAX } from '../../base/name-pattern.js';
 import type { Defaulted, Infer, InferFields } from '../../settings/infer.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf } from './question.js';
+import { secret } from './secret-fields.js';
 
 /*
   Vhosts, tags, permissions and limits as RabbitMQ has them. They reach across tenants, so no request has a field `tenant`, and an operator
@@ -64,6 +65,9 @@ export const VHOST_LIST = defineQuestion({
   asks: z.strictObject({ ...pageAsk, name: onlyVhost }),
   answers: pageOf(vhostRow),
   http: { method: 'GET', path: '/amqp/vhosts' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const VHOST_PUT = defineQuestion({
@@ -79,6 +83,9 @@ export const VHOST_PUT = defineQuestion({
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/vhosts/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type VhostPutAsk = AskOf<typeof VHOST_PUT>;
 
@@ -88,6 +95,9 @@ export const VHOST_DELETE = defineQuestion({
   asks: z.strictObject({ name: vhost }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/vhosts/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type NamedAsk = AskOf<typeof VHOST_DELETE>;
 
@@ -97,6 +107,9 @@ export const AMQP_USER_LIST = defineQuestion({
   asks: z.strictObject({ ...pageAsk, name: onlyUser }),
   answers: pageOf(openObject(userFields)),
   http: { method: 'GET', path: '/amqp/users' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 /** Its name does not end in `list`, so it needs the role admin. */
@@ -106,6 +119,9 @@ export const AMQP_USER_HASHES = defineQuestion({
   asks: z.strictObject({ ...pageAsk, name: onlyUser }),
   answers: pageOf(openObject({ ...userFields, passwordHash: text })),
   http: { method: 'GET', path: '/amqp/password-hashes' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const AMQP_USER_PUT = defineQuestion({
@@ -113,8 +129,10 @@ export const AMQP_USER_PUT = defineQuestion({
   summary: 'Creates or changes a user; a new one may use no vhost until it gets a permission',
   asks: z.strictObject({
     name: user,
-    password: z.string().max(4096).nullable().default(null).describe('Empty: password login is disabled; null: unchanged'),
-    passwordHash: z.string().max(1024).nullable().default(null).describe('Instead of password: a hash such as $rabbitmq-sha256$<base64>'),
+    password: secret(z.string().max(4096).nullable().default(null).describe('Empty: password login is disabled; null: unchanged')),
+    passwordHash: secret(
+      z.string().max(1024).nullable().default(null).describe('Instead of password: a hash such as $rabbitmq-sha256$<base64>'),
+    ),
     tags: tags('Tags such as administrator, monitoring, policymaker, management and impersonator'),
     connectionsMax: limit('AMQP connections on each node'),
     channelsMax: limit('Channels and sessions on each node'),
@@ -122,6 +140,9 @@ export const AMQP_USER_PUT = defineQuestion({
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/users/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type AmqpUserPutAsk = AskOf<typeof AMQP_USER_PUT>;
 
@@ -131,6 +152,9 @@ export const AMQP_USER_DELETE = defineQuestion({
   asks: z.strictObject({ name: user }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/users/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 const permissionRow = openObject({
@@ -149,6 +173,9 @@ export const PERMISSION_LIST = defineQuestion({
   asks: z.strictObject({ ...pageAsk, vhost: onlyVhost, user: onlyUser }),
   answers: pageOf(permissionRow),
   http: { method: 'GET', path: '/amqp/permissions' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const PERMISSION_PUT = defineQuestion({
@@ -163,6 +190,9 @@ export const PERMISSION_PUT = defineQuestion({
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/permissions/{vhost}/{user}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type Patterns = Omit<AskOf<typeof PERMISSION_PUT>, 'vhost' | 'user'>;
 
@@ -172,6 +202,9 @@ export const PERMISSION_DELETE = defineQuestion({
   asks: z.strictObject({ vhost, user }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/permissions/{vhost}/{user}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type UserInVhost = AskOf<typeof PERMISSION_DELETE>;
 
@@ -184,6 +217,9 @@ export const TOPIC_PERMISSION_LIST = defineQuestion({
   asks: z.strictObject({ ...pageAsk, vhost: onlyVhost, user: onlyUser }),
   answers: pageOf(topicPermissionRow),
   http: { method: 'GET', path: '/amqp/topic-permissions' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const TOPIC_PERMISSION_PUT = defineQuestion({
@@ -198,6 +234,9 @@ export const TOPIC_PERMISSION_PUT = defineQuestion({
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/topic-permissions/{vhost}/{user}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 export const TOPIC_PERMISSION_DELETE = defineQuestion({
@@ -206,4 +245,7 @@ export const TOPIC_PERMISSION_DELETE = defineQuestion({
   asks: z.strictObject({ vhost, user, exchange: z.string().max(255).nullable().default(null).describe('Only this exchange') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/topic-permissions/{vhost}/{user}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });

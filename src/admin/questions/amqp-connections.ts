@@ -46,6 +46,9 @@ export const AMQP_CONNECTION_LIST = defineQuestion({
     }),
   ),
   http: { method: 'GET', path: '/amqp/connections' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_CONNECTION_CLOSE = defineQuestion({
@@ -56,6 +59,9 @@ export const AMQP_CONNECTION_CLOSE = defineQuestion({
     .refine(({ connection, clientId, username }) => connection + clientId + username !== '', 'name a connection, a client or a user'),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/connections' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_CHANNEL_LIST = defineQuestion({
@@ -77,6 +83,9 @@ export const AMQP_CHANNEL_LIST = defineQuestion({
     }),
   ),
   http: { method: 'GET', path: '/amqp/channels' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_CONSUMER_LIST = defineQuestion({
@@ -102,6 +111,9 @@ export const AMQP_CONSUMER_LIST = defineQuestion({
     }),
   ),
   http: { method: 'GET', path: '/amqp/consumers' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_USAGE_LIST = defineQuestion({
@@ -110,4 +122,7 @@ export const AMQP_USAGE_LIST = defineQuestion({
   asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk }),
   answers: pageOf(openObject({ ...inVhostFields, connections: z.number(), channels: z.number(), consumers: z.number() })),
   http: { method: 'GET', path: '/amqp/usage' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });

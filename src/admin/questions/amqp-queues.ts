@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { QueueRow, TakenMessage } from '../../protocols/amqp/operator/ports.js';
 import { DECLARED, flagAsk, inVhostFields, matchAsk, NAME_LENGTH_MAX, nameAsk, TABLE, tableAsk, userAsk, vhostAsk } from './amqp-fields.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* AMQP queues, and the messages in them. */
 
@@ -42,6 +43,9 @@ export const AMQP_QUEUE_LIST = defineQuestion({
   }),
   answers: pageOf(queueRow),
   http: { method: 'GET', path: '/amqp/queues' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type QueueListAsk = AskOf<typeof AMQP_QUEUE_LIST>;
 
@@ -51,6 +55,9 @@ export const AMQP_QUEUE_SHOW = defineQuestion({
   asks: z.strictObject(queueAsk),
   answers: queueRow,
   http: { method: 'GET', path: '/amqp/queues/{name}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_QUEUE_DECLARE = defineQuestion({
@@ -65,6 +72,9 @@ export const AMQP_QUEUE_DECLARE = defineQuestion({
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/queues/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_QUEUE_DELETE = defineQuestion({
@@ -78,6 +88,9 @@ export const AMQP_QUEUE_DELETE = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/queues/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_QUEUE_PURGE = defineQuestion({
@@ -86,6 +99,9 @@ export const AMQP_QUEUE_PURGE = defineQuestion({
   asks: z.strictObject({ ...queueAsk, user: userAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/queues/{name}/messages' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 const BASE64 = /^[A-Za-z0-9+/\s]*={0,2}$/;
@@ -98,9 +114,9 @@ export const AMQP_PUBLISH = defineQuestion({
       tenant: vhostAsk,
       exchange: z.string().max(NAME_LENGTH_MAX).default('').describe('Exchange; the default one routes by queue name'),
       routingKey: z.string().max(NAME_LENGTH_MAX).describe('Routing key'),
-      payload: z.string().describe('Body of the message'),
+      payload: secret(z.string().describe('Body of the message')),
       encoding: z.enum(['text', 'base64']).default('text').describe('How the payload is written'),
-      properties: tableAsk('Properties such as content_type, priority and headers'),
+      properties: secret(tableAsk('Properties such as content_type, priority and headers')),
       user: userAsk,
     })
     .refine(({ encoding, payload }) => encoding === 'text' || BASE64.test(payload.trimEnd()), {
@@ -109,6 +125,9 @@ export const AMQP_PUBLISH = defineQuestion({
     }),
   answers: openObject({ text: z.string(), isRouted: z.boolean() }),
   http: { method: 'POST', path: '/amqp/publish' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_TAKE = defineQuestion({
@@ -140,4 +159,7 @@ export const AMQP_TAKE = defineQuestion({
     ),
   }),
   http: { method: 'POST', path: '/amqp/queues/{name}/take' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -28,6 +28,9 @@ export const AMQP_EXCHANGE_LIST = defineQuestion({
   asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk, match: matchAsk }),
   answers: pageOf(exchangeRow),
   http: { method: 'GET', path: '/amqp/exchanges' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_EXCHANGE_SHOW = defineQuestion({
@@ -36,6 +39,9 @@ export const AMQP_EXCHANGE_SHOW = defineQuestion({
   asks: z.strictObject(exchangeAsk),
   answers: exchangeRow,
   http: { method: 'GET', path: '/amqp/exchanges/{name}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_EXCHANGE_DECLARE = defineQuestion({
@@ -52,6 +58,9 @@ export const AMQP_EXCHANGE_DECLARE = defineQuestion({
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/exchanges/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_EXCHANGE_DELETE = defineQuestion({
@@ -60,6 +69,9 @@ export const AMQP_EXCHANGE_DELETE = defineQuestion({
   asks: z.strictObject({ ...exchangeAsk, ifUnused: flagAsk('Refuse if there are bindings from the exchange'), user: userAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/exchanges/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 const kind = z.enum(['queue', 'exchange']);
@@ -96,6 +108,9 @@ export const AMQP_BINDING_LIST = defineQuestion({
     }),
   ),
   http: { method: 'GET', path: '/amqp/bindings' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_BINDING_ADD = defineQuestion({
@@ -104,6 +119,9 @@ export const AMQP_BINDING_ADD = defineQuestion({
   asks: z.strictObject(bindingAsk),
   answers: openObject({ text: z.string(), propertiesKey: z.string() }),
   http: { method: 'POST', path: '/amqp/bindings' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_BINDING_REMOVE = defineQuestion({
@@ -115,6 +133,9 @@ export const AMQP_BINDING_REMOVE = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/bindings' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_ROUTE_EXPLAIN = defineQuestion({
@@ -132,6 +153,9 @@ export const AMQP_ROUTE_EXPLAIN = defineQuestion({
     sentences: z.array(z.string()),
   }),
   http: { method: 'GET', path: '/amqp/explain' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const APPLY_TO = z.enum(['all', 'exchanges', 'queues', 'classic_queues', 'quorum_queues', 'streams']);
@@ -157,6 +181,9 @@ export const AMQP_POLICY_LIST = defineQuestion({
     }),
   ),
   http: { method: 'GET', path: '/amqp/policies' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const AMQP_POLICY_PUT = defineQuestion({
@@ -171,6 +198,9 @@ export const AMQP_POLICY_PUT = defineQuestion({
   }),
   answers: DECLARED,
   http: { method: 'PUT', path: '/amqp/policies/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const AMQP_POLICY_DELETE = defineQuestion({
@@ -179,4 +209,7 @@ export const AMQP_POLICY_DELETE = defineQuestion({
   asks: z.strictObject(policyAsk),
   answers: DONE,
   http: { method: 'DELETE', path: '/amqp/policies/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });

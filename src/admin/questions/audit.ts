@@ -36,6 +36,9 @@ export const AUDIT_LIST = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/audit' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type AuditListAsk = AskOf<typeof AUDIT_LIST>;
 export type AuditPage = AnswerOf<typeof AUDIT_LIST>;

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, pageAsk, pageOf, tenantAsk } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* Authentication sources: users of the broker, files, databases, directories and programs that say who a client is. */
 
@@ -27,6 +28,9 @@ export const AUTH_SOURCE_LIST = defineQuestion({
   asks: z.strictObject(pageAsk),
   answers: pageOf(authSourceRow),
   http: { method: 'GET', path: '/auth/sources' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const AUTH_SOURCE_TEST = defineQuestion({
@@ -37,7 +41,7 @@ export const AUTH_SOURCE_TEST = defineQuestion({
     user: z.string().min(1).max(65_535).describe('User name'),
     tenant: tenantAsk,
     clientId: z.string().max(65_535).default('').describe('Client identifier, for sources that use it'),
-    password: z.string().max(65_535).nullable().default(null).describe('Password to verify; optional'),
+    password: secret(z.string().max(65_535).nullable().default(null).describe('Password to verify; optional')),
   }),
   answers: openObject({
     outcome: z
@@ -52,6 +56,9 @@ export const AUTH_SOURCE_TEST = defineQuestion({
     rules: z.int().nullable().describe('Number of access rules that come with the user; null if the source provides no rights'),
   }),
   http: { method: 'POST', path: '/auth/sources/{name}/test' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type AuthSourceTestAsk = AskOf<typeof AUTH_SOURCE_TEST>;
 export type AuthSourceAnswer = AnswerOf<typeof AUTH_SOURCE_TEST>;

@@ -28,4 +28,7 @@ export const BRIDGE_LIST = defineQuestion({
   asks: z.strictObject(pageAsk),
   answers: pageOf(bridgeRow),
   http: { method: 'GET', path: '/bridges' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });

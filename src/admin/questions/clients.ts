@@ -68,6 +68,9 @@ export const CLIENTS = defineQuestion({
   }),
   answers: countedPageOf(CLIENT),
   http: { method: 'GET', path: '/clients' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type ClientsAsk = AskOf<typeof CLIENTS>;
 
@@ -154,6 +157,9 @@ export const CLIENT_DETAILS = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/clients/{clientId}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type ClientDetails = AnswerOf<typeof CLIENT_DETAILS>;
 
@@ -168,5 +174,8 @@ export const DISCONNECT = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/clients/{clientId}' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type DisconnectAsk = AskOf<typeof DISCONNECT>;

@@ -54,5 +54,8 @@ export const CLUSTER_LANES = defineQuestion({
     lanes: z.array(lane),
   }),
   http: { method: 'GET', path: '/cluster/lanes' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type ClusterLanes = AnswerOf<typeof CLUSTER_LANES>;

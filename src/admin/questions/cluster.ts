@@ -44,6 +44,9 @@ export const CLUSTER_SHOW = defineQuestion({
   asks: z.strictObject({}),
   answers: openObject({ ...status, members }),
   http: { method: 'GET', path: '/cluster' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type ClusterPage = AnswerOf<typeof CLUSTER_SHOW>;
 
@@ -53,4 +56,7 @@ export const CLUSTER_LEAVE = defineQuestion({
   asks: z.strictObject({ node: z.string().min(1).max(255).describe('Id or name of the node') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/cluster/members/{node}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });

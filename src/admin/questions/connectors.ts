@@ -1,7 +1,9 @@
 import { z } from 'zod';
+import { shownPartOfUrl } from '../../base/connector-url.js';
 import type { ConnectorKind } from '../../connectors/control/ports.js';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
 import type { Infer } from '../../settings/infer.js';
+import { NOT_SHOWN } from '../../telemetry/audit/not-shown.js';
 import {
   CONFINED_ASK,
   CONNECTOR_DETAILS,
@@ -14,20 +16,27 @@ import {
   TYPE_ROW,
 } from './connector-forms.js';
 import { type AskOf, DONE, defineQuestion, type HttpPlace, pageAsk, pageOf } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* Sinks and sources have the same questions. */
 
 const text = (max: number, meaning: string) => z.string().max(max).optional().describe(meaning);
 const table = (meaning: string) => z.record(z.string(), z.string().max(65_536).nullable()).optional().describe(meaning);
 
+/** The audit log shows which options were given. An odd name is hidden, because it may be a mistyped pair of name and value. */
+function namesInTable(value: unknown): string[] | null {
+  if (typeof value !== 'object' || value === null) return null;
+  return Object.keys(value).map((name) => (/^[\w.-]+$/.test(name) ? name : NOT_SHOWN));
+}
+
 const TARGET = {
   ...NAME_ASK,
   name: CONNECTOR_NAME.describe('Name'),
   isConfined: CONFINED_ASK,
-  url: text(8192, 'URL of the other system; a password in it is stored as a secret'),
+  url: secret(text(8192, 'URL of the other system; a password in it is stored as a secret'), shownPartOfUrl),
   isUrlSecret: z.boolean().optional().describe('Store the whole URL as a secret; by default that is done if it seems to contain a token'),
-  options: table('Options of the type; null removes one'),
-  secrets: table('Names of secrets, by what they stand for: password, url or a secret option; null removes one'),
+  options: secret(table('Options of the type; null removes one'), namesInTable),
+  secrets: secret(table('Names of secrets, by what they stand for: password, url or a secret option; null removes one'), namesInTable),
 };
 const INPUT = {
   filters: z.array(z.string().min(1).max(4096)).max(100).optional().describe('Topic filters of the messages to write'),
@@ -39,7 +48,8 @@ const INPUT = {
 const from = text(64, 'Where to begin: now, earliest, an age such as 7d, or a date and time');
 const shouldTest = z.boolean().default(true).describe('Test the connection first, and change nothing if that fails');
 const isPaused = z.boolean().optional().describe('Create it paused');
-const withDeadLetters = z.boolean().optional().describe('Delete it even if dead letters wait; they are lost');
+// This is no secret, but the released audit entries hide it.
+const withDeadLetters = secret(z.boolean().optional().describe('Delete it even if dead letters wait; they are lost'));
 const NAMED = z.strictObject(NAME_ASK);
 const DEAD_LETTERS = z.strictObject({
   ...NAME_ASK,
@@ -62,11 +72,17 @@ function questionsOf<Kind extends ConnectorKind>(kind: Kind) {
       ...head('list', 'GET', '', `Lists ${kind}s with their state and lag`),
       asks: TENANT_LIST_ASK,
       answers: pageOf(CONNECTOR_ROW),
+      role: 'viewer',
+      tenantScope: 'own',
+      isAudited: false,
     }),
     show: defineQuestion({
       ...head('show', 'GET', '/{name}', `Shows the definition and state of a ${kind}`),
       asks: NAMED,
       answers: CONNECTOR_DETAILS,
+      role: 'viewer',
+      tenantScope: 'own',
+      isAudited: false,
     }),
     types: defineQuestion({
       name: `${kind}-type-list` as const,
@@ -74,43 +90,81 @@ function questionsOf<Kind extends ConnectorKind>(kind: Kind) {
       http: { method: 'GET', path: `/${kind}-types` },
       asks: z.strictObject(pageAsk),
       answers: pageOf(TYPE_ROW),
+      role: 'viewer',
+      tenantScope: 'any',
+      isAudited: false,
     }),
     create: defineQuestion({
       ...head('create', 'POST', '', `Creates a ${kind}`),
       asks: form({ ...TARGET, shouldTest, isPaused }, { ...INPUT, from }),
       answers: CONNECTOR_SAVED,
+      role: 'admin',
+      tenantScope: 'own',
+      isAudited: true,
     }),
     update: defineQuestion({
       ...head('update', 'PUT', '/{name}', `Changes a ${kind} and keeps its position`),
       asks: form({ ...TARGET, shouldTest }, INPUT),
       answers: CONNECTOR_SAVED,
+      role: 'admin',
+      tenantScope: 'own',
+      isAudited: true,
     }),
     test: defineQuestion({
       ...head('test', 'POST', '/{name}/test', `Tests the connection of a ${kind}, also of one that is not saved yet`),
       asks: form(TARGET, { ...INPUT, from }),
       answers: CONNECTOR_TEST,
+      role: 'admin',
+      tenantScope: 'own',
+      isAudited: true,
     }),
-    pause: defineQuestion({ ...head('pause', 'POST', '/{name}/pause', `Pauses a ${kind}`), asks: NAMED, answers: DONE }),
-    resume: defineQuestion({ ...head('resume', 'POST', '/{name}/resume', `Resumes a paused ${kind}`), asks: NAMED, answers: DONE }),
+    pause: defineQuestion({
+      ...head('pause', 'POST', '/{name}/pause', `Pauses a ${kind}`),
+      asks: NAMED,
+      answers: DONE,
+      role: 'operator',
+      tenantScope: 'own',
+      isAudited: true,
+    }),
+    resume: defineQuestion({
+      ...head('resume', 'POST', '/{name}/resume', `Resumes a paused ${kind}`),
+      asks: NAMED,
+      answers: DONE,
+      role: 'operator',
+      tenantScope: 'own',
+      isAudited: true,
+    }),
     reset: defineQuestion({
       ...head('reset', 'POST', '/{name}/reset', isSink ? 'Makes a sink begin again at a given time' : 'Makes a source forget its position'),
       asks: form(NAME_ASK, { from, until: INPUT.until }),
       answers: DONE,
+      role: 'admin',
+      tenantScope: 'own',
+      isAudited: true,
     }),
     delete: defineQuestion({
       ...head('delete', 'DELETE', '/{name}', `Deletes a ${kind} with its position`),
       asks: z.strictObject({ ...NAME_ASK, withDeadLetters }),
       answers: DONE,
+      role: 'admin',
+      tenantScope: 'own',
+      isAudited: true,
     }),
     deadLetters: defineQuestion({
       ...head('dead-letter-list', 'GET', '/{name}/dead-letters', `Lists the waiting dead letters of a ${kind}`),
       asks: z.strictObject({ ...NAME_ASK, ...pageAsk }),
       answers: pageOf(DEAD_LETTER_ROW),
+      role: 'viewer',
+      tenantScope: 'own',
+      isAudited: false,
     }),
     discard: defineQuestion({
       ...head('discard', 'DELETE', '/{name}/dead-letters', `Gives up the dead letters of a ${kind}`),
       asks: DEAD_LETTERS,
       answers: DONE,
+      role: 'admin',
+      tenantScope: 'own',
+      isAudited: true,
     }),
   };
 }
@@ -130,4 +184,7 @@ export const SINK_RETRY = defineQuestion({
   asks: DEAD_LETTERS,
   answers: DONE,
   http: { method: 'POST', path: '/sinks/{name}/dead-letters/retry' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -52,6 +52,9 @@ export const CONSUMER_LIST = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/consumers' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type ConsumerListAsk = AskOf<typeof CONSUMER_LIST>;
 export type ConsumerPage = AnswerOf<typeof CONSUMER_LIST>;

@@ -8,5 +8,8 @@ export const DASHBOARD_LINK = defineQuestion({
   asks: z.strictObject({}),
   answers: openObject({ url: z.string().describe('Link that can be used once to sign in'), endsAtMs: z.number() }),
   http: null,
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type DashboardLink = AnswerOf<typeof DASHBOARD_LINK>;

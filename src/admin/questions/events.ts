@@ -52,6 +52,9 @@ export const EVENTS_READ = defineQuestion({
     .transform((ask) => ({ ...ask, topics: ask.topics ?? (ask.filter === '' ? EVENT_TOPICS : []) })),
   answers: openObject({ items: z.array(openObject({ event: z.string(), data: z.unknown() })), after: z.string() }),
   http: null,
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type EventsAsk = AskOf<typeof EVENTS_READ>;
 export type EventPage = AnswerOf<typeof EVENTS_READ>;

@@ -35,6 +35,9 @@ export const GROUP_LIST = defineQuestion({
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/groups' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type GroupListAsk = AskOf<typeof GROUP_LIST>;
 
@@ -53,6 +56,9 @@ export const GROUP_MEMBERS = defineQuestion({
   asks: z.strictObject({ ...pageAsk, group, tenant: tenantAsk }),
   answers: pageOf(memberRow),
   http: { method: 'GET', path: '/groups/{group}/members' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 const groupPartitionRow = openObject({
@@ -76,6 +82,9 @@ export const GROUP_PARTITIONS = defineQuestion({
   asks: z.strictObject({ ...pageAsk, group, tenant: tenantAsk, topic: text.describe('Filter by topic; * and ? are wildcards') }),
   answers: pageOf(groupPartitionRow),
   http: { method: 'GET', path: '/groups/{group}/partitions' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const GROUP_SHOW = defineQuestion({
@@ -87,6 +96,9 @@ export const GROUP_SHOW = defineQuestion({
     transactions: z.array(TRANSACTION_ROW).describe('The ten oldest open transactions that block the group'),
   }),
   http: { method: 'GET', path: '/groups/{group}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type GroupAsk = AskOf<typeof GROUP_SHOW>;
 export type GroupPage = AnswerOf<typeof GROUP_SHOW>;
@@ -120,6 +132,9 @@ export const GROUP_RESET_TEST = defineQuestion({
   }),
   answers: RESET_ROWS,
   http: { method: 'GET', path: '/groups/{group}/offsets' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const GROUP_RESET = defineQuestion({
@@ -128,6 +143,9 @@ export const GROUP_RESET = defineQuestion({
   asks: z.strictObject(resetAsk),
   answers: RESET_ROWS,
   http: { method: 'PUT', path: '/groups/{group}/offsets' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 /** Where a group is to go on. */
 export type ResetPlace = GroupResetAsk['to'];
@@ -139,4 +157,7 @@ export const GROUP_DELETE = defineQuestion({
   asks: z.strictObject({ group, tenant: tenantAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/groups/{group}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });

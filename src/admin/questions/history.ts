@@ -33,6 +33,9 @@ export const HISTORY_READ = defineQuestion({
     series: z.record(z.string(), SERIES).describe('Each series has one mean per step, oldest first; null where nothing was measured'),
   }),
   http: { method: 'GET', path: '/history/{kind}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 /** Each series has one mean for each step, the oldest first, and null where nothing was measured. */
 export type SeriesAnswer = AnswerOf<typeof HISTORY_READ>;

@@ -31,6 +31,9 @@ export const ACCESS_TEST = defineQuestion({
     isOfSession: z.boolean().describe('True if the identity of a connected client was tested instead of the given fields'),
   }),
   http: { method: 'GET', path: '/acl-test', formerPath: '/mqtt/acl-test' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type AccessTestAsk = AskOf<typeof ACCESS_TEST>;
 export type AccessTestAnswer = AnswerOf<typeof ACCESS_TEST>;
@@ -47,6 +50,9 @@ export const FIRST_RULE_TEST = defineQuestion({
     clients: z.int().describe('Connected clients that the first rule would apply to; 0 if it is not the first'),
   }),
   http: { method: 'GET', path: '/acl-first-test', formerPath: '/mqtt/acl-first-test' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type FirstRuleAsk = AskOf<typeof FIRST_RULE_TEST>;
 export type FirstRuleAnswer = AnswerOf<typeof FIRST_RULE_TEST>;

@@ -4,6 +4,7 @@ import type { StoredAclRule, StoredBan } from '../../metadata/ports.js';
 import type { Infer } from '../../settings/infer.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
 import { resourceQuestions } from './resources.js';
+import { secret } from './secret-fields.js';
 
 /* Who may do what: users, rules and bans. */
 
@@ -25,6 +26,7 @@ export type UserRow = Omit<Infer<typeof userRow>, 'revision'>;
 
 const users = resourceQuestions({
   noun: 'user',
+  changedBy: { role: 'admin', tenantScope: 'own' },
   plural: 'users',
   path: '/users',
   formerPath: '/mqtt/users',
@@ -41,13 +43,15 @@ export const USER_PUT = defineQuestion({
   asks: z.strictObject({
     tenant: tenantAsk,
     name,
-    password: z.string().max(4096).nullable().default(null).describe('Empty: password login is disabled; null: unchanged'),
-    passwordHash: z
-      .string()
-      .max(4096)
-      .nullable()
-      .default(null)
-      .describe('Instead of password: a hash of mosquitto_passwd, or a bcrypt, Argon2 or PBKDF2 hash'),
+    password: secret(z.string().max(4096).nullable().default(null).describe('Empty: password login is disabled; null: unchanged')),
+    passwordHash: secret(
+      z
+        .string()
+        .max(4096)
+        .nullable()
+        .default(null)
+        .describe('Instead of password: a hash of mosquitto_passwd, or a bcrypt, Argon2 or PBKDF2 hash'),
+    ),
     hasSecretKey: z
       .boolean()
       .optional()
@@ -60,6 +64,9 @@ export const USER_PUT = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/users/{name}', formerPath: '/mqtt/users/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 /** What is null stays as it is, or is what a new user has. */
 export type UserPutAsk = AskOf<typeof USER_PUT>;
@@ -70,6 +77,7 @@ export type AclRule = StoredAclRule;
 
 export const ACL_RULES = resourceQuestions({
   noun: 'acl-rule',
+  changedBy: { role: 'admin', tenantScope: 'own' },
   plural: 'access rules',
   path: '/acl-rules',
   formerPath: '/mqtt/acl-rules',
@@ -113,6 +121,7 @@ const value = z.string().min(1).max(255).describe('Client identifier, user, addr
 
 export const BANS = resourceQuestions({
   noun: 'ban',
+  changedBy: { role: 'operator', tenantScope: 'own' },
   plural: 'bans',
   order: 'by tenant, kind and value',
   path: '/bans',

@@ -74,6 +74,9 @@ export const CLIENT_LIST = defineQuestion({
   }),
   answers: countedPageOf(CLIENT_ROW),
   http: { method: 'GET', path: '/mqtt/clients' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type ClientListAsk = AskOf<typeof CLIENT_LIST>;
 
@@ -86,6 +89,9 @@ export const CLIENT_SHOW = defineQuestion({
   asks: clientAsk,
   answers: openObject({ client: CLIENT_ROW }),
   http: { method: 'GET', path: '/mqtt/clients/{clientId}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const CLIENT_DISCONNECT = defineQuestion({
@@ -94,4 +100,7 @@ export const CLIENT_DISCONNECT = defineQuestion({
   asks: clientAsk,
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/clients/{clientId}' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -28,6 +28,9 @@ export const DELAYED_LIST = defineQuestion({
   }),
   answers: pageOf(openObject(delayedRow)),
   http: { method: 'GET', path: '/mqtt/delayed' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type DelayedListAsk = AskOf<typeof DELAYED_LIST>;
 
@@ -37,6 +40,9 @@ export const DELAYED_CANCEL = defineQuestion({
   asks: z.strictObject({ id: z.string().min(1).max(64).describe('Id of the message, from `mqtt delayed list`') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/delayed/{id}' },
+  role: 'operator',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 export const DELAYED_CLEAR = defineQuestion({
@@ -45,4 +51,7 @@ export const DELAYED_CLEAR = defineQuestion({
   asks: z.strictObject({ tenant: tenantAsk, filter: z.string().min(1).max(65_535).describe('Topic filter') }),
   answers: openObject({ cancelled: z.int(), silent: silentField }),
   http: { method: 'DELETE', path: '/mqtt/delayed' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -29,6 +29,9 @@ export const EXPLAIN = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/mqtt/explain' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type ExplainAsk = AskOf<typeof EXPLAIN>;
 export type ExplainAnswer = AnswerOf<typeof EXPLAIN>;
@@ -42,4 +45,7 @@ export const CLIENT_EXPLAIN = defineQuestion({
   }),
   answers: EXPLAIN.answers,
   http: { method: 'GET', path: '/explain' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });

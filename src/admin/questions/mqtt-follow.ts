@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { PAYLOAD } from './mqtt-retained.js';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, type Silence, silentField, tenantAsk } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* One message, followed from its publish to each of its receivers. */
 
@@ -28,7 +29,7 @@ export const FOLLOW = defineQuestion({
   asks: z.strictObject({
     tenant: tenantAsk,
     topic: z.string().min(1).max(65_535).describe('Topic name'),
-    payload: PAYLOAD.default('').describe('Text, or bytes as base64'),
+    payload: secret(PAYLOAD.default('').describe('Text, or bytes as base64')),
     qos: z.literal([0, 1, 2]).default(1).describe('QoS of the message'),
     retain: z.boolean().default(false).describe('Keeps it as the retained message of the topic'),
     clientId: z.string().max(65_535).default('').describe('Applies the access rules of this client; by default no rule applies'),
@@ -57,6 +58,9 @@ export const FOLLOW = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'POST', path: '/mqtt/follow' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type FollowAsk = AskOf<typeof FOLLOW>;
 export type FollowAnswer = AnswerOf<typeof FOLLOW> & Silence;

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 import { PAYLOAD } from './mqtt-retained.js';
 import { type AskOf, DONE, defineQuestion, tenantAsk } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* Messages that operators publish. */
 
@@ -20,7 +21,9 @@ export const PUBLISH = defineQuestion({
   asks: z.strictObject({
     tenant: tenantAsk,
     topic: z.string().min(1).max(65_535).describe('Topic name'),
-    payload: PAYLOAD.default('').describe('Text, or bytes as base64; an empty retained message deletes the retained message of the topic'),
+    payload: secret(
+      PAYLOAD.default('').describe('Text, or bytes as base64; an empty retained message deletes the retained message of the topic'),
+    ),
     qos: z.literal([0, 1, 2]).default(1),
     retain: z.boolean().default(false).describe('Retain the message'),
     expirySeconds: z.int().min(0).max(0xffff_ffff).default(0).describe('Message expiry interval in seconds; 0: no expiry'),
@@ -32,5 +35,8 @@ export const PUBLISH = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/messages' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type PublishAsk = AskOf<typeof PUBLISH>;

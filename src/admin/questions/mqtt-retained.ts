@@ -28,6 +28,9 @@ export const RETAINED_LIST = defineQuestion({
   }),
   answers: pageOf(openObject(retainedRow)),
   http: { method: 'GET', path: '/mqtt/retained' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type RetainedListAsk = AskOf<typeof RETAINED_LIST>;
 
@@ -43,6 +46,9 @@ export const RETAINED_SHOW = defineQuestion({
   asks: retainedAsk,
   answers: openObject({ message: retainedMessage }),
   http: { method: 'GET', path: '/mqtt/retained/{topic}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const RETAINED_DELETE = defineQuestion({
@@ -51,6 +57,9 @@ export const RETAINED_DELETE = defineQuestion({
   asks: retainedAsk,
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/retained/{topic}' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const RETAINED_CLEAR = defineQuestion({
@@ -59,4 +68,7 @@ export const RETAINED_CLEAR = defineQuestion({
   asks: z.strictObject({ tenant: tenantAsk, filter: z.string().min(1).max(65_535).describe('Topic filter') }),
   answers: openObject({ deleted: z.int(), silent: silentField }),
   http: { method: 'DELETE', path: '/mqtt/retained' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -8,6 +8,7 @@ const name = z.string().min(1).max(255).describe('Name');
 
 export const TOPIC_REWRITES = resourceQuestions({
   noun: 'topic-rewrite',
+  changedBy: { role: 'admin', tenantScope: 'own' },
   plural: 'topic rewrite rules',
   path: '/mqtt/topic-rewrites',
   keyPath: '/{name}',
@@ -25,6 +26,7 @@ export const TOPIC_REWRITES = resourceQuestions({
 
 export const AUTO_SUBSCRIPTIONS = resourceQuestions({
   noun: 'auto-subscription',
+  changedBy: { role: 'admin', tenantScope: 'own' },
   plural: 'auto-subscriptions',
   path: '/mqtt/auto-subscriptions',
   keyPath: '/{name}',
@@ -44,6 +46,7 @@ const quota = z.int().min(0).default(0).describe('0: no limit');
 
 export const TENANTS = resourceQuestions({
   noun: 'tenant',
+  changedBy: { role: 'admin', tenantScope: 'none' },
   plural: 'tenants',
   path: '/tenants',
   keyPath: '/{name}',
@@ -74,4 +77,7 @@ export const TENANT_CLEAR = defineQuestion({
   asks: z.strictObject({ name, expected: z.int().min(0).nullable().default(null).describe('Fail unless the tenant has this revision') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/tenants/{name}/everything' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });

@@ -84,6 +84,9 @@ export const SESSIONS = defineQuestion({
   }),
   answers: countedPageOf(openObject(sessionRow)),
   http: { method: 'GET', path: '/mqtt/sessions' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type SessionsAsk = AskOf<typeof SESSIONS>;
 
@@ -93,6 +96,9 @@ export const SESSION_SHOW = defineQuestion({
   asks: sessionAsk,
   answers: SESSION_PAGE,
   http: { method: 'GET', path: '/mqtt/sessions/{clientId}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const SESSION_DELETE = defineQuestion({
@@ -101,4 +107,7 @@ export const SESSION_DELETE = defineQuestion({
   asks: sessionAsk,
   answers: SESSION_END,
   http: { method: 'DELETE', path: '/mqtt/sessions/{clientId}' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });

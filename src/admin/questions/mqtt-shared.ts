@@ -33,5 +33,8 @@ export const SHARED_GROUPS = defineQuestion({
   }),
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/mqtt/shared' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type SharedGroupsAsk = AskOf<typeof SHARED_GROUPS>;

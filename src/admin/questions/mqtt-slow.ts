@@ -27,6 +27,9 @@ export const SLOW_LIST = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/mqtt/slow-subscriptions' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type SlowAnswer = AnswerOf<typeof SLOW_LIST>;
 
@@ -36,4 +39,7 @@ export const SLOW_SUBSCRIBERS = defineQuestion({
   asks: z.strictObject({ tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'), limit }),
   answers: SLOW_LIST.answers,
   http: { method: 'GET', path: '/slow-subscribers' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });

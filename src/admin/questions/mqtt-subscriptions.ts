@@ -32,6 +32,9 @@ export const SUBSCRIPTION_LIST = defineQuestion({
   }),
   answers: pageOf(SUBSCRIPTION_ROW),
   http: { method: 'GET', path: '/mqtt/subscriptions' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type SubscriptionListAsk = AskOf<typeof SUBSCRIPTION_LIST>;
 
@@ -52,6 +55,9 @@ export const SUBSCRIPTION_ADD = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/subscriptions' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type SubscriptionAddAsk = AskOf<typeof SUBSCRIPTION_ADD>;
 
@@ -61,5 +67,8 @@ export const SUBSCRIPTION_REMOVE = defineQuestion({
   asks: z.strictObject({ clientId, tenant: tenantAsk, filter }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/subscriptions' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type SubscriptionRemoveAsk = AskOf<typeof SUBSCRIPTION_REMOVE>;

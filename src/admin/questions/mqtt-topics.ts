@@ -21,5 +21,8 @@ export const TOPIC_LIST = defineQuestion({
   }),
   answers: pageOf(topicRow),
   http: { method: 'GET', path: '/mqtt/topics' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type TopicListAsk = AskOf<typeof TOPIC_LIST>;

@@ -38,6 +38,9 @@ export const TRACE_START = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/traces' },
+  role: 'operator',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type TraceStartAsk = AskOf<typeof TRACE_START>;
 
@@ -59,6 +62,9 @@ export const TRACE_LIST = defineQuestion({
   asks: z.strictObject(pageAsk),
   answers: pageOf(traceListRow),
   http: { method: 'GET', path: '/mqtt/traces' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const TRACE_STOP = defineQuestion({
@@ -67,6 +73,9 @@ export const TRACE_STOP = defineQuestion({
   asks: z.strictObject({ name }),
   answers: DONE,
   http: { method: 'POST', path: '/mqtt/traces/{name}/stop' },
+  role: 'operator',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type TraceAsk = AskOf<typeof TRACE_STOP>;
 
@@ -76,6 +85,9 @@ export const TRACE_DELETE = defineQuestion({
   asks: z.strictObject({ name }),
   answers: DONE,
   http: { method: 'DELETE', path: '/mqtt/traces/{name}' },
+  role: 'operator',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 export const TRACE_READ = defineQuestion({
@@ -87,5 +99,8 @@ export const TRACE_READ = defineQuestion({
   }),
   answers: openObject({ base64: z.string(), next: z.int().nullable().describe('The `offset` of the next page; null on the last page') }),
   http: { method: 'GET', path: '/mqtt/traces/{name}' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type TracePage = AnswerOf<typeof TRACE_READ>;

@@ -57,6 +57,9 @@ export const NODE_SHOW = defineQuestion({
     checks: z.array(nodeCheck),
   }),
   http: { method: 'GET', path: '/node' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type NodePage = AnswerOf<typeof NODE_SHOW>;
 
@@ -83,5 +86,8 @@ export const SETTING_LIST = defineQuestion({
   }),
   answers: pageOf(settingRow),
   http: { method: 'GET', path: '/settings' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type SettingListAsk = AskOf<typeof SETTING_LIST>;

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { OperatorRole } from '../../metadata/ports.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* Who may sign in to the HTTP API, and the tokens of programs. */
 
@@ -30,14 +31,20 @@ export const OPERATOR_LIST = defineQuestion({
   asks: z.strictObject(pageAsk),
   answers: pageOf(openObject(rowFields)),
   http: { method: 'GET', path: '/operators' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const OPERATOR_ADD = defineQuestion({
   name: 'operator-add',
   summary: 'Creates an operator; only a hash of the password is stored',
-  asks: z.strictObject({ name, password: NEW_PASSWORD, role: role.default('viewer'), tenant: tenant.default(null), comment }),
+  asks: z.strictObject({ name, password: secret(NEW_PASSWORD), role: role.default('viewer'), tenant: tenant.default(null), comment }),
   answers: DONE,
   http: { method: 'POST', path: '/operators' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type OperatorAddAsk = AskOf<typeof OPERATOR_ADD>;
 
@@ -46,13 +53,16 @@ export const OPERATOR_CHANGE = defineQuestion({
   summary: 'Changes an operator; a new password ends the sessions of the operator',
   asks: z.strictObject({
     name,
-    password: NEW_PASSWORD.optional().describe('Omit it to keep the current password'),
+    password: secret(NEW_PASSWORD.optional().describe('Omit it to keep the current password')),
     role: role.optional(),
     tenant: tenant.optional(),
     comment: z.string().max(1024).optional().describe('Free-text comment'),
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/operators/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 /** What is left out stays as it is. */
 export type OperatorChangeAsk = AskOf<typeof OPERATOR_CHANGE>;
@@ -63,6 +73,9 @@ export const OPERATOR_DELETE = defineQuestion({
   asks: z.strictObject({ name: z.string().min(1).max(255).describe('Name') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/operators/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 const tokenRow = openObject({ ...rowFields, endsAtMs: z.number().describe('Expiry, in milliseconds since the epoch; 0: never') });
@@ -74,6 +87,9 @@ export const TOKEN_LIST = defineQuestion({
   asks: z.strictObject(pageAsk),
   answers: pageOf(tokenRow),
   http: { method: 'GET', path: '/tokens' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const TOKEN_ADD = defineQuestion({
@@ -88,6 +104,9 @@ export const TOKEN_ADD = defineQuestion({
   }),
   answers: openObject({ text: z.string(), token: z.string() }),
   http: { method: 'POST', path: '/tokens' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type TokenAddAsk = AskOf<typeof TOKEN_ADD>;
 
@@ -97,4 +116,7 @@ export const TOKEN_DELETE = defineQuestion({
   asks: z.strictObject({ name: z.string().min(1).max(255).describe('Name') }),
   answers: DONE,
   http: { method: 'DELETE', path: '/tokens/{name}' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });

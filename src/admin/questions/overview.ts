@@ -79,6 +79,9 @@ export const OVERVIEW = defineQuestion({
     ...silenceFields,
   }),
   http: { method: 'GET', path: '/overview' },
+  role: 'viewer',
+  tenantScope: 'any',
+  isAudited: false,
 });
 export type ProtocolTraffic = Omit<OverviewPage['protocols'][number], 'connections'>;
 export type OverviewAnswer = Pick<OverviewPage, 'node' | 'nowMs' | 'totals' | 'rates' | 'disk' | 'alarms' | 'shards' | 'silent'>;

@@ -1,15 +1,10 @@
 import { z } from 'zod';
+import type { OperatorRole } from '../../metadata/ports.js';
 import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
 
 /*
-  The questions that operators put to a running node. Each is written down once, and serves every way in:
-
-    robust-ctl --control socket--+
-    programs   --HTTP /api/v1----+--> checked by `asks` --> main: its answer (runtime/operators/answers) --> shards, catalogue
-    programs   --gRPC------------+
-
-  `runtime/operators/answers/all-answers.ts` lists them with their answers. The command of robust-ctl, with its flags and help, is derived
-  from the name, `summary` and the descriptions in `asks`: see launcher/ctl/question-verb.ts.
+  A question is the definition of one admin operation. Its HTTP route, its OpenAPI entry, its command in robust-ctl, the rights that it needs
+  and its audit entry all follow from it. ../README.md shows how to add one.
 */
 
 /** Where a question is asked over HTTP: below /api/v1, with fields of the question in braces. Other fields are the query of GET and DELETE, else the body. */
@@ -21,8 +16,21 @@ export interface HttpPlace {
   readonly formerPath?: string;
 }
 
+/** The rights that a caller of the HTTP API needs. */
+export interface Need {
+  /** The lowest role that is allowed. */
+  readonly role: OperatorRole;
+  /**
+   * The treatment of a caller that is restricted to one tenant.
+   * - `own`: the field `tenant` is set to the caller's, and the answer must stay within it. A field `isConfined` is set to true.
+   * - `any`: the caller is admitted, because the response has no data of any single tenant.
+   * - `none`: the caller is refused.
+   */
+  readonly tenantScope: 'own' | 'any' | 'none';
+}
+
 /** `A` is the request after parsing, with its defaults, and `Input` is the request as a caller writes it. `R` is the JSON response. */
-export interface Question<A extends object, R extends object, Name extends string = string, Input = unknown> {
+export interface Question<A extends object, R extends object, Name extends string = string, Input = unknown> extends Need {
   /** `mqtt-client-list` */
   readonly name: Name;
   /** One sentence, for documentation. */
@@ -30,8 +38,14 @@ export interface Question<A extends object, R extends object, Name extends strin
   readonly asks: z.ZodType<A, Input>;
   /** Build it with `openObject`. The descriptions of its fields appear in the OpenAPI document. */
   readonly answers: z.ZodType<R>;
-  /** Null: not over HTTP. */
+  /** Null if only the control socket and gRPC serve it. */
   readonly http: HttpPlace | null;
+  /** Whether each call is written to the audit log. Mark the fields of `asks` that must not appear there with `secret`. */
+  readonly isAudited: boolean;
+  /** A node with only the role meta has no audit log, and refuses an audited operation unless this is set. */
+  readonly isAllowedWithoutAuditLog?: boolean;
+  /** The field that names a stream, `stream` by default. A restricted caller may not name the stream that all tenants share. */
+  readonly streamField?: string;
 }
 
 /** Infers the types of a question from its name and schemas, and makes them read-only. */
@@ -54,12 +68,9 @@ export function openObject<Fields extends z.ZodRawShape>(fields: Fields): z.ZodO
 }
 
 /** Any of them, where their forms do not matter. */
-export interface AnyQuestion {
-  readonly name: string;
-  readonly summary: string;
+export interface AnyQuestion extends Omit<Question<object, object>, 'asks' | 'answers'> {
   readonly asks: z.ZodType;
   readonly answers: z.ZodType;
-  readonly http: HttpPlace | null;
 }
 
 /** Longest page of a list. */

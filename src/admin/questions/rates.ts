@@ -36,6 +36,9 @@ export const RATES = defineQuestion({
       .describe('Only in a cluster, where the series are sums: the shards of the nodes whose history is missing'),
   }),
   http: { method: 'GET', path: '/rates' },
+  role: 'viewer',
+  tenantScope: 'any',
+  isAudited: false,
 });
 /** Besides `RATE_SERIES` it has the traffic of each protocol, such as `kafka.messagesIn`. */
 export type RatesAnswer = AnswerOf<typeof RATES>;

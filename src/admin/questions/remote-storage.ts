@@ -75,6 +75,9 @@ export const STORAGE_STATUS = defineQuestion({
     ...silenceFields,
   }),
   http: { method: 'GET', path: '/storage/status' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 export type StreamScope = AskOf<typeof STORAGE_STATUS>;
 export type RemoteStatus = AnswerOf<typeof STORAGE_STATUS>;
@@ -97,6 +100,9 @@ export const STORAGE_PROBE = defineQuestion({
     ...stepFields,
   }),
   http: { method: 'POST', path: '/storage/probe' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 export type StepAsk = AskOf<typeof STORAGE_PROBE>;
 export type Probed = AnswerOf<typeof STORAGE_PROBE>;
@@ -107,6 +113,9 @@ export const STORAGE_UPLOAD = defineQuestion({
   asks: z.strictObject(scopeAsk),
   answers: openObject(silenceFields),
   http: { method: 'POST', path: '/storage/upload' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 export const STORAGE_EVICT = defineQuestion({
@@ -115,6 +124,9 @@ export const STORAGE_EVICT = defineQuestion({
   asks: z.strictObject({ ...scopeAsk, ...dryRunAsk }),
   answers: openObject({ bytes: z.number(), ...silenceFields }),
   http: { method: 'POST', path: '/storage/evict' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 
 export const STORAGE_VERIFY = defineQuestion({
@@ -128,6 +140,9 @@ export const STORAGE_VERIFY = defineQuestion({
     ...stepFields,
   }),
   http: { method: 'POST', path: '/storage/verify' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
 });
 /** The objects of one step. The work ends early if the store cannot be read. */
 export type Verified = AnswerOf<typeof STORAGE_VERIFY>;
@@ -145,6 +160,9 @@ export const STORAGE_GC = defineQuestion({
     ...stepFields,
   }),
   http: { method: 'POST', path: '/storage/gc' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });
 /** The sums of the shards that have finished. */
 export type Collection = AnswerOf<typeof STORAGE_GC>;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
-import { DONE, type Done, type HttpPlace, openObject, type Page, pageAsk, pageOf, type Question } from './question.js';
+import { DONE, type Done, type HttpPlace, type Need, openObject, type Page, pageAsk, pageOf, type Question } from './question.js';
 
 /*
   Resources of the catalogue: lists, and what is written and deleted whole. Every kind is asked for alike. What a value must be like beyond its
@@ -41,6 +41,8 @@ interface ResourcePlan<Noun, Value, Key> {
   readonly formerPath?: string;
   /** How the list is sorted, in words; without it by tenant and name. */
   readonly order?: string;
+  /** The callers that may write and delete. Every viewer may list the resources of its tenant. */
+  readonly changedBy: Need;
   readonly value: Value;
   readonly key: Key;
 }
@@ -61,6 +63,9 @@ export function resourceQuestions(plan: ResourcePlan<string, object, object>): R
       asks: listAsk,
       answers: pageOf(openObject({ ...plan.value, revision: z.int() })),
       http: at('GET', ''),
+      role: 'viewer',
+      tenantScope: 'own',
+      isAudited: false,
     },
     put: {
       name: `mqtt-${noun}-put`,
@@ -68,6 +73,8 @@ export function resourceQuestions(plan: ResourcePlan<string, object, object>): R
       asks: z.strictObject({ ...plan.value, expected }),
       answers: DONE,
       http: at('PUT', keyPath),
+      ...plan.changedBy,
+      isAudited: true,
     },
     delete: {
       name: `mqtt-${noun}-delete`,
@@ -75,6 +82,8 @@ export function resourceQuestions(plan: ResourcePlan<string, object, object>): R
       asks: z.strictObject({ ...plan.key, expected }),
       answers: DONE,
       http: at('DELETE', keyPath),
+      ...plan.changedBy,
+      isAudited: true,
     },
   };
 }

@@ -92,6 +92,9 @@ export const RULE_PUT_TEST = defineQuestion({
   }),
   answers: ANSWER,
   http: { method: 'GET', path: '/acl-rules/{name}/put-test' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 /** The fields of a rule, flat so that they fit into a query string. */
 export type RulePutTestAsk = AskOf<typeof RULE_PUT_TEST>;
@@ -102,5 +105,8 @@ export const RULE_DELETE_TEST = defineQuestion({
   asks: z.strictObject(ruleAsk),
   answers: ANSWER,
   http: { method: 'GET', path: '/acl-rules/{name}/delete-test' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type RuleDeleteTestAsk = AskOf<typeof RULE_DELETE_TEST>;

@@ -16,6 +16,9 @@ export const SCHEMA_BIND = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{stream}/schema' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const SCHEMA_UNBIND = defineQuestion({
@@ -24,4 +27,7 @@ export const SCHEMA_UNBIND = defineQuestion({
   asks: z.strictObject({ stream, tenant: tenantAsk }),
   answers: DONE,
   http: { method: 'DELETE', path: '/streams/{stream}/schema' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_TYPES } from '../../schemas/ports.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import { type AnswerOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantAsk } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* The schema registry for operators. Serializers use Confluent's API below /registry instead. */
 
@@ -21,7 +22,7 @@ const references = z
 const schemaAsk = z.strictObject({
   ...key,
   type: z.enum(SCHEMA_TYPES).describe('Format of the schema'),
-  schema: z.string().min(1).describe('Text of the schema; for Protobuf also a file descriptor in base64'),
+  schema: secret(z.string().min(1).describe('Text of the schema; for Protobuf also a file descriptor in base64')),
   references: references.default([]).describe('Registered schemas that it uses; version -1 is the latest one'),
 });
 export type SchemaAsk = Infer<typeof schemaAsk>;
@@ -49,6 +50,9 @@ export const SCHEMA_LIST = defineQuestion({
   }),
   answers: pageOf(row),
   http: { method: 'GET', path: '/schemas' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const SCHEMA_SHOW = defineQuestion({
@@ -57,6 +61,9 @@ export const SCHEMA_SHOW = defineQuestion({
   asks: z.strictObject({ ...key, version: version.describe('Version to show instead of the latest one') }),
   answers: row.extend({ schema: z.string(), references }),
   http: { method: 'GET', path: '/schemas/{subject}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type SchemaDetails = AnswerOf<typeof SCHEMA_SHOW>;
 
@@ -66,6 +73,9 @@ export const SCHEMA_REGISTER = defineQuestion({
   asks: schemaAsk,
   answers: openObject({ text: z.string(), id: z.int(), version: z.int() }),
   http: { method: 'POST', path: '/schemas/{subject}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const SCHEMA_TEST = defineQuestion({
@@ -74,6 +84,9 @@ export const SCHEMA_TEST = defineQuestion({
   asks: schemaAsk,
   answers: openObject({ isCompatible: z.boolean(), reasons: z.array(z.string()) }),
   http: { method: 'POST', path: '/schemas/{subject}/test' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const SCHEMA_CONFIGURE = defineQuestion({
@@ -93,6 +106,9 @@ export const SCHEMA_CONFIGURE = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/schema-config' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const SCHEMA_DELETE = defineQuestion({
@@ -105,4 +121,7 @@ export const SCHEMA_DELETE = defineQuestion({
   }),
   answers: DONE,
   http: { method: 'DELETE', path: '/schemas/{subject}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });

@@ -1,8 +1,10 @@
 import { z } from 'zod';
+import { shownPartOfUrl } from '../../base/connector-url.js';
 import { SECRET_NAME } from '../../settings/connector-names.js';
 import type { Infer } from '../../settings/infer.js';
 import { CONFINED_ASK, NAME_ASK, ORIGIN, TENANT_LIST_ASK } from './connector-forms.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
+import { secret } from './secret-fields.js';
 
 /* The secrets of connectors. They can be written, but never read. */
 
@@ -22,6 +24,9 @@ export const SECRET_LIST = defineQuestion({
   asks: TENANT_LIST_ASK,
   answers: pageOf(secretRow),
   http: { method: 'GET', path: '/secrets' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const SECRET_STATUS = defineQuestion({
@@ -37,6 +42,9 @@ export const SECRET_STATUS = defineQuestion({
     fault: z.string().nullable().describe('Why this node cannot decrypt all secrets, or cannot encrypt although it has a key'),
   }),
   http: { method: 'GET', path: '/encryption' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 
 export const SECRET_SET = defineQuestion({
@@ -45,12 +53,18 @@ export const SECRET_SET = defineQuestion({
   asks: z.strictObject({
     tenant: tenantAsk,
     name: SECRET_NAME.describe('Name'),
-    value: z.string().min(1).max(65_536).describe('The secret; it is never shown again'),
-    url: z.string().max(8192).default('').describe('URL of the only server that may get it; by default that of its first connector'),
+    value: secret(z.string().min(1).max(65_536).describe('The secret; it is never shown again')),
+    url: secret(
+      z.string().max(8192).default('').describe('URL of the only server that may get it; by default that of its first connector'),
+      shownPartOfUrl,
+    ),
     isConfined: CONFINED_ASK,
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/secrets/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type SecretAsk = AskOf<typeof SECRET_SET>;
 
@@ -60,4 +74,7 @@ export const SECRET_DELETE = defineQuestion({
   asks: z.strictObject(NAME_ASK),
   answers: DONE,
   http: { method: 'DELETE', path: '/secrets/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });

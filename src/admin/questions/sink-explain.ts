@@ -35,6 +35,9 @@ export const SINK_EXPLAIN = defineQuestion({
     ...silenceFields,
   }),
   http: { method: 'GET', path: '/sink-explain' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 /** It names either a topic, or the place of a record. */
 export type SinkExplainAsk = AskOf<typeof SINK_EXPLAIN>;

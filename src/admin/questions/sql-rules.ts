@@ -26,6 +26,9 @@ export const RULE_LIST = defineQuestion({
   asks: TENANT_LIST_ASK,
   answers: pageOf(ROW),
   http: { method: 'GET', path: '/rules' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const RULE_SHOW = defineQuestion({
@@ -34,6 +37,9 @@ export const RULE_SHOW = defineQuestion({
   asks: z.strictObject(NAME_ASK),
   answers: ROW,
   http: { method: 'GET', path: '/rules/{name}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 
 export const RULE_CREATE = defineQuestion({
@@ -41,6 +47,9 @@ export const RULE_CREATE = defineQuestion({
   summary: 'Creates an SQL rule that sinks can use',
   ...SAVING,
   http: { method: 'POST', path: '/rules' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 export type RuleAsk = AskOf<typeof RULE_CREATE>;
 export type RuleFindings = InferFields<typeof FINDINGS>;
@@ -50,6 +59,9 @@ export const RULE_UPDATE = defineQuestion({
   summary: 'Changes an SQL rule for all sinks that use it',
   ...SAVING,
   http: { method: 'PUT', path: '/rules/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const RULE_DELETE = defineQuestion({
@@ -58,6 +70,9 @@ export const RULE_DELETE = defineQuestion({
   asks: z.strictObject(NAME_ASK),
   answers: DONE,
   http: { method: 'DELETE', path: '/rules/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
 });
 
 export const RULE_TEST = defineQuestion({
@@ -82,6 +97,9 @@ export const RULE_TEST = defineQuestion({
       .describe('The result for each record; rows are JSON texts, so that 64-bit integers stay exact'),
   }),
   http: { method: 'POST', path: '/rule-test' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: false,
 });
 /** It has one of `sql`, `name` and `sink`. With a `topic` it runs on a sample message, and otherwise on stored records. */
 export type DryRunAsk = AskOf<typeof RULE_TEST>;

@@ -12,6 +12,7 @@ import {
   silentField,
   tenantAsk,
 } from './question.js';
+import { secret } from './secret-fields.js';
 
 /*
   Records of a stream. Every answer says where to go on in both directions:
@@ -71,6 +72,10 @@ export const STREAM_RECORDS = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/streams/{name}/records' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
+  streamField: 'name',
 });
 export type RecordPayload = NonNullable<RecordRow['payload']>;
 export type RecordsAsk = AskOf<typeof STREAM_RECORDS>;
@@ -82,17 +87,23 @@ export const STREAM_PRODUCE = defineQuestion({
   asks: z.strictObject({
     name: z.string().min(1).max(249).describe('Name of the stream'),
     tenant: tenantAsk,
-    key: PAYLOAD.nullable().default(null).describe('Key of the record, as text or base64; none by default'),
-    payload: PAYLOAD.nullable().default('').describe('Value of the record, as text or base64; null produces a tombstone'),
-    headers: z
-      .array(z.tuple([z.string().max(65_535), PAYLOAD.nullable()]))
-      .max(1000)
-      .default([])
-      .describe('Headers, as pairs of name and value'),
+    key: secret(PAYLOAD.nullable().default(null).describe('Key of the record, as text or base64; none by default')),
+    payload: secret(PAYLOAD.nullable().default('').describe('Value of the record, as text or base64; null produces a tombstone')),
+    headers: secret(
+      z
+        .array(z.tuple([z.string().max(65_535), PAYLOAD.nullable()]))
+        .max(1000)
+        .default([])
+        .describe('Headers, as pairs of name and value'),
+    ),
     partition: z.int().min(0).nullable().default(null).describe('Partition; by default the key chooses it, as in Kafka (murmur2)'),
   }),
   answers: openObject({ text: z.string(), partition: z.int(), offset: z.int() }),
   http: { method: 'POST', path: '/streams/{name}/records' },
+  role: 'operator',
+  tenantScope: 'own',
+  isAudited: true,
+  streamField: 'name',
 });
 export type ProduceAsk = AskOf<typeof STREAM_PRODUCE>;
 export type Produced = AnswerOf<typeof STREAM_PRODUCE>;

@@ -20,6 +20,9 @@ export const STORAGE_SHOW = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/storage' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
 });
 /** journalBytes + pendingBytes = streamsBytes + internalBytes + overheadBytes. `text` explains them. */
 export type StorageUse = AnswerOf<typeof STORAGE_SHOW>;

@@ -82,6 +82,9 @@ export const STREAM_LIST = defineQuestion({
   }),
   answers: countedPageOf(streamListRow),
   http: { method: 'GET', path: '/streams' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type StreamListAsk = AskOf<typeof STREAM_LIST>;
 
@@ -108,6 +111,10 @@ export const STREAM_SHOW = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/streams/{name}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
+  streamField: 'name',
 });
 export type StreamAsk = AskOf<typeof STREAM_SHOW>;
 export type StreamPage = AnswerOf<typeof STREAM_SHOW>;
@@ -133,6 +140,10 @@ export const STREAM_CREATE = defineQuestion({
   asks: createAsk as z.ZodType<StreamCreateAsk, StreamInput>,
   answers: DONE,
   http: { method: 'POST', path: '/streams' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
+  streamField: 'name',
 });
 
 const changeAsk: z.ZodType<unknown> = z.strictObject({
@@ -146,6 +157,10 @@ export const STREAM_CHANGE = defineQuestion({
   asks: changeAsk as z.ZodType<StreamChanges & StreamAsk, Omit<StreamInput, 'storage'>>,
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
+  streamField: 'name',
 });
 
 export const STREAM_DELETE = defineQuestion({
@@ -154,6 +169,10 @@ export const STREAM_DELETE = defineQuestion({
   asks: z.strictObject(streamAsk),
   answers: DONE,
   http: { method: 'DELETE', path: '/streams/{name}' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
+  streamField: 'name',
 });
 
 /** Fields as they are asked for. A number without a unit is refused where nobody can want it, as in the settings file: 30 as a retention would delete all. */

@@ -35,4 +35,7 @@ export const TENANT_USAGE_LIST = defineQuestion({
   }),
   answers: pageOf(tenantUsageRow),
   http: { method: 'GET', path: '/tenant-usage' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });

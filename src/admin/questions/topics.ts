@@ -38,6 +38,9 @@ export const TOPIC_TREE = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/topics' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type TopicTreeAsk = AskOf<typeof TOPIC_TREE>;
 export type TopicTreePage = AnswerOf<typeof TOPIC_TREE>;
@@ -67,6 +70,9 @@ export const TOPIC_DETAILS = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/topics/{topic}' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type TopicAsk = AskOf<typeof TOPIC_DETAILS>;
 export type TopicDetails = AnswerOf<typeof TOPIC_DETAILS>;

@@ -50,6 +50,9 @@ export const TRANSACTION_LIST = defineQuestion({
     silent: silentField,
   }),
   http: { method: 'GET', path: '/transactions' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
 });
 export type TransactionListAsk = AskOf<typeof TRANSACTION_LIST>;
 export type TransactionPage = AnswerOf<typeof TRANSACTION_LIST>;

@@ -1,37 +1,9 @@
-import { z } from 'zod';
 import { CLUSTER_LANES, type ClusterLanes, type LaneCopyRow } from '../../admin/questions/cluster-lanes.js';
+import type { Membership } from '../../admin/questions/socket-responses.js';
 import { bytesText, counted, numberText } from './columns.js';
 import type { NodeClient } from './node-client.js';
 
 /* What a node says of its place in the cluster, and of the lanes. */
-
-export interface Membership {
-  readonly nodeId: number;
-  /** `metadata` is the mode of a node that has only the role `meta`. */
-  readonly mode: 'alone' | 'waiting' | 'member' | 'metadata';
-  /** Why the node is not a member. Empty if it is one, or is the only broker. */
-  readonly reason: string;
-  readonly isForming: boolean;
-  readonly level: number;
-  /** The highest feature level of the build that the node runs. */
-  readonly levelMax: number;
-  readonly isOneBroker: boolean;
-  readonly replicas: number;
-  /** The nodes that have not been removed. */
-  readonly nodes: readonly { readonly id: number; readonly name: string; readonly roles: readonly string[]; readonly state: string }[];
-}
-
-const MEMBERSHIP: z.ZodType<Membership> = z.object({
-  nodeId: z.int(),
-  mode: z.enum(['alone', 'waiting', 'member', 'metadata']),
-  reason: z.string(),
-  isForming: z.boolean(),
-  level: z.int(),
-  levelMax: z.int(),
-  isOneBroker: z.boolean(),
-  replicas: z.int(),
-  nodes: z.array(z.object({ id: z.int(), name: z.string(), roles: z.array(z.string()), state: z.string() })),
-});
 
 export interface ClusterHealth {
   readonly membership: Membership;
@@ -41,7 +13,7 @@ export interface ClusterHealth {
 
 /** @throws as `NodeClient.ask`. */
 export async function askHealth(node: NodeClient): Promise<ClusterHealth> {
-  const membership = await node.ask({ verb: 'cluster-health' }, MEMBERSHIP);
+  const membership = await node.send({ verb: 'cluster-health' });
   return { membership, placement: membership.mode === 'member' ? await node.put(CLUSTER_LANES, {}) : { nodes: [], lanes: [] } };
 }
 

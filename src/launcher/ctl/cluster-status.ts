@@ -1,15 +1,15 @@
-import { CLUSTER_STATUS } from '../../admin/questions/cluster.js';
 import type { LaneRow } from '../../admin/questions/cluster-lanes.js';
+import type { Membership } from '../../admin/questions/socket-responses.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
-import { askHealth, type ClusterHealth, copyText, lanesText, type Membership } from './cluster-health.js';
+import { askHealth, type ClusterHealth, copyText, lanesText } from './cluster-health.js';
 import { columns, counted, facts, json, numberText } from './columns.js';
 import type { RunCall } from './verb.js';
 
 /* `cluster status` and `cluster groups`. */
 
 export async function showCluster({ node, form, terminal }: RunCall): Promise<number> {
-  const status = await node.ask({ verb: 'cluster-status' }, CLUSTER_STATUS);
+  const status = await node.send({ verb: 'cluster-status' });
   const health = await askHealth(node);
   const { mode, reason, level, levelMax, replicas } = health.membership;
   const { nodes, lanes } = health.placement;

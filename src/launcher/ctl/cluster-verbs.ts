@@ -1,9 +1,9 @@
 import { Option } from 'commander';
-import { CLUSTER_LEAVE, CLUSTER_MEMBERS, CLUSTER_SHOW, CLUSTER_STATUS } from '../../admin/questions/cluster.js';
+import { CLUSTER_LEAVE, CLUSTER_SHOW } from '../../admin/questions/cluster.js';
 import { CLUSTER_LANES } from '../../admin/questions/cluster-lanes.js';
 import { DONE } from '../../admin/questions/question.js';
+import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import { EXIT } from '../command-line.js';
-import type { ControlQuestion } from '../control-wire.js';
 import { askHealth } from './cluster-health.js';
 import { follow, joinProgress, leaveProgress } from './cluster-progress.js';
 import { listGroups, showCluster } from './cluster-status.js';
@@ -141,7 +141,7 @@ export const CLUSTER: VerbGroup = {
 };
 
 async function listMembers({ node, form, terminal }: RunCall): Promise<number> {
-  const { members } = await node.ask({ verb: 'cluster-members' }, CLUSTER_MEMBERS);
+  const { members } = await node.send({ verb: 'cluster-members' });
   if (form === 'json') {
     await terminal.out(json({ members }));
     return EXIT.ok;
@@ -162,8 +162,8 @@ async function listMembers({ node, form, terminal }: RunCall): Promise<number> {
 }
 
 async function beginAnew(call: RunCall, isConfirmed: boolean): Promise<number> {
-  const { members } = await call.node.ask({ verb: 'cluster-members' }, CLUSTER_MEMBERS);
-  const { nodeId } = await call.node.ask({ verb: 'cluster-status' }, CLUSTER_STATUS);
+  const { members } = await call.node.send({ verb: 'cluster-members' });
+  const { nodeId } = await call.node.send({ verb: 'cluster-status' });
   const others = members.filter(({ id, state }) => id !== nodeId && state !== 'removed').map(({ name }) => name);
   await confirm(
     call.terminal,
@@ -194,7 +194,7 @@ async function leave(call: RunCall, wanted: string, flags: LeaveFlags): Promise<
 /** The node says in a sentence what became of it. @param wait resolves with another sentence when the change is complete. */
 async function change(
   { node, form, terminal }: RunCall,
-  question: ControlQuestion,
+  question: NodeQuestion,
   wait: (() => Promise<string>) | null = null,
 ): Promise<number> {
   const answer = await node.ask(question, DONE);

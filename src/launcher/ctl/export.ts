@@ -2,7 +2,6 @@ import { type FileHandle, open, rm } from 'node:fs/promises';
 import { renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
-import { STREAM_PAGE } from './answers.js';
 import { counted, numberText } from './columns.js';
 import { silenceText } from './node-client.js';
 import { holeText, jsonLine, readSpans } from './records.js';
@@ -16,7 +15,7 @@ const PROGRESS_PLAIN_MS = 10_000;
 
 /** Writes what the stream has now; what comes meanwhile is left out. */
 export async function exportStream({ node, terminal }: RunCall, stream: NamedStream, path: string | null): Promise<number> {
-  const page = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
+  const page = await node.send({ verb: 'stream-describe', ...stream });
   const { definition, partitions } = page;
   if (page.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(page)})`); // Half of a stream is not the stream.
   const spans = partitions.map(({ partition, start, end }) => ({ partition, next: start, end }));

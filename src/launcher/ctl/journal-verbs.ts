@@ -1,11 +1,11 @@
 import { statSync } from 'node:fs';
+import type { JournalStatus } from '../../admin/questions/socket-responses.js';
 import { STORAGE_SHOW } from '../../admin/questions/stream-storage.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { askControl } from '../control-client.js';
 import { inUse, lockDataDirectory } from '../data-lock.js';
 import type { CheckJournal, LaneCheck } from '../ports.js';
-import { JOURNAL_STATUS, type JournalStatus } from './answers.js';
 import { bytesText, columns, counted, json, numberText, printable } from './columns.js';
 import { warnOfSilence } from './node-client.js';
 import { questionVerb } from './question-verb.js';
@@ -52,7 +52,7 @@ export const JOURNAL: VerbGroup = {
 };
 
 async function showJournal({ node, form, terminal }: RunCall): Promise<number> {
-  const answer = await node.ask({ verb: 'journal-status' }, JOURNAL_STATUS);
+  const answer = await node.send({ verb: 'journal-status' });
   const usage = form === 'table' && answer.silent.length === 0 ? await node.putIfPossible(STORAGE_SHOW, {}) : null;
   await terminal.out(form === 'json' ? json(answer) : `${statusText(answer)}${usage === null ? '' : `\n${usage.text}\n`}`);
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;

@@ -1,9 +1,9 @@
 import type { z } from 'zod';
 import type { Question, Silence } from '../../admin/questions/question.js';
+import { findVerb, type NodeQuestion, type VerbRequest, type VerbResponse } from '../../admin/questions/socket-verbs.js';
 import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
 import { askControl, RemoteError } from '../control-client.js';
-import type { ControlQuestion } from '../control-wire.js';
 import { STATUS_REPORT, type StatusReport } from '../status-page.js';
 import type { Terminal } from './terminal.js';
 
@@ -19,7 +19,7 @@ export class NodeClient {
   }
 
   /** @throws BrokerError RMQ-1009 if none runs, RMQ-1015; RemoteError with what the server says. */
-  async ask<T>(question: ControlQuestion, schema: z.ZodType<T>): Promise<T> {
+  async ask<T>(question: NodeQuestion, schema: z.ZodType<T>): Promise<T> {
     const answer = await askControl(this.dataPath, question, ANSWER_MS_MAX);
     if (answer === null) throw notRunning(this.dataPath);
     return this.#checked(answer.body, schema);
@@ -35,6 +35,11 @@ export class NodeClient {
   /** One of admin/questions. @throws as `ask`. */
   put<A extends object, R extends object>(question: Question<A, R>, ask: A): Promise<R> {
     return this.ask({ verb: 'ask', question: question.name, ask }, question.answers);
+  }
+
+  /** Sends a verb of the control socket, and validates the response with that verb's schema. @throws as `ask`. */
+  send<Request extends VerbRequest>(request: Request): Promise<VerbResponse<Request['verb']>> {
+    return this.ask(request, findVerb(request.verb)?.answers as z.ZodType<VerbResponse<Request['verb']>>);
   }
 
   /** For details that a command can do without. @returns null if the server answers with an error. */

@@ -1,6 +1,6 @@
+import type { Field, PageRecord, PartitionPage } from '../../admin/questions/socket-responses.js';
+import { PLACES_MAX } from '../../admin/questions/socket-verbs.js';
 import { BrokerError } from '../../base/errors.js';
-import { PLACES_MAX } from '../control-wire.js';
-import { type Field, type PageRecord, type PartitionPage, RECORDS } from './answers.js';
 import { printable, timeText } from './columns.js';
 import { type NodeClient, silenceText } from './node-client.js';
 
@@ -46,7 +46,7 @@ export async function* readSpans(
   while (open.length > 0) {
     const asked = open.slice(0, PLACES_MAX);
     const from = asked.map(({ partition, next }) => [partition, next] as const);
-    const { partitions, ...silence } = await node.ask({ verb: 'stream-read', stream, from, ...wanted }, RECORDS);
+    const { partitions, ...silence } = await node.send({ verb: 'stream-read', stream, from, ...wanted });
     if (silence.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(silence)})`);
     const byPartition = new Map(partitions.map((page) => [page.partition, page]));
     const records: StreamRecord[] = [];

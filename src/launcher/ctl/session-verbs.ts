@@ -1,7 +1,6 @@
 import { Option } from 'commander';
 import {
   SESSION_DELETE,
-  SESSION_END,
   SESSIONS as SESSION_LIST,
   SESSION_SHOW,
   SESSION_SORTS,
@@ -100,7 +99,7 @@ async function deleteSession(
   const question = `Delete the session of "${clientId}"${also}? ${counted(session.waiting, 'queued message')} will be lost.`;
   await confirm(terminal, flags.yes === true, question);
   // The control socket's own request, whose answer is what `-o json` has always printed.
-  const answer = await node.ask({ verb: 'session-delete', clientId: sessionKey(flags.tenant, clientId) }, SESSION_END);
+  const answer = await node.send({ verb: 'session-delete', clientId: sessionKey(flags.tenant, clientId) });
   await terminal.out(form === 'json' ? json(answer) : `deleted the session of "${clientId}"\n`);
   return EXIT.ok;
 }

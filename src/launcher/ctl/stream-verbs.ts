@@ -1,4 +1,5 @@
 import { TENANTS } from '../../admin/questions/mqtt-rules.js';
+import type { StreamDefinition, StreamPage } from '../../admin/questions/socket-responses.js';
 import { TRANSACTION_LIST } from '../../admin/questions/transactions.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { doubtOfTier, type StreamChanges, type StreamSettings } from '../../settings/journal-schema.js';
@@ -6,7 +7,6 @@ import { formatDuration, formatSize } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
 import { sections } from './answer-text.js';
-import { STREAM_CHANGE, STREAM_LIST, STREAM_PAGE, type StreamDefinition, type StreamPage } from './answers.js';
 import { bytesText, columns, counted, facts, json, numberText, printable } from './columns.js';
 import { transactionsText } from './consumer-verbs.js';
 import { type NodeClient, warnOfSilence } from './node-client.js';
@@ -24,7 +24,7 @@ export interface NamedStream {
 
 /** @param tenant null lists the streams of all tenants. */
 export async function listStreams({ node, form, terminal }: RunCall, tenant: string | null, sort: StreamOrder): Promise<number> {
-  const listed = await node.ask({ verb: 'stream-list', tenant }, STREAM_LIST);
+  const listed = await node.send({ verb: 'stream-list', tenant });
   const answer = sort === 'name' ? listed : { ...listed, streams: [...listed.streams].sort((a, b) => b[sort] - a[sort]) };
   const hasTiers = answer.streams.some(({ definition }) => definition.settings.tier !== undefined);
   const head = [
@@ -62,7 +62,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
 }
 
 export async function describeStream({ node, form, terminal }: RunCall, stream: NamedStream): Promise<number> {
-  const answer = await node.ask({ verb: 'stream-describe', ...stream }, STREAM_PAGE);
+  const answer = await node.send({ verb: 'stream-describe', ...stream });
   const open = await node.putIfPossible(TRANSACTION_LIST, {
     after: '',
     limit: TRANSACTIONS_SHOWN,
@@ -89,7 +89,7 @@ export async function createStream(
     await terminal.out(form === 'json' ? json(known.definition) : `stream "${known.definition.name}" already exists; it was not changed\n`);
     return EXIT.ok;
   }
-  const answer = await node.ask({ verb: 'stream-create', stream, tenant }, STREAM_CHANGE);
+  const answer = await node.send({ verb: 'stream-create', stream, tenant });
   const { name, partitions } = answer.definition;
   await terminal.out(form === 'json' ? json(answer.definition) : `created stream "${name}" with ${counted(partitions, 'partition')}\n`);
   return EXIT.ok; // A shard that is silent takes it over when it starts.
@@ -100,7 +100,7 @@ export async function changeStream(
   { name, tenant }: NamedStream,
   changes: StreamChanges,
 ): Promise<number> {
-  const { definition } = await node.ask({ verb: 'stream-change', name, tenant, changes }, STREAM_CHANGE);
+  const { definition } = await node.send({ verb: 'stream-change', name, tenant, changes });
   await terminal.out(form === 'json' ? json(definition) : `changed stream "${name}"\n`);
   const { tier, retention } = definition.settings;
   const doubt = changes.tier === undefined || tier === undefined ? null : doubtOfTier(retention.bytes, tier.localBytes);
@@ -111,7 +111,7 @@ export async function changeStream(
 /** Null: there is none. */
 async function find(node: NodeClient, name: string, tenant: string): Promise<StreamPage | null> {
   try {
-    return await node.ask({ verb: 'stream-describe', name, tenant }, STREAM_PAGE);
+    return await node.send({ verb: 'stream-describe', name, tenant });
   } catch (error) {
     if (error instanceof RemoteError && error.code === 'RMQ-1023') return null;
     throw error;
@@ -124,7 +124,7 @@ export async function deleteStream(
   isConfirmed: boolean,
   mayBeGone: boolean,
 ): Promise<number> {
-  const known = mayBeGone ? await find(node, name, tenant) : await node.ask({ verb: 'stream-describe', name, tenant }, STREAM_PAGE);
+  const known = mayBeGone ? await find(node, name, tenant) : await node.send({ verb: 'stream-describe', name, tenant });
   if (known === null) {
     await terminal.out(form === 'json' ? json(null) : `stream "${name}" does not exist\n`);
     return EXIT.ok;
@@ -133,7 +133,7 @@ export async function deleteStream(
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   const ofTenant = tenant === DEFAULT_TENANT ? '' : ` of tenant "${tenant}"`;
   await confirm(terminal, isConfirmed, `Permanently delete stream "${name}"${ofTenant} and its ${counted(records, 'record')}?`);
-  const answer = await node.ask({ verb: 'stream-delete', name, tenant }, STREAM_CHANGE);
+  const answer = await node.send({ verb: 'stream-delete', name, tenant });
   await terminal.out(form === 'json' ? json(answer.definition) : `deleted stream "${name}" and its ${counted(records, 'record')}\n`);
   return EXIT.ok;
 }

@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from 'commander';
+import type { PartitionRow, StreamPage } from '../../admin/questions/socket-responses.js';
 import { BrokerError } from '../../base/errors.js';
 import { parseDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
-import { type PartitionRow, PLACES, STREAM_PAGE, type StreamPage } from './answers.js';
 import { warnOfSilence } from './node-client.js';
 import { type Hole, holeText, jsonLine, readSpans, type Span, type StreamRecord, textLine, type WantedRecords } from './records.js';
 import type { NamedStream } from './stream-verbs.js';
@@ -38,7 +38,7 @@ const FOLLOW_MS = 250;
 /** Ends with what there is, or with Ctrl-C. */
 export async function tailStream(call: TailCall): Promise<number> {
   const { action, node, terminal } = call;
-  const page = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
+  const page = await node.send({ verb: 'stream-describe', name: action.name, tenant: action.tenant });
   const isSilent = warnOfSilence(terminal, page);
   if (action.from?.kind === 'offset' && action.partition === null && page.definition.partitions > 1) {
     terminal.err('error: an offset applies to one partition; add --partition\n');
@@ -110,7 +110,7 @@ class Tail {
     if (from.kind === 'earliest' || from.kind === 'latest') return null;
     if (from.kind === 'offset') return new Map(this.#rows.map(({ partition }) => [partition, from.offset]));
     const timestampMs = from.kind === 'time' ? from.timestampMs : Date.now() - from.ms;
-    const answer = await this.#call.node.ask({ verb: 'stream-seek', stream: this.#page.definition.id, timestampMs }, PLACES);
+    const answer = await this.#call.node.send({ verb: 'stream-seek', stream: this.#page.definition.id, timestampMs });
     return new Map(answer.places);
   }
 
@@ -131,7 +131,7 @@ class Tail {
   async #follow(): Promise<void> {
     const { action, node, terminal } = this.#call;
     while (this.#room > 0 && !terminal.signal.aborted) {
-      const page = await node.ask({ verb: 'stream-describe', name: action.name, tenant: action.tenant }, STREAM_PAGE);
+      const page = await node.send({ verb: 'stream-describe', name: action.name, tenant: action.tenant });
       if (page.definition.id !== this.#page.definition.id)
         throw new BrokerError('RMQ-1023', `(stream "${action.name}" was deleted and created again)`);
       // A partition that is new begins to be followed where it begins.

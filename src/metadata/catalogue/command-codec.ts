@@ -3,7 +3,7 @@ import { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
 import { WireWriter } from '../../wire/writer.js';
 import { type Command, type CommandBatch, type CommandEnvelope, type CommandKind, REQUEST_ID_BYTES } from './commands.js';
-import { choice, constant, type Form, flag, keysOf, list, NewerVersion, record, text, whole, wholeOrNull } from './forms.js';
+import { choice, constant, type Form, flag, keysOf, list, NewerVersion, record, secret, text, whole, wholeOrNull } from './forms.js';
 import { COMMAND_BYTES_MAX, COMMANDS_PER_BATCH_MAX } from './limits.js';
 import {
   importedStream,
@@ -44,14 +44,16 @@ const expected = wholeOrNull;
 interface CommandForm<K extends CommandKind> {
   readonly number: number;
   readonly form: Form<Command<K>>;
+  /** A command from outside the broker is audited unless it declares otherwise. */
+  readonly isAudited?: false;
 }
 
 const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
   'initialise-cluster': {
     number: 1,
-    form: record({ kind: constant('initialise-cluster'), id: text, name: text, tokenHash: text, firstVoters: whole }),
+    form: record({ kind: constant('initialise-cluster'), id: text, name: text, tokenHash: secret(text), firstVoters: whole }),
   },
-  'change-cluster': { number: 2, form: record({ kind: constant('change-cluster'), name: text, tokenHash: text, expected }) },
+  'change-cluster': { number: 2, form: record({ kind: constant('change-cluster'), name: text, tokenHash: secret(text), expected }) },
   'register-node': {
     number: 3,
     form: record({ kind: constant('register-node'), id: whole, uuid: text, name: text, address: text, roles: nodeRoles, version: text }),
@@ -80,6 +82,7 @@ const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
   'unplace-group': { number: 13, form: record({ kind: constant('unplace-group'), key: KEYS.placement, expected }) },
   'commit-offsets': {
     number: 14,
+    isAudited: false, // Consumers commit all the time.
     form: record({ kind: constant('commit-offsets'), tenant: text, group: text, generation: whole, offsets: list(offsetPosition) }),
   },
   'delete-group': { number: 15, form: record({ kind: constant('delete-group'), key: KEYS.group, expected }) },
@@ -202,6 +205,12 @@ export function decodeBatch(data: Uint8Array): CommandBatch {
 /** In a batch the command takes at most so many bytes. */
 export function envelopeBytesMax({ command }: CommandEnvelope): number {
   return COMMAND_HEAD_BYTES + bodyBytesMax(command.kind, command);
+}
+
+/** Returns the command without its secrets, or null if it is not audited. */
+export function auditedCommand<K extends CommandKind>(kind: K, command: Command<K>): unknown {
+  const { form, isAudited = true } = COMMANDS[kind];
+  return isAudited ? form.masked?.(command) : null;
 }
 
 function bodyBytesMax<K extends CommandKind>(kind: K, command: Command<K>): number {

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { NOT_SHOWN } from '../../telemetry/audit/not-shown.js';
 import type { WireReader } from '../../wire/reader.js';
 import { VARINT_MAX } from '../../wire/varint.js';
 import { WireViolation } from '../../wire/violation.js';
@@ -23,6 +24,8 @@ export interface Form<T> {
   write(writer: WireWriter, value: T): void;
   /** @throws WireViolation, NewerVersion */
   read(reader: WireReader): T;
+  /** Returns the value as the audit log may show it. A form that cannot contain a secret does not have this method. */
+  masked?(value: T): unknown;
 }
 
 /** The bytes are well, but of a version that knows more. To skip them would make this node's state another than that of the others. */
@@ -183,6 +186,17 @@ export function list<T>(element: Form<T>): Form<readonly T[]> {
       for (let index = 0; index < count; index += 1) values.push(element.read(reader));
       return values;
     },
+    masked: (values) => values.map((value) => element.masked?.(value) ?? value),
+  };
+}
+
+/** Marks a field whose value must not appear in the audit log. The stored bytes are the same. */
+export function secret<T>(form: Form<T>): Form<T> {
+  return {
+    bytesMax: (value) => form.bytesMax(value),
+    write: (writer, value) => form.write(writer, value),
+    read: (reader) => form.read(reader),
+    masked: () => NOT_SHOWN,
   };
 }
 
@@ -242,5 +256,14 @@ class RecordForm<T extends object> implements Form<T> {
       value[name] = index < count ? forms[index].read(reader) : this.#later[name];
     }
     return value as T; // The loop went over every field of T: `FieldForms` leaves none out.
+  }
+
+  masked(value: T): object {
+    const shown: Partial<Record<keyof T, unknown>> = { ...value };
+    for (const [index, name] of this.#names.entries()) {
+      const form = this.#forms[index];
+      if (form.masked !== undefined && value[name] !== undefined) shown[name] = form.masked(value[name]);
+    }
+    return shown;
   }
 }

@@ -2,7 +2,7 @@ import type { AccessAction } from '../../base/access-actions.js';
 import type { WireReader } from '../../wire/reader.js';
 import type { WireWriter } from '../../wire/writer.js';
 import { NO_LIMIT, type TopicPermission } from './amqp-resources.js';
-import { choice, type Form, flag, keysOf, list, record, text, whole, wholeFrom } from './forms.js';
+import { choice, type Form, flag, keysOf, list, record, secret, text, whole, wholeFrom } from './forms.js';
 import type {
   KeyByKind,
   NodeState,
@@ -93,7 +93,7 @@ const STREAM_FIELDS = {
   name: text,
   partitions: whole,
   storage: choice({ lmdb: 0, memory: 1 }),
-  settings: streamSettings,
+  settings: secret(streamSettings),
   filters: list(text),
   key: text,
   takesQos0: flag,
@@ -111,7 +111,7 @@ export const importedStream: Form<Omit<StreamValue, 'tenant'>> = record<Omit<Str
 );
 
 const schemaType = choice({ json: 0, avro: 1, protobuf: 2 });
-export const schemaWish: Form<SchemaWish> = record<SchemaWish>({ tenant: text, name: text, type: schemaType, text });
+export const schemaWish: Form<SchemaWish> = record<SchemaWish>({ tenant: text, name: text, type: schemaType, text: secret(text) });
 export const schemaReferences: Form<readonly SchemaReferenceValue[]> = list(
   record<SchemaReferenceValue>({ name: text, subject: text, version: whole }),
 );
@@ -141,7 +141,7 @@ const operatorRole = choice({ viewer: 0, operator: 1, admin: 2 });
 const limit = wholeFrom(NO_LIMIT);
 
 export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> } = {
-  cluster: record({ id: text, name: text, createdAtMs: whole, tokenHash: text }),
+  cluster: record({ id: text, name: text, createdAtMs: whole, tokenHash: secret(text) }),
   node: record({
     id: whole,
     uuid: text,
@@ -154,7 +154,7 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
   }),
   tenant: record({ name: text, quotas, comment: text }),
   user: record(
-    { tenant: text, name: text, passwordHash: text, isSuperuser: flag, comment: text, scram: list(text) },
+    { tenant: text, name: text, passwordHash: secret(text), isSuperuser: flag, comment: text, scram: secret(list(text)) },
     { scram: [] }, // Version 1 had none.
   ),
   'acl-rule': record({
@@ -201,11 +201,11 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
     pattern: text,
     target: text,
   }),
-  connector: record({ tenant: text, name: text, type: text, settings: text, isEnabled: flag }),
-  rule: record({ tenant: text, name: text, sql: text, actions: text, isEnabled: flag }),
-  secret: record({ tenant: text, name: text, value: text, endpoint: text, owner: text, isFromSettings: flag }),
+  connector: record({ tenant: text, name: text, type: text, settings: secret(text), isEnabled: flag }),
+  rule: record({ tenant: text, name: text, sql: text, actions: secret(text), isEnabled: flag }),
+  secret: record({ tenant: text, name: text, value: secret(text), endpoint: text, owner: text, isFromSettings: flag }),
   'schema-subject': record({ tenant: text, name: text, versionLast: whole }),
-  schema: record({ tenant: text, name: text, type: schemaType, text, version: whole }),
+  schema: record({ tenant: text, name: text, type: schemaType, text: secret(text), version: whole }),
   'schema-registration': record({
     tenant: text,
     name: text,
@@ -216,10 +216,10 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
     isDeleted: flag,
   }),
   'schema-config': record({ tenant: text, name: text, compatibility: text, mode: text, idLast: whole }),
-  setting: record({ scope: whole, key: text, value: text }),
+  setting: record({ scope: whole, key: text, value: secret(text) }),
   'client-quota': record({ tenant: text, user: text, client: text, bytesPerSecond: whole, bytesOutPerSecond: whole }),
-  operator: record({ name: text, passwordHash: text, role: operatorRole, tenant: text, comment: text }),
-  'api-token': record({ name: text, hash: text, role: operatorRole, tenant: text, endsAtMs: whole, comment: text }),
+  operator: record({ name: text, passwordHash: secret(text), role: operatorRole, tenant: text, comment: text }),
+  'api-token': record({ name: text, hash: secret(text), role: operatorRole, tenant: text, endsAtMs: whole, comment: text }),
   vhost: record({
     tenant: text,
     defaultQueueType: choice({ classic: 0, quorum: 1, stream: 2 }),

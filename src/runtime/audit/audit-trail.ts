@@ -6,7 +6,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditLog } from '../../telemetry/audit/audit-log.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
-import { AUDITED_KINDS, type AuditedQuestion, changedBy, recordOf, type WitnessedChange } from './audited-changes.js';
+import { AUDITED_KINDS, type AuditedRequest, recordOf, type WitnessedChange } from './audited-changes.js';
 import { boundedEntry } from './bounded-entry.js';
 
 const QUEUE_MAX = 10_000;
@@ -49,10 +49,8 @@ export class AuditTrail {
     if (uncounted > 0) this.#record('refusals.uncounted', { count: uncounted });
   }
 
-  /** Writes down a question that changes something, with its outcome. @param by the caller, and the way that it came. */
-  async witness(question: AuditedQuestion, by: string, answer: Promise<object>): Promise<object> {
-    const change = changedBy(question);
-    if (change === null) return answer;
+  /** Records a request with its outcome. @param by the caller, and the interface that it used. */
+  async witness(change: AuditedRequest, by: string, answer: Promise<object>): Promise<object> {
     try {
       const done = await answer;
       this.#record('operator.done', { ...change, by });

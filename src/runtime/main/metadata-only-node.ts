@@ -1,18 +1,17 @@
 import type { Accounts, AdminAccess } from '../../admin/ports.js';
+import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
 import { httpTlsOf } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
-import { changedBy } from '../audit/audited-changes.js';
 import { riskOfStopping } from '../formation/safe-to-stop.js';
 import { HttpPort, type Served } from '../listeners/http-port.js';
-import type { ClusterQuestion } from '../metadata/orders.js';
 import type { AboutNode } from '../operators/about-node.js';
 import { Enquiries } from '../operators/enquiries.js';
 import { NodeAnswers } from '../operators/node-answers.js';
-import type { NodeQuestion } from '../operators/questions.js';
+import { definitionOf } from '../operators/requests.js';
 import { noShards } from '../operators/shard-poll.js';
 import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { levelIndexOf } from '../threads/port-logger.js';
@@ -113,9 +112,10 @@ export class MetadataOnlyNode {
   }
 
   /** Answers what the catalogue and the node itself know; it has no shards, and no audit log to note changes in. @throws BrokerError. */
-  query(question: NodeQuestion): Promise<object> {
-    if (isOfCluster(question)) return this.#metadata.ask(question);
-    return changedBy(question) === null ? this.#answers.answer(question) : Promise.reject(noShards());
+  async query(question: NodeQuestion): Promise<object> {
+    const definition = await definitionOf(question);
+    if (definition?.isAudited && !definition.isAllowedWithoutAuditLog) throw noShards();
+    return this.#answers.answer(question);
   }
 
   onAskOrigins(read: () => SettingOrigins): void {
@@ -151,12 +151,18 @@ export class MetadataOnlyNode {
     const settings = this.#settings;
     const { name, isWell, sentence } = leaderCheck(this.#metadata.status);
     return {
-      ...{ settings, origins: this.#origins(), protocols: [], bridges: [], sources: {} },
+      settings,
+      origins: this.#origins(),
+      protocols: [],
+      bridges: [],
+      sources: {},
       encryption: this.#metadata.encryption,
       testSource: () => Promise.reject(noShards()),
       page: () => ({
         ...pageOf(settings, this.certificates.expiries),
-        ...{ transport: 'none', shards: [], checks: [{ name, isWell, sentence }] },
+        transport: 'none',
+        shards: [],
+        checks: [{ name, isWell, sentence }],
         listeners: ofOperators(settings, this.grpcAddress, this.httpAddress),
       }),
     };
@@ -204,15 +210,15 @@ const NO_ACCOUNTS: Accounts = {
   signIn: () => Promise.reject(noShards()),
 };
 
-function isOfCluster(question: NodeQuestion): question is ClusterQuestion {
-  return question.verb.startsWith('cluster-');
-}
-
 /** Questions that need a shard are refused. */
 function answersWithoutShards(metadata: MetadataLink, about: () => AboutNode, remoteUrl: string): NodeAnswers {
   const propose: Propose = (commands) => metadata.propose(commands);
   return new NodeAnswers({
-    ...{ shardCount: 0, shape: { groups: 0, groupLanes: 0, lanes: 0 }, clock: new SystemClock(), about, propose },
+    shardCount: 0,
+    shape: { groups: 0, groupLanes: 0, lanes: 0 },
+    clock: new SystemClock(),
+    about,
+    propose,
     catalogue: new StreamCatalogue(metadata.catalogue, propose, undefined, () => remoteUrl),
     reader: metadata.catalogue.reader,
     enquiries: new Enquiries({ isServing: () => false, post: () => {} }),

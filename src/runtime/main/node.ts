@@ -1,3 +1,4 @@
+import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
@@ -10,7 +11,7 @@ import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
 import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
 import { Listeners, type OpenListener } from '../listeners/listeners.js';
 import { BrokerShards } from '../operators/broker-shards.js';
-import type { NodeQuestion } from '../operators/questions.js';
+import { auditedRequest } from '../operators/requests.js';
 import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardFailure } from '../shard/orders.js';
 import { storageConfigOf } from '../storage/config.js';
@@ -118,10 +119,12 @@ export class RunningNode {
     return this.#parts.cells.connectionsOf(shard);
   }
 
-  /** What an operator asks. Plain data. @param by the caller, for the audit log. @throws BrokerError. */
-  query(question: NodeQuestion, by = 'control socket'): Promise<object> {
+  /** Answers an admin request from any interface. @param by the caller, for the audit log. @throws BrokerError. */
+  async query(question: NodeQuestion, by = 'control socket'): Promise<object> {
     const { audit, answers } = this.#parts;
-    return audit.witness(question, by, answers.answer(question));
+    const audited = await auditedRequest(question);
+    const answer = answers.answer(question);
+    return audited === null ? answer : audit.witness(audited, by, answer);
   }
 
   /** The bytes of a backup of the whole broker. */

@@ -1,4 +1,5 @@
 import type { NodeSample } from '../../admin/ports.js';
+import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { ShardId } from '../../broker/core/model.js';
@@ -19,17 +20,8 @@ import type { AskedNode } from './answers/answerer.js';
 import { BrokerShards } from './broker-shards.js';
 import type { Enquiries } from './enquiries.js';
 import { OtherNodes } from './other-nodes.js';
-import type {
-  NodeQuestion,
-  PartitionRow,
-  SessionOrder,
-  SessionPage,
-  SessionRow,
-  Silent,
-  StreamExtent,
-  StreamRow,
-  Waiting,
-} from './questions.js';
+import type { ChangedStream, PartitionRow, SessionPage, SessionRow, Silent, StreamExtent, StreamRow, Waiting } from './questions.js';
+import { answerRequest } from './requests.js';
 import { noShards, ShardPoll } from './shard-poll.js';
 import type { StreamCatalogue } from './stream-catalogue.js';
 
@@ -38,7 +30,6 @@ const PAGE_BYTES = 500_000;
 /** Limits up to which waiting messages are counted: of one session, and of each in a list. */
 const BACKLOG_MAX = 100_000;
 const BACKLOG_OF_LIST_MAX = 1000;
-const BY_NAME: SessionOrder = { sort: 'name', afterValue: 0, tenant: '' };
 
 export interface AnsweringNode {
   readonly shardCount: number;
@@ -97,6 +88,15 @@ export class NodeAnswers {
         describe: (name, tenant) => this.#describe(name, tenant),
         read: (stream, from, look) => this.#read(stream, from, look),
         seek: (stream, timestampMs) => this.#seek(stream, timestampMs),
+        list: (tenant) => this.#listStreams(tenant),
+        create: async (stream, tenant) => this.#changed(await node.catalogue.create(stream, tenant)),
+        change: async (name, changes, tenant) => this.#changed(await node.catalogue.alter(name, changes, tenant)),
+        delete: async (name, tenant) => this.#changed(await node.catalogue.delete(name, tenant)),
+      },
+      sessions: {
+        list: (ask) => this.#listSessions(ask),
+        show: (key) => this.#showSession(key),
+        delete: (key) => this.#deleteSession(key),
       },
       about: () => node.about(),
       ordersDone: async () => {
@@ -104,7 +104,8 @@ export class NodeAnswers {
         await Promise.all([this.#threadsDone(), member?.feeds.pullNow()]);
       },
       askAny: (name, ask) => poll.mqttOfAny(name, ask),
-      answer: (question) => this.answer(question),
+      askCluster: (question) => node.askCluster(question),
+      answer: (question, ask) => this.answer({ verb: 'ask', question, ask }),
       propose: async (commands) => {
         const outcomes = await node.propose(commands);
         // A client may connect to another node as soon as the operator has the answer.
@@ -144,51 +145,9 @@ export class NodeAnswers {
 
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
   async answer(question: NodeQuestion): Promise<object> {
-    const answer = await this.#answer(question);
+    const answer = await answerRequest(this.#asked, question);
     if (this.#shards.plan === null || !('silent' in answer) || !Array.isArray(answer.silent) || answer.silent.length === 0) return answer;
     return { ...answer, silentNames: this.#shards.namesOf(answer.silent) };
-  }
-
-  async #answer(question: NodeQuestion): Promise<object> {
-    switch (question.verb) {
-      case 'stream-list':
-        return this.#listStreams(question.tenant);
-      case 'stream-describe':
-        return this.#describe(question.name, question.tenant);
-      case 'stream-create':
-        return this.#changed(await this.#node.catalogue.create(question.stream, question.tenant));
-      case 'stream-change':
-        return this.#changed(await this.#node.catalogue.alter(question.name, question.changes, question.tenant));
-      case 'stream-delete':
-        return this.#changed(await this.#node.catalogue.delete(question.name, question.tenant));
-      case 'stream-read':
-        return this.#read(question.stream, question.from, lookFor(question.key, question.search));
-      case 'stream-seek':
-        return this.#seek(question.stream, question.timestampMs);
-      case 'session-list':
-        return this.#listSessions({ after: question.after, limit: question.limit, match: question.match, ...(question.order ?? BY_NAME) });
-      case 'session-show':
-        return this.#showSession(question.clientId);
-      case 'session-delete':
-        return this.#deleteSession(question.clientId);
-      case 'cluster-status':
-      case 'cluster-members':
-      case 'cluster-begin-anew':
-      case 'cluster-join':
-      case 'cluster-leave':
-      case 'cluster-transfer':
-      case 'cluster-unite':
-      case 'cluster-health':
-        return this.#node.askCluster(question);
-      case 'ask': {
-        const { answerQuestion } = await import('./answers/all-answers.js');
-        return answerQuestion(this.#asked, question.question, question.ask);
-      }
-      case 'journal-status': {
-        const { bodies, silent } = await this.#poll.all({ kind: 'journal' });
-        return { shards: bodies.map(([shard, report]) => ({ shard, ...this.#shards.nodeField(shard), ...report })), silent };
-      }
-    }
   }
 
   async #listStreams(tenant: string | null = TENANT_DEFAULT): Promise<Silent & { readonly streams: readonly StreamRow[] }> {
@@ -226,7 +185,7 @@ export class NodeAnswers {
   }
 
   /** Every shard that runs knows it when this is answered. */
-  async #changed(definition: StreamDefinition): Promise<Silent & { readonly definition: StreamDefinition }> {
+  async #changed(definition: StreamDefinition): Promise<ChangedStream> {
     const silent = await Promise.all([this.#threadsDone(), this.#asked.others.catchUp(this.#node.reader.revision)]);
     return { definition, silent: silent.flat() };
   }
@@ -336,10 +295,4 @@ export class NodeAnswers {
       return new BrokerError('RMQ-1024', `(${this.#shards.silenceText(silent)}; no other shard has the session "${clientId}")`);
     return new BrokerError('RMQ-1023', `(session "${clientId}")`);
   }
-}
-
-/** Null: all records. */
-function lookFor(key: string = '', search: string = ''): RecordLook | null {
-  if (key === '' && search === '') return null;
-  return { key, search, fieldBytesMax: Number.POSITIVE_INFINITY, recordsMax: Number.POSITIVE_INFINITY };
 }

@@ -3,35 +3,7 @@ import type { SessionDetails, SessionSummary, SessionsAsk } from '../../broker/o
 import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { StreamChanges, StreamSettings } from '../../settings/journal-schema.js';
-import type { ClusterQuestion } from '../metadata/orders.js';
 import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook, StreamTotals } from '../shard/questions.js';
-
-/** What an operator asks the node. */
-export type NodeQuestion =
-  /** Without a tenant, these are about the tenant `default`. A list with a tenant of null has all tenants. */
-  | { readonly verb: 'stream-list'; readonly tenant?: string | null | undefined }
-  | { readonly verb: 'stream-describe'; readonly name: string; readonly tenant?: string | undefined }
-  | { readonly verb: 'stream-create'; readonly stream: StreamSettings; readonly tenant?: string | undefined }
-  | { readonly verb: 'stream-change'; readonly name: string; readonly changes: StreamChanges; readonly tenant?: string | undefined }
-  | { readonly verb: 'stream-delete'; readonly name: string; readonly tenant?: string | undefined }
-  /** `stream` is the number: a stream of the same name that was made meanwhile is another one. */
-  | {
-      readonly verb: 'stream-read';
-      readonly stream: StreamId;
-      readonly from: readonly PartitionPlace[];
-      /** Only records with this key, and with this text in them. */
-      readonly key?: string | undefined;
-      readonly search?: string | undefined;
-    }
-  | { readonly verb: 'stream-seek'; readonly stream: StreamId; readonly timestampMs: number }
-  | { readonly verb: 'session-list'; readonly after: string; readonly limit: number; readonly match: string; readonly order?: SessionOrder }
-  /** `clientId` is the key of the session (base/tenant-names.ts): in the tenant `default` the two are the same. */
-  | { readonly verb: 'session-show'; readonly clientId: string }
-  | { readonly verb: 'session-delete'; readonly clientId: string }
-  | { readonly verb: 'journal-status' }
-  /** One of admin/questions, with what is asked. */
-  | { readonly verb: 'ask'; readonly question: string; readonly ask: unknown }
-  | ClusterQuestion;
 
 /** Shards that did not answer: what they have is missing. */
 export interface Silent {
@@ -47,8 +19,18 @@ export interface PartitionRow extends PartitionExtent {
   readonly group: GroupId;
 }
 
-/** Streams of all tenants, and the records in them. */
-export interface StreamReader {
+/** A stream after a change, which every running shard has applied. */
+export interface ChangedStream extends Silent {
+  readonly definition: StreamDefinition;
+}
+
+/** The streams of all tenants, and their records. An absent tenant is the default one. */
+export interface NodeStreams {
+  /** @param tenant null lists the streams of all tenants. */
+  list(tenant?: string | null): Promise<Silent & { readonly streams: readonly StreamRow[] }>;
+  create(stream: StreamSettings, tenant?: string): Promise<ChangedStream>;
+  change(name: string, changes: StreamChanges, tenant?: string): Promise<ChangedStream>;
+  delete(name: string, tenant?: string): Promise<ChangedStream>;
   /** All there are. The same list until one changes. */
   readonly all: readonly StreamDefinition[];
   /** Partitions of silent shards are missing. @throws BrokerError RMQ-1023. */
@@ -74,8 +56,12 @@ export interface Waiting {
   readonly waitsMore: boolean;
 }
 
-/** Not given: by name, of all tenants. */
-export type SessionOrder = Pick<SessionsAsk, 'sort' | 'afterValue' | 'tenant'>;
+/** The MQTT sessions of all shards, by their keys (base/tenant-names.ts). `show` and `delete` throw RMQ-1023 or RMQ-1024. */
+export interface NodeSessions {
+  list(ask: SessionsAsk): Promise<Silent & { readonly sessions: readonly SessionRow[]; readonly total: number }>;
+  show(key: string): Promise<Silent & { readonly session: SessionPage }>;
+  delete(key: string): Promise<{ readonly clientId: string }>;
+}
 
 export type SessionRow = Omit<SessionSummary, 'position'> & Waiting & { readonly shard: ShardId; readonly rank: number };
 export type SessionPage = Omit<SessionDetails, 'position' | 'cursors'> &

@@ -75,10 +75,7 @@ async function lackOfClient(
 ): Promise<string | null> {
   const own = subject === '' ? '*' : subject.replace(/(?<=.)-(?:key|value)$/, '');
   const bound = schemas.bindings().filter((binding) => subject === '' || binding.subject === subject);
-  const needs = [
-    [change === 'schema-register' ? 'write-stream' : 'configure-stream', own] as const,
-    ...bound.map(({ stream }) => ['configure-stream', stream] as const),
-  ];
+  const needs = [[change.right, own] as const, ...bound.map(({ stream }) => ['configure-stream', stream] as const)];
   for (const [action, name] of needs) {
     const held = heldTopics(
       name,

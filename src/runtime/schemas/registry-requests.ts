@@ -1,6 +1,6 @@
 import type { RegistryRequest, RegistryResponse } from '../../admin/ports.js';
 import { ConfluentCall } from '../../schemas/registry/confluent-call.js';
-import { findRoute } from '../../schemas/registry/confluent-routes.js';
+import { findRoute, REGISTER } from '../../schemas/registry/confluent-routes.js';
 import { checkSubject } from '../../schemas/registry/registry.js';
 import { RegistryError } from '../../schemas/registry/registry-error.js';
 import type { Settings } from '../../settings/schema.js';
@@ -41,15 +41,15 @@ async function answerOf({ node, settings, audit }: RegistryParts, request: Regis
   if (call.subject !== '') checkSubject(call.subject);
   const lack = await lackFor(change, call.subject, registry.schemas);
   // Serializers register their schema at each start. If the subject has it already, that is only a look-up.
-  const known = lack !== null && change === 'schema-register' ? await registry.lookUp(call.subject, call.candidate()) : undefined;
+  const known = lack !== null && change === REGISTER ? await registry.lookUp(call.subject, call.candidate()) : undefined;
   if (known !== undefined) return { id: known.id };
   const changing = (async () => {
     if (lack !== null) throw new RegistryError('forbidden', `This change needs ${lack}`);
     return { answer: await route.answer(registry, call) };
   })();
-  const line = `${request.method} ${request.url} ${change === 'schema-configure' ? request.body : ''}`;
+  const line = `${request.method} ${request.url} ${change.isBodyAudited ? request.body : ''}`;
   const ask = { tenant, subject: call.subject.slice(0, AUDITED_LENGTH_MAX), request: line.slice(0, AUDITED_LENGTH_MAX).trim() };
-  await audit.witness({ verb: 'ask', question: change, ask }, by, changing);
+  await audit.witness({ question: change.name, ask }, by, changing);
   return (await changing).answer;
 }
 

@@ -7,8 +7,18 @@ import { RegistryError } from './registry-error.js';
 
 /* The routes of Confluent's Schema Registry API. */
 
-/** What a route changes. The names are those of the operators' questions, so that the audit log has one name for each change. */
-export type RegistryChange = 'schema-register' | 'schema-configure' | 'schema-delete';
+/** The rights and the audit entry of a route that changes the registry. */
+export interface RegistryChange {
+  /** The name of the equivalent admin operation, so that the audit log has one name for each change. */
+  readonly name: string;
+  /** The right that a client needs on the subject's stream. */
+  readonly right: 'write-stream' | 'configure-stream';
+  readonly isBodyAudited: boolean;
+}
+
+export const REGISTER: RegistryChange = { name: 'schema-register', right: 'write-stream', isBodyAudited: false };
+const CONFIGURE: RegistryChange = { name: 'schema-configure', right: 'configure-stream', isBodyAudited: true };
+const DELETE: RegistryChange = { name: 'schema-delete', right: 'configure-stream', isBodyAudited: false };
 
 /** A string is sent as it is, and anything else as JSON. */
 type Answer = (registry: Registry, call: ConfluentCall) => unknown;
@@ -149,8 +159,8 @@ function settingRoutes(setting: keyof typeof SETTINGS): ConfluentRoute[] {
   };
   return [path, `${path}/:subject`].flatMap((one) => [
     route('GET', one, show),
-    route('PUT', one, put, 'schema-configure'),
-    route('DELETE', one, reset, 'schema-configure'),
+    route('PUT', one, put, CONFIGURE),
+    route('DELETE', one, reset, CONFIGURE),
   ]);
 }
 
@@ -170,11 +180,11 @@ export const CONFLUENT_ROUTES: readonly ConfluentRoute[] = [
   route('GET', '/schemas/ids/:id/subjects', (registry, call) => call.page(subjectsOfId(registry, call))),
   route('GET', '/subjects', (registry, call) => call.page(subjectsOf(registry, call))),
   route('POST', '/subjects/:subject', lookUp),
-  route('DELETE', '/subjects/:subject', (registry, call) => registry.delete(call.subject, 0, call.flag('permanent')), 'schema-delete'),
+  route('DELETE', '/subjects/:subject', (registry, call) => registry.delete(call.subject, 0, call.flag('permanent')), DELETE),
   route('GET', '/subjects/:subject/versions', listVersions),
-  route('POST', '/subjects/:subject/versions', register, 'schema-register'),
+  route('POST', '/subjects/:subject/versions', register, REGISTER),
   route('GET', '/subjects/:subject/versions/:version', (registry, call) => versionJson(registry, call, named(registry, call))),
-  route('DELETE', '/subjects/:subject/versions/:version', deleteVersion, 'schema-delete'),
+  route('DELETE', '/subjects/:subject/versions/:version', deleteVersion, DELETE),
   route('GET', '/subjects/:subject/versions/:version/schema', (registry, call) => textOf(registry, call, named(registry, call))),
   route('GET', '/subjects/:subject/versions/:version/referencedby', referrers),
   route('POST', '/compatibility/subjects/:subject/versions', testCompatibility),

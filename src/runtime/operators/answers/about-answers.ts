@@ -9,7 +9,7 @@ import { pageOfAll } from './pages.js';
 /* The node itself, its cluster and its settings. */
 
 async function showCluster(node: AskedNode): Promise<ClusterPage> {
-  const [status, members] = await Promise.all([node.answer({ verb: 'cluster-status' }), node.answer({ verb: 'cluster-members' })]);
+  const [status, members] = await Promise.all([node.askCluster({ verb: 'cluster-status' }), node.askCluster({ verb: 'cluster-members' })]);
   return { ...CLUSTER_STATUS.parse(status), ...CLUSTER_MEMBERS.parse(members) };
 }
 
@@ -22,8 +22,8 @@ async function listSettings({ about }: AskedNode, { match, isChanged, ...page }:
 export const ABOUT_ANSWERS: readonly Answerer[] = [
   answerer(NODE_SHOW, async ({ about }) => about().page()),
   answerer(CLUSTER_SHOW, showCluster),
-  answerer(CLUSTER_LEAVE, async ({ answer }, { node }) =>
-    DONE.parse(await answer({ verb: 'cluster-leave', node, discardsMessages: false })),
+  answerer(CLUSTER_LEAVE, async ({ askCluster }, { node }) =>
+    DONE.parse(await askCluster({ verb: 'cluster-leave', node, discardsMessages: false })),
   ),
   answerer(SETTING_LIST, listSettings),
 ];

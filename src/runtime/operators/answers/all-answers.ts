@@ -45,8 +45,8 @@ import { USER_ANSWERS } from './user-answers.js';
 import { WATCH_ANSWERS } from './watch-answers.js';
 
 /*
-  The registry of questions that operators ask. A new one is a line here: HTTP, gRPC (`Ask`) and `robust-ctl mqtt ask` have it by that. Loaded with the
-  first question, so nothing of it slows the start.
+  The registry of admin operations, with one line for each file of answers. HTTP, gRPC's `Ask` and robust-ctl serve all that it holds.
+  It is loaded with the first request, to keep the start short.
 */
 const ANSWERS: readonly Answerer[] = [
   ...OVERVIEW_ANSWERS,
@@ -97,6 +97,10 @@ export const QUESTIONS: readonly AnyQuestion[] = ANSWERS.map(({ question }) => q
 const ISSUES_MAX = 20;
 
 const BY_NAME: ReadonlyMap<string, Answerer> = new Map(ANSWERS.map((answerer) => [answerer.question.name, answerer]));
+
+export function findQuestion(name: string): AnyQuestion | undefined {
+  return BY_NAME.get(name)?.question;
+}
 
 /** @throws BrokerError RMQ-1036 if it is no question, or not asked in its form. */
 export async function answerQuestion(node: AskedNode, name: string, ask: unknown): Promise<object> {

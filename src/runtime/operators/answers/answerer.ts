@@ -8,13 +8,14 @@ import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { ClusterView } from '../../cluster/ports.js';
+import type { ClusterQuestion } from '../../metadata/orders.js';
 import type { ShardAnswers, ShardQuestion } from '../../shard/questions.js';
 import type { NodeStorage } from '../../storage/storage-supervisor.js';
 import type { NodeWatch } from '../../watch/node-watch.js';
 import type { AboutNode } from '../about-node.js';
 import type { BrokerShards } from '../broker-shards.js';
 import type { OtherNodes } from '../other-nodes.js';
-import type { NodeQuestion, StreamReader } from '../questions.js';
+import type { NodeSessions, NodeStreams } from '../questions.js';
 import type { Heard } from '../shard-poll.js';
 
 /** What answers of questions stand on. On the main thread. */
@@ -51,14 +52,17 @@ export interface AskedNode {
   askFronts<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>>;
   /** The same of one shard that serves, preferably of this node. @throws BrokerError RMQ-1024. */
   askAnyShard<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<ShardAnswers[K]>;
-  readonly streams: StreamReader;
+  readonly streams: NodeStreams;
+  readonly sessions: NodeSessions;
   about(): AboutNode;
   /** When every shard has done what it was ordered before. In a cluster, the other nodes then have this node's traces and listeners too. */
   ordersDone(): Promise<void>;
   /** Asks one shard that serves, preferably of this node. @throws BrokerError RMQ-1024 if there is none, or it does not answer. */
   askAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>>;
-  /** Older questions of robust-ctl. */
-  answer(question: NodeQuestion): Promise<object>;
+  /** Asks the metadata thread about the members of the cluster, or changes them. */
+  askCluster(question: ClusterQuestion): Promise<object>;
+  /** Answers another question of the registry, without an audit entry. */
+  answer(question: string, ask: object): Promise<object>;
   /** In a cluster it also waits until the linked nodes have the change. @throws BrokerError RMQ-1029, RMQ-1031. */
   propose(commands: readonly Command[]): Promise<readonly CommandOutcome[]>;
 }

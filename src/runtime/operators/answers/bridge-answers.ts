@@ -1,5 +1,4 @@
 import { BRIDGE_LIST, type BridgeRow } from '../../../admin/questions/bridges.js';
-import { SESSION_PAGE } from '../../../admin/questions/mqtt-sessions.js';
 import { PAGE_MAX, type Page, type PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { sessionKey } from '../../../base/tenant-names.js';
@@ -68,8 +67,8 @@ function ownBridges({ about, shards }: AskedNode): BridgeRow[] {
 /** Counts the messages that wait in the session of the bridge. */
 async function backlogOf(node: AskedNode, tenant: string, name: string): Promise<number | null> {
   try {
-    const answer = await node.answer({ verb: 'session-show', clientId: sessionKey(tenant, `bridge-${name}`) });
-    return SESSION_PAGE.parse(answer).session.waiting;
+    const { session } = await node.sessions.show(sessionKey(tenant, `bridge-${name}`));
+    return session.waiting;
   } catch (error) {
     if (error instanceof BrokerError) return null;
     throw error;

@@ -87,7 +87,7 @@ export function lagOfPartitions(rows: readonly GroupPartitionRow[]): number | nu
 /** Asks another question of the node. @returns null if its subject does not exist, or has a name that it cannot have. */
 export async function askIfThere<R extends object>(node: AskedNode, question: Question<object, R>, ask: object): Promise<R | null> {
   try {
-    return question.answers.parse(await node.answer({ verb: 'ask', question: question.name, ask }));
+    return question.answers.parse(await node.answer(question.name, ask));
   } catch (error) {
     if (error instanceof BrokerError && (error.code === 'RMQ-1023' || error.code === 'RMQ-1036')) return null;
     throw error;

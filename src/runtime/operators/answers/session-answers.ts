@@ -1,6 +1,5 @@
 import {
   SESSION_DELETE,
-  SESSION_END,
   SESSION_LIST,
   SESSION_PAGE,
   SESSION_SHOW,
@@ -15,8 +14,7 @@ import { cursorInOrder, placeInOrder } from './pages.js';
 
 async function listSessions(node: AskedNode, { after: cursor, limit, match, tenant, sort }: SessionsAsk): Promise<CountedPage<SessionRow>> {
   const { after, afterValue } = placeInOrder(cursor, sort === 'name');
-  const question = { verb: 'session-list', after, limit, match, order: { sort, afterValue, tenant } } as const;
-  const { sessions, total, silent } = SESSION_LIST.parse(await node.answer(question));
+  const { sessions, total, silent } = SESSION_LIST.parse(await node.sessions.list({ after, limit, match, sort, afterValue, tenant }));
   const last = sessions.at(-1);
   const next = sessions.length === limit && last !== undefined ? cursorInOrder(last.rank ?? 0, last.key) : null;
   return { items: sessions.map(({ rank: _, ...row }) => row), next, total, silent };
@@ -24,11 +22,9 @@ async function listSessions(node: AskedNode, { after: cursor, limit, match, tena
 
 export const SESSION_ANSWERS: readonly Answerer[] = [
   answerer(SESSIONS, listSessions),
-  answerer(SESSION_SHOW, async (node, { tenant, clientId }) =>
-    SESSION_PAGE.parse(await node.answer({ verb: 'session-show', clientId: sessionKey(tenant, clientId) })),
-  ),
+  answerer(SESSION_SHOW, async (node, { tenant, clientId }) => SESSION_PAGE.parse(await node.sessions.show(sessionKey(tenant, clientId)))),
   answerer(SESSION_DELETE, async (node, { tenant, clientId }) => {
-    SESSION_END.parse(await node.answer({ verb: 'session-delete', clientId: sessionKey(tenant, clientId) }));
+    await node.sessions.delete(sessionKey(tenant, clientId));
     return { clientId };
   }),
 ];

@@ -73,18 +73,18 @@ export const STREAM_ANSWERS: readonly Answerer[] = [
   answerer(STREAM_SHOW, showStream),
   answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<Done> => {
     const stream = { ...given, retention_bytes: given.retention_bytes ?? usualRetentionBytes(given.tier) };
-    await node.answer({ verb: 'stream-create', stream, tenant });
+    await node.streams.create(stream, tenant);
     return { text: `created ${named({ name: stream.name, tenant })}` };
   }),
   answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<Done> => {
-    await node.answer({ verb: 'stream-change', name, changes, tenant });
+    await node.streams.change(name, changes, tenant);
     const settings = node.streams.all.find((stream) => stream.name === name && stream.tenant === tenant)?.settings;
     const doubt =
       changes.tier === undefined || settings?.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
     return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}` };
   }),
   answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<Done> => {
-    await node.answer({ verb: 'stream-delete', name, tenant });
+    await node.streams.delete(name, tenant);
     return { text: `deleted ${named({ name, tenant })} with its records` };
   }),
 ];

@@ -57,7 +57,7 @@ export async function withEventsStream<F extends InputFindings>(ground: Connecto
   if (!lacksEvents(recordsOf(ground.catalogue, 'stream', tenant), findings)) return findings;
   const stream = STREAM_SCHEMA.parse({ name: EVENTS_STREAM, filters: [EVENTS_FILTER] });
   try {
-    await ground.answer({ verb: 'stream-create', tenant, stream });
+    await ground.streams.create(stream, tenant);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     return { ...findings, notes: [...findings.notes, `The stream for client events was not created: ${error.message}`] };

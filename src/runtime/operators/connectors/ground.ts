@@ -10,7 +10,9 @@ import { noShards } from '../shard-poll.js';
 
 /* The look-ups and refusals that commands and settings share when they change connectors, rules and secrets. */
 
-export type ConnectorGround = Pick<AskedNode, 'catalogue' | 'clock' | 'propose' | 'answer' | 'connectors'>;
+export interface ConnectorGround extends Pick<AskedNode, 'catalogue' | 'clock' | 'propose' | 'connectors'> {
+  readonly streams: Pick<AskedNode['streams'], 'create'>;
+}
 
 /** @throws BrokerError RMQ-1024 on a node that has only the role meta. */
 export function connectorsOf({ connectors }: ConnectorGround): NodeConnectors {

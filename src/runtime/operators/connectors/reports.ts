@@ -23,6 +23,9 @@ const OWN_REPORTS: Question<ConnectorName, { readonly reports: readonly Connecto
   asks: z.object({ tenant: z.string(), name: z.string() }),
   answers: z.looseObject({ reports: z.array(CONNECTOR_REPORT) }),
   http: null,
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
 };
 
 export const OWN_REPORTS_ANSWER: Answerer = answerer(OWN_REPORTS, async (node, ask) => ({ reports: ownReports(node, ask) }));

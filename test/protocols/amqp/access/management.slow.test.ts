@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ACCESS_ROUTES } from '../../../../src/admin/amqp/access-routes.js';
-import { askOfCaller, checkNeed, needOf } from '../../../../src/admin/http/roles.js';
+import { askOfCaller, checkNeed } from '../../../../src/admin/http/roles.js';
 import { USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
 import { AMQP_ACCOUNT_ANSWERS } from '../../../../src/runtime/operators/answers/amqp-account-answers.js';
 import { AMQP_PERMISSION_ANSWERS } from '../../../../src/runtime/operators/answers/amqp-permission-answers.js';
@@ -158,11 +158,10 @@ test('management access: only an administrator of the default tenant reaches use
 test('management access: an operator of one tenant can ask nothing about vhosts, tags and permissions', () => {
   const caller = { name: 'ann', role: 'admin', tenant: 'default', proof: '', by: '', session: null } as const;
   for (const { question } of [...AMQP_ACCOUNT_ANSWERS, ...AMQP_PERMISSION_ANSWERS]) {
-    const hasTenant = 'tenant' in (question.asks as unknown as { readonly shape: object }).shape;
-    assert.throws(() => checkNeed(needOf(question, hasTenant), caller), /covers all tenants/, question.name);
-    if (question.name === 'amqp-hash-get') assert.equal(needOf(question, hasTenant).role, 'admin');
+    assert.throws(() => checkNeed(question, caller), /covers all tenants/, question.name);
+    if (question.name === 'amqp-hash-get') assert.equal(question.role, 'admin');
   }
-  const ask = askOfCaller(USER_PUT.name, { isConfined: false }, needOf(USER_PUT, true), caller);
+  const ask = askOfCaller(USER_PUT, { isConfined: false }, caller);
   assert.deepEqual(ask, { isConfined: true, tenant: 'default' });
 });
 

@@ -74,7 +74,10 @@ test("drafts: simultaneous commits cannot pass a tenant's limit, and an old node
   const machine = newMachine();
   const { reader } = machine.catalogue;
   const ground: ConnectorGround = {
-    ...{ catalogue: reader, clock: new SystemClock(), connectors: null, answer: async () => ({}) },
+    catalogue: reader,
+    clock: new SystemClock(),
+    connectors: null,
+    streams: { create: () => assert.fail('no stream is needed') },
     propose: (commands) => Promise.resolve().then(() => machine.applyBatch(commands.map((command) => ({ command, requestId: null })))),
   };
   const commit = (name: string, tenant = 'acme'): Promise<void> => {

@@ -18,20 +18,15 @@ import { QUESTIONS } from '../../../../src/runtime/operators/answers/all-answers
 import { answerCall, VERBS } from '../../../../src/runtime/operators/grpc/verbs.js';
 
 const NOTHING = new Uint8Array();
-/** Records of the catalogue: the service Catalogue lists, writes and deletes them. */
-const OF_CATALOGUE =
-  /^mqtt-(?:(?:acl-rule|ban|topic-rewrite|auto-subscription|tenant)-(?:list|put|delete)|user-(?:list|delete)|tenant-clear)$/;
-/** What is not of MQTT, and what is asked by people: `Ask` has them. */
-const BY_NAME = /^(?!mqtt-|alarm-)|^mqtt-follow$|^mqtt-acl-first-test$/;
 
 function fieldsOf(question: string): readonly string[] {
   const found = QUESTIONS.find(({ name }) => name === question) ?? assert.fail(question);
   return Object.keys(z.toJSONSchema(found.asks, { io: 'input', unrepresentable: 'any' }).properties ?? {}).sort();
 }
 
-test('mqtt verbs: every question about MQTT is a method, or of records that the service Catalogue has', () => {
+test('mqtt verbs: each released method has its own question, and newer questions need no method', () => {
   const asked = new Set(Object.values(VERBS).map(({ question }) => question));
-  for (const { name } of QUESTIONS) assert.equal(asked.has(name), !OF_CATALOGUE.test(name) && !BY_NAME.test(name), name);
+  assert.equal(QUESTIONS.filter(({ name }) => asked.has(name)).length, 29);
   assert.equal(asked.size, Object.keys(VERBS).length);
 });
 
