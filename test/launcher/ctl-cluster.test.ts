@@ -63,7 +63,7 @@ test('ctl cluster leave: it says what blocks, and ends when the node is removed 
 
 test('cluster leave: a node whose metadata thread ends before its process counts as stopped', async () => {
   const errors = [new BrokerError('RMQ-1029', ''), new BrokerError('RMQ-1009', '')];
-  const node = { ask: () => Promise.reject(errors.shift()) };
+  const node = { send: () => Promise.reject(errors.shift()) };
   const call = { node, terminal: { signal: new AbortController().signal, hasProgress: false } } as unknown as RunCall;
   assert.equal(await follow(call, () => assert.fail('it gives no answer'), 'it has stopped'), 'it has stopped');
 });

@@ -59,7 +59,6 @@ export const SOCKET_VERBS = [
       from: z
         .array(z.tuple([whole, whole]))
         .max(PLACES_MAX)
-
         .describe('Pairs of partition and offset'),
       key: z.string().optional().describe('Only records with this key'),
       search: z.string().optional().describe('Only records that contain this text'),
