@@ -77,7 +77,7 @@ export interface FedFrames {
   readonly version: 4 | 5;
 }
 
-/** Takes the messages of topics that queues are bound to (../relays). The bytes are copied within the call. */
+/** Takes the messages of topics that queues are bound to (queues/relays). The bytes are copied within the call. */
 export interface TopicFeed {
   /** @param topic null for any topic of the tenant. */
   wants(tenant: string, topic: string | null): boolean;
