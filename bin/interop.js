@@ -13,7 +13,6 @@
 
 const { spawn, spawnSync } = require('node:child_process');
 const fs = require('node:fs');
-const net = require('node:net');
 const os = require('node:os');
 const path = require('node:path');
 const { startApacheKafka } = require('./apache-kafka.js');
@@ -133,43 +132,14 @@ const ROCKETMQ_CLIENTS = {
   'rocketmq-go': { ...go('rocketmq-go'), jobs: [...go('rocketmq-go').jobs, rocketMqProgram('example', 'Go', 'example.go', 'go', 'run')] },
 };
 
-/** A port that nobody has now. */
-function freePort() {
-  return new Promise((resolve) => {
-    const server = net.createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address();
-      server.close(() => resolve(port));
-    });
-  });
-}
-
 async function startBroker() {
-  const data = fs.mkdtempSync(path.join(os.tmpdir(), 'robustmq-interop-'));
-  const [port, amqpPort, ...rocketMqPorts] = await Promise.all([freePort(), freePort(), freePort(), freePort()]);
-  const ports = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http', 'amqp.management'].map((listener) => `${listener}.port=0`);
-  const settings = [`data_path=${data}`, 'runtime.shards=3', ...ports, 'kafka.tcp.enabled=true', `kafka.tcp.port=${port}`];
-  settings.push('amqp.tcp.enabled=true', `amqp.tcp.port=${amqpPort}`);
-  settings.push(`rocketmq.name_server.port=${rocketMqPorts[0]}`, `rocketmq.grpc.port=${rocketMqPorts[1]}`, 'rocketmq.broker.port=0');
-  const server = spawn('node', [
-    path.join(ROOT, 'bin/robust-server'),
-    'start',
-    '--foreground',
-    ...settings.flatMap((each) => ['--set', each]),
-  ]);
-  await new Promise((resolve, reject) => {
-    let text = '';
-    server.stdout.on('data', (part) => {
-      text += part;
-      if (text.includes('server.ready')) resolve();
-    });
-    server.once('exit', () => reject(new Error(`the broker did not start: ${text}`)));
-  });
-  const stop = async () => {
-    const ended = new Promise((resolve) => server.once('exit', resolve));
-    server.kill('SIGTERM');
-    await ended;
-    fs.rmSync(data, { recursive: true, force: true });
-  };
+  const { FREE_PORTS } = await import('../dist/bench/robust-bench/free-ports.js');
+  const { BrokerProcess } = await import('../dist/test/harness/broker-process.js');
+  const broker = new BrokerProcess({ defaults: [...FREE_PORTS, 'runtime.shards=3'] });
+  await broker.start();
+  const listeners = ['kafka.tcp', 'amqp.tcp', 'rocketmq.name_server', 'rocketmq.grpc'];
+  const [port, amqpPort, ...rocketMqPorts] = listeners.map((name) => broker.portOf(name));
+  const stop = () => broker.stop().finally(() => broker.dispose());
   return { address: `127.0.0.1:${port}`, port, amqpPort, rocketMqPorts, stop };
 }
 
@@ -208,6 +178,7 @@ async function compareHistories() {
       const name = `apache-kafka-${REFERENCE_VERSION}`;
       const fault = install(name, { source: 'apache-kafka', install: [copyPackages(REFERENCE_VERSION, path.join(CACHE, name))] });
       if (fault !== null) throw new Error(`Maven could not get Apache Kafka: ${fault}`);
+      const { freePort } = await import('../dist/test/harness/free-port.js');
       const [port, controllerPort] = await Promise.all([freePort(), freePort()]);
       stops.push(await startApacheKafka(path.join(CACHE, name), port, controllerPort));
       reference = String(port);

@@ -1,3 +1,4 @@
+// @ts-check
 'use strict';
 
 /*
@@ -13,21 +14,35 @@ const { buildProgramsIfStale, ROOT } = require('./build.js');
 const { canBundle } = require('./bundle.js');
 
 const RUN_MS_MAX = 60_000;
-const FREE_PORTS = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http'].flatMap((listener) => ['--set', `${listener}.port=0`]);
 
-/** Of other versions of Node, and of starts with other options. */
+/**
+ * Only bundles are built at this point, so the list of ports is compiled from its source.
+ * @param {string} folder takes the compiled module.
+ * @returns {string[]} the arguments that give every listener a free port.
+ */
+function freePortArguments(folder) {
+  const outfile = path.join(folder, 'free-ports.cjs');
+  const entryPoints = [path.join(ROOT, 'bench/robust-bench/free-ports.ts')];
+  require('esbuild').buildSync({ entryPoints, outfile, bundle: true, platform: 'node' });
+  /** @type {{ FREE_PORTS: readonly string[] }} */
+  const { FREE_PORTS } = require(outfile);
+  return FREE_PORTS.flatMap((setting) => ['--set', setting]);
+}
+
+/** Removes the code caches of other versions of Node, and of starts with other options. @returns {void} */
 function removeKeptCode() {
   const bundles = path.join(ROOT, 'dist/bundle');
   for (const name of fs.readdirSync(bundles)) if (name.endsWith('.cache')) fs.rmSync(path.join(bundles, name));
 }
 
-/** A whole life of a broker of its own. Where it cannot run, each first start compiles: nothing else is missing. */
+/** Starts and stops a temporary broker. If it cannot run, the first start compiles the code instead. @returns {void} */
 function runOnce() {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'robustmq-package-'));
+  /** @type {(program: string, ...args: string[]) => unknown} */
   const run = (program, ...args) =>
     spawnSync(process.execPath, [path.join(ROOT, 'bin', program), ...args], { cwd: folder, stdio: 'ignore', timeout: RUN_MS_MAX });
   try {
-    run('robust-server', 'start', ...FREE_PORTS);
+    run('robust-server', 'start', ...freePortArguments(folder));
     run('robust-ctl', 'cluster', 'members');
     run('robust-server', 'stop');
   } finally {

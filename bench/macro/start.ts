@@ -15,8 +15,6 @@ import { FREE_PORTS } from '../robust-bench/free-ports.js';
 */
 
 const OURS = fileURLToPath(new URL('../../../bin/robust-server', import.meta.url));
-/** Kafka's listener is off by default, and older builds do not know it. */
-const PORTS = FREE_PORTS.filter((setting) => !/^(kafka|amqp)\./.test(setting));
 /** Of /proc/PID/stat. */
 const TICKS_PER_SECOND = 100;
 /** Memory is looked at when the start has settled. */
@@ -29,7 +27,7 @@ interface Start {
 }
 
 async function start(program: string, dataPath: string): Promise<Start> {
-  const settings = [...PORTS, `data_path=${dataPath}`].flatMap((setting) => ['--set', setting]);
+  const settings = [...FREE_PORTS, `data_path=${dataPath}`].flatMap((setting) => ['--set', setting]);
   const startedMs = performance.now();
   const child = spawn(process.execPath, [program, 'start', '--foreground', ...settings], { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
   const exit = once(child, 'exit');

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { SETTINGS_SCHEMA, type Settings } from '../../src/settings/schema.js';
+import type { Settings } from '../../src/settings/schema.js';
 import { connectInbox, type Inbox, urlOf } from '../clients/running-broker.js';
+import { settingsWithListeners } from '../harness/settings.js';
 import { eventually } from '../resilience/deadline.js';
 import { settingsFor, TRANSPORTS, withNode } from '../runtime/running-node.js';
 import { sharedNode } from '../runtime/shared-node.js';
@@ -18,12 +19,10 @@ function bridged(url: string, localUser: string): Settings {
     ...{ name: 'b', url, local_user: localUser, reconnect_min: '100ms', reconnect_max: '200ms' },
     topics: [topic('out', 'out/#'), topic('in', 'in/#')],
   };
-  return SETTINGS_SCHEMA.parse({
-    ...{ data_path: base.data_path, runtime: { shards: 3 }, grpc: { enabled: false }, http: { enabled: false } },
-    kafka: { tcp: { enabled: false } },
-    amqp: { tcp: { enabled: false }, management: { enabled: false } },
-    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
-    mqtt: { tcp: { port: 0 }, tls: { enabled: false }, ws: { enabled: false }, wss: { enabled: false }, bridges: [bridge] },
+  return settingsWithListeners(['mqtt.tcp'], {
+    data_path: base.data_path,
+    runtime: { shards: 3 },
+    mqtt: { bridges: [bridge] },
   });
 }
 

@@ -8,7 +8,7 @@ import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal
 import { read, run, said } from '../clients/run-ctl.js';
 import { connectClient, urlOf } from '../clients/running-broker.js';
 import { NO_BROWSER, openDashboard } from '../dashboard/open-page.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { sharedNode } from '../runtime/shared-node.js';
 import { Operator } from './operator.js';
 
@@ -17,7 +17,7 @@ import { Operator } from './operator.js';
 const ADD = ['mqtt', 'acl', 'add', 'no-guest', 'deny', 'cmd/#', '--user', 'guest'];
 
 /** Adds the rule in a terminal. @returns what the operator saw. */
-async function addInTerminal(broker: DurableBroker, answer: 'yes' | 'no' | 'interrupt'): Promise<string> {
+async function addInTerminal(broker: BrokerProcess, answer: 'yes' | 'no' | 'interrupt'): Promise<string> {
   const abort = new AbortController();
   let seen = '';
   const terminal: Terminal = {
@@ -40,7 +40,7 @@ async function addInTerminal(broker: DurableBroker, answer: 'yes' | 'no' | 'inte
 }
 
 test('first rule: robust-ctl says how many clients it restricts, and offers to allow the rest', async (context) => {
-  const broker = new DurableBroker({ settings: ['runtime.shards=3'] });
+  const broker = new BrokerProcess({ settings: ['runtime.shards=3'] });
   context.after(() => broker.dispose());
   await broker.start();
   for (let i = 0; i < 2; i += 1) await connectClient(context, `mqtt://127.0.0.1:${broker.portOf('mqtt.tcp')}`);

@@ -4,7 +4,7 @@
 #
 #   test/clients/debian-transports.sh
 #
-# Needs mosquitto-clients, openssl and haproxy.
+# Needs a full build (npm run build), mosquitto-clients, openssl and haproxy.
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -38,22 +38,13 @@ authority() {
 authority 2> /dev/null
 echo 'meter-1:00112233445566778899aabbccddeeff' > "$work/keys.txt"
 
+ports=$(cd "$root" && node -e "import('./dist/bench/robust-bench/free-ports.js').then(({ FREE_PORTS }) => console.log(FREE_PORTS.join('\n')))")
 cat > "$work/server.toml" << TOML
 data_path = "$work/data"
-[runtime]
-shards = 3
-[mqtt.tcp]
-port = 0
-[mqtt.ws]
-enabled = false
-[mqtt.tls]
-port = 0
-[mqtt.wss]
-enabled = false
-[grpc]
-port = 0
-[http]
-port = 0
+runtime.shards = 3
+$ports
+mqtt.ws.enabled = false
+mqtt.wss.enabled = false
 [[mqtt.listeners]]
 name = "mutual"
 kind = "tls"

@@ -5,6 +5,9 @@ import { RawClient } from './raw-client.js';
 import { urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
 
+/** The timeout must not close a connection that the broker should refuse for its bytes. */
+const NO_CONNECT_TIMEOUT = 'mqtt.connect_timeout=1h';
+
 test('hostile: a connection that sends no CONNECT in time is closed', async (context) => {
   const broker = await sharedBroker('mqtt.connect_timeout=300ms');
   const silent = await RawClient.open(context, urlOf(broker));
@@ -14,7 +17,7 @@ test('hostile: a connection that sends no CONNECT in time is closed', async (con
 });
 
 test('hostile: a CONNECT that announces more than 96 KiB is refused at its length', async (context) => {
-  const broker = await sharedBroker();
+  const broker = await sharedBroker(NO_CONNECT_TIMEOUT);
   const client = await RawClient.open(context, urlOf(broker));
   client.sayBytes(Uint8Array.of(0x10, 0xff, 0xff, 0x7f));
   await client.closed();
@@ -32,7 +35,7 @@ test('hostile: a CONNECT with the longest payload that a will can have is welcom
 });
 
 test('hostile: what is not MQTT at all is closed', async (context) => {
-  const broker = await sharedBroker();
+  const broker = await sharedBroker(NO_CONNECT_TIMEOUT);
   const client = await RawClient.open(context, urlOf(broker));
   client.sayBytes(Buffer.from(`GET / HTTP/1.1\r\nHost: ${'x'.repeat(100)}\r\n\r\n`));
   await client.closed();

@@ -3,14 +3,16 @@ import { readFileSync } from 'node:fs';
 import { connect as dial } from 'node:net';
 import { join as joinPath } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { LISTENER_NAMES } from '../../bench/robust-bench/free-ports.js';
 import type { RecordingLogger } from '../../src/base/logger.js';
 import { MqttService as M } from '../../src/metadata/grpc/generated/robustmq/v1/mqtt.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
-import { SETTINGS_SCHEMA, type Settings } from '../../src/settings/schema.js';
+import type { Settings } from '../../src/settings/schema.js';
+import { freePort } from '../harness/free-port.js';
+import { settingsWithListeners } from '../harness/settings.js';
 import { openClient } from '../metadata/grpc/public-client.js';
 import { call } from '../metadata/grpc/raw-calls.js';
 import { Peer } from '../protocols/mqtt/conformance/peer.js';
-import { freePort } from '../resilience/free-port.js';
 import { settingsWithAllPorts, withNode } from '../runtime/running-node.js';
 import { connectOf, TEXT_FIELDS } from './text-fields.js';
 
@@ -144,10 +146,13 @@ function assertWhole({ records }: RecordingLogger, when: string): void {
 test('long texts: no field of any legal length ends a shard, wherever it is copied to', async (context) => {
   const port = await freePort();
   const plain = settingsWithAllPorts('native', 3);
-  const settings = SETTINGS_SCHEMA.parse({
-    ...{ data_path: plain.data_path, runtime: { shards: 3 }, grpc: { port: 0 }, http: { port: 0 }, kafka: { tcp: { port: 0 } } },
+  const settings = settingsWithListeners(LISTENER_NAMES, {
+    data_path: plain.data_path,
+    runtime: { shards: 3 },
     mqtt: {
-      ...{ tcp: { port }, ws: { port: 0 }, tls: { enabled: false }, wss: { enabled: false } },
+      tcp: { port },
+      tls: { enabled: false },
+      wss: { enabled: false },
       slow_subscriptions: { enabled: true, threshold: '1ms' },
       bridges: [{ name: 'loop', url: `mqtt://127.0.0.1:${port}`, topics: [{ filter: 'carried/#', remote_prefix: 'from/here/' }] }],
     },

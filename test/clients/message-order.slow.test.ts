@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { RawClient } from './raw-client.js';
 
 /* The order that devices rely on, beyond what MQTT promises for one topic and one QoS. Clients are spread over three shards. */
 
-const broker = new DurableBroker({ settings: ['streams=[{"name":"sparkplug","filters":["spBv1.0/stored/#"]}]'] });
+const broker = new BrokerProcess({ settings: ['streams=[{"name":"sparkplug","filters":["spBv1.0/stored/#"]}]'] });
 before(() => broker.start());
 after(() => broker.dispose());
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import mqtt, { type IConnackPacket, type MqttClient } from 'mqtt';
 import { closeOf, connectClient, connectInbox, disconnectOf, Inbox, settle, urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
 
@@ -264,8 +265,18 @@ test('mqtt.js: an expired message is not delivered to a session that comes back 
 
 test('mqtt.js: the server assigns an identifier where there is none', async (context) => {
   const broker = await sharedBroker();
-  const client = await connectClient(context, urlOf(broker), { protocolVersion: 5, clientId: '', manualConnect: false });
-  await settle(client);
+  const connectUnnamed = async (): Promise<{ client: MqttClient; clientId: string }> => {
+    const client = mqtt.connect(urlOf(broker), { protocolVersion: 5, clientId: '', reconnectPeriod: 0 });
+    context.after(() => client.endAsync(true));
+    const { properties } = await new Promise<IConnackPacket>((resolve, reject) => client.once('connect', resolve).once('error', reject));
+    return { client, clientId: properties?.assignedClientIdentifier || assert.fail('CONNACK has no identifier') };
+  };
+  const [first, second] = [await connectUnnamed(), await connectUnnamed()];
+  assert.notEqual(first.clientId, second.clientId);
+  const takenOver = disconnectOf(first.client);
+  await connectClient(context, urlOf(broker), { protocolVersion: 5, clientId: first.clientId });
+  assert.equal(await takenOver, 0x8e, 'the identifier names the session');
+  await settle(second.client);
 });
 
 test('mqtt.js: a shared subscription gives each message to one member, in turn, over both shards', async (context) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { batchOf, NO_ID, produceOf } from '../protocols/kafka/requests.js';
@@ -11,7 +11,7 @@ import { read, run, said } from './run-ctl.js';
 
 /* What robust-ctl does for Kafka's clients. */
 
-const broker = new DurableBroker({
+const broker = new BrokerProcess({
   settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...WITH_AMQP, ...WITH_ROCKETMQ],
 });
 before(() => broker.start());

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { after, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
 import { type Ended, read, run, said } from './run-ctl.js';
 import { connectClient, disconnectOf } from './running-broker.js';
@@ -15,13 +15,13 @@ import { connectClient, disconnectOf } from './running-broker.js';
 
 const CTL = fileURLToPath(new URL('../../src/ctl.js', import.meta.url));
 
-let shared: DurableBroker | null = null;
+let shared: BrokerProcess | null = null;
 after(() => shared?.dispose());
 
 /** All tests share it, in this order: each counts what those before it left. */
-async function runningBroker(): Promise<DurableBroker> {
+async function runningBroker(): Promise<BrokerProcess> {
   if (shared === null) {
-    shared = new DurableBroker({ settings: ['runtime.shards=3'] });
+    shared = new BrokerProcess({ settings: ['runtime.shards=3'] });
     await shared.start();
   }
   return shared;
@@ -34,7 +34,7 @@ interface Running {
   interrupt(): void;
 }
 
-function launch(broker: DurableBroker, ...args: string[]): Running {
+function launch(broker: BrokerProcess, ...args: string[]): Running {
   const child = spawn(process.execPath, [CTL, ...args, '--data-path', broker.dataPath], { stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = endOf(child);
   let out = '';
@@ -76,7 +76,7 @@ function linesOf(text: string): Record<string, unknown>[] {
     .map((line) => JSON.parse(line));
 }
 
-async function publishSome(context: TestContext, broker: DurableBroker): Promise<void> {
+async function publishSome(context: TestContext, broker: BrokerProcess): Promise<void> {
   const publisher = await connectClient(context, broker.url, { clientId: 'publisher', protocolVersion: 5 });
   for (let i = 0; i < 30; i += 1) await publisher.publishAsync(`site/${i % 5}`, `hello ${i}`, { qos: 1 });
   await publisher.publishAsync('site/bytes', Buffer.from([0, 255]), { qos: 2, properties: { contentType: 'image/none' } });

@@ -3,12 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
 import type { RunningNode } from '../../src/launcher/ports.js';
 import { startNode } from '../../src/runtime/main/node.js';
 import { loadSettings } from '../../src/settings/parse.js';
-import { WITHOUT } from './shared-broker.js';
+import { LISTENERS } from './shared-broker.js';
 import { THREE_SHARDS } from './three-shards.js';
 
 /** Long, for machines that are busy: who passes does not wait for it. */
@@ -20,7 +19,7 @@ export async function startBroker(context: TestContext, ...assignments: string[]
   const { settings } = loadSettings({
     configPath: null,
     environment: {},
-    assignments: [`data_path=${dataPath}`, ...FREE_PORTS, ...WITHOUT, THREE_SHARDS, ...assignments],
+    assignments: [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, ...assignments],
   });
   const starting = startNode(settings, SILENT_LOGGER);
   context.after(async () => {

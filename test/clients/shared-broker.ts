@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
+import { onlyListeners } from '../../bench/robust-bench/free-ports.js';
 import { DELAYED_CLEAR } from '../../src/admin/questions/mqtt-delayed.js';
 import { RETAINED_CLEAR } from '../../src/admin/questions/mqtt-retained.js';
 import { SESSION_DELETE, SESSIONS } from '../../src/admin/questions/mqtt-sessions.js';
@@ -23,19 +23,8 @@ import { THREE_SHARDS } from './three-shards.js';
   those before it. Rules stay: who makes some names a node of its own (`node.id=...`). Who stops a broker, or harms it, starts his own.
 */
 
-/** Beside MQTT over TCP and WebSocket a test asks for what it needs: what the others load and make is a good part of a start. */
-export const WITHOUT: readonly string[] = [
-  'mqtt.tls.enabled=false',
-  'mqtt.wss.enabled=false',
-  'grpc.enabled=false',
-  'http.enabled=false',
-  'kafka.tcp.enabled=false',
-  'amqp.tcp.enabled=false',
-  'amqp.management.enabled=false',
-  'rocketmq.name_server.enabled=false',
-  'rocketmq.broker.enabled=false',
-  'rocketmq.grpc.enabled=false',
-];
+/** A test enables any other listener that it needs, because each adds to the time of a start. */
+export const LISTENERS: readonly string[] = onlyListeners('mqtt.tcp', 'mqtt.ws');
 
 /** A machine that is busy with other tests is no reason to turn clients away. */
 const UNHURRIED = 'mqtt.overload.enabled=false';
@@ -54,7 +43,7 @@ export function sharedBroker(...assignments: readonly string[]): Promise<Running
 /** @param change is asked for settings that are easier to write as they are read. */
 export async function sharedBrokerWith(change: (settings: Settings) => Settings, ...assignments: readonly string[]): Promise<RunningNode> {
   const settingsAt = (dataPath: string): Settings => {
-    const all = [`data_path=${dataPath}`, ...FREE_PORTS, ...WITHOUT, THREE_SHARDS, UNHURRIED, ...assignments];
+    const all = [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, UNHURRIED, ...assignments];
     return change(loadSettings({ configPath: null, environment: {}, assignments: all }).settings);
   };
   for (const broker of brokers) {

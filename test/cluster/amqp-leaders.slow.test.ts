@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AmqpLoad } from '../durability/amqp/load.js';
 import { countOf, seededRandom } from '../durability/run-options.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { leadersSeenBy } from './lane-leaders.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const KILLS = countOf('AMQP_LEADER_KILLS', 1);
 // Two shards: they make two lanes, so that fanout and dead letters cross from one leader to another.
@@ -14,10 +14,10 @@ test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP messag
 }, async (context) => {
   const random = seededRandom();
   const names = ['n1', 'n2', 'n3'];
-  const nodes = await Promise.all(names.map((name) => LocalNode.start(context, name, ...SETTINGS)));
-  const ports = new Map<LocalNode, number>();
+  const nodes = await Promise.all(names.map((name) => ClusterNode.startAlone(context, name, ...SETTINGS)));
+  const ports = new Map<ClusterNode, number>();
   const load = new AmqpLoad(() => [...ports.values()], random, true);
-  const notePort = async (node: LocalNode): Promise<void> => {
+  const notePort = async (node: ClusterNode): Promise<void> => {
     const { listeners } = await node.status();
     ports.set(node, listeners.find(({ name }) => name === 'amqp.tcp')?.port ?? assert.fail('it has an AMQP listener'));
   };
@@ -33,7 +33,7 @@ test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP messag
     await load.progress();
     for (const { output } of nodes) assert.doesNotMatch(output, /"event":"shard\.died/);
     ports.delete(victim);
-    await victim.stop('SIGKILL');
+    await victim.kill();
     await load.progress();
     await victim.start();
     await notePort(victim);

@@ -4,20 +4,20 @@ import { test } from 'node:test';
 import { NODE_SHOW } from '../../src/admin/questions/node.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { type Json, ManagementClient, WITH_MANAGEMENT } from '../admin/amqp/management-client.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { closeQuietly, confirmChannel, connectTo } from '../protocols/amqp/connections.js';
 import { eventually } from '../resilience/deadline.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 // Two shards: they make two lanes, and three nodes share one machine.
 const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', ...WITH_MANAGEMENT];
 
-async function addressOf({ dataPath }: LocalNode, listener: string): Promise<string> {
+async function addressOf({ dataPath }: ClusterNode, listener: string): Promise<string> {
   const { listeners } = await new NodeClient(dataPath).put(NODE_SHOW, {});
   return listeners.find(({ name }) => name === listener)?.address ?? assert.fail(`it has no listener ${listener}`);
 }
 
 test('cluster: the management API of one node shows and changes the queues and connections of all', async (context) => {
-  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => LocalNode.start(context, name, ...SETTINGS)));
+  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => ClusterNode.startAlone(context, name, ...SETTINGS)));
   for (const node of nodes.slice(1)) await node.join(nodes[0]);
   const apis = await Promise.all(
     nodes.map(async (node) => new ManagementClient({ managementUrl: await addressOf(node, 'amqp.management') })),

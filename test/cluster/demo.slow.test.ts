@@ -5,8 +5,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { MAIN } from '../harness/broker-process.js';
+import { ctlAt, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
-import { ctlAt, DEADLINE_MS, MAIN } from './local-node.js';
 
 test('demo cluster: one command runs three nodes as one broker, Ctrl-C stops them, and the next run has their data', {
   timeout: 4 * DEADLINE_MS,

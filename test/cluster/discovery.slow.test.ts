@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { CLUSTER_MEMBERS } from '../../src/admin/questions/cluster.js';
+import { ClusterNode, DEADLINE_MS, TOKEN } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
-import { DEADLINE_MS, LocalNode, TOKEN } from './local-node.js';
 
-async function request(node: LocalNode, path: string, method = 'GET'): Promise<Response> {
+async function request(node: ClusterNode, path: string, method = 'GET'): Promise<Response> {
   return await fetch(`http://${(await node.status()).httpAddress}${path}`, { method, headers: { authorization: `Bearer ${TOKEN}` } });
 }
 
-async function untilMembers(node: LocalNode, expected: string): Promise<void> {
+async function untilMembers(node: ClusterNode, expected: string): Promise<void> {
   const listed = async (): Promise<string> => {
     const { members } = CLUSTER_MEMBERS.parse(await (await request(node, '/api/v1/cluster')).json());
     return members.flatMap(({ id, name, state }) => (state === 'removed' ? [] : [`${id}=${name}`])).join(' ');
@@ -17,12 +17,12 @@ async function untilMembers(node: LocalNode, expected: string): Promise<void> {
   await eventually(`the members are ${expected}`, async () => (await listed()) === expected, DEADLINE_MS);
 }
 
-async function untilSafeToStop(node: LocalNode, isSafe: boolean): Promise<void> {
+async function untilSafeToStop(node: ClusterNode, isSafe: boolean): Promise<void> {
   await eventually(`safe to stop: ${isSafe}`, async () => (await request(node, '/health/safe-to-stop')).ok === isSafe, DEADLINE_MS);
 }
 
 test('discovery: with equal settings, nodes form a cluster, join it late and replace lost disks', { timeout: 600_000 }, async (context) => {
-  const nodes = await Promise.all([1, 2, 3, 4].map((number) => LocalNode.prepare(context, `n${number}`, `http.token=${TOKEN}`)));
+  const nodes = await Promise.all([1, 2, 3, 4].map((number) => ClusterNode.prepareAlone(context, `n${number}`, `http.token=${TOKEN}`)));
   const [first, second, third, extra] = nodes;
   const settings = {
     ROBUST_MQ_SERVER_METADATA_PEERS: [first, second, third].map(({ grpcAddress }, at) => `n${at + 1}=${grpcAddress}`).join(),
@@ -41,7 +41,7 @@ test('discovery: with equal settings, nodes form a cluster, join it late and rep
   await untilMembers(second, '1=n1 2=n2 3=n3');
   await untilSafeToStop(first, true);
   await untilSafeToStop(second, true);
-  await first.stop('SIGKILL');
+  await first.kill();
   await untilSafeToStop(second, false);
 
   // A peer that does not find the cluster claims its former id and is refused. Its next start joins.

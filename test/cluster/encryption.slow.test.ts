@@ -8,9 +8,9 @@ import { askControl } from '../../src/launcher/control-client.js';
 import { KeyRing } from '../../src/metadata/encryption/key-ring.js';
 import { read, run, said } from '../clients/run-ctl.js';
 import { runServer } from '../durability/restore-runs.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
 import { Receiver } from '../runtime/operators/connectors/receiver.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const [OLD, NEW] = ['old-key-'.repeat(4), 'new-key-'.repeat(4)];
 const [OLD_ID, NEW_ID] = new KeyRing([OLD, NEW]).ids;
@@ -30,18 +30,18 @@ function filesWith(path: string, text: string): string[] {
   return paths.filter((one) => statSync(one).isFile() && readFileSync(one).includes(text));
 }
 
-async function reloadWith(node: LocalNode, keyFile: string, keys: string): Promise<void> {
+async function reloadWith(node: ClusterNode, keyFile: string, keys: string): Promise<void> {
   file(keyFile, keys);
   await askControl(node.dataPath, { verb: 'reload' }, DEADLINE_MS);
 }
 
-function untilSays(node: LocalNode, command: string, pattern: string): Promise<void> {
+function untilSays(node: ClusterNode, command: string, pattern: string): Promise<void> {
   const matches = async (): Promise<boolean> => new RegExp(pattern).test((await run(node, ...command.split(' '))).out);
   return eventually(`${command} shows ${pattern}`, matches, DEADLINE_MS);
 }
 
 /** Makes a RocketMQ request that is signed with the user's secret key. */
-async function sign(node: LocalNode): Promise<void> {
+async function sign(node: ClusterNode): Promise<void> {
   const url = (await node.status()).listeners.find(({ name }) => name === 'rocketmq.broker')?.url ?? '';
   const calls = new RemotingCalls({
     host: '127.0.0.1',
@@ -55,8 +55,8 @@ test('encryption: no file has a secret, a cluster rotates its key, and a restore
   const receiver = await Receiver.start(context);
   const [store, backups] = [join(folder, 'store'), join(folder, 'backups')];
   for (const path of [store, backups]) mkdirSync(path);
-  const prepare = (name: string, ...settings: string[]): Promise<LocalNode> =>
-    LocalNode.prepare(context, name, `encryption.key_file=${file(name, OLD)}`, ...settings);
+  const prepare = (name: string, ...settings: string[]): Promise<ClusterNode> =>
+    ClusterNode.prepareAlone(context, name, `encryption.key_file=${file(name, OLD)}`, ...settings);
   const first = await prepare(
     'n1',
     `storage.remote.url=file://${store}`,

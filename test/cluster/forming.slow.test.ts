@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { CatalogueService } from '../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { ClusterService } from '../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../src/metadata/grpc/wire-words.js';
 import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
+import { ClusterNode, ctlAt, DEADLINE_MS, TOKEN } from '../harness/cluster-node.js';
 import { NO_ID, openClient } from '../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../metadata/grpc/raw-calls.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
-import { ctlAt, DEADLINE_MS, LocalNode, TOKEN } from './local-node.js';
 
 /* How real processes become one broker, and stop being one. Loads and faults are in faults/. */
 
@@ -18,13 +18,13 @@ const OPTIONS = { timeout: 5 * DEADLINE_MS };
 const KEEPER = { clientId: 'keeper', clean: false, properties: { sessionExpiryInterval: 3600 } };
 
 /** Leaves a persistent session behind. */
-async function subscribeAndLeave(node: LocalNode): Promise<void> {
+async function subscribeAndLeave(node: ClusterNode): Promise<void> {
   const client = await node.connect(KEEPER);
   await client.subscribeAsync('kept/#', { qos: 1 });
   await client.endAsync();
 }
 
-async function commitOffset(node: LocalNode, groupId: string, committedOffset: number): Promise<void> {
+async function commitOffset(node: ClusterNode, groupId: string, committedOffset: number): Promise<void> {
   const url = (await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.url ?? '';
   const client = await KafkaClient.connect(Number(new URL(url).port));
   const topics = [{ name: 'mqtt', topicId: '', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }];
@@ -32,13 +32,13 @@ async function commitOffset(node: LocalNode, groupId: string, committedOffset: n
   assert.equal(answer.topics[0].partitions[0].errorCode, 0);
 }
 
-async function publish(node: LocalNode, payload: string, retain = false): Promise<void> {
+async function publish(node: ClusterNode, payload: string, retain = false): Promise<void> {
   const client = await node.connect();
   await client.publishAsync(retain ? 'retained' : 'kept/1', payload, { qos: 1, retain });
   await client.endAsync();
 }
 
-async function expectQueue(node: LocalNode, expected: readonly string[]): Promise<void> {
+async function expectQueue(node: ClusterNode, expected: readonly string[]): Promise<void> {
   const received: string[] = [];
   const client = await node.connect(KEEPER, (payload) => received.push(payload));
   await eventually('the session has its messages', () => received.length >= expected.length, DEADLINE_MS);
@@ -46,11 +46,15 @@ async function expectQueue(node: LocalNode, expected: readonly string[]): Promis
   await client.endAsync();
 }
 
+function formatOf({ dataPath }: ClusterNode): unknown {
+  return JSON.parse(readFileSync(join(dataPath, 'journal/shape.json'), 'utf8')).format;
+}
+
 test('forming: a broker with data grows to three nodes, shrinks to one, and loses nothing', OPTIONS, async (context) => {
   // Two shards: the cluster gets two lanes, which the other nodes have to run on one thread.
-  const first = await LocalNode.start(context, 'n1', 'runtime.shards=2', 'node.zone=a');
-  const second = await LocalNode.start(context, 'n2', 'node.zone=b');
-  const third = await LocalNode.start(context, 'n3', 'metadata.token=', 'node.zone=c');
+  const first = await ClusterNode.startAlone(context, 'n1', 'runtime.shards=2', 'node.zone=a');
+  const second = await ClusterNode.startAlone(context, 'n2', 'node.zone=b');
+  const third = await ClusterNode.startAlone(context, 'n3', 'metadata.token=', 'node.zone=c');
   await subscribeAndLeave(first);
   await publish(first, 'alone');
   await publish(first, 'of the first', true);
@@ -65,7 +69,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
     /RMQ-1032/,
   );
   assert.match(await second.ctl('mqtt', 'retained', 'show', 'retained'), /of the second/, 'a refused join changes nothing');
-  assert.deepEqual([first.format, second.format], [15, 15]);
+  assert.deepEqual([formatOf(first), formatOf(second)], [15, 15]);
 
   assert.match(
     await second.join(first, '--discard-messages'),
@@ -75,7 +79,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
   await publish(second, 'two');
   await third.join(second);
   await publish(third, 'three');
-  assert.deepEqual([first.format, second.format, third.format], [15, 15, 15]);
+  assert.deepEqual([formatOf(first), formatOf(second), formatOf(third)], [15, 15, 15]);
   assert.match(await third.ctl('mqtt', 'retained', 'show', 'retained'), /of the first/);
   await eventually(
     'all is healthy',
@@ -88,7 +92,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
 
   await assert.rejects(second.ctl('cluster', 'leave', 'n1'), /RMQ-1025/);
   assert.match(await second.ctl('cluster', 'leave', 'n1', '--yes'), /node n1 \(1\) has left/);
-  await eventually('the removed node ends', () => !first.isRunning, DEADLINE_MS);
+  await first.ended(DEADLINE_MS);
   assert.match(first.output, /RMQ-1028/);
   assert.doesNotMatch(first.output, /report this as a bug/);
   assert.match(await second.ctl('cluster', 'leave', 'n2', '--yes'), /has left|has stopped/);
@@ -101,8 +105,8 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
 });
 
 test('forming: a node with only the role broker and one with only the role journal are one broker', OPTIONS, async (context) => {
-  const journal = await LocalNode.start(context, 'store', 'roles=meta,journal');
-  const broker = await LocalNode.start(context, 'front', 'roles=broker');
+  const journal = await ClusterNode.startAlone(context, 'store', 'roles=meta,journal');
+  const broker = await ClusterNode.startAlone(context, 'front', 'roles=broker');
   assert.deepEqual([await journal.isReady(), await broker.isReady()], [false, false]);
   assert.match(await broker.ctl('cluster', 'status'), /Mode +waiting: no node has the role journal/);
   assert.deepEqual((await journal.status()).listeners, []);
@@ -119,36 +123,36 @@ test('forming: a node with only the role broker and one with only the role journ
   await eventually('without a leader of its lanes it is not ready', async () => !(await broker.isReady()), DEADLINE_MS);
   await journal.start();
 
-  const other = await LocalNode.start(context, 'other', 'roles=broker');
+  const other = await ClusterNode.startAlone(context, 'other', 'roles=broker');
   await other.join(journal);
-  await broker.stop('SIGKILL');
+  await broker.kill();
   assert.match(await other.ctl('cluster', 'leave', 'front', '--yes'), /has left/);
   await expectQueue(other, ['stored elsewhere']);
 });
 
 test('forming: the survivor of two nodes begins anew with its copies, and a new node joins it', OPTIONS, async (context) => {
-  const [first, second] = [await LocalNode.start(context, 'n1'), await LocalNode.start(context, 'n2')];
+  const [first, second] = [await ClusterNode.startAlone(context, 'n1'), await ClusterNode.startAlone(context, 'n2')];
   await subscribeAndLeave(first);
   await publish(first, 'before');
   await commitOffset(first, 'billing', 4711);
   await second.join(first);
   await eventually('both vote', async () => /Voters +2/.test(await second.ctl('cluster', 'status')), DEADLINE_MS);
   await assert.rejects(second.ctl('cluster', 'begin-anew', '--yes'), /the cluster has a leader/);
-  await first.stop('SIGKILL');
+  await first.kill();
   await eventually('nobody leads', async () => /Leader +none/.test(await second.ctl('cluster', 'status')), DEADLINE_MS);
   assert.match(await second.ctl('cluster', 'begin-anew', '--yes'), /only member of cluster .*\n.*missing/);
   await publish(second, 'after');
-  assert.equal(second.format, 15);
+  assert.equal(formatOf(second), 15);
   assert.match(await second.ctl('cluster', 'status'), /Mode +alone/);
 
-  const third = await LocalNode.start(context, 'n3');
+  const third = await ClusterNode.startAlone(context, 'n3');
   await third.join(second);
   await expectQueue(third, ['before', 'after']);
   assert.match(await third.ctl('group', 'show', 'billing', '-o', 'json'), /\b4711\b/, 'topic ids have survived the new cluster id');
 });
 
 test('forming: brokers stay separate while a node has an old version, and until an operator unites them', OPTIONS, async (context) => {
-  const [first, second] = [await LocalNode.start(context, 'n1'), await LocalNode.start(context, 'n2')];
+  const [first, second] = [await ClusterNode.startAlone(context, 'n1'), await ClusterNode.startAlone(context, 'n2')];
   const client = openClient(context, first.grpcAddress);
   // It never connects, so it does not become a voter.
   const old = { uuid: 'of-the-old-node', name: 'old', address: '', roles: [NODE_ROLE.toWire('meta')], version: '0.3.0' };
@@ -171,7 +175,7 @@ test('forming: brokers stay separate while a node has an old version, and until 
 
   await assert.rejects(second.ctl('cluster', 'unite', 'n2', '--yes'), /RMQ-1034 .*n1 has \d+ stored or retained message/);
   assert.match(await second.ctl('cluster', 'status'), /Mode +alone: n1, n2 are separate brokers/);
-  assert.deepEqual([first.format, second.format], [15, 15]);
+  assert.deepEqual([formatOf(first), formatOf(second)], [15, 15]);
   assert.match(await first.ctl('cluster', 'unite', 'n2', '--discard-messages', '--yes'), /this node is a member/);
   assert.ok(existsSync(join(first.dataPath, 'journal.set-aside-1/lane-0')));
   await expectQueue(first, ['of the second']);

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bad, good, registerReading } from '../broker/topics/intake/stage.js';
 import { said } from '../clients/run-ctl.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
 import { leadersSeenBy } from './lane-leaders.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 // Two shards: they make two lanes, so that diverted messages cross from one leader to another.
 const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
@@ -15,7 +15,7 @@ test('cluster: QoS 2 messages are stored or diverted once, with their origins, w
   timeout: 5 * DEADLINE_MS,
 }, async (context) => {
   const names = ['n1', 'n2', 'n3'];
-  const nodes = await Promise.all(names.map((name) => LocalNode.start(context, name, ...SETTINGS)));
+  const nodes = await Promise.all(names.map((name) => ClusterNode.startAlone(context, name, ...SETTINGS)));
   for (const node of nodes.slice(1)) await node.join(nodes[0]);
   const victim = nodes[names.indexOf((await leadersSeenBy(nodes[0]))[0])];
   const [front, other] = nodes.filter((node) => node !== victim);
@@ -33,7 +33,7 @@ test('cluster: QoS 2 messages are stored or diverted once, with their origins, w
   const payloads = Array.from({ length: MESSAGES }, (_, n) => (n % 2 === 0 ? good(n) : bad(n)));
   for (let from = 0; from < MESSAGES; from += WINDOW) {
     const sent = payloads.slice(from, from + WINDOW).map((payload, at) => client.publishAsync(`plant/${at}`, payload, { qos: 2 }));
-    if (from === MESSAGES / 2) await victim.stop('SIGKILL');
+    if (from === MESSAGES / 2) await victim.kill();
     await Promise.all(sent);
   }
   for (const [rest, stream] of ['plant', 'invalid.plant'].entries()) {

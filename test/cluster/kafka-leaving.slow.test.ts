@@ -4,13 +4,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { ERROR } from '../../src/protocols/kafka/error-codes.js';
 import { FETCH, PRODUCE } from '../../src/protocols/kafka/messages/records.js';
 import { METADATA } from '../../src/protocols/kafka/messages/topics.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { batchOfValue, produceToAll } from '../protocols/kafka/batches.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { fetchOf, metadataOf } from '../protocols/kafka/requests.js';
 import { eventually } from '../resilience/deadline.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
-async function portOf(node: LocalNode): Promise<number> {
+async function portOf(node: ClusterNode): Promise<number> {
   return (await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.port ?? assert.fail('it has a Kafka listener');
 }
 
@@ -35,8 +35,8 @@ async function visit(port: number) {
 test('cluster: a leaving broker sends Kafka clients to the leader, and other brokers pass their requests on', {
   timeout: 3 * DEADLINE_MS,
 }, async (context) => {
-  const staying = await LocalNode.start(context, 'n1');
-  const leaving = await LocalNode.start(context, 'n2');
+  const staying = await ClusterNode.startAlone(context, 'n1');
+  const leaving = await ClusterNode.startAlone(context, 'n2');
   await staying.ctl('stream', 'create', 'orders', '--partitions', '1');
   await leaving.join(staying);
   const ports = [await portOf(staying), await portOf(leaving)];

@@ -1,10 +1,10 @@
 import { CLUSTER_LANES } from '../../src/admin/questions/cluster-lanes.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
+import { type ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
-import { DEADLINE_MS, type LocalNode } from './local-node.js';
 
 /** Waits until every lane has three copies in sync. @returns the name of each lane's leader. */
-export async function leadersSeenBy({ dataPath }: LocalNode): Promise<string[]> {
+export async function leadersSeenBy({ dataPath }: ClusterNode): Promise<string[]> {
   let leaders: string[] = [];
   const isWhole = async (): Promise<boolean> => {
     const { lanes } = await new NodeClient(dataPath).put(CLUSTER_LANES, {});

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { clockOf, unpackData } from '../durability/formats/archive.js';
 import { expectContent } from '../durability/formats/content.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 /* A directory that an older version wrote grows to three nodes under load. CLUSTER_FAULTS=full tries every format, else the oldest. */
 
@@ -18,9 +18,9 @@ for (const name of NAMES)
   test(`old data: a directory grows to three nodes, and outlives its first node (${name})`, {
     timeout: 5 * DEADLINE_MS,
   }, async (context) => {
-    const first = await LocalNode.prepare(context, 'n1', 'runtime.shards=3');
+    const first = await ClusterNode.prepareAlone(context, 'n1', 'runtime.shards=3');
     unpackData(readFileSync(join(ARCHIVES, name)), first.dataPath);
-    const [second, third] = [await LocalNode.prepare(context, 'n2'), await LocalNode.prepare(context, 'n3')];
+    const [second, third] = [await ClusterNode.prepareAlone(context, 'n2'), await ClusterNode.prepareAlone(context, 'n3')];
     const clock = clockOf(name);
     await Promise.all([first, second, third].map((node) => node.start(clock)));
     const reader = await first.connect(READER);
@@ -42,7 +42,7 @@ for (const name of NAMES)
       isGrowing = false;
     }
     await load;
-    await first.stop('SIGKILL');
+    await first.kill();
 
     const received: string[] = [];
     await third.connect(READER, (payload) => received.push(payload));
@@ -52,5 +52,5 @@ for (const name of NAMES)
       Array.from({ length: acknowledged }, (_, at) => String(at)),
     );
     await eventually('the second node is ready', () => second.isReady(), DEADLINE_MS);
-    await expectContent(await second.mqttUrl());
+    await expectContent(second.mqttUrl);
   });

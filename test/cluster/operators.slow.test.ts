@@ -17,20 +17,20 @@ import { RULE_PUT_TEST } from '../../src/admin/questions/rule-tests.js';
 import { STREAM_PRODUCE, STREAM_RECORDS } from '../../src/admin/questions/stream-records.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
 import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { Cluster } from '../harness/cluster.js';
+import type { ClusterNode } from '../harness/cluster-node.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
-import { BrokerCluster } from './faults/broker-cluster.js';
-import type { BrokerNode } from './faults/broker-node.js';
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const WAIT_MS = 60_000;
 
-async function ask<R extends object>(node: BrokerNode, question: Question<object, R>, given: object = {}): Promise<R> {
+async function ask<R extends object>(node: ClusterNode, question: Question<object, R>, given: object = {}): Promise<R> {
   return question.answers.parse(await node.ask({ verb: 'ask', question: question.name, ask: given }));
 }
 
-async function subscriber(context: TestContext, node: BrokerNode, clientId: string): Promise<MqttClient> {
+async function subscriber(context: TestContext, node: ClusterNode, clientId: string): Promise<MqttClient> {
   const client = await mqtt.connectAsync(node.mqttUrl, { clientId, clean: false, reconnectPeriod: 0 });
   context.after(() => client.endAsync(true));
   await client.subscribeAsync('doors/#', { qos: 1 });
@@ -38,7 +38,7 @@ async function subscriber(context: TestContext, node: BrokerNode, clientId: stri
 }
 
 /** Creates the stream on one node and writes to it at once on another. */
-async function writeOrders(creator: BrokerNode, writer: BrokerNode): Promise<void> {
+async function writeOrders(creator: ClusterNode, writer: ClusterNode): Promise<void> {
   await ask(creator, STREAM_CREATE, { name: 'orders', partitions: PARTITIONS.length });
   const kafka = await KafkaClient.connect(writer.ports.kafka);
   for (const partition of PARTITIONS) {
@@ -49,7 +49,7 @@ async function writeOrders(creator: BrokerNode, writer: BrokerNode): Promise<voi
   kafka.close();
 }
 
-async function expectLogs(node: BrokerNode): Promise<void> {
+async function expectLogs(node: ClusterNode): Promise<void> {
   const stream = await ask(node, STREAM_SHOW, { name: 'orders' });
   assert.deepEqual([stream.records, stream.partitionRows.length, stream.silent], [18, 6, []]);
   assert.equal((await ask(node, STREAM_RECORDS, { name: 'orders', from: 'earliest' })).items.length, 18);
@@ -59,7 +59,7 @@ async function expectLogs(node: BrokerNode): Promise<void> {
   assert.equal((await ask(node, RETAINED_SHOW, { topic: 'doors/7' })).message.payload, 'open');
 }
 
-async function expectClients(node: BrokerNode): Promise<void> {
+async function expectClients(node: ClusterNode): Promise<void> {
   const clients = await ask(node, CLIENTS, { protocol: 'mqtt' });
   assert.deepEqual([clients.items.map(({ clientId, nodes }) => `${clientId} ${nodes}`), clients.silent], [['on-n2 n2', 'on-n3 n3'], []]);
   const { items } = await ask(node, SESSIONS);
@@ -78,7 +78,7 @@ async function expectClients(node: BrokerNode): Promise<void> {
 }
 
 /** Lanes and fronts are different engines, and neither may fail at a question that is meant for the other. */
-async function expectEveryList(node: BrokerNode): Promise<void> {
+async function expectEveryList(node: ClusterNode): Promise<void> {
   const lists = QUESTIONS.filter(({ http, asks }) => http?.method === 'GET' && asks.safeParse({}).success);
   assert.ok(lists.length > 25);
   for (const { name, answers } of lists) {
@@ -87,7 +87,7 @@ async function expectEveryList(node: BrokerNode): Promise<void> {
   }
 }
 
-async function expectTraceAndEvents([first, second]: readonly BrokerNode[]): Promise<void> {
+async function expectTraceAndEvents([first, second]: readonly ClusterNode[]): Promise<void> {
   const wanted = { topics: 'clients', filter: 'doors/#' };
   await ask(first, TRACE_START, { name: 'why', kind: 'client', value: 'on-n3' });
   const { after } = await ask(first, EVENTS_READ, wanted);
@@ -110,7 +110,7 @@ async function expectTraceAndEvents([first, second]: readonly BrokerNode[]): Pro
 }
 
 /** With this subscriber the node has two clients, and each other node has fewer. */
-async function expectOwnStatistics(node: BrokerNode): Promise<void> {
+async function expectOwnStatistics(node: ClusterNode): Promise<void> {
   const client = await mqtt.connectAsync(node.mqttUrl, { reconnectPeriod: 0 });
   const heard = new Map<string, string[]>();
   client.on('message', (topic, payload, { retain }) => {
@@ -126,7 +126,7 @@ async function expectOwnStatistics(node: BrokerNode): Promise<void> {
 }
 
 test('operators: any of three real nodes shows the whole broker, and names a node that has stopped', (context) =>
-  BrokerCluster.use('loopback', async (cluster) => {
+  Cluster.use('loopback', async (cluster) => {
     process.env.ROBUST_MQ_SERVER_MQTT_SYS_INTERVAL = '1s';
     await cluster.startThree().finally(() => delete process.env.ROBUST_MQ_SERVER_MQTT_SYS_INTERVAL);
     const [first, second, third] = cluster.members;
@@ -145,14 +145,14 @@ test('operators: any of three real nodes shows the whole broker, and names a nod
     await expectEveryList(first);
     await expectTraceAndEvents(cluster.members);
 
-    await third.end('SIGKILL');
+    await third.kill();
     const hasAlarms = async (): Promise<boolean> => {
       const names = (await ask(first, ALARM_LIST)).items.map(({ name }) => name).filter((name) => /^(lane|node)-/.test(name));
       return names.join() === 'lane-under-replicated,node-unreachable';
     };
     await eventually('the loss raises two alarms', hasAlarms, WAIT_MS);
     await expectLogs(first);
-    await assert.rejects(first.ctl('session', 'list'), { code: 1, stdout: /^away .* n[12]$/m, stderr: /node n3 does not answer/ });
+    await assert.rejects(first.execCtl('session', 'list'), { code: 1, stdout: /^away .* n[12]$/m, stderr: /node n3 does not answer/ });
     const { nodes, lanes } = await second.lanes();
     assert.deepEqual([nodes[2].isLinked, nodes[2].leads, [...new Set(lanes.map(({ state }) => state))]], [false, 0, ['under-replicated']]);
   }));

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
+import { said } from '../clients/run-ctl.js';
+import { peersOf } from '../harness/cluster.js';
+import { TOKEN } from '../harness/cluster-node.js';
+import { canMakeNamespaces, makeHosts } from '../harness/hosts.js';
 import { eventually, pass } from '../resilience/deadline.js';
 import { Stretch } from '../resilience/stretch.js';
-import { canMakeNamespaces } from './hosts.js';
-import { get, put, settingsOf, statusOf, TestCluster } from './test-cluster.js';
+import { CatalogueScene, get, put, settingsOf, statusOf } from './catalogue-scene.js';
 import { Writers } from './writers.js';
 
 /** How long the leader stands still. CLUSTER_PAUSE_MS=30000 is what .ci/run does. */
@@ -15,12 +18,17 @@ const KILLS = Number(process.env.CLUSTER_KILLS ?? 1);
 const WRITERS = 16;
 const NEXT_WRITE_MS_MAX = 4000;
 
-let started: Promise<TestCluster> | null = null;
-after(async () => (await started)?.close());
+let started: Promise<CatalogueScene> | null = null;
+let scene: CatalogueScene | null = null;
+after(() => scene?.close());
 
 /** All tests share it. The last one changes its members. */
-function theCluster(): Promise<TestCluster> {
-  started ??= TestCluster.start();
+function theCluster(): Promise<CatalogueScene> {
+  started ??= makeHosts(3).then(async (hosts) => {
+    scene = new CatalogueScene(hosts);
+    await Promise.all(scene.nodes.map((node) => node.start()));
+    return scene;
+  });
   return started;
 }
 
@@ -54,11 +62,11 @@ test(`cluster: a leader that stood still for ${PAUSE_MS} ms is fenced when it re
   const leader = await cluster.leader();
   const others = cluster.client(...cluster.nodes.filter((node) => node !== leader));
   const termBefore = (await statusOf(others)).term;
-  await leader.signal('SIGSTOP');
+  leader.setPaused(true);
   await pass(PAUSE_MS);
   await put(others, 'shared', '"new"', DEADLINE_MS);
   const own = cluster.client(leader);
-  await leader.signal('SIGCONT');
+  leader.setPaused(false);
   // It may refuse; it may not tell what was true before it slept.
   const seen = await get(own, 'shared', DEADLINE_MS).catch(() => '"new"');
   assert.equal(seen, '"new"');
@@ -79,13 +87,12 @@ test(`cluster: the leader is killed ${KILLS} times under load, the next write is
     const leader = await cluster.leader();
     const killedMs = performance.now();
     const stretch = new Stretch();
-    await leader.signal('SIGKILL');
+    await leader.kill();
     await eventually('a write that began after the kill is accepted', () => writers.lastSentMs > killedMs, 60_000);
     const gapMs = performance.now() - killedMs;
     gapsMs.push(gapMs);
     if (gapMs > stretch.limitMs(NEXT_WRITE_MS_MAX)) lateMs.push(gapMs);
-    leader.start();
-    await leader.ready();
+    await leader.start();
   }
   await writers.stop();
   gapsMs.sort((a, b) => a - b);
@@ -118,9 +125,8 @@ test('cluster: all nodes are restarted one after the other, and a client that tr
   for (const node of cluster.nodes) {
     const before = writers.acknowledged.length;
     await eventually('the load runs', () => writers.acknowledged.length > before + 50, 60_000);
-    await node.signal('SIGTERM');
-    node.start();
-    await node.ready();
+    await node.stop();
+    await node.start();
   }
   await writers.stop();
   assert.deepEqual(writers.failures, []);
@@ -137,22 +143,21 @@ test('cluster: a node with an empty disk is refused under its old number, and jo
   const cluster = await theCluster();
   const [first, , third] = cluster.nodes;
   await put(cluster.client(), 'kept', '1', DEADLINE_MS);
-  await third.signal('SIGKILL');
-  third.wipe();
-  third.start();
-  assert.notEqual(await third.ended(), 0);
+  await third.kill();
+  third.loseDisk();
+  await assert.rejects(third.start(), /ended with [1-9]/);
   assert.match(third.output, /RMQ-1028/);
-  third.wipe();
-  third.start({ isAlone: true });
-  await third.ready();
-  assert.match(third.ctl('cluster', 'join', first.address, '--token', cluster.token), /joined cluster .* as node 4/);
+  third.loseDisk();
+  third.settings.splice(third.settings.indexOf(peersOf(cluster.nodes)), 1);
+  await third.start();
+  assert.match(await third.execCtl('cluster', 'join', first.grpcAddress, '--token', TOKEN), /joined cluster .* as node 4/);
   const member = cluster.client(third);
   await eventually('it has a vote', async () => (await statusOf(member)).voters.includes(4), 60_000);
   assert.equal(await get(member, 'kept', DEADLINE_MS), '1');
-  assert.throws(() => first.ctl('cluster', 'leave', 'n3', '--yes'), /RMQ-1034 .*the nodes 3 and 4 have the name "n3"/);
-  assert.match(first.ctl('cluster', 'leave', '3', '--yes'), /node n3 \(3\) has left/);
+  await assert.rejects(first.execCtl('cluster', 'leave', 'n3', '--yes'), /RMQ-1034 .*the nodes 3 and 4 have the name "n3"/);
+  assert.match(await first.execCtl('cluster', 'leave', '3', '--yes'), /node n3 \(3\) has left/);
   // The status shows the reports of the lanes, which are up to a second old, and each node applies the removal by itself.
-  await eventually('its copies are on the new node', () => !/Problems/.test(first.ctl('cluster', 'status')), 60_000);
+  await eventually('its copies are on the new node', async () => !/Problems/.test(await said(first, 'cluster', 'status')), 60_000);
   await eventually('it has lost its vote', async () => (await statusOf(member)).voters.join() === '1,2,4', 60_000);
-  assert.throws(() => first.ctl('cluster', 'join', third.address, '--token', cluster.token), /RMQ-1034 .*in a cluster with other nodes/);
+  await assert.rejects(first.execCtl('cluster', 'join', third.grpcAddress, '--token', TOKEN), /RMQ-1034 .*in a cluster with other nodes/);
 });

@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { kcat, runRestore } from '../durability/restore-runs.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually, pass } from '../resilience/deadline.js';
 import { HAS_KCAT } from './faults/kcat-load.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const skip = !HAS_KCAT && 'kcat is not installed';
 const KEYS = 12;
 /** Each dry run is a process, so they are spaced out. */
 const PAUSE_MS = 2000;
 
-async function kafkaPortOf(node: LocalNode): Promise<number> {
+async function kafkaPortOf(node: ClusterNode): Promise<number> {
   await eventually('the node is ready', () => node.isReady(), DEADLINE_MS);
   return Number(new URL((await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.url ?? '').port);
 }
@@ -21,18 +21,19 @@ async function kafkaPortOf(node: LocalNode): Promise<number> {
 test('restore: three erased nodes become one with other shards, which grows into a cluster again', { skip }, async (context) => {
   const store = mkdtempSync(join(tmpdir(), 'robustmq-store-'));
   const remote = [`url=file://${store}`, 'upload_interval=1s', 'checkpoint_interval=1s'].map((it) => `storage.remote.${it}`);
-  const start = (name: string, ...settings: string[]): Promise<LocalNode> => LocalNode.start(context, name, ...remote, ...settings);
+  const start = (name: string, ...settings: string[]): Promise<ClusterNode> =>
+    ClusterNode.startAlone(context, name, ...remote, ...settings);
   const [first, second, third, fresh, other] = await Promise.all([
     start('n1', 'runtime.shards=3'),
     start('n2'),
     start('n3'),
     // Two shards: the restored node has another number than the lost one.
-    LocalNode.prepare(context, 'm1', ...remote, 'runtime.shards=2'),
-    LocalNode.prepare(context, 'm2', ...remote),
+    ClusterNode.prepareAlone(context, 'm1', ...remote, 'runtime.shards=2'),
+    ClusterNode.prepareAlone(context, 'm2', ...remote),
   ]);
   context.after(() => rmSync(store, { recursive: true, force: true }));
   const written: string[] = [];
-  const produce = async (node: LocalNode): Promise<void> => {
+  const produce = async (node: ClusterNode): Promise<void> => {
     const lines = Array.from({ length: 5 * KEYS }, (_, at) => `${at % KEYS}:${written.length + at}`);
     await kcat(await kafkaPortOf(node), ['-P', '-t', 'events', '-K', ':', '-X', 'enable.idempotence=true'], lines);
     written.push(...lines);
@@ -48,7 +49,7 @@ test('restore: three erased nodes become one with other shards, which grows into
   await first.ctl('stream', 'create', 'events', '--partitions', '6', '--tier', 'behind');
   await produce(second);
   await eventually('the checkpoints have all records', isRestorable, DEADLINE_MS);
-  await Promise.all([first, second, third].map((node) => node.stop('SIGKILL')));
+  await Promise.all([first, second, third].map((node) => node.kill()));
 
   // Two shards: the restored node has another number than the lost one.
   const { code, err } = await runRestore([...remote, `data_path=${fresh.dataPath}`, 'runtime.shards=2']);

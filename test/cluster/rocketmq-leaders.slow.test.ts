@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { LOAD_SETTINGS } from '../durability/rocketmq/load.js';
 import { realLoad } from '../durability/rocketmq/real-load.js';
 import { countOf, seededRandom } from '../durability/run-options.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { leadersSeenBy } from './lane-leaders.js';
-import { DEADLINE_MS, LocalNode } from './local-node.js';
 
 const KILLS = countOf('ROCKETMQ_LEADER_KILLS', 1);
 // Two shards: with two lanes, a queue and the home of its consumer group can have different leaders.
@@ -15,14 +15,14 @@ test(`cluster: after ${KILLS} kills of a leader RocketMQ has lost nothing, repea
 }, async (context) => {
   const random = seededRandom();
   const names = ['n1', 'n2', 'n3'];
-  const ports = new Map<LocalNode, number>();
+  const ports = new Map<ClusterNode, number>();
   const load = realLoad(() => [...ports.values()], random);
   context.after(() => {
     ports.clear();
     load.close();
   });
-  const nodes = await Promise.all(names.map((name) => LocalNode.start(context, name, ...SETTINGS)));
-  const notePort = async (node: LocalNode): Promise<void> => {
+  const nodes = await Promise.all(names.map((name) => ClusterNode.startAlone(context, name, ...SETTINGS)));
+  const notePort = async (node: ClusterNode): Promise<void> => {
     const { listeners } = await node.status();
     ports.set(node, listeners.find(({ name }) => name === 'rocketmq.broker')?.port ?? assert.fail('it has a RocketMQ listener'));
   };
@@ -36,7 +36,7 @@ test(`cluster: after ${KILLS} kills of a leader RocketMQ has lost nothing, repea
     await load.progress();
     for (const { output } of nodes) assert.doesNotMatch(output, /"event":"shard\.died/);
     ports.delete(victim);
-    await victim.stop('SIGKILL');
+    await victim.kill();
     await load.progress();
     await victim.start();
     await notePort(victim);

@@ -5,9 +5,9 @@ import { KafkaAdmin } from '../connectors/kafka/kafka-admin.js';
 import { startOtherKafka } from '../connectors/kafka/other-kafka.js';
 import { asAdmin, startOtherRabbitmq } from '../connectors/rabbitmq/other-rabbitmq.js';
 import { PASSWORD } from '../connectors/suite/stored-reading.js';
+import { Cluster } from '../harness/cluster.js';
+import type { ClusterNode } from '../harness/cluster-node.js';
 import { eventually, pass } from '../resilience/deadline.js';
-import { BrokerCluster } from './faults/broker-cluster.js';
-import type { BrokerNode } from './faults/broker-node.js';
 
 const CHUNK = 50;
 const CHUNKS_OF_ROUND = 20;
@@ -15,7 +15,7 @@ const WAIT_MS = 120_000;
 /** Each look reads a whole stream. */
 const POLL_MS = 500;
 
-async function valuesOf(node: BrokerNode, stream: string): Promise<string[]> {
+async function valuesOf(node: ClusterNode, stream: string): Promise<string[]> {
   await pass(POLL_MS);
   const text = await said(node, 'stream', 'tail', stream, '--from', '1h', '--count', '10000', '-o', 'json');
   return text
@@ -43,7 +43,7 @@ test('cluster: a source moves when its node dies, misses nothing, and doubles no
       asAdmin(rabbitmq, async (channel) => values.map((value) => channel.sendToQueue('in', Buffer.from(value)))),
     ]);
   };
-  const expectAll = async (node: BrokerNode): Promise<void> => {
+  const expectAll = async (node: ClusterNode): Promise<void> => {
     for (const { name } of sources) {
       // A stream cannot be read during the election of its leader.
       const isComplete = async () => new Set(await valuesOf(node, name).catch(() => [])).size === sent.length;
@@ -52,7 +52,7 @@ test('cluster: a source moves when its node dies, misses nothing, and doubles no
     assert.deepEqual(await valuesOf(node, 'kafka'), sent);
   };
 
-  await BrokerCluster.use('loopback', async (cluster) => {
+  await Cluster.use('loopback', async (cluster) => {
     await cluster.startThree();
     const { members } = cluster;
     for (const { name, url, option } of sources)
@@ -71,7 +71,7 @@ test('cluster: a source moves when its node dies, misses nothing, and doubles no
       await eventually(`${name} runs on a node`, isPlaced, WAIT_MS);
       for (let chunk = 0; chunk < CHUNKS_OF_ROUND; chunk += 1) {
         await sendChunk();
-        if (chunk === CHUNKS_OF_ROUND / 2) await members[place].end('SIGKILL');
+        if (chunk === CHUNKS_OF_ROUND / 2) await members[place].kill();
       }
       await expectAll(members[(place + 1) % members.length]);
     }

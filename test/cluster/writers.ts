@@ -1,6 +1,6 @@
 import type { MetadataClient } from '../../src/metadata/client/metadata-client.js';
 import { pass } from '../resilience/deadline.js';
-import { put } from './test-cluster.js';
+import { put } from './catalogue-scene.js';
 
 const WRITE_MS_MAX = 30_000;
 /** Of each: a load that leaves the machine something to elect a leader with. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { connectClient, connectInbox } from '../clients/running-broker.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
 import { commitOffsets } from '../runtime/operators/answers/consumer-rig.js';
 import { dialKafka, produce } from './demo-kafka.js';
@@ -17,7 +17,7 @@ const RECORDS = 23;
 const LAG = 19;
 
 test('dashboard: its numbers are those of /metrics and of robust-ctl', { skip: NO_BROWSER }, async (context) => {
-  const broker = await DurableBroker.start(context, 'http.enabled=true', 'http.port=0', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
+  const broker = await BrokerProcess.start(context, 'http.enabled=true', 'http.port=0', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
   const ctl = async (...words: string[]) =>
     JSON.parse((await promisify(execFile)(process.execPath, [CTL, ...words, '--data-path', broker.dataPath, '-o', 'json'])).stdout);
   await (await connectClient(context, broker.url, { clientId: 'away', clean: false })).endAsync();

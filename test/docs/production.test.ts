@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { developmentPair } from '../../src/runtime/tls/development-authority.js';
 import { blocksOf } from './code-blocks.js';
 import { ROOT } from './pages.js';
@@ -23,7 +24,7 @@ test('production settings: with a certificate beside the file, robust-server che
   writeFileSync(join(folder, 'broker.toml'), SETTINGS);
 
   // The ports and the data directory of the example may be in use on this machine.
-  const local = [`data_path=${join(folder, 'data')}`, 'mqtt.tls.port=0', 'kafka.tls.port=0', 'http.port=0', 'grpc.port=0'];
+  const local = [`data_path=${join(folder, 'data')}`, ...FREE_PORTS];
   const args = ['check', join(folder, 'broker.toml'), '-o', 'json', ...local.flatMap((assignment) => ['--set', assignment])];
   const { status, stdout, stderr } = spawnSync(process.execPath, [join(ROOT, 'bin/robust-server'), ...args], { encoding: 'utf8' });
   assert.equal(status, 0, stdout + stderr);

@@ -4,25 +4,20 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { listenersOf } from '../../src/settings/listeners.js';
+import { SETTINGS_SCHEMA } from '../../src/settings/schema.js';
+import { freePort } from '../harness/free-port.js';
 import { eventually } from '../resilience/deadline.js';
-import { freePort } from '../resilience/free-port.js';
 import { ROOT } from './pages.js';
 
+const DEFAULTS = SETTINGS_SCHEMA.parse({});
 /** Ports that the pages name. Each is another one here, so that tests can run beside each other and beside a broker. */
-const NAMED_PORTS = {
-  8081: 'ROCKETMQ_GRPC',
-  9876: 'ROCKETMQ_NAME_SERVER',
-  10911: 'ROCKETMQ_BROKER',
-  1883: 'MQTT_TCP',
-  1884: 'MQTT_TLS',
-  8083: 'MQTT_WS',
-  8084: 'MQTT_WSS',
-  58080: 'HTTP',
-  1228: 'GRPC',
-  9092: 'KAFKA_TCP',
-  5672: 'AMQP_TCP',
-  15672: 'AMQP_MANAGEMENT',
-} as const;
+const NAMED_PORTS = [
+  ...listenersOf(DEFAULTS),
+  { name: 'amqp.management', port: DEFAULTS.amqp.management.port },
+  { name: 'grpc', port: DEFAULTS.grpc.port },
+  { name: 'http', port: DEFAULTS.http.port },
+];
 /** Of the second and third node of a cluster. */
 const FURTHER_PORTS = [1229, 1230, 1885, 1886, 9192, 9292] as const;
 
@@ -60,7 +55,7 @@ export class Shell {
 
   /** @param isPlain if the pages need MQTT over TCP alone: the other listeners are a good part of a start. */
   static async open(isPlain: boolean): Promise<Shell> {
-    const shell = new Shell(await freePorts([...Object.keys(NAMED_PORTS).map(Number), ...FURTHER_PORTS]));
+    const shell = new Shell(await freePorts([...NAMED_PORTS.map(({ port }) => port), ...FURTHER_PORTS]));
     if (isPlain) for (const name of ['TLS', 'WS', 'WSS']) shell.#environment[`ROBUST_MQ_SERVER_MQTT_${name}_ENABLED`] = 'false';
     await shell.#host();
     return shell;
@@ -68,7 +63,10 @@ export class Shell {
 
   private constructor(ports: ReadonlyMap<number, number>) {
     this.ports = ports;
-    const settings = Object.entries(NAMED_PORTS).map(([port, name]) => [`ROBUST_MQ_SERVER_${name}_PORT`, String(ports.get(Number(port)))]);
+    const settings = NAMED_PORTS.map(({ name, port }) => [
+      `ROBUST_MQ_SERVER_${name.toUpperCase().replace('.', '_')}_PORT`,
+      String(ports.get(port)),
+    ]);
     const path = [join(this.folder, '.bin'), join(ROOT, 'bin'), process.env.PATH].join(delimiter);
     const data = { ROBUST_MQ_SERVER_DATA_PATH: join(this.folder, 'data') }; // `npm start` stands in the checkout.
     this.#environment = {

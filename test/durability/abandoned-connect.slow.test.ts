@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
-import { DurableBroker } from './durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 
 const DEVICES = Array.from({ length: 60 }, (_, number) => ({
   clientId: `device-${number}`,
@@ -10,7 +10,7 @@ const DEVICES = Array.from({ length: 60 }, (_, number) => ({
 }));
 
 test('sessions: a client that is reset between CONNECT and CONNACK keeps its session and its messages over a restart', async (context) => {
-  const broker = await DurableBroker.start(context, 'runtime.shards=3');
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3');
   for (const device of DEVICES) {
     const client = await RawClient.connect(context, broker.url, device);
     await client.subscribe('orders', 1);

@@ -5,17 +5,17 @@ import { BatchWriter } from '../../src/journal/batch/batch-writer.js';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../src/protocols/kafka/messages/topics.js';
 import { RawClient } from '../clients/raw-client.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { readPartition } from '../protocols/kafka/read-partition.js';
 import { numbered, produceOf } from '../protocols/kafka/requests.js';
 import { eventually } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 
 /* Wills, retained messages and copies of Kafka records cross from one log group into another. Crashes and full disks must not show. */
 
 const QUOTA_EXCEEDED = 0x97;
 const STREAMS = 'streams=[{"name":"valves","filters":["valve/#"],"partitions":4},{"name":"meters","filters":["meter/#"],"partitions":8}]';
-const broker = new DurableBroker({ settings: ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', STREAMS] });
+const broker = new BrokerProcess({ settings: ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', STREAMS] });
 before(() => broker.start());
 after(() => broker.dispose());
 const { bavail, bsize } = statfsSync(broker.dataPath);

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/base/random.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 import { Ledger } from './ledger.js';
 import { DurablePublisher } from './mqtt-publisher.js';
 import { DurableSubscriber } from './mqtt-subscriber.js';
@@ -48,14 +48,14 @@ export interface BridgedFindings {
 }
 
 export class BridgedFleet {
-  readonly #far: DurableBroker;
+  readonly #far: BrokerProcess;
   readonly #kinds: readonly BridgedKind[];
   #offers: NodeJS.Timeout | undefined;
   #unsettled: readonly string[] = [];
 
   /** @param settings of the far broker. */
   constructor(settings: readonly string[], fillerBytesMax: number, random: Random) {
-    this.#far = new DurableBroker({ settings });
+    this.#far = new BrokerProcess({ settings });
     const kinds = WAYS.flatMap((way) => ([1, 2] as const).map((qos) => ({ way, qos })));
     this.#kinds = kinds.map(({ way, qos }, index) => new BridgedKind(way, qos, index, fillerBytesMax, random));
   }
@@ -80,7 +80,7 @@ export class BridgedFleet {
   }
 
   /** Subscribers first, then the bridges: what is acknowledged once both have their sessions must arrive. */
-  async open(broker: DurableBroker): Promise<void> {
+  async open(broker: BrokerProcess): Promise<void> {
     const isRunning = (): boolean => broker.log.filter(({ event }) => event === 'bridge.running').length >= BRIDGES.length;
     for (const { subscriber, way } of this.#kinds) await subscriber.connect(way === 'out' ? this.#far.url : broker.url);
     await eventually('the bridges are connected', isRunning, SETTLE_MS_MAX);

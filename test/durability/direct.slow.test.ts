@@ -9,10 +9,10 @@ import { fileURLToPath } from 'node:url';
 import { RawClient } from '../clients/raw-client.js';
 import { read, said } from '../clients/run-ctl.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
 import { FaultyProxy, type ProxyMode } from '../storage/objects/faulty-proxy.js';
 import { NO_S3, startS3 } from '../storage/objects/servers.js';
-import { DurableBroker } from './durable-broker.js';
 import { packData, unpackData } from './formats/archive.js';
 import { runRestore, untilCheckpointed } from './restore-runs.js';
 import { TEST_DISK } from './run-options.js';
@@ -29,18 +29,18 @@ const FAULTS: readonly ProxyMode[] =
 const PERSISTENT = { clientId: 'device', clean: false, properties: { sessionExpiryInterval: 600 } };
 
 /** A broker that is not started yet, and the folder that is its store. That is in the data directory, so that an archive has both. */
-function openBroker(context: TestContext, ...settings: string[]): [DurableBroker, string] {
+function openBroker(context: TestContext, ...settings: string[]): [BrokerProcess, string] {
   const dataPath = mkdtempSync(join(TEST_DISK, 'robustmq-direct-'));
   const store = join(dataPath, 'store');
   mkdirSync(store);
   const remote = [`storage.remote.url=file://${store}`, 'storage.remote.direct_interval=20ms'];
-  const broker = new DurableBroker({ dataPath, settings: [...TIERING, ...remote, ...settings] });
+  const broker = new BrokerProcess({ dataPath, settings: [...TIERING, ...remote, ...settings] });
   context.after(() => broker.dispose().then(() => rmSync(dataPath, { recursive: true, force: true })));
   return [broker, store];
 }
 
 /** A running broker with the direct stream `history`. */
-async function startDirect(context: TestContext, ...settings: string[]): Promise<[DurableBroker, string]> {
+async function startDirect(context: TestContext, ...settings: string[]): Promise<[BrokerProcess, string]> {
   const [broker, store] = openBroker(context, ...settings);
   await broker.start();
   await said(
@@ -66,7 +66,7 @@ function countObjects(store: string, folder: string): number {
 }
 
 /** Produces numbered records with an idempotent librdkafka, in batches of five. */
-async function produce(broker: DurableBroker, topic: string, from: number, to: number): Promise<void> {
+async function produce(broker: BrokerProcess, topic: string, from: number, to: number): Promise<void> {
   const options = ['enable.idempotence=true', 'batch.num.messages=5'].flatMap((option) => ['-X', option]);
   const args = ['-P', '-b', `127.0.0.1:${broker.portOf('kafka.tcp')}`, '-t', topic, ...options];
   const child = spawn('kcat', args, { timeout: WAIT_MS, killSignal: 'SIGKILL' });

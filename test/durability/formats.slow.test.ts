@@ -7,10 +7,10 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
 import { eventually } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 import { expectQueues } from './formats/amqp-content.js';
 import { clockOf, unpackData } from './formats/archive.js';
 import { expectConnectors } from './formats/connector-content.js';
@@ -38,7 +38,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   for (const lane of readdirSync(journal).filter((entry) => entry.startsWith('lane-')))
     await verifyLane(join(journal, lane), (finding) => isDamage(finding) && damage.push(finding));
   assert.deepEqual(damage, []);
-  const broker = new DurableBroker({ dataPath, environment, settings: [...WITH_AMQP, ...WITH_ROCKETMQ] });
+  const broker = new BrokerProcess({ dataPath, environment, settings: [...WITH_AMQP, ...WITH_ROCKETMQ] });
   context.after(() => broker.dispose());
   await broker.start();
   await expectContent(broker.url);
@@ -67,7 +67,7 @@ test('formats: a migration that finds the disk full says so, and works when ther
   const { bavail, bsize } = statfsSync(mount);
   // Enough to begin the files of the lanes that three shards add, and not to finish them.
   writeFileSync(filler, Buffer.alloc(bavail * bsize - 64 * 1024));
-  const broker = new DurableBroker({ dataPath, environment: clockOf('format-8.gz') });
+  const broker = new BrokerProcess({ dataPath, environment: clockOf('format-8.gz') });
   try {
     await assert.rejects(broker.start(), /ended with 1 /);
     await eventually('it has said why', () => /RMQ-1019 .*nothing is lost/.test(broker.tail()));

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { IPublishPacket, Packet } from 'mqtt-packet';
 import { RawClient } from '../clients/raw-client.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 import { mountSmall } from './mounts.js';
 
 const MEBIBYTES = 160;
@@ -83,7 +83,7 @@ test('fault 7: a full disk refuses publishes with 0x97, serves readers, and take
 }, async (context) => {
   const mount = mountSmall(context, MEBIBYTES);
   const settings = ['runtime.shards=3', 'journal.segment_bytes=4MiB', 'journal.free_space_min=16MiB', 'mqtt.queue_bytes_max=1GiB'];
-  const broker = new DurableBroker({ dataPath: join(mount, 'data'), settings });
+  const broker = new BrokerProcess({ dataPath: join(mount, 'data'), settings });
   context.after(() => broker.dispose());
   await broker.start();
   const reader = await persistent(context, broker.url);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { Packet } from 'mqtt-packet';
 import { RawClient } from '../clients/raw-client.js';
-import { DurableBroker } from './durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { fillLane, NEEDS_ROOT, TWO_LANES } from './full-lane.js';
 
 /* The disk of one shard is full, that of the other is not: a message may need both. */
@@ -24,8 +24,8 @@ async function publishAll(client: RawClient, qos: 1 | 2, retain: boolean, prefix
   return client.packets.filter(isAnswer).map((packet) => 'reasonCode' in packet && (packet.reasonCode ?? 0) < REFUSED);
 }
 
-function startBroker(context: TestContext): Promise<DurableBroker> {
-  return DurableBroker.start(context, ...TWO_LANES);
+function startBroker(context: TestContext): Promise<BrokerProcess> {
+  return BrokerProcess.start(context, ...TWO_LANES);
 }
 
 test('one full lane: a retained message that is acknowledged is there after a start', { skip: NEEDS_ROOT }, async (context) => {

@@ -1,8 +1,8 @@
 import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import type { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import type { DurableBroker } from './durable-broker.js';
 import { mountSmall } from './mounts.js';
 
 /** Settings of a broker for `fillLane`. */
@@ -11,7 +11,7 @@ export const TWO_LANES: readonly string[] = ['runtime.shards=2', 'journal.free_s
 export const NEEDS_ROOT: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts file systems';
 
 /** Starts the broker again with one lane on a disk of its own, which is full. @returns what makes room there. */
-export async function fillLane(context: TestContext, broker: DurableBroker, lane: number): Promise<() => void> {
+export async function fillLane(context: TestContext, broker: BrokerProcess, lane: number): Promise<() => void> {
   const mount = mountSmall(context, 128);
   const directory = join(broker.dataPath, 'journal', `lane-${lane}`);
   await broker.stop();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { DurableBroker } from './durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import {
   faultsOf,
   LOOP_DEFAULTS,
@@ -21,7 +21,7 @@ const PROOF = { skip: unlessGiven('KILL_CYCLES') };
 const LOOP_MS_MAX = 240_000 + CYCLES * 10_000;
 
 async function run(context: TestContext, settings: readonly string[], options: Partial<LoopOptions>): Promise<LoopReport> {
-  const broker = new DurableBroker({ settings: [...ROOMY, ...settings] });
+  const broker = new BrokerProcess({ settings: [...ROOMY, ...settings] });
   context.after(() => broker.dispose());
   const say = (line: string): void => context.diagnostic(line);
   const report = await runLoop(broker, { ...LOOP_DEFAULTS, cycles: CYCLES, random: seededRandom(), say, ...options });

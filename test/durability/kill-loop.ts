@@ -1,10 +1,10 @@
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { SeededRandom } from '../../src/base/random.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually, pass } from '../resilience/deadline.js';
 import { Stretch } from '../resilience/stretch.js';
 import { type BridgedFindings, BridgedFleet } from './bridged-fleet.js';
-import { DurableBroker } from './durable-broker.js';
 import { type Findings, Fleet, type FleetOptions } from './fleet.js';
 import { seededRandom } from './run-options.js';
 import { SHARDS } from './topic-names.js';
@@ -47,9 +47,9 @@ export interface LoopOptions {
   /** The run may end early. */
   readonly isEnough: (findings: LoopFindings) => boolean;
   /** How it dies, and what happens to its data before it starts again. */
-  readonly crash: (broker: DurableBroker) => Promise<void>;
+  readonly crash: (broker: BrokerProcess) => Promise<void>;
   /** Starts it again on what is left. @returns milliseconds until it was ready. */
-  readonly revive: (broker: DurableBroker) => Promise<number>;
+  readonly revive: (broker: BrokerProcess) => Promise<number>;
   readonly say: (line: string) => void;
 }
 
@@ -96,14 +96,14 @@ export const UNTIL_A_LOSS: Partial<LoopOptions> = {
 
 /** Who is there in a run. */
 interface Cast {
-  readonly broker: DurableBroker;
+  readonly broker: BrokerProcess;
   readonly fleet: Fleet;
   /** null: no bridges. */
   readonly bridged: BridgedFleet | null;
 }
 
 /** Runs clients against a broker that dies `cycles` times. It must not run yet. */
-export async function runLoop(broker: DurableBroker, options: LoopOptions): Promise<LoopReport> {
+export async function runLoop(broker: BrokerProcess, options: LoopOptions): Promise<LoopReport> {
   const { random, cycles, say, bridgeQos } = options;
   say(`seed ${random.seed}, ${cycles} cycles`);
   const fleet = new Fleet(options.fleet, random);
@@ -238,7 +238,7 @@ export function tableOf(report: LoopReport): string {
 
 async function main(): Promise<void> {
   const { values } = parseArgs({ options: { cycles: { type: 'string', default: '1000' }, set: { type: 'string', multiple: true } } });
-  const broker = new DurableBroker({ settings: [...ROOMY, ...(values.set ?? [])] });
+  const broker = new BrokerProcess({ settings: [...ROOMY, ...(values.set ?? [])] });
   try {
     const report = await runLoop(broker, {
       ...LOOP_DEFAULTS,

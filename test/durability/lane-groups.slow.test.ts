@@ -9,7 +9,7 @@ import { homeOf } from '../../src/broker/core/leadership/ports.js';
 import { formerGroupOfLane } from '../../src/journal/placement.js';
 import type { ShardJournal } from '../../src/journal/shard-journal.js';
 import { RawClient } from '../clients/raw-client.js';
-import { DurableBroker } from './durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { changeJournal } from './offline-journal.js';
 
 const ROW = z.looseObject({ claimedAtMs: z.number() });
@@ -42,7 +42,7 @@ function plantLaneRows(journal: ShardJournal): void {
 }
 
 test('lane groups: of the rows that format 8 had of a session the later count, and each will is published once', async (context) => {
-  const broker = await DurableBroker.start(context);
+  const broker = await BrokerProcess.start(context);
   const client = await RawClient.connect(context, broker.url, FIELDS);
   await client.subscribe('m', 1);
   client.say({ cmd: 'disconnect' });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
-import { DurableBroker } from './durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 
 /** Pairs of messages for 30 segments; only 24 sealed ones stay open. */
 const COUNT = 45;
@@ -10,7 +10,7 @@ const PADDING = 'x'.repeat(600_000);
 const skip: string | false = spawnSync('prlimit', ['--version']).status === 0 ? false : 'needs prlimit';
 
 test('replay: while no file can be opened it waits, and then delivers each message once', { skip }, async (context) => {
-  const broker = await DurableBroker.start(context, 'runtime.shards=3', 'journal.segment_bytes=1MiB');
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3', 'journal.segment_bytes=1MiB');
   const publisher = await RawClient.connect(context, broker.url);
   for (let number = 0; number < COUNT; number += 1) {
     await publisher.publish({ topic: 'log', payload: `${number} ${number % 3 === 0 ? '' : PADDING}`, qos: 1 }, 1 + 2 * number);

@@ -3,7 +3,7 @@ import { closeSync, openSync, rmSync, statSync, truncateSync, writeSync } from '
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
-import { DurableBroker } from './durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { mountSmall } from './mounts.js';
 
 const MEBIBYTES = 160;
@@ -29,7 +29,7 @@ test('a disk without a byte of room: clients come in, a subscription that would 
   skip,
 }, async (context) => {
   const mount = mountSmall(context, MEBIBYTES);
-  const broker = new DurableBroker({
+  const broker = new BrokerProcess({
     dataPath: join(mount, 'data'),
     settings: ['runtime.shards=3', 'journal.segment_bytes=4MiB', 'journal.free_space_min=1MiB'],
   });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { Stretch } from '../resilience/stretch.js';
-import { DurableBroker } from './durable-broker.js';
 import {
   faultsOf,
   LOOP_DEFAULTS,
@@ -35,13 +35,13 @@ interface Cuts {
   readonly settings?: readonly string[];
   readonly options: Partial<LoopOptions>;
   /** What the broker does after the cut of this number. */
-  readonly end: (broker: DurableBroker, cut: number) => Promise<unknown>;
+  readonly end: (broker: BrokerProcess, cut: number) => Promise<unknown>;
 }
 
 /** A kill loop in which the power goes. */
 async function runCuts(context: TestContext, { settings = [], options, end }: Cuts): Promise<LoopReport> {
   const disk = Disk.create();
-  const broker = new DurableBroker({ dataPath: disk.dataPath, settings: [...ROOMY, ...settings] });
+  const broker = new BrokerProcess({ dataPath: disk.dataPath, settings: [...ROOMY, ...settings] });
   context.after(async () => {
     await broker.dispose();
     disk.dispose();
@@ -82,18 +82,18 @@ test(`faults 3 and 9: after each of ${CUTS} power cuts nothing acknowledged is l
   assert.deepEqual(faultsOf(report), []);
 });
 
-async function endsByItself(context: TestContext, broker: DurableBroker): Promise<void> {
+async function endsByItself(context: TestContext, broker: BrokerProcess): Promise<void> {
   const stretch = new Stretch();
   const { code, signal } = await broker.ended(END_MS_MAX);
   const { tookMs } = stretch;
   context.diagnostic(`ended with ${code ?? signal} after ${tookMs.toFixed(0)} ms`);
   assert.ok(tookMs < stretch.limitMs(EXIT_MS_MAX), `it ended after ${tookMs.toFixed(0)} ms`);
-  if (code === null) context.diagnostic(broker.complaints.join('\n'));
+  if (code === null) context.diagnostic(broker.stderr.join('\n'));
   assert.notEqual(code, 0, 'it says so by its exit code');
   // A write fails first, or a page of a mapped file. LMDB says so too, and may not live to hear what we say: its own undoing of a transaction
   // whose write failed can abort the process.
   const isTold = (line: string): boolean => line.startsWith('RMQ-1020') || line.includes('Write error: Input/output error');
-  assert.ok(broker.alarms().length > 0 || broker.complaints.some(isTold), 'and in words');
+  assert.ok(broker.alarms().length > 0 || broker.stderr.some(isTold), 'and in words');
 }
 
 test('fault 3: the power cut takes away what was not flushed', { skip: unlessGiven('POWER_CUTS') }, async (context) => {

@@ -2,11 +2,11 @@ import { connect, type Socket } from 'node:net';
 import { askControl } from '../../src/launcher/control-client.js';
 import type { ControlRequest } from '../../src/launcher/control-wire.js';
 import { STREAM_SCHEMA } from '../../src/settings/journal-schema.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import type { Protocol } from '../simulation/broker/machine/broker-process.js';
 import type { Endpoint, Link } from '../simulation/broker/machine/network.js';
 import { ORDERS } from '../simulation/broker/machine/settings.js';
 import type { Step } from '../simulation/broker/plan.js';
-import { DurableBroker } from './durable-broker.js';
 import type { Disk } from './mounts.js';
 
 const ASK_MS_MAX = 60_000;
@@ -17,7 +17,7 @@ const ACKNOWLEDGEMENTS = [0x40, 0x50];
 
 /** A broker's process and its disk, as the clients of the simulator see a machine. */
 export class RealMachine {
-  readonly broker: DurableBroker;
+  readonly broker: BrokerProcess;
   /** False from a crash until the next process is ready. */
   isHealthy = false;
   /** Changes of streams that the broker has confirmed. */
@@ -35,7 +35,7 @@ export class RealMachine {
   /** @param disk mounted; a crash cuts its power. Null: a crash is kill -9 alone. */
   constructor(disk: Disk | null, settings: readonly string[]) {
     this.#disk = disk;
-    this.broker = new DurableBroker({
+    this.broker = new BrokerProcess({
       ...(disk === null ? {} : { dataPath: disk.dataPath }),
       settings: ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings],
     });

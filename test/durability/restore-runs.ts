@@ -2,14 +2,11 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import type { RemoteStatus } from '../../src/admin/questions/remote-storage.js';
 import type { Ended } from '../clients/run-ctl.js';
+import { MAIN, NODE_FLAGS } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { NODE_FLAGS } from './durable-broker.js';
 import { WAIT_MS } from './tiered-broker.js';
-
-const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
 
 async function runProgram(command: string, args: readonly string[], input = ''): Promise<Ended> {
   const child = spawn(command, args, { timeout: WAIT_MS, killSignal: 'SIGKILL' });

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { read, said } from '../clients/run-ctl.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 import { kcat, runRestore, untilCheckpointed } from './restore-runs.js';
 import { TEST_DISK } from './run-options.js';
 import { createHistory, fetchAll, listen, numbersBelow, payloadOf, publish, TIERING, WAIT_MS } from './tiered-broker.js';
@@ -18,7 +18,7 @@ test('restore: an erased broker gets its records, offsets and users back, and ca
   const [dataPath, store] = [join(top, 'data'), join(top, 'store')];
   mkdirSync(store);
   const remote = [`storage.remote.url=file://${store}`, 'storage.remote.checkpoint_interval=1s'];
-  const broker = new DurableBroker({ dataPath, settings: [...TIERING, ...remote] });
+  const broker = new BrokerProcess({ dataPath, settings: [...TIERING, ...remote] });
   context.after(() => broker.dispose().then(() => rmSync(top, { recursive: true, force: true })));
   const settings = [...remote, `data_path=${dataPath}`, 'runtime.shards=3'];
   const checkpointed = (): Promise<void> => untilCheckpointed(() => read(broker, 'storage', 'status'));

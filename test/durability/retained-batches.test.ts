@@ -3,16 +3,16 @@ import { type TestContext, test } from 'node:test';
 import { generate } from 'mqtt-packet';
 import { partitionOfKey } from '../../src/base/murmur2.js';
 import { RawClient } from '../clients/raw-client.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { readPartition } from '../protocols/kafka/read-partition.js';
-import { DurableBroker } from './durable-broker.js';
 
 type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
 
 const PARTITIONS = 16;
 
 /** Sends retained publishes with one write, so that they share batches, and waits until the broker has taken them. */
-async function publishTogether(context: TestContext, broker: DurableBroker, publishes: readonly Publish[]): Promise<void> {
+async function publishTogether(context: TestContext, broker: BrokerProcess, publishes: readonly Publish[]): Promise<void> {
   const client = await RawClient.connect(context, broker.url);
   const frames = publishes.map(([topic, payload, qos], index) =>
     generate({ cmd: 'publish', topic, payload, qos, messageId: index + 1, retain: true, dup: false }, { protocolVersion: 5 }),
@@ -24,7 +24,7 @@ async function publishTogether(context: TestContext, broker: DurableBroker, publ
   for (const [index, topic] of topics.entries()) await client.publish({ topic, payload: 'not retained' }, publishes.length + 1 + index);
 }
 
-async function expectRetained(context: TestContext, broker: DurableBroker, filter: string, expected: readonly string[]): Promise<void> {
+async function expectRetained(context: TestContext, broker: BrokerProcess, filter: string, expected: readonly string[]): Promise<void> {
   const reader = await RawClient.connect(context, broker.url);
   await reader.subscribe(filter, 0);
   const retained = (): string[] => reader.publishes.filter(({ retain }) => retain).map(({ topic, payload }) => `${topic}=${payload}`);
@@ -34,7 +34,7 @@ async function expectRetained(context: TestContext, broker: DurableBroker, filte
 
 for (const qos of [0, 1] as const)
   test(`retained batches: only the last accepted change of a topic is written, and it survives a crash (QoS ${qos})`, async (context) => {
-    const broker = await DurableBroker.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'mqtt.retained_payload_bytes_max=100');
+    const broker = await BrokerProcess.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'mqtt.retained_payload_bytes_max=100');
     const rounds = [
       { replaced: '1', deleted: '1', revived: '1', refused: '1' },
       { replaced: '2', deleted: '2', revived: '', refused: '2' },
@@ -56,7 +56,7 @@ for (const qos of [0, 1] as const)
   });
 
 test("retained batches: a client's last publish wins when QoS 0 and QoS 1 take different ways", async (context) => {
-  const broker = await DurableBroker.start(context);
+  const broker = await BrokerProcess.start(context);
   for (const pattern of ['010', '101', '001', '100']) {
     // New topics have no subscribers yet, so no late live message can replace a retained one on its way to the reader.
     const topics = Array.from({ length: 32 }, (_, number) => `${pattern}/${number}`);

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
 import { acksTo, earlyAcks, TRACED } from './ack-order.js';
-import { DurableBroker } from './durable-broker.js';
 import { Ledger } from './ledger.js';
 import { DurablePublisher } from './mqtt-publisher.js';
 import { DurableSubscriber } from './mqtt-subscriber.js';
@@ -17,7 +17,7 @@ interface Watched {
 
 /** Publishes `messages` under strace, to a session that sleeps: somebody must want them. */
 async function watch(context: TestContext, qos: 1 | 2, window: number, messages: number, ...settings: string[]): Promise<Watched> {
-  const broker = await DurableBroker.start(context, ...settings);
+  const broker = await BrokerProcess.start(context, ...settings);
   const sleeper = new DurableSubscriber({
     clientId: 'sleeper',
     version: 5,

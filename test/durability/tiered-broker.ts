@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import mqtt, { type MqttClient } from 'mqtt';
 import { read, said } from '../clients/run-ctl.js';
+import type { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import type { DurableBroker } from './durable-broker.js';
 
 export const WAIT_MS = 120_000;
 /** Small segments and short times, and no disk cache, so that every read of an evicted record needs the store. */
@@ -21,13 +21,13 @@ export const payloadOf = (number: number): string => String(number).padEnd(PAYLO
 export const numbersBelow = (end: number): number[] => Array.from({ length: end }, (_, number) => number);
 
 /** Creates the stream `history`, which evicts whatever it can. */
-export async function createHistory(broker: DurableBroker): Promise<void> {
+export async function createHistory(broker: BrokerProcess): Promise<void> {
   const limits = ['--retention-time', '0', '--local-retention-bytes', '1B'];
   await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', '--tier', 'behind', ...limits);
 }
 
 /** Publishes numbered messages, and waits for their acknowledgements. */
-export async function publish(broker: DurableBroker, from: number, to: number): Promise<void> {
+export async function publish(broker: BrokerProcess, from: number, to: number): Promise<void> {
   const client = await mqtt.connectAsync(broker.url, { reconnectPeriod: 0 });
   for (let first = from; first < to; first += 20) {
     const some = numbersBelow(Math.min(20, to - first));
@@ -37,7 +37,7 @@ export async function publish(broker: DurableBroker, from: number, to: number): 
 }
 
 /** Connects a persistent session. @returns the numbers of its messages, as they come; -1 stands for a wrong payload. */
-export async function listen(context: TestContext, broker: DurableBroker, clientId: string): Promise<[MqttClient, number[]]> {
+export async function listen(context: TestContext, broker: BrokerProcess, clientId: string): Promise<[MqttClient, number[]]> {
   const client = mqtt.connect(broker.url, { clientId, clean: false, reconnectPeriod: 0 });
   context.after(() => client.end(true));
   const numbers: number[] = [];
@@ -47,7 +47,7 @@ export async function listen(context: TestContext, broker: DurableBroker, client
 }
 
 /** Reads `history` to its end with kcat. @param offset as for kcat's -o. */
-export function fetchAll(broker: DurableBroker, offset = 'beginning', timeoutMs: number = WAIT_MS): Promise<number[]> {
+export function fetchAll(broker: BrokerProcess, offset = 'beginning', timeoutMs: number = WAIT_MS): Promise<number[]> {
   return fetchFrom(`127.0.0.1:${broker.portOf('kafka.tcp')}`, offset, timeoutMs);
 }
 
@@ -60,12 +60,12 @@ export async function fetchFrom(address: string, offset = 'beginning', timeoutMs
   return out.split('\n').slice(0, -1).map(numberOf);
 }
 
-export async function statusOf(broker: DurableBroker): Promise<{ localBytes: number; lagBytes: number; objects: number }> {
+export async function statusOf(broker: BrokerProcess): Promise<{ localBytes: number; lagBytes: number; objects: number }> {
   return await read(broker, 'storage', 'status');
 }
 
 /** Waits until only the active segment has records. */
-export async function untilEvicted(broker: DurableBroker): Promise<void> {
+export async function untilEvicted(broker: BrokerProcess): Promise<void> {
   const isEvicted = async (): Promise<boolean> => {
     await said(broker, 'storage', 'evict');
     const { localBytes, lagBytes } = await statusOf(broker);

@@ -4,10 +4,10 @@ import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { read, said } from '../clients/run-ctl.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually, pass } from '../resilience/deadline.js';
 import { FaultyProxy, type ProxiedRequest, type ProxyMode } from '../storage/objects/faulty-proxy.js';
 import { NO_S3, startS3 } from '../storage/objects/servers.js';
-import { DurableBroker } from './durable-broker.js';
 import {
   createHistory,
   fetchAll,
@@ -51,14 +51,14 @@ interface Readers {
   expectTo(end: number): Promise<void>;
 }
 
-async function startBehindProxy(context: TestContext): Promise<[DurableBroker, FaultyProxy]> {
+async function startBehindProxy(context: TestContext): Promise<[BrokerProcess, FaultyProxy]> {
   const s3 = await startS3();
   const proxy = await FaultyProxy.start(s3.endpoint);
   const remote = [`url=${s3.url}`, `endpoint=${proxy.endpoint}`, `region=${s3.region}`, `access_key_id=${s3.accessKeyId}`];
   const settings = [...remote, `secret_access_key=${s3.secretAccessKey}`, 'cache_bytes=64MiB'].map(
     (setting) => `storage.remote.${setting}`,
   );
-  const broker = new DurableBroker({ settings: [...TIERING, ...settings] });
+  const broker = new BrokerProcess({ settings: [...TIERING, ...settings] });
   context.after(async () => {
     await broker.dispose();
     await proxy.stop();
@@ -69,12 +69,12 @@ async function startBehindProxy(context: TestContext): Promise<[DurableBroker, F
   return [broker, proxy];
 }
 
-function isAlarmed({ log }: DurableBroker): boolean {
+function isAlarmed({ log }: BrokerProcess): boolean {
   return log.findLast((line) => Reflect.get(line, 'alarm') === 'store-failing')?.event === 'alarm.activated';
 }
 
 /** Sessions and queues read an evicted record from its segment for as long as that has not been rewritten. */
-function isInSegment({ dataPath }: DurableBroker, number: number): boolean {
+function isInSegment({ dataPath }: BrokerProcess, number: number): boolean {
   const journal = join(dataPath, 'journal');
   try {
     return readdirSync(journal, { recursive: true, encoding: 'utf8' })
@@ -87,7 +87,7 @@ function isInSegment({ dataPath }: DurableBroker, number: number): boolean {
 }
 
 /** Starts a Kafka consumer, a session and a member of a shared queue, all of which have read the records before `from`. */
-async function startReaders(context: TestContext, broker: DurableBroker, from: number): Promise<Readers> {
+async function startReaders(context: TestContext, broker: BrokerProcess, from: number): Promise<Readers> {
   const fetched: number[] = [];
   const fetching = fetchAll(broker, String(from), OUTAGE_MS + 2 * WAIT_MS).then((numbers) => fetched.push(...numbers));
   fetching.catch(() => {}); // `expectTo` reports it.

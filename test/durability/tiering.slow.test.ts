@@ -5,8 +5,8 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { run } from '../clients/run-ctl.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually, pass } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 import { packData, unpackData } from './formats/archive.js';
 import { TEST_DISK } from './run-options.js';
 import { createHistory, fetchAll, listen, numbersBelow, publish, TIERING, untilEvicted, WAIT_MS } from './tiered-broker.js';
@@ -17,11 +17,11 @@ const COUNT = 900;
 const FILTERS = { sleeper: 'history/#', worker: '$share/workers/history/#' };
 
 /** The store is a folder of the data directory, so that an archive has both. */
-function openBroker(context: TestContext): DurableBroker {
+function openBroker(context: TestContext): BrokerProcess {
   const dataPath = mkdtempSync(join(TEST_DISK, 'robustmq-tiered-'));
   mkdirSync(join(dataPath, 'store'));
   const lasting = ['mqtt.session_expiry_max=36500d', `storage.remote.url=file://${dataPath}/store`];
-  const broker = new DurableBroker({ dataPath, settings: [...TIERING, ...lasting] });
+  const broker = new BrokerProcess({ dataPath, settings: [...TIERING, ...lasting] });
   context.after(() => broker.dispose().then(() => rmSync(dataPath, { recursive: true, force: true })));
   return broker;
 }

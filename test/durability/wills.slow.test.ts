@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { DurableBroker } from './durable-broker.js';
 
 const KILLS = 3;
 const WILLS = 200;
@@ -10,7 +10,7 @@ const WATCHER = { clientId: 'watcher', clean: false, properties: { sessionExpiry
 
 /** @param prefix of the topics of the wills. */
 async function killAsTheyGoOut(context: TestContext, prefix: string): Promise<void> {
-  const broker = await DurableBroker.start(context, 'runtime.shards=3');
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3');
   const watcher = await RawClient.connect(context, broker.url, WATCHER);
   await watcher.subscribe('gone/#', 1);
   const missing = new Set<string>();

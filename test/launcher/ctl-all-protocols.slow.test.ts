@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { read, run, said } from '../clients/run-ctl.js';
 import { connectClient } from '../clients/running-broker.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
 
 /* The commands that show MQTT and Kafka together. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let kafka: KafkaClient;
 before(async () => {
   await broker.start();

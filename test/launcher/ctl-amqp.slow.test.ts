@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { ManagementClient, WITH_MANAGEMENT } from '../admin/amqp/management-client.js';
 import { read, run, said } from '../clients/run-ctl.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { closeQuietly, confirmChannel, connectTo } from '../protocols/amqp/connections.js';
 import { eventually } from '../resilience/deadline.js';
 import { ROOT } from '../source-files.js';
 
 const SOURCE = readFileSync(join(ROOT, 'test/launcher/amqp-definitions.json'), 'utf8');
-const broker = new DurableBroker({
+const broker = new BrokerProcess({
   settings: ['amqp.tcp.enabled=true', 'amqp.tcp.port=0', ...WITH_MANAGEMENT, 'http.enabled=true', 'http.port=0'],
 });
 before(() => broker.start());

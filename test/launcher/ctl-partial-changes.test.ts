@@ -3,10 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { read, said } from '../clients/run-ctl.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 
 test('robust-ctl: commands that change a tenant or an operator change only what they name', async (context) => {
-  const broker = await DurableBroker.start(context, 'runtime.shards=3');
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3');
   const tenantOf = async (name: string): Promise<object> => {
     const { quotas, comment } = (await read(broker, 'mqtt', 'tenant', 'list')).items.find((row: { name: string }) => row.name === name);
     return { ...Object.fromEntries(Object.entries(quotas).filter(([, value]) => value !== 0)), comment };

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { read, run, said } from '../clients/run-ctl.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 
 const store = mkdtempSync(join(tmpdir(), 'robustmq-store-'));
 after(() => rmSync(store, { recursive: true, force: true }));
 
 test('robust-ctl storage: it uploads a stream, shows it, and names an object that is damaged or missing', async (context) => {
-  const broker = await DurableBroker.start(context, 'runtime.shards=3', `storage.remote.url=file://${store}`);
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3', `storage.remote.url=file://${store}`);
   await said(broker, 'stream', 'create', 'events', '--tier', 'behind', '--partitions', '3');
   for (const partition of ['0', '1', '2']) await said(broker, 'stream', 'produce', 'events', 'hello', '--partition', partition);
   assert.match(await said(broker, 'storage', 'upload', 'events'), /^uploaded/);

@@ -9,7 +9,7 @@ import { CREATE_TOPICS } from '../../src/protocols/kafka/messages/topics.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { read, said } from '../clients/run-ctl.js';
 import { sharedBroker } from '../clients/shared-broker.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { listenerOf } from '../runtime/listener-rig.js';
 
@@ -101,7 +101,7 @@ test('tier: the topic settings of Kafka are the same values', async (context) =>
 
 test('tier: robust-ctl sets and shows it, and probes the store', async (context) => {
   const folder = mkdtempSync(join(store, 'own-'));
-  const broker = await DurableBroker.start(context, 'runtime.shards=3', `storage.remote.url=file://${folder}`);
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3', `storage.remote.url=file://${folder}`);
   await said(broker, 'stream', 'create', 'events', '--tier', 'behind', '--local-retention-time', '6h');
   const { settings } = (await read(broker, 'stream', 'describe', 'events')).definition;
   assert.deepEqual([settings.tier, settings.retention.bytes], [{ mode: 'behind', localTimeMs: DAY / 4, localBytes: GIB }, 0]);

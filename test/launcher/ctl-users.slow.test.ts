@@ -6,10 +6,10 @@ import { after, before, test } from 'node:test';
 import mqtt from 'mqtt';
 import { whyUnsupported } from '../../src/base/stored-password.js';
 import { read, run, said } from '../clients/run-ctl.js';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
 
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'auth.anonymous=false'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'auth.anonymous=false'] });
 before(() => broker.start());
 after(() => broker.dispose());
 

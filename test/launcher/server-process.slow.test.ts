@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { eventually } from '../resilience/deadline.js';
 
 const STUB = fileURLToPath(new URL('./stub-server.js', import.meta.url));
@@ -21,7 +22,7 @@ interface Ended {
 }
 
 /** Settings that listen nowhere that matters. */
-const PORTS = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http'].map((table) => `${table}.port = 0\n`).join('');
+const PORTS = `${FREE_PORTS.join('\n')}\n`;
 
 function launch(...args: string[]): { child: ChildProcess; ended: Promise<Ended>; output: () => string } {
   const program = args[0] === 'start' || args[0] === 'restart' ? STUB : MAIN;

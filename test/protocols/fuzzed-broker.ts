@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { DurableBroker } from '../durability/durable-broker.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 
 /*
   The broker that the fuzzers of AMQP, RocketMQ and the APIs send their input to. It must stay below a memory cap, and stay responsive.
@@ -58,7 +58,7 @@ export class FuzzedBroker {
   readonly findings: Findings;
   /** The most memory since the last `judge`. */
   residentBytes = 0;
-  readonly #broker: DurableBroker;
+  readonly #broker: BrokerProcess;
   readonly #limits: FuzzLimits;
 
   /** @param runRound sends frames to a fresh broker until the findings count `end` of them. */
@@ -99,7 +99,7 @@ export class FuzzedBroker {
   private constructor(findings: Findings, settings: readonly string[], limits: FuzzLimits) {
     this.#limits = limits;
     this.findings = findings;
-    this.#broker = new DurableBroker({
+    this.#broker = new BrokerProcess({
       settings: ['runtime.shards=3', ...settings, `mqtt.overload.memory_max=${limits.memoryBytesMax}`],
       environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
       // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
@@ -114,16 +114,16 @@ export class FuzzedBroker {
 
   /** Holds count from now on. Before, threads were loading their code. */
   beginJudging(): void {
-    const { complaints } = this.#broker;
-    assert.equal(complaints.filter((line) => /^held 0 .*shard/.test(line)).length, 3, `each shard has a probe: ${complaints}`);
-    complaints.length = 0;
+    const { stderr } = this.#broker;
+    assert.equal(stderr.filter((line) => /^held 0 .*shard/.test(line)).length, 3, `each shard has a probe: ${stderr}`);
+    stderr.length = 0;
   }
 
   /** Notes what the broker has reported since the last call. */
   judge(cause: string): void {
     const { findings } = this;
-    const { complaints, log } = this.#broker;
-    for (const line of complaints.splice(0)) {
+    const { stderr, log } = this.#broker;
+    for (const line of stderr.splice(0)) {
       const [, ms, thread] = /^held (\d+) (.*)$/.exec(line) ?? [];
       if (ms === undefined) findings.report(`${line} after ${cause}`);
       else if (this.#limits.threads.test(thread)) {

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import mqttPacket from 'mqtt-packet';
-import { ChildBroker } from './child-broker.js';
+import type { BrokerProcess } from '../harness/broker-process.js';
+import { cpuMsOf, descriptorLimit, startMeasured } from '../harness/resources.js';
 import { eventually, pass } from './deadline.js';
 
 const DESCRIPTORS_MAX = 320;
@@ -42,10 +43,10 @@ class Knocker {
 
 const served = (knockers: readonly Knocker[]): number => knockers.filter(({ isServed }) => isServed).length;
 
-const complaintsOf = (broker: ChildBroker): number => broker.log.filter(({ event }) => event === 'listener.descriptors-used-up').length;
+const complaintsOf = (broker: BrokerProcess): number => broker.log.filter(({ event }) => event === 'listener.descriptors-used-up').length;
 
 /** Opens connections until the broker has no descriptors left: most are served, the rest waits in the backlog. */
-async function exhaust(context: TestContext, broker: ChildBroker): Promise<Knocker[]> {
+async function exhaust(context: TestContext, broker: BrokerProcess): Promise<Knocker[]> {
   const knockers = Array.from({ length: CONNECTIONS }, () => new Knocker(context, broker.urlOf('mqtt.tcp')));
   let last = -1;
   await eventually('some are served, and then no more', async () => {
@@ -64,23 +65,23 @@ async function exhaust(context: TestContext, broker: ChildBroker): Promise<Knock
 }
 
 /** The share of one processor that the broker takes. */
-async function cpuShare(broker: ChildBroker): Promise<number> {
+async function cpuShare(broker: BrokerProcess): Promise<number> {
   const beganMs = performance.now();
-  const beganCpuMs = broker.cpuMs();
+  const beganCpuMs = cpuMsOf(broker);
   await pass(EXHAUSTED_MS);
-  return (broker.cpuMs() - beganCpuMs) / (performance.now() - beganMs);
+  return (cpuMsOf(broker) - beganCpuMs) / (performance.now() - beganMs);
 }
 
 for (const transport of ['native', 'node'] as const) {
   test(`descriptors, ${transport}: clients leave what is reserved, and all parts of the node live on it`, async (context) => {
-    const broker = await ChildBroker.start(context, DESCRIPTORS_MAX, ...RESERVING, `runtime.transport=${transport}`);
+    const broker = await startMeasured(context, [...RESERVING, `runtime.transport=${transport}`], descriptorLimit(DESCRIPTORS_MAX));
     const room = DESCRIPTORS_MAX - RESERVED;
     const knockers = Array.from({ length: CONNECTIONS }, () => new Knocker(context, broker.urlOf('mqtt.tcp')));
     await eventually('who finds no room is told so by the close', () => knockers.every(({ isServed, isClosed }) => isServed || isClosed));
     assert.ok(served(knockers) <= room, `${served(knockers)} are served`);
     assert.ok(served(knockers) >= room / 2, `${served(knockers)} are served`);
     await pass(EXHAUSTED_MS); // In which the rest of the node is loaded.
-    assert.ok((await broker.status()).connections > 0);
+    assert.ok((await broker.counters()).connections > 0);
     assert.deepEqual(
       broker.log.filter(({ event }) => event.endsWith('.died') || event === 'listener.descriptors-used-up'),
       [],
@@ -95,7 +96,7 @@ for (const transport of ['native', 'node'] as const) {
   });
 
   test(`descriptors, ${transport}: used up, the broker neither spins nor falls, says so once, and goes on accepting when some are free`, async (context) => {
-    const broker = await ChildBroker.start(context, DESCRIPTORS_MAX, ...SETTINGS, `runtime.transport=${transport}`);
+    const broker = await startMeasured(context, [...SETTINGS, `runtime.transport=${transport}`], descriptorLimit(DESCRIPTORS_MAX));
     const knockers = await exhaust(context, broker);
     const lucky = knockers.filter(({ isServed }) => isServed);
     const share = await cpuShare(broker);
@@ -110,13 +111,13 @@ for (const transport of ['native', 'node'] as const) {
     const late = new Knocker(context, broker.urlOf('mqtt.tcp'));
     await eventually('a new one is served', () => late.isServed);
     assert.ok(broker.isRunning);
-    if (transport === 'native') assert.ok((await broker.status()).node.acceptErrors > 0, 'counted');
+    if (transport === 'native') assert.ok((await broker.counters()).node.acceptErrors > 0, 'counted');
     assert.equal(complaintsOf(broker), 1, 'logged once');
   });
 }
 
 test('descriptors: used up, WebSocket clients that knock cost nothing either, and are refused until some are free', async (context) => {
-  const broker = await ChildBroker.start(context, DESCRIPTORS_MAX, ...SETTINGS);
+  const broker = await startMeasured(context, SETTINGS, descriptorLimit(DESCRIPTORS_MAX));
   const knockers = await exhaust(context, broker);
   const upgrade = Buffer.from(
     'GET /mqtt HTTP/1.1\r\nHost: a\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n' +

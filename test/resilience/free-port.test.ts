@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePort } from './free-port.js';
+import { freePort } from '../harness/free-port.js';
 
 test('free ports: a port is handed out once, even if no server listens on it yet', async () => {
   const ports = new Set<number>();

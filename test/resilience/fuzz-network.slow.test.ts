@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { FREE_PORTS, PLAIN_MQTT } from '../../bench/robust-bench/free-ports.js';
 import { RecordingLogger } from '../../src/base/logger.js';
 import { SeededRandom } from '../../src/base/random.js';
 import { startNode } from '../../src/runtime/main/node.js';
@@ -79,13 +80,11 @@ async function startLogged(context: TestContext): Promise<{ url: string; port: n
   const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-fuzz-'));
   const assignments = [
     `data_path=${dataPath}`,
-    'mqtt.tcp.port=0',
+    ...FREE_PORTS,
+    ...PLAIN_MQTT,
     'grpc.enabled=false',
     'http.enabled=false',
     'mqtt.overload.enabled=false',
-    'mqtt.ws.enabled=false',
-    'mqtt.tls.enabled=false',
-    'mqtt.wss.enabled=false',
     'runtime.shards=3',
     'mqtt.queue_messages_max=50',
     'mqtt.inflight_max=30',

@@ -4,7 +4,8 @@ import { connect, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { RawClient } from '../clients/raw-client.js';
-import { ChildBroker } from './child-broker.js';
+import type { BrokerProcess } from '../harness/broker-process.js';
+import { residentBytesOf, startMeasured, WITHOUT_GARBAGE } from '../harness/resources.js';
 import { eventually } from './deadline.js';
 import { PacketSource } from './packet-source.js';
 
@@ -84,10 +85,10 @@ function descriptorsOf(pid: number): number {
   return readdirSync(`/proc/${pid}/fd`).length;
 }
 
-async function start(context: TestContext): Promise<ChildBroker> {
+async function start(context: TestContext): Promise<BrokerProcess> {
   const limits = ['mqtt.queue_messages_max=50', 'mqtt.inflight_max=30', 'mqtt.session_expiry_max=5s', 'mqtt.retained_messages_max=1000'];
   const caches = ['journal.tail_bytes=1MiB', 'journal.cache_bytes=1MiB', 'journal.segment_bytes=16MiB'];
-  return await ChildBroker.startWithoutGarbage(context, 'runtime.shards=3', ...limits, ...caches);
+  return await startMeasured(context, ['runtime.shards=3', ...limits, ...caches], WITHOUT_GARBAGE);
 }
 
 test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third is served (FUZZ_SEED=${SEED})`, async (context) => {
@@ -111,16 +112,16 @@ test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third 
     const fault = broker.log.find(({ event }) => FAULTS.includes(event));
     assert.equal(fault, undefined, `seed ${SEED}: ${JSON.stringify(fault)}`);
     await isServed(good, round);
-    if (grownFrom === 0 && played >= SEQUENCES / 4) grownFrom = broker.residentBytes();
+    if (grownFrom === 0 && played >= SEQUENCES / 4) grownFrom = residentBytesOf(broker);
   }
-  await eventually('the others are gone', async () => (await broker.status()).connections === 1, 60_000);
+  await eventually('the others are gone', async () => (await broker.counters()).connections === 1, 60_000);
   await eventually('their descriptors are', () => descriptorsOf(broker.pid) <= descriptors + 4, 60_000);
   await eventually(
     'their sessions have expired',
-    async () => (await broker.status()).node.shards.reduce((sum, { sessions = 0 }) => sum + sessions, 0) === 1,
+    async () => (await broker.counters()).node.shards.reduce((sum, { sessions = 0 }) => sum + sessions, 0) === 1,
     20_000,
   );
-  const grown = broker.residentBytes() - grownFrom;
+  const grown = residentBytesOf(broker) - grownFrom;
   context.diagnostic(`${played} sequences, ${Math.round(grown / 2 ** 20)} MiB more than after a quarter of them`);
   assert.ok(grown < GROWTH_BYTES_MAX, `seed ${SEED}: ${Math.round(grown / 2 ** 20)} MiB more than after a quarter of the sequences`);
 });

@@ -5,10 +5,11 @@ import { type TestContext, test } from 'node:test';
 import { FETCH, PRODUCE } from '../../src/protocols/kafka/messages/records.js';
 import { RawClient } from '../clients/raw-client.js';
 import { countOf } from '../durability/run-options.js';
+import type { BrokerProcess } from '../harness/broker-process.js';
+import { startMeasured } from '../harness/resources.js';
 import { batchOfValue, createTopic, produceToAll } from '../protocols/kafka/batches.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { fetchOf } from '../protocols/kafka/requests.js';
-import { ChildBroker } from './child-broker.js';
 import { eventually } from './deadline.js';
 import { Reader, type Subscription, stalledSubscriber } from './memory-clients.js';
 
@@ -41,14 +42,14 @@ function statusMib(pid: number, field: string): number {
   return Math.round(Number(new RegExp(`${field}:\\s+(\\d+)`).exec(readFileSync(`/proc/${pid}/status`, 'latin1'))?.[1]) / 1024);
 }
 
-async function kafkaClient(context: TestContext, broker: ChildBroker): Promise<KafkaClient> {
+async function kafkaClient(context: TestContext, broker: BrokerProcess): Promise<KafkaClient> {
   const client = await KafkaClient.connect(Number(new URL(broker.urlOf('kafka.tcp')).port));
   context.after(() => client.close());
   return client;
 }
 
 /** Asks for much, and reads none of it. */
-function stallConsumer(context: TestContext, broker: ChildBroker, partition: number): void {
+function stallConsumer(context: TestContext, broker: BrokerProcess, partition: number): void {
   const socket = connect(Number(new URL(broker.urlOf('kafka.tcp')).port), '127.0.0.1');
   context.after(() => socket.destroy());
   const client = new KafkaClient(socket);
@@ -84,13 +85,11 @@ async function publish(publisher: RawClient, readers: readonly Reader[]): Promis
 }
 
 test('memory: stalled subscribers and producers of 16 MiB requests keep the process below its limit, and readers lose nothing', async (context) => {
-  const broker = await ChildBroker.start(
-    context,
-    null,
+  const broker = await startMeasured(context, [
     `runtime.shards=${SHARDS}`,
     `mqtt.overload.memory_max=${LIMIT_MIB}MiB`,
     'mqtt.overload.lag_max=60s',
-  );
+  ]);
   const url = broker.urlOf('mqtt.tcp');
   let anonymousMib = 0;
   const sampler = setInterval(() => {
@@ -127,13 +126,7 @@ test('memory: stalled subscribers and producers of 16 MiB requests keep the proc
 
 test('memory: stalled subscribers that each wait for other messages are disconnected, and the log names memory', async (context) => {
   // Without shedding, such a limit only makes the budgets small.
-  const broker = await ChildBroker.start(
-    context,
-    null,
-    'runtime.shards=3',
-    'mqtt.overload.memory_max=64MiB',
-    'mqtt.overload.enabled=false',
-  );
+  const broker = await startMeasured(context, ['runtime.shards=3', 'mqtt.overload.memory_max=64MiB', 'mqtt.overload.enabled=false']);
   const url = broker.urlOf('mqtt.tcp');
   const topics = Array.from({ length: 18 }, (_, i) => `own/${i}`);
   for (const filter of topics) await stalledSubscriber(context, url, { clientId: filter, filter, qos: 0, isPersistent: false });
@@ -142,15 +135,15 @@ test('memory: stalled subscribers that each wait for other messages are disconne
   const isAnyClosed = async (): Promise<boolean> => {
     for (const topic of topics) publisher.say({ cmd: 'publish', topic, payload, qos: 0, dup: false, retain: false });
     await publisher.publish({ topic: 'round/done', qos: 1 }, 1);
-    return (await broker.status()).node.shards.some(({ transport }) => transport.closedForOutput > 0);
+    return (await broker.counters()).node.shards.some(({ transport }) => transport.closedForOutput > 0);
   };
   await eventually('a stalled subscriber is disconnected', isAnyClosed, DEADLINE_MS);
-  await broker.until(() => broker.log.some(({ event }) => event === 'memory.short'), 'the shortage is logged', DEADLINE_MS);
+  await eventually('the shortage is logged', () => broker.log.some(({ event }) => event === 'memory.short'), DEADLINE_MS);
 });
 
 test('memory: a process above its limit sheds load, and the log says that memory is the cause', async (context) => {
-  const broker = await ChildBroker.start(context, null, 'runtime.shards=3', 'mqtt.overload.memory_max=32MiB');
+  const broker = await startMeasured(context, ['runtime.shards=3', 'mqtt.overload.memory_max=32MiB']);
   const namesMemory = (): boolean =>
     broker.log.some((line) => line.event === 'overload.shedding' && /memory limit/.test(JSON.stringify(line)));
-  await broker.until(namesMemory, 'shedding for memory is logged', DEADLINE_MS);
+  await eventually('shedding for memory is logged', namesMemory, DEADLINE_MS);
 });

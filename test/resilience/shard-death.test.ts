@@ -8,8 +8,8 @@ import { partitionOfKey } from '../../src/base/murmur2.js';
 import { groupOf, shardOf } from '../../src/journal/placement.js';
 import { type RunningNode, startNode } from '../../src/runtime/main/node.js';
 import { PARTITIONS_DEFAULT } from '../../src/settings/journal-schema.js';
-import { SETTINGS_SCHEMA } from '../../src/settings/schema.js';
 import { RawClient } from '../clients/raw-client.js';
+import { settingsWithListeners } from '../harness/settings.js';
 import { eventually } from './deadline.js';
 import { Stretch } from './stretch.js';
 
@@ -125,15 +125,10 @@ function publishSteadily(context: TestContext, client: RawClient, topic: string)
 test('shard death: the other shard does not pause, its sessions and retained messages stay, and the lost clients are back in 2 s', async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-shard-death-'));
   context.after(() => rmSync(directory, { recursive: true, force: true }));
-  const settings = SETTINGS_SCHEMA.parse({
+  const settings = settingsWithListeners(['mqtt.tcp'], {
     data_path: directory,
     runtime: { shards: SHARDS },
-    kafka: { tcp: { enabled: false } },
-    amqp: { tcp: { enabled: false }, management: { enabled: false } },
-    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
-    mqtt: { tcp: { port: 0 }, ws: { enabled: false }, tls: { enabled: false }, wss: { enabled: false }, overload: { enabled: false } },
-    grpc: { enabled: false },
-    http: { enabled: false },
+    mqtt: { overload: { enabled: false } },
   });
   const node = await startNode(settings, SILENT_LOGGER);
   context.after(() => node.stop());

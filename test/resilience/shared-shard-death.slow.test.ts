@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { startNode } from '../../src/runtime/main/node.js';
-import { SETTINGS_SCHEMA } from '../../src/settings/schema.js';
 import { Fleet } from '../durability/fleet.js';
 import { countOf, seededRandom } from '../durability/run-options.js';
+import { settingsWithListeners } from '../harness/settings.js';
 import { eventually, pass } from './deadline.js';
 
 const SHARDS = countOf('SHARDS', 3);
@@ -22,23 +22,14 @@ test(`shard death: after ${DEATHS} of them no message of a shared subscription i
 }, async (context) => {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-shared-death-'));
   context.after(() => rmSync(directory, { recursive: true, force: true }));
-  const settings = SETTINGS_SCHEMA.parse({
+  const settings = settingsWithListeners(['mqtt.tcp'], {
     data_path: directory,
     runtime: { shards: SHARDS },
-    kafka: { tcp: { enabled: false } },
-    amqp: { tcp: { enabled: false }, management: { enabled: false } },
-    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
     mqtt: {
-      tcp: { port: 0 },
-      tls: { enabled: false },
       overload: { enabled: false },
-      ws: { enabled: false },
-      wss: { enabled: false },
       queue_messages_max: 10_000_000,
       queue_bytes_max: '64GiB',
     },
-    grpc: { enabled: false },
-    http: { enabled: false },
   });
   const node = await startNode(settings, SILENT_LOGGER);
   context.after(() => node.stop());

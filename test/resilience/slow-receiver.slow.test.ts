@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
 import { countOf } from '../durability/run-options.js';
-import { ChildBroker, type ChildStatus } from './child-broker.js';
+import type { Counters } from '../harness/broker-process.js';
+import { residentBytesOf, startMeasured } from '../harness/resources.js';
 import { eventually, pass } from './deadline.js';
 import { PacedLoad, percentile, stampOf } from './paced-load.js';
 import { Stretch } from './stretch.js';
@@ -96,7 +97,7 @@ async function measure(samples: number[]): Promise<number> {
   return percentile(samples, 0.99);
 }
 
-const total = (status: ChildStatus, name: string): number =>
+const total = (status: Counters, name: string): number =>
   status.node.shards.reduce((sum, { transport, mqtt }) => sum + (transport[name] ?? 0) + (mqtt?.[name] ?? 0), 0);
 
 for (const qos of [0, 1] as const) {
@@ -108,7 +109,7 @@ for (const qos of [0, 1] as const) {
       'mqtt.output_low_mark=65536',
       `mqtt.queue_bytes_max=${QUEUE_BYTES_MAX}`,
     ];
-    const broker = await ChildBroker.start(context, null, 'runtime.shards=3', ...budgets);
+    const broker = await startMeasured(context, ['runtime.shards=3', ...budgets]);
     const url = broker.urlOf('mqtt.tcp');
     const samples: number[] = [];
     await openReceivers(context, url, qos, samples);
@@ -136,17 +137,17 @@ for (const qos of [0, 1] as const) {
     for (let pair = 0; pair < WINDOW_PAIRS; pair += 1) {
       sleeper.client.socket.resume();
       awakeMs.push(await measure(samples));
-      if (pair === 0) residentBytes = broker.residentBytes(); // With what the flood itself takes on its way to the disk.
+      if (pair === 0) residentBytes = residentBytesOf(broker); // With what the flood itself takes on its way to the disk.
       const stretch = new Stretch();
       sleeper.client.socket.pause();
-      await eventually('the one that sleeps is congested', async () => total(await broker.status(), 'outputBytes') > HIGH_MARK_BYTES / 2);
+      await eventually('the one that sleeps is congested', async () => total(await broker.counters(), 'outputBytes') > HIGH_MARK_BYTES / 2);
       asleepMs.push(await measure(samples));
-      const waitingBytes = total(await broker.status(), 'outputBytes');
+      const waitingBytes = total(await broker.counters(), 'outputBytes');
       const turnBytes = stretch.limitMs(TURN_MS_MAX) * FLOOD_PER_MS * FLOOD_BYTES;
       assert.ok(waitingBytes < HIGH_MARK_BYTES + turnBytes, `${waitingBytes} bytes of output wait`);
     }
     const limitMs = windows.limitMs(2 * Math.max(...awakeMs) + FLOOR_MS);
-    const growth = broker.residentBytes() - residentBytes;
+    const growth = residentBytesOf(broker) - residentBytes;
     const texts = [awakeMs, asleepMs].map((windows) => windows.map((ms) => ms.toFixed(1)).join(' and '));
     context.diagnostic(`p99 ${texts[0]} ms awake, ${texts[1]} ms asleep; ${growth} bytes more resident`);
     const journalBytes = qos === 0 ? 0 : JOURNAL_BYTES_MAX;
@@ -165,7 +166,7 @@ for (const qos of [0, 1] as const) {
     const all = flood.sent + paced.sent + fastFlood.sent;
     let dropped = 0;
     await eventually('every message was received or counted as dropped', async () => {
-      const status = await broker.status();
+      const status = await broker.counters();
       dropped = total(status, 'droppedQos0') + total(status, 'droppedCongested') + total(status, 'droppedQueueFull');
       return (qos === 1 || dropped > 0) && sleeper.messages + dropped >= all;
     });
@@ -184,7 +185,7 @@ for (const qos of [0, 1] as const) {
 test('slow receiver: one laggard among many holds no publisher (QoS 1)', async (context) => {
   const budgets = [`mqtt.output_high_mark=${HIGH_MARK_BYTES}`, 'mqtt.output_low_mark=65536'];
   // One shard: with more, a publisher might wait for the ring to another.
-  const broker = await ChildBroker.start(context, null, 'runtime.shards=1', ...budgets);
+  const broker = await startMeasured(context, ['runtime.shards=1', ...budgets]);
   const url = broker.urlOf('mqtt.tcp');
   await openReceivers(context, url, 1, []);
   const laggard = await RawClient.connect(context, url, {}, 4);
@@ -200,7 +201,7 @@ test('slow receiver: one laggard among many holds no publisher (QoS 1)', async (
   laggard.socket.pause();
   const flood = await openLoad(context, url, 'flood', 0, FLOOD_BYTES, 1_000);
   flood.start();
-  await eventually('it is congested', async () => total(await broker.status(), 'outputBytes') > HIGH_MARK_BYTES);
+  await eventually('it is congested', async () => total(await broker.counters(), 'outputBytes') > HIGH_MARK_BYTES);
   flood.stop();
 
   const publisher = await RawClient.connect(context, url, {}, 4);
@@ -208,10 +209,10 @@ test('slow receiver: one laggard among many holds no publisher (QoS 1)', async (
     publisher.say({ cmd: 'publish', topic: 'fast/shared', payload: 'x', qos: 1, messageId: run, dup: false, retain: false });
     await publisher.until(() => publisher.count('puback') === run, 'the broker owns it');
   }
-  const after = await broker.status();
+  const after = await broker.counters();
   assert.ok(total(after, 'outputBytes') > HIGH_MARK_BYTES / 2, 'it lagged all the while');
   await RawClient.connect(context, url);
   const sessions = RECEIVERS + 4; // The laggard, two publishers and the last one, which shows that the counts are newer than the publishes.
-  await eventually('the counts are new', async () => (await broker.status()).node.shards[0].sessions === sessions);
-  assert.equal(total(await broker.status(), 'publishersPaused'), 0, 'nobody was held');
+  await eventually('the counts are new', async () => (await broker.counters()).node.shards[0].sessions === sessions);
+  assert.equal(total(await broker.counters(), 'publishersPaused'), 0, 'nobody was held');
 });

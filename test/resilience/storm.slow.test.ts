@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import mqttPacket from 'mqtt-packet';
-import { ChildBroker } from './child-broker.js';
+import type { BrokerProcess } from '../harness/broker-process.js';
+import { residentBytesOf, startMeasured, WITHOUT_GARBAGE } from '../harness/resources.js';
 import { eventually } from './deadline.js';
 import { Stretch } from './stretch.js';
 
@@ -73,14 +74,14 @@ function leave(sockets: readonly Socket[]): void {
   }
 }
 
-const nobodyIsThere = (broker: ChildBroker): Promise<void> =>
-  eventually('nobody is connected', async () => (await broker.status()).connections === 0);
+const nobodyIsThere = (broker: BrokerProcess): Promise<void> =>
+  eventually('nobody is connected', async () => (await broker.counters()).connections === 0);
 
-const noSessionIsLeft = (broker: ChildBroker): Promise<void> =>
-  eventually('no session is left', async () => (await broker.status()).node.shards.every(({ sessions }) => sessions === 0));
+const noSessionIsLeft = (broker: BrokerProcess): Promise<void> =>
+  eventually('no session is left', async () => (await broker.counters()).node.shards.every(({ sessions }) => sessions === 0));
 
 test(`storm: ${CONNECTIONS} connections at once are served in seconds, and go at once`, async (context) => {
-  const broker = await ChildBroker.start(context, null, 'runtime.shards=3');
+  const broker = await startMeasured(context, ['runtime.shards=3']);
   for (let round = 0; round < ROUNDS; round += 1) {
     const stretch = new Stretch();
     const sockets = await storm(broker.urlOf('mqtt.tcp'), round, CONNECTIONS);
@@ -88,7 +89,7 @@ test(`storm: ${CONNECTIONS} connections at once are served in seconds, and go at
     assert.ok(tookMs < stretch.limitMs(STORM_MS_MAX), `${CONNECTIONS} connections took ${tookMs.toFixed(0)} ms`);
     context.diagnostic(`${tookMs.toFixed(0)} ms`);
     await ping(sockets);
-    assert.equal((await broker.status()).connections, CONNECTIONS);
+    assert.equal((await broker.counters()).connections, CONNECTIONS);
     leave(sockets);
     await nobodyIsThere(broker);
   }
@@ -96,15 +97,15 @@ test(`storm: ${CONNECTIONS} connections at once are served in seconds, and go at
 });
 
 test(`storm: ${JUDGED_CONNECTIONS} connections at once leave nothing behind in memory`, async (context) => {
-  const broker = await ChildBroker.startWithoutGarbage(context, 'runtime.shards=3');
+  const broker = await startMeasured(context, ['runtime.shards=3'], WITHOUT_GARBAGE);
   const resident: number[] = [];
   for (let round = 0; round < ROUNDS_JUDGED; round += 1) {
     const sockets = await storm(broker.urlOf('mqtt.tcp'), round, JUDGED_CONNECTIONS);
     await ping(sockets);
-    const fullBytes = broker.residentBytes();
+    const fullBytes = residentBytesOf(broker);
     leave(sockets);
     await nobodyIsThere(broker);
-    resident.push(broker.residentBytes());
+    resident.push(residentBytesOf(broker));
     context.diagnostic(`${(fullBytes / 2 ** 20).toFixed(1)} MiB resident with all, ${(resident[round] / 2 ** 20).toFixed(1)} after`);
   }
   const growths = Array.from({ length: SPANS }, (_, span) => resident[ROUNDS_WARM + 2 * span + 1] - resident[ROUNDS_WARM + 2 * span - 1]);

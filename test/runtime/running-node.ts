@@ -7,7 +7,8 @@ import { RecordingLogger } from '../../src/base/logger.js';
 import { loadNative } from '../../src/native/binding.js';
 import { type RunningNode, startNode } from '../../src/runtime/main/node.js';
 import type { Watching } from '../../src/runtime/main/parts.js';
-import { SETTINGS_SCHEMA, type Settings } from '../../src/settings/schema.js';
+import type { Settings } from '../../src/settings/schema.js';
+import { settingsWithListeners } from '../harness/settings.js';
 import { eventually } from '../resilience/deadline.js';
 
 /** Of one test. On a busy machine all takes its time, and where all is well nobody waits for it. */
@@ -34,15 +35,10 @@ export function settingsFor(transport: 'native' | 'node', shards: number, engine
 export function settingsWithAllPorts(transport: 'native' | 'node', shards: number, engine: 'auto' | 'uws' | 'ws' = 'auto'): Settings {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-node-'));
   process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
-  return SETTINGS_SCHEMA.parse({
+  return settingsWithListeners(['mqtt.tcp', 'mqtt.ws', 'mqtt.tls', 'mqtt.wss', 'grpc', 'http'], {
     data_path: directory,
     runtime: { shards, transport },
-    mqtt: { tcp: { port: 0 }, ws: { port: 0, engine }, tls: { port: 0 }, wss: { port: 0 } },
-    grpc: { port: 0 },
-    http: { port: 0 },
-    kafka: { tcp: { enabled: false } },
-    amqp: { tcp: { enabled: false }, management: { enabled: false } },
-    rocketmq: { name_server: { enabled: false }, broker: { enabled: false }, grpc: { enabled: false } },
+    mqtt: { ws: { engine } },
   });
 }
 

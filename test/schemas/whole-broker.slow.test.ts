@@ -10,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { read, run, said } from '../clients/run-ctl.js';
 import { THREE_SHARDS } from '../clients/three-shards.js';
-import { DEADLINE_MS, LocalNode } from '../cluster/local-node.js';
+import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
 import { ROOT } from '../source-files.js';
 
@@ -19,7 +19,7 @@ const INT = { schema: '"int"' };
 
 type Call = (line: string, body?: object, headers?: object) => Promise<[status: number, body: ReturnType<typeof JSON.parse>]>;
 
-async function clientOf(node: LocalNode, credentials = ''): Promise<Call> {
+async function clientOf(node: ClusterNode, credentials = ''): Promise<Call> {
   const { httpAddress } = await node.status();
   const login = credentials === '' ? {} : { authorization: `Basic ${btoa(credentials)}` };
   return async (line, body, more = {}) => {
@@ -30,7 +30,7 @@ async function clientOf(node: LocalNode, credentials = ''): Promise<Call> {
   };
 }
 
-function fileOf(node: LocalNode, name: string, content: string | Buffer): string {
+function fileOf(node: ClusterNode, name: string, content: string | Buffer): string {
   writeFileSync(join(node.dataPath, name), content);
   return join(node.dataPath, name);
 }
@@ -52,7 +52,7 @@ async function target(context: TestContext): Promise<{ url: string; bodies: stri
 const skip = PYTHON === '' && 'CONFLUENT_PYTHON does not name a Python with confluent-kafka[avro,json,protobuf]';
 
 test("schemas: Confluent's serializers write and read all formats, and a sink and a rule decode the records", { skip }, async (context) => {
-  const node = await LocalNode.start(context, 'one', THREE_SHARDS);
+  const node = await ClusterNode.startAlone(context, 'one', THREE_SHARDS);
   const { httpAddress, listeners } = await node.status();
   const kafka = String(listeners.find(({ name }) => name === 'kafka.tcp')?.url).replace(/^\w+:\/\//, '');
   await promisify(execFile)(PYTHON, [join(ROOT, 'test/schemas/confluent-serializers.py'), kafka, `http://${httpAddress}/registry`]);
@@ -86,7 +86,7 @@ test("schemas: Confluent's serializers write and read all formats, and a sink an
 });
 
 test('schemas: robust-ctl reads files in the usual encodings, and the registry survives a kill', async (context) => {
-  const node = await LocalNode.start(context, 'one', THREE_SHARDS);
+  const node = await ClusterNode.startAlone(context, 'one', THREE_SHARDS);
   const schema = '{"type":"record","name":"A",\n"doc":"Maß","fields":[]}';
   const marked = `\ufeff${schema.replace('\n', '\r\n')}`;
   for (const bytes of [schema, marked, Buffer.from(marked, 'utf16le'), Buffer.from(marked, 'utf16le').swap16()])
@@ -98,7 +98,7 @@ test('schemas: robust-ctl reads files in the usual encodings, and the registry s
   assert.equal((await run(node, 'schema', 'test', 'a/b', fileOf(node, 'a.avsc', '"int"'))).code, 1);
   await said(node, 'schema', 'register', 'list', fileOf(node, 'a.avsc', '{"type":"array","items":"A"}'), '--reference', 'A=a/b');
   await said(node, 'schema', 'configure', 'a/b', '--compatibility', 'full');
-  await node.stop('SIGKILL');
+  await node.kill();
   await node.start();
   assert.equal(await said(node, 'schema', 'show', 'a/b'), `${schema}\n`);
   assert.match(await said(node, 'schema', 'list'), /a\/b .*avro .*full/);
@@ -112,7 +112,7 @@ test('schemas: robust-ctl reads files in the usual encodings, and the registry s
 });
 
 test('schemas: callers keep to their tenants, roles and access rules, and changes are audited', async (context) => {
-  const node = await LocalNode.start(context, 'one', THREE_SHARDS, 'auth.anonymous=false');
+  const node = await ClusterNode.startAlone(context, 'one', THREE_SHARDS, 'auth.anonymous=false');
   const password = fileOf(node, 'password', 'a-long-password');
   await said(node, 'tenant', 'set', 'acme');
   for (const tenant of ['default', 'acme']) await said(node, 'user', 'add', 'ann', '--tenant', tenant, '--password-file', password);
@@ -139,7 +139,7 @@ test('schemas: callers keep to their tenants, roles and access rules, and change
 
 test('schemas: concurrent registrations on two nodes give one version and id for each schema', async (context) => {
   // Two shards: each node of a cluster has two in tests.
-  const nodes = await Promise.all(['a', 'b'].map((name) => LocalNode.start(context, name, 'runtime.shards=2')));
+  const nodes = await Promise.all(['a', 'b'].map((name) => ClusterNode.startAlone(context, name, 'runtime.shards=2')));
   await nodes[1].join(nodes[0]);
   for (const node of nodes) await eventually('the node is ready', () => node.isReady().catch(() => false), DEADLINE_MS);
   const calls = await Promise.all(nodes.map((node) => clientOf(node)));
@@ -155,7 +155,7 @@ test('schemas: concurrent registrations on two nodes give one version and id for
 });
 
 test('schemas: bound Avro and Protobuf streams store valid payloads and refuse others', async (context) => {
-  const node = await LocalNode.start(context, 'one', THREE_SHARDS);
+  const node = await ClusterNode.startAlone(context, 'one', THREE_SHARDS);
   // These encodings happen to be printable: "2" is the Avro int 25, and "01" is the Protobuf field 6 with the value 49.
   const cases = [
     ['avro', '"int"', '2', '22'],

@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { claimPort } from '../../../src/transport/websocket/claim-port.js';
+import { onlyListeners } from '../../robust-bench/free-ports.js';
 import { NodeProcess } from '../journal/node-process.js';
 
 const NAMES = ['n1', 'n2', 'n3'];
+const LISTENERS = onlyListeners('mqtt.tcp', 'grpc', 'http');
 const HEALTH_MS_MAX = 120_000;
 const HEALTH_LOOK_MS = 200;
 const LANES = z.object({ lanes: z.array(z.object({ state: z.string(), copiesInSync: z.int(), term: z.int().nullable() })) });
@@ -51,18 +53,8 @@ export class LocalCluster {
   async start(node: number): Promise<void> {
     const peers = NAMES.map((name, at) => `${name}=127.0.0.1:${this.#grpcPorts[at]}`).join(',');
     const own = [`node.id=${NAMES[node]}`, `grpc.port=${this.#grpcPorts[node]}`, `http.port=${this.#httpPorts[node]}`];
-    const shared = [
-      `metadata.peers=${peers}`,
-      'cluster.port=0',
-      'kafka.tcp.enabled=false',
-      'amqp.tcp.enabled=false',
-      'amqp.management.enabled=false',
-      'rocketmq.name_server.enabled=false',
-      'rocketmq.broker.enabled=false',
-      'rocketmq.grpc.enabled=false',
-      ...this.#settings,
-    ];
-    this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...own, ...shared));
+    const shared = [`metadata.peers=${peers}`, 'cluster.port=0', ...this.#settings];
+    this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...LISTENERS, ...own, ...shared));
   }
 
   async kill(node: number): Promise<void> {

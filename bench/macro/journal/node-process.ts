@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { FREE_PORTS, PLAIN_MQTT } from '../../robust-bench/free-ports.js';
 
 const MAIN = fileURLToPath(new URL('../../../src/main.js', import.meta.url));
 const LISTENING = /mqtt:\/\/[\w.]+:(\d+)/;
@@ -20,16 +21,9 @@ export class NodeProcess {
 
   /** @param main of this or another build. */
   static async startFrom(main: string, dataPath: string, ...settings: readonly string[]): Promise<NodeProcess> {
-    const all = [
-      `data_path=${dataPath}`,
-      'mqtt.tcp.port=0',
-      'mqtt.ws.enabled=false',
-      'mqtt.tls.enabled=false',
-      'mqtt.wss.enabled=false',
-      'grpc.port=0',
-      'http.port=0',
-      ...settings,
-    ];
+    // An older build refuses the settings of protocols that it does not have.
+    const ports = FREE_PORTS.filter((setting) => main === MAIN || /^(mqtt|grpc|http)\./.test(setting));
+    const all = [`data_path=${dataPath}`, ...ports, ...PLAIN_MQTT, ...settings];
     const beganMs = performance.now();
     const child = spawn(process.execPath, [main, 'start', '--foreground', ...all.flatMap((setting) => ['--set', setting])], {
       stdio: ['ignore', 'pipe', 'pipe'],

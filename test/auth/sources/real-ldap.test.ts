@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePort } from '../../resilience/free-port.js';
+import { freePort } from '../../harness/free-port.js';
 import {
   certificateFor,
   directoryFor,

@@ -7,7 +7,7 @@ import { type Db, MongoClient } from 'mongodb';
 import type { MqttClient } from 'mqtt';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { connectClient, disconnectOf, settle, startBroker, urlOf } from '../../clients/running-broker.js';
-import { freePort } from '../../resilience/free-port.js';
+import { freePort } from '../../harness/free-port.js';
 import {
   certificateFor,
   directoryFor,

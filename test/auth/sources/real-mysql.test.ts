@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { AUTH_SOURCE_SCHEMA } from '../../../src/settings/auth-source-schema.js';
+import { freePort } from '../../harness/free-port.js';
 import { eventually } from '../../resilience/deadline.js';
-import { freePort } from '../../resilience/free-port.js';
 import {
   certificateFor,
   directoryFor,

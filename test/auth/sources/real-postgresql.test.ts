@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import pg from 'pg';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
+import { freePort } from '../../harness/free-port.js';
 import { eventually } from '../../resilience/deadline.js';
-import { freePort } from '../../resilience/free-port.js';
 import {
   certificateFor,
   directoryFor,

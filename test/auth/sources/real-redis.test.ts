@@ -5,7 +5,7 @@ import { Redis } from 'ioredis';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { RunningNode } from '../../../src/runtime/main/node.js';
 import { connectClient, disconnectOf, settle, startBroker, urlOf } from '../../clients/running-broker.js';
-import { freePort } from '../../resilience/free-port.js';
+import { freePort } from '../../harness/free-port.js';
 import {
   certificateFor,
   directoryFor,

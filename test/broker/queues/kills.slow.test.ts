@@ -5,6 +5,7 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { FREE_PORTS, PLAIN_MQTT } from '../../../bench/robust-bench/free-ports.js';
 import { seededRandom, TEST_DISK } from '../../durability/run-options.js';
 import { eventually } from '../../resilience/deadline.js';
 
@@ -12,9 +13,7 @@ const BROKER = fileURLToPath(new URL('./worker-broker.js', import.meta.url));
 const KILLS = Number(process.env.QUEUE_KILLS ?? 5);
 const SHARDS = 3;
 const DEADLINE_MS = 120_000;
-const SETTINGS = [`runtime.shards=${SHARDS}`, 'mqtt.tcp.port=0', 'kafka.tcp.port=0', 'http.port=0', 'grpc.port=0', 'cluster.port=0'].concat(
-  ['ws', 'tls', 'wss'].map((kind) => `mqtt.${kind}.enabled=false`),
-);
+const SETTINGS = [`runtime.shards=${SHARDS}`, ...FREE_PORTS, ...PLAIN_MQTT, 'cluster.port=0'];
 
 test(`queues: after ${KILLS} kills of a real broker no stored message is lost, and none returns that was accepted`, async (context) => {
   const random = seededRandom();

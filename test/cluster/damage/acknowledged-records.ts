@@ -3,11 +3,11 @@ import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { AT, LENGTH_EXCLUDES, readI32 } from '../../../src/journal/batch/layout.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { METADATA } from '../../../src/protocols/kafka/messages/topics.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { batchOfValue, createTopic, produceToAll } from '../../protocols/kafka/batches.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
 import { fetchOf, metadataOf } from '../../protocols/kafka/requests.js';
 import { eventually, pass } from '../../resilience/deadline.js';
-import type { BrokerNode } from '../faults/broker-node.js';
 
 const TOPIC = 'topic-0';
 const DEADLINE_MS = 120_000;
@@ -42,7 +42,7 @@ export class AcknowledgedRecords {
   }
 
   /** Changes the catalogue. */
-  async addTopic(node: BrokerNode): Promise<void> {
+  async addTopic(node: ClusterNode): Promise<void> {
     await withClient(node, 'a topic is created', async (client) => {
       const name = `topic-${this.#sent}`;
       await createTopic(client, name, name === TOPIC ? this.#partitions.length : 1);
@@ -52,7 +52,7 @@ export class AcknowledgedRecords {
   }
 
   /** Writes one record to each partition, and checks that its offset is new. */
-  async write(node: BrokerNode, valueBytes: number): Promise<void> {
+  async write(node: ClusterNode, valueBytes: number): Promise<void> {
     const acknowledged: [partition: number, offset: number, name: string][] = [];
     await withClient(node, 'all partitions take a record', async (client) => {
       this.#sent += 1;
@@ -70,7 +70,7 @@ export class AcknowledgedRecords {
   }
 
   /** Reads everything. A request may fail and be repeated, but a response must not skip a record. */
-  async expectAll(node: BrokerNode): Promise<void> {
+  async expectAll(node: ClusterNode): Promise<void> {
     await withClient(node, 'the node knows all topics', async (client) => {
       for (const { name, errorCode } of (await client.ask(METADATA, 4, metadataOf(this.#topics))).topics)
         assert.equal(errorCode, 0, String(name));
@@ -83,7 +83,7 @@ export class AcknowledgedRecords {
   }
 }
 
-function withClient(node: BrokerNode, what: string, use: (client: KafkaClient) => Promise<void>): Promise<void> {
+function withClient(node: ClusterNode, what: string, use: (client: KafkaClient) => Promise<void>): Promise<void> {
   return retry(what, async () => {
     const client = await KafkaClient.connect(node.ports.kafka);
     await use(client).finally(() => client.close());

@@ -6,14 +6,14 @@ import { isIntact } from '../../../src/journal/replication/checked-bytes.js';
 import { checksum } from '../../../src/storage/checksum.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import type { ReadableSegment, SegmentEntry, SegmentStore } from '../../../src/storage/ports.js';
-import type { BrokerNode } from '../faults/broker-node.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 
 /* Reads duplicates of a running node's files. That may fail while the files change, so callers retry. */
 
 const EVERYTHING = new Uint8Array(0);
 
 /** Lists the entries, footers and rows of a node's copy of a lane, with their checksums. */
-export async function contentOfCopy(node: BrokerNode, lane: number): Promise<string[]> {
+export async function contentOfCopy(node: ClusterNode, lane: number): Promise<string[]> {
   const store = openDuplicate(node, `lane-${lane}`, ({ group, index, bytes }) => checkEntry(bytes, group, index) === null);
   const lines: string[] = [];
   const add = (name: string, bytes: Uint8Array): boolean => lines.push(`${name}: ${checksum(bytes, 0, bytes.length)}`) > 0;
@@ -30,7 +30,7 @@ export async function contentOfCopy(node: BrokerNode, lane: number): Promise<str
 }
 
 /** Raft logs differ between nodes, so only their checksums can be checked. */
-export async function expectIntactLog(node: BrokerNode, lane: number): Promise<void> {
+export async function expectIntactLog(node: ClusterNode, lane: number): Promise<void> {
   const store = openDuplicate(node, `lane-${lane}/raft`, ({ bytes }) => isIntact(bytes));
   const results: boolean[] = [];
   try {
@@ -41,7 +41,7 @@ export async function expectIntactLog(node: BrokerNode, lane: number): Promise<v
   }
 }
 
-function openDuplicate({ dataPath }: BrokerNode, folder: string, isEntry: (entry: SegmentEntry) => boolean): SegmentStore {
+function openDuplicate({ dataPath }: ClusterNode, folder: string, isEntry: (entry: SegmentEntry) => boolean): SegmentStore {
   const [original, directory] = [join(dataPath, 'journal', folder), `${dataPath}-duplicate`];
   const filter = (path: string): boolean => path === original || !/^raft$|^quarantine|-lock$/.test(basename(path));
   rmSync(directory, { recursive: true, force: true });

@@ -3,9 +3,9 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FORMAT_NEWEST, writeShape } from '../../../src/runtime/data-directory/journal-shape.js';
+import { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually } from '../../resilience/deadline.js';
-import { BrokerCluster } from '../faults/broker-cluster.js';
-import type { BrokerNode } from '../faults/broker-node.js';
 import { AcknowledgedRecords, retry } from './acknowledged-records.js';
 import { contentOfCopy, expectIntactLog } from './copy-content.js';
 import { DAMAGES, type Damage, damageFile, LANE_FILES } from './file-damage.js';
@@ -33,14 +33,14 @@ const HALF_SEGMENT_BYTES = 2 ** 19;
 type Case = readonly [file: string, damage: Damage];
 
 interface Rig {
-  readonly cluster: BrokerCluster;
+  readonly cluster: Cluster;
   readonly records: AcknowledgedRecords;
-  readonly victim: BrokerNode;
-  readonly intact: BrokerNode;
+  readonly victim: ClusterNode;
+  readonly intact: ClusterNode;
 }
 
 /** A cluster that grows from one node keeps that node's lanes, so it can have many lanes with few threads. */
-async function startRig(cluster: BrokerCluster): Promise<Rig> {
+async function startRig(cluster: Cluster): Promise<Rig> {
   const records = new AcknowledgedRecords(LANES);
   const victim = await cluster.add(async ({ settings, dataPath }) => {
     settings.push(...SETTINGS);
@@ -48,7 +48,7 @@ async function startRig(cluster: BrokerCluster): Promise<Rig> {
   });
   await records.addTopic(victim);
   await records.write(victim, SHORT_BYTES);
-  const addNode = (): Promise<BrokerNode> => cluster.add(async ({ settings }) => void settings.push(...SETTINGS));
+  const addNode = (): Promise<ClusterNode> => cluster.add(async ({ settings }) => void settings.push(...SETTINGS));
   const intact = await addNode();
   await addNode();
   await cluster.healthy();
@@ -106,7 +106,7 @@ async function damageLanes(
     return cases.map((each, at) => [inRole[at].lane, each] as const);
   });
   await expectEqualCopies(rig, assigned);
-  if (signal !== null) await victim.end(signal);
+  if (signal !== null) await (signal === 'SIGKILL' ? victim.kill() : victim.stop());
   for (const [lane, [file, damage]] of assigned) {
     const folder = join('journal', `lane-${lane}`);
     const path = join(folder, LANE_FILES[file](join(victim.dataPath, folder)));
@@ -120,7 +120,7 @@ async function damageLanes(
 }
 
 /** Applies each kind of damage to a file that the node has only once. */
-async function damageNode(rig: Rig, file: string, catalogueLeader: BrokerNode): Promise<void> {
+async function damageNode(rig: Rig, file: string, catalogueLeader: ClusterNode): Promise<void> {
   const { victim, intact } = rig;
   await retry('the lead of the catalogue moves', async () => {
     await intact.ask({ verb: 'cluster-transfer', node: catalogueLeader.name });
@@ -128,13 +128,13 @@ async function damageNode(rig: Rig, file: string, catalogueLeader: BrokerNode): 
   const earlier = await writeHistory(rig, false);
   const path = join(victim.dataPath, file);
   for (const damage of DAMAGES) {
-    await victim.end('SIGKILL');
+    await victim.kill();
     const undamaged = readFileSync(path);
     damageFile(path, damage, join(earlier, file));
     const refusal = await victim.start().then(() => null, String);
     if (refusal === null) await expectNoLoss(rig);
     else {
-      assert.match(refusal, /exited with [1-9].*RMQ-10(18|27|35)/s);
+      assert.match(refusal, /ended with [1-9].*RMQ-10(18|27|35)/s);
       // A refused start must leave the other files usable.
       victim.crash = null;
       writeFileSync(path, undamaged);
@@ -147,7 +147,7 @@ async function damageNode(rig: Rig, file: string, catalogueLeader: BrokerNode): 
 }
 
 async function runSample(rig: Rig): Promise<void> {
-  const alarms = (): number => rig.victim.complaints.filter(({ alarm }) => alarm === 'journal-damaged').length;
+  const alarms = (): number => rig.victim.warnings.filter(({ alarm }) => alarm === 'journal-damaged').length;
   await damageLanes(rig, [['table', 'roll back']], 'SIGKILL');
   await eventually('both damaged lanes have an alarm', () => alarms() === 2);
   await damageLanes(rig, [['sealed data', 'flip']], null);
@@ -170,7 +170,7 @@ async function runMatrix(rig: Rig, pattern: RegExp): Promise<void> {
 test('cluster: a node with damaged files loses no record, uses no offset twice, and is repaired or refuses to start', {
   timeout: MATRIX === undefined ? 300_000 : 3_600_000,
 }, async () => {
-  await BrokerCluster.use('loopback', async (cluster) => {
+  await Cluster.use('loopback', async (cluster) => {
     const rig = await startRig(cluster);
     if (MATRIX === undefined) await runSample(rig);
     else await runMatrix(rig, new RegExp(MATRIX === 'all' ? '' : MATRIX));

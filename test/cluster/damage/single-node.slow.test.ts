@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Cluster } from '../../harness/cluster.js';
 import { eventually } from '../../resilience/deadline.js';
-import { BrokerCluster } from '../faults/broker-cluster.js';
 import { AcknowledgedRecords } from './acknowledged-records.js';
 import { damageFile } from './file-damage.js';
 
@@ -11,7 +11,7 @@ test(
   'single node: the scrub raises an alarm and keeps the damaged file, and a rolled-back catalogue is refused',
   { timeout: 240_000 },
   () =>
-    BrokerCluster.use('loopback', async (cluster) => {
+    Cluster.use('loopback', async (cluster) => {
       // One shard: the records are in lane 0.
       const node = await cluster.add(async ({ settings }) => void settings.push('runtime.shards=1', 'journal.scrub_interval=1s'));
       const records = new AcknowledgedRecords(1);
@@ -20,7 +20,7 @@ test(
       const data = join(node.dataPath, 'journal/lane-0/segment-0000000001.data');
       damageFile(data, 'flip', '');
       const damaged = readFileSync(data);
-      const alarms = (): unknown[] => node.complaints.filter(({ alarm }) => alarm === 'journal-damaged').map(({ subject }) => subject);
+      const alarms = (): unknown[] => node.warnings.filter(({ alarm }) => alarm === 'journal-damaged').map(({ subject }) => subject);
       await eventually('the alarm is raised', () => alarms().length > 0, 60_000);
       await records.write(node, 100);
       assert.deepEqual(alarms(), ['lane 0']);
@@ -29,7 +29,7 @@ test(
       const [catalogue, earlier] = [join(node.dataPath, 'metadata/table.mdb'), `${node.dataPath}-earlier`];
       copyFileSync(catalogue, earlier);
       await records.addTopic(node);
-      await node.end('SIGKILL');
+      await node.kill();
       damageFile(catalogue, 'roll back', earlier);
       await assert.rejects(node.start(), /RMQ-1027.*replaced by an earlier copy/s);
       node.crash = null;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
+import type { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import type { Protocol } from '../../simulation/broker/machine/broker-process.js';
 import type { Endpoint, Link } from '../../simulation/broker/machine/network.js';
-import type { BrokerCluster } from './broker-cluster.js';
-import type { BrokerNode } from './broker-node.js';
 import type { Visit } from './cluster-checks.js';
 
 const REFUSAL_MS = 20;
@@ -16,11 +16,11 @@ export class ClusterMachine {
   readonly isHealthy: boolean = true;
   /** In the order of their times. */
   readonly visits: Visit[] = [];
-  readonly #cluster: BrokerCluster;
-  readonly #sockets = new Map<Socket, { readonly node: BrokerNode; readonly protocol: Protocol }>();
+  readonly #cluster: Cluster;
+  readonly #sockets = new Map<Socket, { readonly node: ClusterNode; readonly protocol: Protocol }>();
   #onAcknowledgement: () => void = () => {};
 
-  constructor(cluster: BrokerCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
@@ -69,7 +69,7 @@ export class ClusterMachine {
    * The MQTT clients of a paused node give up, as their keep-alive would make them. The node still reads what they sent when it wakes up.
    * Kafka clients go on waiting, since Kafka's protocol itself does not fence a late EndTxn or OffsetCommit of an old connection.
    */
-  abandon(paused: BrokerNode): void {
+  abandon(paused: ClusterNode): void {
     for (const [socket, { node, protocol }] of this.#sockets) if (node === paused && protocol === 'mqtt') socket.destroy();
   }
 

@@ -2,9 +2,9 @@ import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { countOf, seededRandom } from '../../durability/run-options.js';
+import { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually, pass } from '../../resilience/deadline.js';
-import { BrokerCluster } from './broker-cluster.js';
-import type { BrokerNode } from './broker-node.js';
 import { Load } from './load.js';
 
 /** After so many faults the history is judged, and the next one begins with a new cluster. The checkers' work grows with its square. */
@@ -37,7 +37,7 @@ export async function inflict(
   while (left.length > 0) {
     const faults = Array.from({ length: Math.min(FAULTS_PER_HISTORY, left.length) }, () => left.splice(random.below(left.length), 1)[0]);
     context.diagnostic(faults.map(({ fault }) => fault.name).join(', '));
-    await BrokerCluster.use(where, async (cluster) => {
+    await Cluster.use(where, async (cluster) => {
       await cluster.startThree(undefined, (node) => (tier === 'off' ? [] : settingsOfStore(node)));
       const scenario = async (load: Load): Promise<void> => {
         for (const { fault, turn } of faults) await load.disturb(() => fault(load, turn));
@@ -48,7 +48,7 @@ export async function inflict(
 }
 
 /** The nodes share a folder. The times are short, so that objects are gathered and deleted between the faults. */
-function settingsOfStore({ dataPath }: BrokerNode): string[] {
+function settingsOfStore({ dataPath }: ClusterNode): string[] {
   const store = join(dirname(dataPath), 'store');
   mkdirSync(store, { recursive: true });
   return [`url=file://${store}`, 'direct_interval=20ms', 'upload_interval=3s', 'delete_grace=5s'].map((it) => `storage.remote.${it}`);
@@ -58,14 +58,14 @@ function settingsOfStore({ dataPath }: BrokerNode): string[] {
 export async function killLeader(load: Load, turn: number): Promise<void> {
   const node = await anyLeader(load);
   await load.machine.nextAcknowledgement();
-  await node.end('SIGKILL');
+  await node.kill();
   if (turn % 2 === 0) await load.progress();
   await node.start();
 }
 
 export async function killAll({ cluster, machine }: Load): Promise<void> {
   await machine.nextAcknowledgement();
-  await Promise.all(cluster.members.map((node) => node.end('SIGKILL')));
+  await Promise.all(cluster.members.map((node) => node.kill()));
   await Promise.all(cluster.members.map((node) => node.start()));
 }
 
@@ -99,7 +99,7 @@ export async function cutOneWay(load: Load, turn: number): Promise<void> {
 }
 
 /** The third node must come to lead all lanes, or a transaction that spans lanes of the two could never end. */
-async function cutPair(load: Load, node: BrokerNode): Promise<void> {
+async function cutPair(load: Load, node: ClusterNode): Promise<void> {
   const { members, network } = load.cluster;
   const others = members.filter((other) => other !== node);
   const [unheard] = others.splice(load.random.below(others.length), 1);
@@ -119,14 +119,14 @@ export async function delayAndLose(load: Load): Promise<void> {
 }
 
 /** The majority must go on serving. Then the network is healed. */
-async function whileIsolated(load: Load, node: BrokerNode): Promise<void> {
+async function whileIsolated(load: Load, node: ClusterNode): Promise<void> {
   const fromMs = load.nowMs;
   await Promise.all([pass(CUT_MS), load.progress()]);
   load.isolations.push({ node: node.name, fromMs, toMs: load.nowMs });
   load.cluster.network.heal();
 }
 
-async function anyLeader({ cluster, random }: Load): Promise<BrokerNode> {
+async function anyLeader({ cluster, random }: Load): Promise<ClusterNode> {
   await cluster.healthy();
   const leaders = await cluster.leaders();
   return leaders[random.below(leaders.length)];

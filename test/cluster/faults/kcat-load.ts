@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually } from '../../resilience/deadline.js';
-import type { BrokerNode } from './broker-node.js';
 
 export const KCAT_TOPIC: Readonly<{ name: string; partitions: number }> = { name: 'numbers', partitions: 6 };
 export const HAS_KCAT: boolean = spawnSync('kcat', ['-V']).status === 0;
@@ -16,7 +16,7 @@ const CONNECTION_NEWS = /Broker transport failure|All broker connections are dow
 
 /** A real Kafka client, librdkafka: an idempotent producer of numbered records, and a consumer group with two members. */
 export class KcatLoad {
-  readonly #nodes: readonly BrokerNode[];
+  readonly #nodes: readonly ClusterNode[];
   readonly #children: ChildProcessWithoutNullStreams[] = [];
   readonly #producer: ChildProcessWithoutNullStreams;
   readonly #timer: NodeJS.Timeout;
@@ -25,7 +25,7 @@ export class KcatLoad {
   readonly #places = new Map<number, { readonly partition: number; readonly offset: number }>();
   #sent = 0;
 
-  constructor(nodes: readonly BrokerNode[]) {
+  constructor(nodes: readonly ClusterNode[]) {
     this.#nodes = nodes;
     const bootstrap = nodes.map(({ kafkaAddress }) => kafkaAddress).join(',');
     const shared = ['-b', bootstrap, '-E', '-X', 'reconnect.backoff.max.ms=1000'];

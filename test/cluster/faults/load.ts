@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Random } from '../../../src/base/random.js';
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
+import type { Cluster } from '../../harness/cluster.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { CHECKERS } from '../../simulation/broker/checkers/all.js';
 import { checkDelays } from '../../simulation/broker/checkers/delays.js';
@@ -12,7 +13,6 @@ import { History, type Message, NEVER } from '../../simulation/broker/history.js
 import { ORDERS } from '../../simulation/broker/machine/settings.js';
 import type { Plan, Step } from '../../simulation/broker/plan.js';
 import { Actor, Scheduler } from '../../simulation/broker/scheduler.js';
-import type { BrokerCluster } from './broker-cluster.js';
 import { checkLogOrder, checkMinority, checkSessionOrder, type Isolation } from './cluster-checks.js';
 import { ClusterMachine } from './cluster-machine.js';
 import { HAS_KCAT, KCAT_TOPIC, KcatLoad } from './kcat-load.js';
@@ -40,7 +40,7 @@ const JOINED_EVENT = 'cluster.journal-set-aside';
 
 /** The MQTT and Kafka clients of the simulator, and kcat, at work on a real cluster. The simulator's checkers judge what they saw. */
 export class Load {
-  readonly cluster: BrokerCluster;
+  readonly cluster: Cluster;
   readonly machine: ClusterMachine;
   readonly random: Random;
   /** A fault that isolates a node notes it here. */
@@ -55,7 +55,7 @@ export class Load {
   /** Runs the scenario under load, and then checks every promise that the broker made to the clients. */
   static async run(
     context: TestContext,
-    cluster: BrokerCluster,
+    cluster: Cluster,
     seed: number,
     scenario: (load: Load) => Promise<void>,
     tier: 'off' | 'direct' = 'off',
@@ -85,7 +85,7 @@ export class Load {
     }
   }
 
-  private constructor(cluster: BrokerCluster, seed: number) {
+  private constructor(cluster: Cluster, seed: number) {
     this.cluster = cluster;
     this.#history.networkMsMax = NETWORK_MS_MAX;
     this.machine = new ClusterMachine(cluster);
@@ -156,8 +156,8 @@ export class Load {
     for (let more = PATIENCE; more > 0 && history.unfinished.length === 0 && judge().length > 0; more -= 1) await this.#crowd.settle();
     this.#speed = INSPECTION_SPEED;
     await this.#crowd.inspect();
-    for (const { name, complaints } of this.cluster.nodes)
-      for (const { event, msg } of complaints)
+    for (const { name, warnings } of this.cluster.nodes)
+      for (const { event, msg } of warnings)
         if (event !== JOINED_EVENT) history.complaints.push({ event, text: `${name}: ${msg}`, atMs: this.nowMs });
     return [...judge(), ...checkMinority(history, this.isolations, this.machine.visits)];
   }

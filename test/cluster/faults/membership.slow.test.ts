@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { seededRandom } from '../../durability/run-options.js';
+import { Cluster } from '../../harness/cluster.js';
 import { ROOT } from '../../source-files.js';
-import { BrokerCluster } from './broker-cluster.js';
 import { Load } from './load.js';
 
 /** A built checkout of the release to upgrade from, 0.4 or later. Without it, the rolling restart has this build on both sides. */
@@ -15,7 +15,7 @@ function seedOf(context: TestContext): number {
 }
 
 test('cluster faults: under load one node grows to three and to five, and shrinks to three without the first', (context) =>
-  BrokerCluster.use('loopback', async (cluster) => {
+  Cluster.use('loopback', async (cluster) => {
     await cluster.add();
     await Load.run(context, cluster, seedOf(context), async (load) => {
       for (let round = 0; round < 2; round += 1)
@@ -30,20 +30,20 @@ test('cluster faults: under load one node grows to three and to five, and shrink
   }));
 
 test('cluster faults: under load all nodes are upgraded one by one, and two lost disks are replaced by empty nodes', (context) =>
-  BrokerCluster.use('loopback', async (cluster) => {
+  Cluster.use('loopback', async (cluster) => {
     await cluster.startThree(OLD_BUILD);
     const [first, second, third] = cluster.members;
     await Load.run(context, cluster, seedOf(context), async (load) => {
       for (const node of [first, second, third])
         await load.disturb(async () => {
-          await node.end('SIGTERM');
+          await node.stop();
           node.build = ROOT;
           await node.start();
         });
       for (const node of [first, second])
         await load.disturb(async () => {
           await load.machine.nextAcknowledgement();
-          await node.end('SIGKILL');
+          await node.kill();
           node.loseDisk();
           await cluster.beginRemoval(node);
           await cluster.add();

@@ -1,6 +1,6 @@
 import { test } from 'node:test';
+import { networkGate } from '../../harness/network.js';
 import { cutOff, cutOneWay, delayAndLose, inflict, sizeOf } from './faults.js';
-import { networkGate } from './network.js';
 
 const CUTS = sizeOf('CLUSTER_CUTS', 1, 30);
 const ONE_WAY_CUTS = sizeOf('CLUSTER_ONE_WAY_CUTS', 1, 10);

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { IConnectPacket } from 'mqtt-packet';
 import { RawClient } from '../../clients/raw-client.js';
+import { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
+import { networkGate } from '../../harness/network.js';
 import { eventually, pass } from '../../resilience/deadline.js';
-import { BrokerCluster } from './broker-cluster.js';
-import type { BrokerNode } from './broker-node.js';
 import { sizeOf } from './faults.js';
-import { networkGate } from './network.js';
 
 const RACES = sizeOf('CLUSTER_RACES', 40, 200);
 /** So many races run at the same time. Every other round has a cut. */
@@ -47,7 +47,7 @@ class Race {
   }
 
   /** Leaves a persistent session with a queue. */
-  async prepare(node: BrokerNode): Promise<void> {
+  async prepare(node: ClusterNode): Promise<void> {
     const owner = await RawClient.connect(this.#context, node.mqttUrl, { ...DURABLE, clientId: this.clientId });
     await owner.subscribe(`queues/${this.clientId}`, 1);
     owner.say({ cmd: 'disconnect' });
@@ -59,7 +59,7 @@ class Race {
   }
 
   /** Sends CONNECT to all these nodes at the same moment, and waits for their verdicts. */
-  async enter(...nodes: readonly BrokerNode[]): Promise<void> {
+  async enter(...nodes: readonly ClusterNode[]): Promise<void> {
     const clients = await Promise.all(nodes.map(({ mqttUrl }) => RawClient.open(this.#context, mqttUrl)));
     for (const client of clients) {
       const will = `${this.clientId} ${this.contenders.length}`;
@@ -71,7 +71,7 @@ class Race {
   }
 
   /** A client that was refused during an election tries again. */
-  async insistAt(node: BrokerNode): Promise<void> {
+  async insistAt(node: ClusterNode): Promise<void> {
     const isIn = async (): Promise<boolean> => {
       if (isAccepted(this.contenders[this.contenders.length - 1])) return true;
       await pass(RETRY_MS);
@@ -111,10 +111,10 @@ class Race {
 /** Half of the clients are connected to the node when it is cut off. The others dial it and a node of the majority at the same moment. */
 async function raceDuringCut(
   context: TestContext,
-  cluster: BrokerCluster,
+  cluster: Cluster,
   races: readonly Race[],
-  lone: BrokerNode,
-  other: BrokerNode,
+  lone: ClusterNode,
+  other: ClusterNode,
 ): Promise<void> {
   const holders = races.slice(0, races.length / 2);
   await Promise.all(holders.map((race) => race.enter(lone)));
@@ -141,7 +141,7 @@ async function raceDuringCut(
 }
 
 /** Reads the wills with a persistent session, so that none is missed while a node is cut off. */
-async function readWills(context: TestContext, node: BrokerNode, owed: readonly string[]): Promise<string[]> {
+async function readWills(context: TestContext, node: ClusterNode, owed: readonly string[]): Promise<string[]> {
   const reader = await RawClient.open(context, node.mqttUrl);
   reader.onPacket = ({ cmd, messageId = 0 }) => {
     if (cmd === 'publish' || cmd === 'pubrel') reader.say({ cmd: cmd === 'publish' ? 'pubrec' : 'pubcomp', messageId });
@@ -160,7 +160,7 @@ async function readWills(context: TestContext, node: BrokerNode, owed: readonly 
 test(`cluster faults: ${RACES} races of two nodes for a client id, half during a cut, leave one survivor with its queue and at most one will`, async (context) => {
   const why = networkGate();
   if (why !== false) context.diagnostic(`no race has a cut: ${why}`);
-  await BrokerCluster.use(why === false ? 'network' : 'loopback', async (cluster) => {
+  await Cluster.use(why === false ? 'network' : 'loopback', async (cluster) => {
     await cluster.startThree();
     await readWills(context, cluster.members[0], []);
     for (let round = 0; round * RACES_PER_ROUND < RACES; round += 1) {

@@ -4,10 +4,10 @@ import { STORAGE_EVICT, STORAGE_UPLOAD } from '../../../src/admin/questions/remo
 import { openObjectStore } from '../../../src/storage/objects/open-store.js';
 import { said } from '../../clients/run-ctl.js';
 import { numbersBelow, payloadOf, WAIT_MS } from '../../durability/tiered-broker.js';
+import type { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { type S3Server, storeOptions } from '../../storage/objects/servers.js';
-import type { BrokerCluster } from './broker-cluster.js';
-import type { BrokerNode } from './broker-node.js';
 import { type Moment, StoreGate } from './store-gates.js';
 
 /** Each stream has a partition in each log group, and each node leads at least two groups while the leads are balanced. */
@@ -26,24 +26,24 @@ const REMOTE = [
 export class TieredCluster {
   /** The numbers of the messages of `history` that were acknowledged. */
   readonly acknowledged: number[] = [];
-  readonly #cluster: BrokerCluster;
+  readonly #cluster: Cluster;
   readonly #s3: S3Server;
   readonly #gates: StoreGate[] = [];
   /** The node that was caught longest ago is looked at first. */
-  readonly #caught: BrokerNode[] = [];
+  readonly #caught: ClusterNode[] = [];
   #feeds = 0;
 
-  constructor(cluster: BrokerCluster, s3: S3Server) {
+  constructor(cluster: Cluster, s3: S3Server) {
     this.#cluster = cluster;
     this.#s3 = s3;
   }
 
   /** A node that is ready. */
-  get node(): BrokerNode {
+  get node(): ClusterNode {
     return this.#cluster.members.find(({ state }) => state === 'running') ?? assert.fail('no node runs');
   }
 
-  gateOf({ number }: BrokerNode): StoreGate {
+  gateOf({ number }: ClusterNode): StoreGate {
     return this.#gates[number - 1];
   }
 
@@ -73,7 +73,7 @@ export class TieredCluster {
    * cluster is whole, and has records that could be evicted.
    * @returns that node, and the lanes that it leads.
    */
-  async catchLeader(deletion: Moment, uploads: readonly Moment[]): Promise<{ node: BrokerNode; lanes: number[] }> {
+  async catchLeader(deletion: Moment, uploads: readonly Moment[]): Promise<{ node: ClusterNode; lanes: number[] }> {
     for (const gate of this.#gates) gate.hold([deletion]);
     for (const untilMs = performance.now() + WAIT_MS; performance.now() < untilMs; await this.#feed()) {
       if (!(await this.#isWhole()) || (await this.evict(true)) === 0) continue;
@@ -145,7 +145,7 @@ export class TieredCluster {
  * Publishes one numbered message to each topic. On a busy machine a move of a lead can take so long that the node disconnects its clients.
  * @returns the numbers that were acknowledged.
  */
-async function publishOnce({ mqttUrl }: BrokerNode, stream: string, first: number): Promise<number[]> {
+async function publishOnce({ mqttUrl }: ClusterNode, stream: string, first: number): Promise<number[]> {
   const client = mqtt.connect(mqttUrl, { protocolVersion: 5, reconnectPeriod: 0 });
   const acknowledged: number[] = [];
   const publish = async (at: number): Promise<void> => {

@@ -4,9 +4,9 @@ import type { Random } from '../../../src/base/random.js';
 import { read, said } from '../../clients/run-ctl.js';
 import { seededRandom } from '../../durability/run-options.js';
 import { fetchFrom, WAIT_MS } from '../../durability/tiered-broker.js';
+import { Cluster } from '../../harness/cluster.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { NO_S3, startS3 } from '../../storage/objects/servers.js';
-import { BrokerCluster } from './broker-cluster.js';
 import { sizeOf } from './faults.js';
 import { HAS_KCAT } from './kcat-load.js';
 import type { Moment, StoreGate } from './store-gates.js';
@@ -52,14 +52,14 @@ const KILLS: readonly Kill[] = [
 ];
 
 /** @returns how many leads went to another node. */
-async function killLeaders(cluster: BrokerCluster, tiered: TieredCluster, random: Random): Promise<number> {
+async function killLeaders(cluster: Cluster, tiered: TieredCluster, random: Random): Promise<number> {
   let moved = 0;
   let starting: Promise<unknown> = Promise.resolve();
   for (let round = 0; round < ROUNDS; round += 1)
     for (const { deletion, uploads, lastly } of KILLS) {
       const [{ node, lanes }] = await Promise.all([tiered.catchLeader(deletion, uploads), starting]);
       await lastly?.(tiered, tiered.gateOf(node), random);
-      await node.end('SIGKILL');
+      await node.kill();
       tiered.gateOf(node).open('drop');
       const haveMoved = async (): Promise<boolean> =>
         (await tiered.node.lanes()).lanes.every(({ leader }) => leader !== null && leader !== node.name);
@@ -95,7 +95,7 @@ test(`cluster faults: manifests and store agree after ${ROUNDS * KILLS.length} k
   context.diagnostic(`DURABILITY_SEED=${random.seed}`);
   const s3 = await startS3();
   context.after(() => s3.stop());
-  await BrokerCluster.use('loopback', async (cluster) => {
+  await Cluster.use('loopback', async (cluster) => {
     const tiered = new TieredCluster(cluster, s3);
     context.after(() => tiered.stop());
     await tiered.start();

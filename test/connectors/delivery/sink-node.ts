@@ -6,7 +6,7 @@ import { json } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import type { ConnectorReport } from '../../../src/connectors/control/ports.js';
 import { askControl } from '../../../src/launcher/control-client.js';
-import { DEADLINE_MS, LocalNode } from '../../cluster/local-node.js';
+import { ClusterNode, DEADLINE_MS } from '../../harness/cluster-node.js';
 import { eventually } from '../../resilience/deadline.js';
 
 export const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, at) => from + at);
@@ -14,13 +14,13 @@ export const sorted = (list: readonly number[]): number[] => list.toSorted((a, b
 
 /** A server process with three shards. */
 export class SinkNode {
-  readonly node: LocalNode;
+  readonly node: ClusterNode;
 
   static async start(context: TestContext, ...settings: readonly string[]): Promise<SinkNode> {
-    return new SinkNode(await LocalNode.start(context, 'sinks', 'runtime.shards=3', 'mqtt.overload.enabled=false', ...settings));
+    return new SinkNode(await ClusterNode.startAlone(context, 'sinks', 'runtime.shards=3', 'mqtt.overload.enabled=false', ...settings));
   }
 
-  private constructor(node: LocalNode) {
+  private constructor(node: ClusterNode) {
     this.node = node;
   }
 
@@ -47,7 +47,7 @@ export class SinkNode {
   }
 
   async crash(): Promise<void> {
-    await this.node.stop('SIGKILL');
+    await this.node.kill();
     await this.node.start();
   }
 }

@@ -10,9 +10,9 @@ import { DELETE_RECORDS, PRODUCE } from '../../../src/protocols/kafka/messages/r
 import { CREATE_PARTITIONS } from '../../../src/protocols/kafka/messages/topics.js';
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
 import { programPath } from '../../auth/sources/real-server.js';
+import { freePort } from '../../harness/free-port.js';
 import { batchOf, produceOf, transactional } from '../../protocols/kafka/requests.js';
 import { eventually } from '../../resilience/deadline.js';
-import { freePort } from '../../resilience/free-port.js';
 import type { OtherBroker } from '../messaging/other-broker.js';
 import { DEADLINE_MS, headersOf, MemoryInlet, NOW_MS, openAt, plainBatch, refusedRows, wrongSetup } from '../messaging/port-rig.js';
 import { PASSWORD } from '../suite/stored-reading.js';

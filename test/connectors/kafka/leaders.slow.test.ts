@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { KAFKA_SINK, KAFKA_SOURCE } from '../../../src/connectors/kafka/kafka-types.js';
 import { Unavailable } from '../../../src/connectors/ports.js';
 import { METADATA } from '../../../src/protocols/kafka/messages/topics.js';
-import { LocalNode } from '../../cluster/local-node.js';
+import { ClusterNode } from '../../harness/cluster-node.js';
 import { metadataOf } from '../../protocols/kafka/requests.js';
 import { eventually } from '../../resilience/deadline.js';
 import { DEADLINE_MS, MemoryInlet, openAt, plainBatch } from '../messaging/port-rig.js';
@@ -13,7 +13,7 @@ test('kafka connectors: follow the leaders when their bootstrap broker dies', {
   timeout: 3 * DEADLINE_MS,
 }, async (context) => {
   // Two shards: three nodes run on one machine.
-  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => LocalNode.start(context, name, 'runtime.shards=2')));
+  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => ClusterNode.startAlone(context, name, 'runtime.shards=2')));
   await nodes[0].ctl('stream', 'create', 'orders', '--partitions', '8');
   for (const node of nodes.slice(1)) await node.join(nodes[0]);
   const ports = await Promise.all(
@@ -42,7 +42,7 @@ test('kafka connectors: follow the leaders when their bootstrap broker dies', {
   const reading = persist(() => reader.run(inlet));
   await write('before');
   await inlet.until(100);
-  await nodes[ports.indexOf(leaderPort)].stop('SIGKILL');
+  await nodes[ports.indexOf(leaderPort)].kill();
   await write('after');
   const written = await new KafkaAdmin(ports.find((port) => port !== leaderPort) ?? 0, null).values('orders');
   await inlet.until(written.length);

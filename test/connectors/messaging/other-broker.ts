@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { said } from '../../clients/run-ctl.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
-import { freePort } from '../../resilience/free-port.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
+import { freePort } from '../../harness/free-port.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { PASSWORD } from '../suite/stored-reading.js';
 
@@ -27,12 +27,12 @@ export function localhostAuthority(): TestAuthority {
 export async function startSecondRobustmq(
   protocol: 'kafka' | 'amqp' | 'mqtt',
   ...more: readonly string[]
-): Promise<OtherBroker & { readonly broker: DurableBroker }> {
+): Promise<OtherBroker & { readonly broker: BrokerProcess }> {
   const [port, tlsPort] = [await freePort(), await freePort()];
   const authority = localhostAuthority();
   const tls = ['enabled=true', `port=${tlsPort}`, `cert=${authority.path('server.pem')}`, `key=${authority.path('server.key')}`];
   const listeners = ['tcp.enabled=true', `tcp.port=${port}`, ...tls.map((setting) => `tls.${setting}`)];
-  const broker = new DurableBroker({
+  const broker = new BrokerProcess({
     settings: [...listeners.map((setting) => `${protocol}.${setting}`), 'auth.anonymous=false', ...more],
   });
   const setPassword = async (verb: string, user: string, password: string): Promise<void> => {

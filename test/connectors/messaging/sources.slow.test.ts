@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { said } from '../../clients/run-ctl.js';
 import { connectInbox } from '../../clients/running-broker.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
+import { freePort } from '../../harness/free-port.js';
 import { eventually, pass } from '../../resilience/deadline.js';
-import { freePort } from '../../resilience/free-port.js';
 import { KafkaAdmin } from '../kafka/kafka-admin.js';
 import { startOtherKafka } from '../kafka/other-kafka.js';
 import { asAdmin, startOtherRabbitmq } from '../rabbitmq/other-rabbitmq.js';
@@ -23,7 +23,7 @@ const TOKEN = 'the-token-of-the-source';
 
 async function startOurs(context: TestContext) {
   const port = await freePort();
-  const broker = await DurableBroker.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'http.enabled=true', `http.port=${port}`);
+  const broker = await BrokerProcess.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'http.enabled=true', `http.port=${port}`);
   const create = (name: string, url: string, ...options: string[]) =>
     said(broker, 'source', 'create', name, '--from', url, ...options.flatMap((option) => ['--option', option]));
   const post = async (path: string, body: string, token = TOKEN): Promise<number> => {

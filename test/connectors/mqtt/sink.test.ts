@@ -6,8 +6,8 @@ import { MQTT_SINK } from '../../../src/connectors/mqtt/sink-type.js';
 import { Refused, Unavailable } from '../../../src/connectors/ports.js';
 import { startMosquitto, WITHOUT_MOSQUITTO } from '../../clients/mosquitto.js';
 import { connectClient, connectInbox } from '../../clients/running-broker.js';
+import { freePort } from '../../harness/free-port.js';
 import { eventually } from '../../resilience/deadline.js';
-import { freePort } from '../../resilience/free-port.js';
 import { localhostAuthority } from '../messaging/other-broker.js';
 import { NOW_MS, openAt, plainBatch, refusedRows, wrongSetup } from '../messaging/port-rig.js';
 

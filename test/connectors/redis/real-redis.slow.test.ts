@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { Unavailable } from '../../../src/connectors/ports.js';
 import { REDIS_SINK } from '../../../src/connectors/redis/redis-sink.js';
 import { certificateFor } from '../../auth/sources/real-server.js';
+import { freePort } from '../../harness/free-port.js';
 import { eventually } from '../../resilience/deadline.js';
-import { freePort } from '../../resilience/free-port.js';
 import { DrivenWriter, raceWriters } from '../databases/driven-writer.js';
 import { REDIS_RIG, startRedis } from '../suite/rigs/redis.js';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { BrokerCluster } from '../../cluster/faults/broker-cluster.js';
-import type { BrokerNode } from '../../cluster/faults/broker-node.js';
 import { dialKafka, produce } from '../../dashboard/demo-kafka.js';
+import { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { EXTREME_DOUBLES, EXTREME_INTEGERS, HOSTILE_TEXTS, LONG_TEXT } from './hostile-values.js';
 import { LossyProxy } from './lossy-proxy.js';
 import { changePasswords, dropTables, killBroker, killNodes, killTargets, loseAnswers } from './outages.js';
@@ -38,7 +38,7 @@ async function startSubjects(context: TestContext): Promise<Subject[]> {
   return subjects;
 }
 
-async function testValues(context: TestContext, node: BrokerNode, subjects: readonly Subject[]): Promise<void> {
+async function testValues(context: TestContext, node: ClusterNode, subjects: readonly Subject[]): Promise<void> {
   await context.test('hostile topics and values, and extreme numbers, arrive as data', async (inner) => {
     const scene = await Scene.open(node, subjects, 'topics');
     const values = [
@@ -85,7 +85,7 @@ test(`sinks: ${NAMES.join(', ')}`, async (context) => {
   const subjects = await startSubjects(context);
   const settings = subjects.flatMap(({ rig }) => rig.brokerSettings ?? []);
 
-  await BrokerCluster.use('loopback', async (single) => {
+  await Cluster.use('loopback', async (single) => {
     const node = await single.add(async (fresh) => void fresh.settings.push('runtime.shards=3', ...settings));
     await testValues(context, node, subjects);
 
@@ -114,7 +114,7 @@ test(`sinks: ${NAMES.join(', ')}`, async (context) => {
     'in a cluster each sink survives the death of its node',
     { skip: NODE_KILLS === 0 && 'SINK_NODE_KILLS is 0' },
     (inner) =>
-      BrokerCluster.use('loopback', async (cluster) => {
+      Cluster.use('loopback', async (cluster) => {
         await cluster.startThree(undefined, () => settings);
         const scene = await Scene.open(cluster.members[0], subjects, 'nodes');
         for (const line of await killNodes(scene, cluster, Math.ceil(MESSAGES / 20), NODE_KILLS)) inner.diagnostic(line);

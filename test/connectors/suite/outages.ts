@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import type { BrokerCluster } from '../../cluster/faults/broker-cluster.js';
-import type { BrokerNode } from '../../cluster/faults/broker-node.js';
+import type { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import type { Message } from './fleet.js';
 import { type Scene, type Subject, WAIT_MS_MAX } from './scene.js';
@@ -31,8 +31,8 @@ function marked({ fleet }: Scene): () => Message {
 }
 
 /** Kills a node while messages flow: after a write to `subject`, or else at a random time. @returns the number still to publish. */
-async function killUnderLoad(scene: Scene, node: BrokerNode, count: number, subject: Subject | null): Promise<number> {
-  const kill = (): Promise<void> => node.end('SIGKILL');
+async function killUnderLoad(scene: Scene, node: ClusterNode, count: number, subject: Subject | null): Promise<number> {
+  const kill = (): Promise<void> => node.kill();
   let killed = Promise.resolve();
   const acknowledged = await scene.fleet.publish(scene.node.mqttUrl, count, (index) => {
     if (index === 0) killed = subject === null ? pass(Math.random() * KILL_DELAY_MS_MAX).then(kill) : afterWrite(scene, subject, kill);
@@ -105,7 +105,7 @@ export async function dropTables(scene: Scene, count: number): Promise<void> {
  * Kills nodes one at a time until each sink has lost the node that ran it. The sinks must catch up while that node is dead.
  * @returns a line for each kill.
  */
-export async function killNodes(scene: Scene, cluster: BrokerCluster, count: number, killsMax: number): Promise<string[]> {
+export async function killNodes(scene: Scene, cluster: Cluster, count: number, killsMax: number): Promise<string[]> {
   const lines: string[] = [];
   let spared = scene.subjects;
   while (true) {

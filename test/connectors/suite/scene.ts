@@ -7,7 +7,7 @@ import type { ConnectorDetails } from '../../../src/admin/questions/connector-fo
 import { SINKS } from '../../../src/admin/questions/connectors.js';
 import type { Question } from '../../../src/admin/questions/question.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../../src/admin/questions/streams.js';
-import type { BrokerNode } from '../../cluster/faults/broker-node.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { Fleet, type Message } from './fleet.js';
 import type { LossyProxy } from './lossy-proxy.js';
@@ -28,13 +28,13 @@ export interface Subject {
 /** One stream, and for each target a table of the same name with a sink that fills it. */
 export class Scene {
   /** The node that publishers and operators use. */
-  node: BrokerNode;
+  node: ClusterNode;
   readonly fleet: Fleet;
   readonly subjects: readonly Subject[];
   readonly #droppedRows = new Map<Subject, readonly Reading[]>();
 
   /** @param source the field of the record that becomes `src`. */
-  static async open(node: BrokerNode, subjects: readonly Subject[], stream: string, source: 'topic' | 'key' = 'topic'): Promise<Scene> {
+  static async open(node: ClusterNode, subjects: readonly Subject[], stream: string, source: 'topic' | 'key' = 'topic'): Promise<Scene> {
     const scene = new Scene(node, subjects, stream);
     const fields = ['seq', 'ts', 'note', 'big', 'val'].map((name) => `payload.${name} AS ${name}`);
     const input = source === 'topic' ? `"${stream}/#"` : `STREAM ${stream}`;
@@ -51,7 +51,7 @@ export class Scene {
     return scene;
   }
 
-  private constructor(node: BrokerNode, subjects: readonly Subject[], stream: string) {
+  private constructor(node: ClusterNode, subjects: readonly Subject[], stream: string) {
     this.node = node;
     this.subjects = subjects;
     this.fleet = new Fleet(stream);
@@ -126,7 +126,7 @@ export class Scene {
         );
       });
     }
-    this.#expectNoSecret(this.node.complaints);
+    this.#expectNoSecret(this.node.warnings);
   }
 
   /**

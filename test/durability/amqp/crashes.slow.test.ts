@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { WITH_AMQP } from '../../protocols/amqp/connections.js';
-import { DurableBroker } from '../durable-broker.js';
 import { Disk, powerGate } from '../mounts.js';
 import { countOf, seededRandom, unlessGiven } from '../run-options.js';
 import { QueueLedger } from './ledger.js';
@@ -14,7 +14,7 @@ const timeoutOf = (cycles: number): number => 300_000 + cycles * 30_000;
 /** @param disk a crash cuts its power. Null: a crash is kill -9. */
 async function crashUnderLoad(context: TestContext, cycles: number, disk: Disk | null): Promise<void> {
   const random = seededRandom();
-  const broker = new DurableBroker({ settings: WITH_AMQP, ...(disk === null ? {} : { dataPath: disk.dataPath }) });
+  const broker = new BrokerProcess({ settings: WITH_AMQP, ...(disk === null ? {} : { dataPath: disk.dataPath }) });
   let ports: number[] = [];
   const load = new AmqpLoad(() => ports, random, false);
   context.diagnostic(`DURABILITY_SEED=${random.seed}`);

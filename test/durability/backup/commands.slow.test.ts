@@ -11,10 +11,10 @@ import { readArchive } from '../../../src/runtime/backup/archive.js';
 import { SIGNATURE } from '../../../src/runtime/backup/frames.js';
 import { read, run, said } from '../../clients/run-ctl.js';
 import { HAS_KCAT } from '../../cluster/faults/kcat-load.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { ROOT } from '../../source-files.js';
 import { NO_S3, startS3 } from '../../storage/objects/servers.js';
-import { DurableBroker } from '../durable-broker.js';
 import { expectQueues } from '../formats/amqp-content.js';
 import { clockOf } from '../formats/archive.js';
 import { expectAccounts, expectContent } from '../formats/content.js';
@@ -27,14 +27,14 @@ const skip = !HAS_KCAT && 'kcat is not installed';
 /** More than one object of a backup in a store. */
 const COUNT = 2500;
 
-async function brokerWithHistory(context: TestContext, ...streamFlags: string[]): Promise<DurableBroker> {
-  const broker = await DurableBroker.start(context, ...ALL_PROTOCOLS);
+async function brokerWithHistory(context: TestContext, ...streamFlags: string[]): Promise<BrokerProcess> {
+  const broker = await BrokerProcess.start(context, ...ALL_PROTOCOLS);
   await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1', ...streamFlags);
   await publish(broker, 0, COUNT);
   return broker;
 }
 
-async function expectHistory(broker: DurableBroker): Promise<void> {
+async function expectHistory(broker: BrokerProcess): Promise<void> {
   assert.deepEqual(await fetchAll(broker), numbersBelow(COUNT));
 }
 
@@ -56,7 +56,7 @@ test('backup: a file keeps offsets and unflushed records, obeys its speed limit,
   const broker = await brokerWithHistory(context, '--flush', 'interval');
   const folder = backupFolder(context);
   const [file, target] = [join(folder, 'backup'), join(folder, 'data')];
-  const consume = (from: DurableBroker, count: number) =>
+  const consume = (from: BrokerProcess, count: number) =>
     kcat(from.portOf('kafka.tcp'), ['-G', 'billing', '-X', 'auto.offset.reset=earliest', '-c', `${count}`, 'history']);
   await consume(broker, 100);
   await publish(broker, COUNT, COUNT + 1);
@@ -132,7 +132,7 @@ test('backup: has the objects of tiered and direct streams, even if they are del
     mkdirSync(join(folder, name), { recursive: true });
     return [...TIERING, `storage.remote.url=file://${folder}/${name}`];
   };
-  const broker = await DurableBroker.start(context, ...storeAt('old'), 'storage.remote.checkpoint_interval=1s');
+  const broker = await BrokerProcess.start(context, ...storeAt('old'), 'storage.remote.checkpoint_interval=1s');
   await createHistory(broker);
   await publish(broker, 0, COUNT);
   await untilEvicted(broker);

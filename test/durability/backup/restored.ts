@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { said } from '../../clients/run-ctl.js';
-import type { BrokerOptions } from '../durable-broker.js';
-import { DurableBroker } from '../durable-broker.js';
+import type { BrokerOptions } from '../../harness/broker-process.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { runServer } from '../restore-runs.js';
 import { TEST_DISK } from '../run-options.js';
 
@@ -20,8 +20,8 @@ export function backupFolder(context: TestContext): string {
 }
 
 /** Restores a backup into a new directory, verifies its files, and runs a broker on it. */
-export async function withRestored(location: string, options: BrokerOptions, use: (broker: DurableBroker) => Promise<void>): Promise<void> {
-  const broker = new DurableBroker(options);
+export async function withRestored(location: string, options: BrokerOptions, use: (broker: BrokerProcess) => Promise<void>): Promise<void> {
+  const broker = new BrokerProcess(options);
   try {
     const { code, err } = await runServer([...(options.settings ?? []), `data_path=${broker.dataPath}`], 'restore', location);
     assert.equal(code, 0, err);

@@ -6,10 +6,10 @@ import { receiveBackup } from '../../../src/launcher/ctl/receive-backup.js';
 import type { ArchiveItem } from '../../../src/runtime/backup/archive.js';
 import { readArchive } from '../../../src/runtime/backup/archive.js';
 import { run, said } from '../../clients/run-ctl.js';
-import { BrokerCluster } from '../../cluster/faults/broker-cluster.js';
-import type { BrokerNode } from '../../cluster/faults/broker-node.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
+import { Cluster } from '../../harness/cluster.js';
+import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually } from '../../resilience/deadline.js';
-import { DurableBroker } from '../durable-broker.js';
 import { runServer } from '../restore-runs.js';
 import { countOf } from '../run-options.js';
 import { WAIT_MS } from '../tiered-broker.js';
@@ -25,7 +25,7 @@ function expectRestored(file: string, owed: readonly number[]): Promise<void> {
 }
 
 test(`backup: ${BACKUPS} backups under load each restore one moment, with all that any protocol had acknowledged`, async (context) => {
-  const broker = await DurableBroker.start(context, ...ALL_PROTOCOLS);
+  const broker = await BrokerProcess.start(context, ...ALL_PROTOCOLS);
   const file = join(backupFolder(context), 'backup');
   const chains = new Chains((name) => broker.portOf(name));
   await chains.prepare();
@@ -39,12 +39,12 @@ test(`backup: ${BACKUPS} backups under load each restore one moment, with all th
 test('backup: the same holds for a cluster, also with a node down, and the restored node grows into a cluster again', async (context) => {
   const file = join(backupFolder(context), 'backup');
   const settings = ALL_PROTOCOLS.filter((setting) => !setting.startsWith('kafka'));
-  const portsOf = async ({ dataPath }: BrokerNode): Promise<PortOf> => {
+  const portsOf = async ({ dataPath }: ClusterNode): Promise<PortOf> => {
     const { listeners } = await new NodeClient(dataPath).status();
     return (listener) => Number(new URL(listeners.find(({ name }) => name === listener)?.url ?? '').port);
   };
   let owed: number[] = [];
-  await BrokerCluster.use('loopback', async (cluster) => {
+  await Cluster.use('loopback', async (cluster) => {
     await cluster.startThree(undefined, () => settings);
     const { members } = cluster;
     const chains = new Chains(await portsOf(members[0]));
@@ -59,12 +59,12 @@ test('backup: the same holds for a cluster, also with a node down, and the resto
     const survivor = members.find((node) => node !== leader) ?? assert.fail();
     // A backup that nobody reads stays where it is.
     const stalled = receiveBackup(survivor.dataPath, new AbortController().signal);
-    const killAtHeader = ({ frame }: ArchiveItem) => (frame.kind === 'header' ? leader.end('SIGKILL') : undefined);
+    const killAtHeader = ({ frame }: ArchiveItem) => (frame.kind === 'header' ? leader.kill() : undefined);
     await assert.rejects(readArchive(stalled, killAtHeader), /lane \d+(: it was restarted or got another leader| does not answer)/);
     await eventually('a backup succeeds', async () => (await run(survivor, 'backup', file, '--overwrite')).code === 0, WAIT_MS);
   });
 
-  await BrokerCluster.use('loopback', async (cluster) => {
+  await Cluster.use('loopback', async (cluster) => {
     await cluster.add(async (node) => {
       const { code, err } = await runServer(node.settings, 'restore', file);
       assert.equal(code, 0, err);

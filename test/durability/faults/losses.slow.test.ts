@@ -9,9 +9,9 @@ import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import { AHEAD_FILE, segmentName, TABLE_FILE } from '../../../src/storage/lmdb/names.js';
 import { RawClient } from '../../clients/raw-client.js';
 import { run } from '../../clients/run-ctl.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
 import { copyLane, newDirectory, segmentPath, summed } from '../../storage/lmdb/lane-directory.js';
-import { DurableBroker } from '../durable-broker.js';
 
 const SEED = Number(process.env.TEST_SEED ?? Date.now() % 1_000_000);
 const [KEPT, SHORT_LIVED, COMPACTED] = [1, 2, 3];
@@ -134,7 +134,7 @@ test('verify: a copy whose segment is older than the checkpoint of its tables ha
 });
 
 test('journal verify: a missing segment or lane exits with 1, and repair sets nothing aside for it', async (context) => {
-  const broker = await DurableBroker.start(context, 'runtime.shards=3', 'journal.segment_bytes=1MiB');
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3', 'journal.segment_bytes=1MiB');
   const client = await RawClient.connect(context, broker.url);
   for (let id = 1; id <= 4; id += 1) await client.publish({ topic: 'orders', payload: 'x'.repeat(600_000), qos: 1 }, id);
   const journal = join(broker.dataPath, 'journal');

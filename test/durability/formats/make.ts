@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { NodeProcess } from '../../../bench/macro/journal/node-process.js';
-import { ctlAt, TOKEN } from '../../cluster/local-node.js';
-import { freePort } from '../../resilience/free-port.js';
+import { ctlAt, TOKEN } from '../../harness/cluster-node.js';
+import { freePort } from '../../harness/free-port.js';
 import { fillQueues } from './amqp-content.js';
 import { packData } from './archive.js';
 import { fillConnectors } from './connector-content.js';
@@ -45,7 +45,7 @@ async function becomeMember(dataPath: string, grpcPort: number): Promise<void> {
     await ctlAt(guestPath, 'cluster', 'join', `127.0.0.1:${grpcPort}`, '--token', TOKEN);
     await ctlAt(dataPath, 'cluster', 'leave', 'guest', '--yes');
   } finally {
-    await guest.end('SIGKILL');
+    await guest.kill();
     rmSync(guestPath, { recursive: true });
   }
 }
@@ -66,7 +66,7 @@ try {
   if (values.connectors) await fillConnectors(dataPath);
   await fillAccounts(dataPath);
 } finally {
-  await node.end('SIGKILL');
+  await node.kill();
 }
 writeFileSync(file, packData(dataPath));
 rmSync(dataPath, { recursive: true });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { pass } from '../../resilience/deadline.js';
-import { DurableBroker } from '../durable-broker.js';
 
 /*
   Scenes that share the lives of one broker. They play beside each other, each with topics and client identifiers of its own, and when all that still play wait for
@@ -28,7 +28,7 @@ export async function inTime(play: (seconds: number) => Promise<boolean>): Promi
 }
 
 export class SharedLives {
-  readonly broker: DurableBroker;
+  readonly broker: BrokerProcess;
   #playing = 0;
   #waiting: { readonly pause: Pause; readonly goOn: () => void; readonly fail: (error: unknown) => void }[] = [];
   readonly #started: Promise<unknown>;
@@ -46,7 +46,7 @@ export class SharedLives {
   }
 
   private constructor(settings: readonly string[]) {
-    this.broker = new DurableBroker({ settings: ['runtime.shards=3', ...settings] });
+    this.broker = new BrokerProcess({ settings: ['runtime.shards=3', ...settings] });
     this.#started = this.broker.start();
   }
 

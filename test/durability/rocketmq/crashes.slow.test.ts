@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { DurableBroker } from '../durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { Disk, powerGate } from '../mounts.js';
 import { countOf, seededRandom, unlessGiven } from '../run-options.js';
 import { LOAD_SETTINGS } from './load.js';
@@ -13,7 +13,7 @@ const timeoutOf = (cycles: number): number => 300_000 + cycles * 30_000;
 /** @param disk a crash cuts its power. Null: a crash is kill -9. */
 async function crashUnderLoad(context: TestContext, cycles: number, disk: Disk | null): Promise<void> {
   const random = seededRandom();
-  const broker = new DurableBroker({
+  const broker = new BrokerProcess({
     settings: [...LOAD_SETTINGS, 'rocketmq.broker.port=0'],
     ...(disk === null ? {} : { dataPath: disk.dataPath }),
   });

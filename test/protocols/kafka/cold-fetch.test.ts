@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
 import { evict, UNLESS_EVICTABLE } from '../../durability/page-cache.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, fetchOf, produceOf } from './requests.js';
 
@@ -13,7 +13,7 @@ const BATCHES = 30;
 const SMALL = ['journal.segment_bytes=2MiB', 'journal.tail_bytes=1MiB', 'journal.cache_bytes=1MiB'];
 
 test('kafka: a Fetch from the disk gets what one from memory gets, from all shards', { skip: UNLESS_EVICTABLE }, async (context) => {
-  const broker = await DurableBroker.start(context, ...SMALL, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
+  const broker = await BrokerProcess.start(context, ...SMALL, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
   const client = await KafkaClient.connect(broker.portOf('kafka.tcp'));
   const topic = { name: TOPIC, numPartitions: PARTITIONS.length, replicationFactor: 1, assignments: [], configs: [] };
   await client.ask(CREATE_TOPICS, 4, { topics: [topic], timeoutMs: 30_000, validateOnly: false });

@@ -4,9 +4,9 @@ import mqtt from 'mqtt';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
 import { fillLane, NEEDS_ROOT, TWO_LANES } from '../../durability/full-lane.js';
 import { countOf } from '../../durability/run-options.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { readPartition } from './read-partition.js';
@@ -35,10 +35,10 @@ interface Receiver {
 /** An idempotent producer for each partition of a topic, and a receiver that is away. */
 class Crossing {
   readonly acknowledged = new Array<number>(PARTITIONS).fill(0);
-  readonly #broker: DurableBroker;
+  readonly #broker: BrokerProcess;
   readonly #receiver: Receiver;
 
-  constructor(context: TestContext, broker: DurableBroker, receiver: Receiver = SESSION) {
+  constructor(context: TestContext, broker: BrokerProcess, receiver: Receiver = SESSION) {
     this.#receiver = receiver;
     this.#broker = broker;
     context.after(() => broker.dispose());
@@ -90,7 +90,7 @@ class Crossing {
 }
 
 test('crossing: a session gets every record that a producer was told is stored, also over kill -9', async (context) => {
-  const broker = new DurableBroker({ settings: ['runtime.shards=3', ...KAFKA] });
+  const broker = new BrokerProcess({ settings: ['runtime.shards=3', ...KAFKA] });
   const crossing = new Crossing(context, broker);
   await crossing.start();
   for (let kill = 0; kill < KILLS; kill += 1) {
@@ -110,7 +110,7 @@ test('crossing: a session gets every record that a producer was told is stored, 
 
 test('crossing: a queue without members gets the records of all partitions', async (context) => {
   const settings = ['runtime.shards=3', 'mqtt.shared_groups=[{"group":"kept","durable":true}]', ...KAFKA];
-  const crossing = new Crossing(context, new DurableBroker({ settings }), {
+  const crossing = new Crossing(context, new BrokerProcess({ settings }), {
     filter: `$share/kept/${TOPIC}`,
     options: { protocolVersion: 5 },
   });
@@ -123,7 +123,7 @@ for (const lane of [0, 1])
     test(`crossing: a session gets every record, and the log has each once, when the disk of shard ${lane} was full${isKilled ? ' until kill -9' : ''}`, {
       skip: NEEDS_ROOT,
     }, async (context) => {
-      const broker = new DurableBroker({ settings: [...TWO_LANES, ...KAFKA] });
+      const broker = new BrokerProcess({ settings: [...TWO_LANES, ...KAFKA] });
       const crossing = new Crossing(context, broker);
       await crossing.start();
       const makeRoom = await fillLane(context, broker, lane);

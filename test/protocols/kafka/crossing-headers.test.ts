@@ -6,7 +6,7 @@ import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { forEachHeader } from '../../../src/runtime/shard/record-fields.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { fetchOf, produceOf } from './requests.js';
@@ -30,7 +30,7 @@ const STREAMS = [
 
 suite('crossing headers', () => {
   const settings = ['runtime.shards=3', `streams=${JSON.stringify(STREAMS)}`, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
-  const broker = new DurableBroker({ settings });
+  const broker = new BrokerProcess({ settings });
   let kafka: KafkaClient;
   let device: mqtt.MqttClient;
   before(async () => {

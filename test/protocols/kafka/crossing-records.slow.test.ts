@@ -7,7 +7,7 @@ import { AT, CODEC, writeI32, writeI64 } from '../../../src/journal/batch/layout
 import { recodeBatch } from '../../../src/journal/batch/recode.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { produceOf } from './requests.js';
@@ -70,7 +70,7 @@ for (const shards of [1, 3])
       'kafka.tcp.enabled=true',
       'kafka.tcp.port=0',
     ];
-    const broker = new DurableBroker({ settings });
+    const broker = new BrokerProcess({ settings });
     let client: KafkaClient;
     before(async () => {
       await broker.start();
@@ -218,7 +218,7 @@ for (const shards of [1, 3])
 
 test('crossing records: what MQTT clients published keeps its topic in a replay when its stream has other filters by then', async (context) => {
   const streamWith = (filter: string): string => `streams=[{"name":"telemetry","filters":["${filter}"]}]`;
-  const broker = await DurableBroker.start(context, streamWith('site/#'));
+  const broker = await BrokerProcess.start(context, streamWith('site/#'));
   const publisher = await mqtt.connectAsync(broker.url);
   await publisher.publishAsync('site/7', 'end', { qos: 1 });
   await publisher.endAsync();

@@ -6,14 +6,14 @@ import { AT, BATCH_HEAD_BYTES, CODEC } from '../../../src/journal/batch/layout.j
 import { LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, produceOf } from './requests.js';
 
 /* Records of Kafka's producers, as MQTT clients get them. Partitions are spread over the shards. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let client: KafkaClient;
 
 before(async () => {

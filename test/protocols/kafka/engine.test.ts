@@ -9,7 +9,7 @@ import { FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messa
 import { CREATE_TOPICS, DELETE_TOPICS, METADATA } from '../../../src/protocols/kafka/messages/topics.js';
 import { INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, fetchOf, NO_ID, numbered, produceOf } from './requests.js';
@@ -17,7 +17,7 @@ import { batchOf, fetchOf, NO_ID, numbered, produceOf } from './requests.js';
 /* One broker for all: each test has partitions of the stream `mqtt` to itself, which are spread over its shards. Those of login.test.ts have one shard. */
 
 const TOPIC = 'mqtt';
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let port = 0;
 
 async function start(): Promise<void> {

@@ -10,8 +10,8 @@ import {
   INIT_PRODUCER_ID,
   TXN_OFFSET_COMMIT,
 } from '../../../src/protocols/kafka/messages/transactions.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
 import { countOf, seededRandom } from '../../durability/run-options.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { readPartition } from './read-partition.js';
@@ -41,10 +41,10 @@ const LOAD_MS_MAX = 120_000;
 /** Goes on with the broker that is there. */
 abstract class Persistent {
   isOn = true;
-  readonly #broker: DurableBroker;
+  readonly #broker: BrokerProcess;
   #client: KafkaClient | null = null;
 
-  constructor(broker: DurableBroker) {
+  constructor(broker: BrokerProcess) {
     this.#broker = broker;
   }
 
@@ -81,7 +81,7 @@ class Producer extends Persistent {
   #producerId = -1;
   #sent = 0;
 
-  constructor(broker: DurableBroker, partition: number) {
+  constructor(broker: BrokerProcess, partition: number) {
     super(broker);
     this.partition = partition;
   }
@@ -146,7 +146,7 @@ class Chain extends Persistent {
   /** Up to there all of the source is copied for good. */
   #copied = 0;
 
-  constructor(broker: DurableBroker, source: number, target: number, random: SeededRandom) {
+  constructor(broker: BrokerProcess, source: number, target: number, random: SeededRandom) {
     super(broker);
     this.source = source;
     this.target = target;
@@ -211,7 +211,7 @@ function good(errorCode: number): void {
 
 for (const shards of [1, 4])
   test(`kafka kill loop: after each of ${KILLS} kill -9 every record is there once, and groups never go back (shards: ${shards})`, async (context) => {
-    const broker = new DurableBroker({ settings: [`runtime.shards=${shards}`, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+    const broker = new BrokerProcess({ settings: [`runtime.shards=${shards}`, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
     context.after(() => broker.dispose());
     const random = seededRandom();
     context.diagnostic(`seed ${random.seed}`);

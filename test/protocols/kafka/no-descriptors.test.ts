@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, fetchOf, numbered, produceOf } from './requests.js';
 
@@ -14,7 +14,7 @@ const SEGMENTS = 30;
 const skip: string | false = spawnSync('prlimit', ['--version']).status === 0 ? false : 'needs prlimit';
 
 test('kafka: while no file can be opened, who needs an old segment is told to try again, and then gets it', { skip }, async (context) => {
-  const broker = await DurableBroker.start(
+  const broker = await BrokerProcess.start(
     context,
     'runtime.shards=3',
     'journal.segment_bytes=1MiB',

@@ -7,7 +7,7 @@ import { DESCRIBE_GROUPS } from '../../../src/protocols/kafka/messages/groups.js
 import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { METADATA } from '../../../src/protocols/kafka/messages/topics.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { batchOfValue, createTopic, produceToAll } from './batches.js';
 import { KafkaClient } from './kafka-client.js';
@@ -15,7 +15,7 @@ import { fetchOf, metadataOf, NO_ID, produceOf } from './requests.js';
 import { loggedIn, withUsers } from './users.js';
 
 const MIB = 2 ** 20;
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 
 before(() => broker.start());
 after(() => broker.dispose());

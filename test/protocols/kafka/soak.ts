@@ -6,7 +6,7 @@ import { HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../../../src/pro
 import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../src/protocols/kafka/messages/offsets.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { pass } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { readPartition } from './read-partition.js';
@@ -73,7 +73,7 @@ class Counts {
 }
 
 class Soak {
-  readonly #broker: DurableBroker;
+  readonly #broker: BrokerProcess;
   readonly #faults: string[] = [];
   readonly #sent = new Array<number>(PRODUCERS).fill(-1);
   #isOn = true;
@@ -81,7 +81,7 @@ class Soak {
   #lives = 0;
   #topics = 0;
 
-  constructor(broker: DurableBroker) {
+  constructor(broker: BrokerProcess) {
     this.#broker = broker;
   }
 
@@ -247,7 +247,7 @@ export function slopeOf(samples: readonly number[]): number {
 }
 
 export async function soak(minutes: number, say: (line: string) => void, settings: readonly string[] = []): Promise<SoakFindings> {
-  const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings] });
+  const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings] });
   try {
     await broker.start();
     return await new Soak(broker).run(minutes * 60_000, say);

@@ -6,21 +6,21 @@ import { DESCRIBE_LOG_DIRS } from '../../../src/protocols/kafka/messages/cluster
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { METADATA } from '../../../src/protocols/kafka/messages/topics.js';
 import { read, run, said } from '../../clients/run-ctl.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
 import { unpackData } from '../../durability/formats/archive.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, metadataOf, produceOf } from './requests.js';
 import { createTopics, newTopic } from './topic-requests.js';
 
 const ARCHIVE = new URL('../../../../test/durability/formats/format-8.gz', import.meta.url);
 
-function newBroker(context: TestContext): DurableBroker {
-  const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+function newBroker(context: TestContext): BrokerProcess {
+  const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
   context.after(() => broker.dispose());
   return broker;
 }
 
-async function started(broker: DurableBroker): Promise<KafkaClient> {
+async function started(broker: BrokerProcess): Promise<KafkaClient> {
   await broker.start();
   return KafkaClient.connect(broker.portOf('kafka.tcp'));
 }

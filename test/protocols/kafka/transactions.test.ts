@@ -14,7 +14,7 @@ import {
   LIST_TRANSACTIONS,
   TXN_OFFSET_COMMIT,
 } from '../../../src/protocols/kafka/messages/transactions.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { COMMITTED, readPartition } from './read-partition.js';
@@ -22,7 +22,7 @@ import { batchOf, NO_ID, produceOf, transactional } from './requests.js';
 
 /* One broker for all; each test has a topic of its own, whose partitions are spread over the shards. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let client: KafkaClient;
 
 async function start(): Promise<void> {

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import mqtt, { type MqttClient } from 'mqtt';
 import { SeededRandom } from '../../../src/base/random.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
-import { WITHOUT } from '../../clients/shared-broker.js';
+import { LISTENERS } from '../../clients/shared-broker.js';
 import { eventually } from '../../resilience/deadline.js';
 import { LineClient, type LineMessage } from './line-client.js';
 
@@ -28,12 +28,10 @@ let url = '';
 async function start(): Promise<void> {
   const settings = [
     `data_path=${dataPath}`,
-    'mqtt.tcp.port=0',
-    'mqtt.ws.port=0',
     // One shard: the sample protocol has no requests between shards.
     'runtime.shards=1',
     'mqtt.overload.enabled=false',
-    ...WITHOUT,
+    ...LISTENERS,
   ];
   const script = fileURLToPath(new URL('./line-broker.js', import.meta.url));
   broker = spawn(process.execPath, [script, ...settings], { stdio: ['ignore', 'pipe', 'inherit'] });

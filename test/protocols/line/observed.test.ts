@@ -8,14 +8,14 @@ import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { startNode } from '../../../src/runtime/main/node.js';
 import { spawnShard } from '../../../src/runtime/shard/spawn.js';
 import { loadSettings } from '../../../src/settings/parse.js';
-import { WITHOUT } from '../../clients/shared-broker.js';
+import { LISTENERS } from '../../clients/shared-broker.js';
 import { askOf } from '../../runtime/operators/answers/consumer-rig.js';
 import { LineClient } from './line-client.js';
 
 test('line protocol: a protocol that only names itself is listed, shown and disconnected like the others', async (context) => {
   const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-line-'));
   // One shard: the sample protocol has no requests between shards.
-  const assignments = ['runtime.shards=1', `data_path=${dataPath}`, 'mqtt.tcp.port=0', 'mqtt.ws.port=0', ...WITHOUT];
+  const assignments = ['runtime.shards=1', `data_path=${dataPath}`, ...LISTENERS];
   const { settings } = loadSettings({ configPath: null, environment: {}, assignments });
   const entry = new URL('./line-shard.js', import.meta.url);
   const node = await startNode(settings, SILENT_LOGGER, { spawn: (handOver, events) => spawnShard(handOver, events, entry) });

@@ -8,7 +8,7 @@ import { EXPLAIN } from '../../../src/admin/questions/mqtt-explain.js';
 import type { ListenerHandOver } from '../../../src/runtime/shard/orders.js';
 import { RocketMqListeners } from '../../../src/runtime/shard/rocketmq-parts.js';
 import { Operator } from '../../auth/operator.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { RocketMqStage } from './broker.js';
 import { WITH_ROCKETMQ } from './listeners.js';
@@ -155,7 +155,7 @@ test('rocketmq: listeners whose ports are taken give way, and the name server st
     `rocketmq.${name}.enabled=auto`,
     `rocketmq.${name}.port=${(others[at].address() as AddressInfo).port}`,
   ]);
-  const broker = new DurableBroker({ settings: [...WITH_ROCKETMQ, ...taken] });
+  const broker = new BrokerProcess({ settings: [...WITH_ROCKETMQ, ...taken] });
   context.after(() => Promise.all([broker.dispose(), ...others.map((server) => server.close())]));
   await broker.start();
   const port = broker.portOf('rocketmq.name_server');

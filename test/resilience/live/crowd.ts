@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import mqtt, { type MqttClient } from 'mqtt';
-import type { ChildBroker } from '../child-broker.js';
+import type { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../deadline.js';
 
 const PAIRS = 12;
@@ -14,7 +14,7 @@ export class Crowd {
   #received = 0;
   #ended: string[] = [];
 
-  async enter(context: TestContext, broker: ChildBroker): Promise<void> {
+  async enter(context: TestContext, broker: BrokerProcess): Promise<void> {
     for (let pair = 0; pair < PAIRS; pair += 1) {
       const url = broker.urlOf(pair % 3 === 0 ? 'mqtt.ws' : 'mqtt.tcp');
       const protocolVersion = pair % 2 === 0 ? 5 : 4;

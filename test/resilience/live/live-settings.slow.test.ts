@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { merged } from '../../harness/settings.js';
 import { LIMITS } from './limits.js';
 import type { LiveSetting } from './live-setting.js';
 import { OFFERS } from './offers.js';
 import { rest } from './rest.js';
-import { merged, Stage, type Table } from './stage.js';
+import { Stage, type Table } from './stage.js';
 
 /*
   Settings of each section, changed one after the other while clients are connected and publish. `npm test` has some of them; all:

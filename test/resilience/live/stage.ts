@@ -7,7 +7,9 @@ import { stringify } from 'smol-toml';
 import { askControl } from '../../../src/launcher/control-client.js';
 import { RELOAD_REPORT, type ReloadReport } from '../../../src/launcher/status-page.js';
 import { RawClient } from '../../clients/raw-client.js';
-import { ChildBroker } from '../child-broker.js';
+import type { BrokerProcess } from '../../harness/broker-process.js';
+import { startMeasured } from '../../harness/resources.js';
+import { merged } from '../../harness/settings.js';
 import { eventually } from '../deadline.js';
 import { Crowd } from './crowd.js';
 
@@ -24,13 +26,13 @@ const PASSWORD_LINE = 'ann:$6$MDEyMzQ1Njc4OWFi$qEXipeLbgxRlwd06QHfY5WITkUZg0jLg9
 /** A broker in a process of its own whose settings file is written again and again while a crowd is connected. */
 export class Stage {
   readonly context: TestContext;
-  readonly broker: ChildBroker;
+  readonly broker: BrokerProcess;
   readonly crowd: Crowd;
   readonly #base: Table;
 
   static async open(context: TestContext): Promise<Stage> {
     const settings = ['runtime.shards=3', 'grpc.enabled=false', 'mqtt.wss.enabled=false', 'mqtt.overload.lag_max=1m'];
-    const broker = await ChildBroker.start(context, null, ...settings);
+    const broker = await startMeasured(context, settings);
     const passwords = join(broker.dataPath, 'passwords');
     writeFileSync(passwords, PASSWORD_LINE);
     const base = {
@@ -45,7 +47,7 @@ export class Stage {
     return stage;
   }
 
-  private constructor(context: TestContext, broker: ChildBroker, base: Table) {
+  private constructor(context: TestContext, broker: BrokerProcess, base: Table) {
     this.context = context;
     this.broker = broker;
     this.crowd = new Crowd();
@@ -133,17 +135,4 @@ export async function lastSeen<T>(look: () => Promise<T> | T, isSo: (seen: T) =>
   };
   await eventually('what is seen is as it should be', lookAgain, timeoutMs).catch(() => {}); // The caller judges it.
   return seen;
-}
-
-export function merged(base: Table, other: Table): Table {
-  const result: Record<string, unknown> = { ...base };
-  for (const [key, value] of Object.entries(other)) {
-    const known = result[key];
-    result[key] = isTable(known) && isTable(value) ? merged(known, value) : value;
-  }
-  return result;
-}
-
-function isTable(value: unknown): value is Table {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

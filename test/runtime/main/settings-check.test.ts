@@ -5,17 +5,16 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { FREE_PORTS } from '../../../bench/robust-bench/free-ports.js';
 import { faultsOfWorld } from '../../../src/runtime/main/settings-check.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-check-'));
 after(() => rmSync(folder, { recursive: true }));
 
-const FREE = ['mqtt.tcp', 'mqtt.tls', 'mqtt.ws', 'mqtt.wss', 'grpc', 'http'].map((table) => `${table}.port=0`);
-
 /** By setting. */
 async function faultsOf(assignments: readonly string[], running: number | null = null): Promise<Record<string, string>> {
-  const own = [`data_path=${join(folder, 'data')}`, ...FREE, ...assignments];
+  const own = [`data_path=${join(folder, 'data')}`, ...FREE_PORTS, ...assignments];
   const { settings } = loadSettings({ configPath: null, assignments: own, environment: {} });
   return Object.fromEntries(await faultsOfWorld(settings, running));
 }

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { read, run, said } from '../../clients/run-ctl.js';
 import { HAS_KCAT } from '../../cluster/faults/kcat-load.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
 import { runRestore, untilCheckpointed } from '../../durability/restore-runs.js';
 import { TEST_DISK } from '../../durability/run-options.js';
 import { createHistory, fetchAll, numbersBelow, publish } from '../../durability/tiered-broker.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
 import { ROOT } from '../../source-files.js';
 import { freshHdfsFolder, NO_HDFS, NO_S3, startS3 } from './servers.js';
 
@@ -29,12 +29,12 @@ function exampleOf(heading: string, values: Readonly<Record<string, string>>): s
 }
 
 /** @param afterUpload runs while the first broker has the store. */
-async function tryExample(context: TestContext, example: string, afterUpload = async (_broker: DurableBroker) => {}): Promise<void> {
+async function tryExample(context: TestContext, example: string, afterUpload = async (_broker: BrokerProcess) => {}): Promise<void> {
   const top = mkdtempSync(join(TEST_DISK, 'robustmq-manual-'));
   const [dataPath, configPath] = [join(top, 'data'), join(top, 'server.toml')];
   writeFileSync(configPath, example);
   const settings = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'storage.remote.checkpoint_interval=1s'];
-  const broker = new DurableBroker({ dataPath, configPath, settings });
+  const broker = new BrokerProcess({ dataPath, configPath, settings });
   context.after(() => broker.dispose().then(() => rmSync(top, { recursive: true, force: true })));
   await broker.start();
   await createHistory(broker);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SESSION_SHOW } from '../../../../src/admin/questions/mqtt-sessions.js';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { askControl } from '../../../../src/launcher/control-client.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { type LifeBroker, SessionLife } from './session-life.js';
 
 /** `LIVES=1000 LIVES_SEED=7 npm test -- cursors/lives --test-timeout=1800000` plays so many, from that seed on. */
@@ -16,7 +16,7 @@ const QUEUE_MESSAGES_MAX = 60;
 
 for (const shards of [1, 3])
   test(`lives: a durable session gets what a plain queue would give it, on ${shards} shard(s)`, async (context) => {
-    const broker = new DurableBroker({ settings: [`runtime.shards=${shards}`, `mqtt.queue_messages_max=${QUEUE_MESSAGES_MAX}`] });
+    const broker = new BrokerProcess({ settings: [`runtime.shards=${shards}`, `mqtt.queue_messages_max=${QUEUE_MESSAGES_MAX}`] });
     context.after(() => broker.dispose());
     await broker.start();
     const seen: LifeBroker = {

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import mqttPacket from 'mqtt-packet';
 import { RawClient } from '../../../clients/raw-client.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 
 const TOPICS = Array.from({ length: 60 }, (_, number) => `t/${number % 5}`);
 const sessionOf = (clientId: string) => ({ clientId, clean: false, properties: { sessionExpiryInterval: 600 } });
 
 test('cursors: sessions get all of a commit that goes back and forth between the partitions of one log group, in its order', async (context) => {
   // One shard: all partitions must be in one log group.
-  const broker = await DurableBroker.start(context, 'runtime.shards=1', 'journal.groups=1');
+  const broker = await BrokerProcess.start(context, 'runtime.shards=1', 'journal.groups=1');
   const [there, away] = await Promise.all(['there', 'away'].map((name) => RawClient.connect(context, broker.url, sessionOf(name))));
   for (const client of [there, away]) await client.subscribe('t/+', 1);
   away.say({ cmd: 'disconnect' });

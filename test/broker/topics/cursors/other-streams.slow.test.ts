@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { RawClient } from '../../../clients/raw-client.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { pass } from '../../../resilience/deadline.js';
 
 /* Sessions and queues on streams that are not as the catch-all one: they take QoS 0, are in memory, or come later. */
 
 const IN_MEMORY = 'streams=[{"name":"quick","filters":["m/#"],"storage":"memory","flush":"none","partitions":1}]';
 
-function connect(context: TestContext, broker: DurableBroker, clientId: string): Promise<RawClient> {
+function connect(context: TestContext, broker: BrokerProcess, clientId: string): Promise<RawClient> {
   return RawClient.connect(context, broker.url, { clientId, clean: false, properties: { sessionExpiryInterval: 600 } });
 }
 
@@ -19,7 +19,7 @@ async function leave(client: RawClient): Promise<void> {
 }
 
 /** A persistent session that subscribes and goes away. */
-async function subscribeAndLeave(context: TestContext, broker: DurableBroker, clientId: string, ...filters: string[]): Promise<void> {
+async function subscribeAndLeave(context: TestContext, broker: BrokerProcess, clientId: string, ...filters: string[]): Promise<void> {
   const client = await connect(context, broker, clientId);
   for (const filter of filters) {
     client.packets.length = 0;
@@ -29,7 +29,7 @@ async function subscribeAndLeave(context: TestContext, broker: DurableBroker, cl
 }
 
 /** @param messages topic and QoS; the last has QoS 1. Each says its number. */
-async function publish(context: TestContext, broker: DurableBroker, ...messages: (readonly [string, 0 | 1])[]): Promise<void> {
+async function publish(context: TestContext, broker: BrokerProcess, ...messages: (readonly [string, 0 | 1])[]): Promise<void> {
   const client = await RawClient.connect(context, broker.url);
   for (const [at, [topic, qos]] of messages.entries())
     client.say({ cmd: 'publish', topic, payload: String(at), qos, messageId: at + 1, dup: false, retain: false });
@@ -43,7 +43,7 @@ async function heardBy(client: RawClient, count: number): Promise<string[]> {
 
 test('other streams: QoS 0 that a stream stores does not push a job out of a queue', async (context) => {
   const streams = 'streams=[{"name":"jobs","filters":["jobs/#"],"partitions":1}]';
-  const broker = await DurableBroker.start(context, streams, 'mqtt.shared_groups=[{"group":"g","queue_messages_max":10}]');
+  const broker = await BrokerProcess.start(context, streams, 'mqtt.shared_groups=[{"group":"g","queue_messages_max":10}]');
   await subscribeAndLeave(context, broker, 'worker', '$share/g/jobs/#');
   await publish(context, broker, ['jobs/a', 1], ...Array.from({ length: 100 }, () => ['jobs/a', 0] as const), ['jobs/a', 1]);
   await pass(1500); // A queue looks at its limits each second.
@@ -51,7 +51,7 @@ test('other streams: QoS 0 that a stream stores does not push a job out of a que
 });
 
 test('other streams: after a start a session gets the first records in memory, wherever it was there before', async (context) => {
-  const broker = await DurableBroker.start(context, IN_MEMORY);
+  const broker = await BrokerProcess.start(context, IN_MEMORY);
   await subscribeAndLeave(context, broker, 'sleeper', 'other/#');
   await publish(context, broker, ...Array.from({ length: 20 }, () => ['m/a', 1] as const));
   const client = await connect(context, broker, 'sleeper');
@@ -65,7 +65,7 @@ test('other streams: after a start a session gets the first records in memory, w
 });
 
 test('other streams: after a start a QoS 2 delivery from memory is not taken for the record that has its number now', async (context) => {
-  const broker = await DurableBroker.start(context, IN_MEMORY);
+  const broker = await BrokerProcess.start(context, IN_MEMORY);
   const client = await connect(context, broker, 'sleeper');
   await client.subscribe('m/mine', 2);
   const publisher = await RawClient.connect(context, broker.url);
@@ -78,7 +78,7 @@ test('other streams: after a start a QoS 2 delivery from memory is not taken for
 });
 
 test('other streams: after a start a queue keeps what is in memory, too', async (context) => {
-  const broker = await DurableBroker.start(context, IN_MEMORY);
+  const broker = await BrokerProcess.start(context, IN_MEMORY);
   await subscribeAndLeave(context, broker, 'away', '$share/g/m/#');
   await broker.stop();
   await broker.start();
@@ -89,7 +89,7 @@ test('other streams: after a start a queue keeps what is in memory, too', async 
 });
 
 test('other streams: a queue follows its topic to a stream of its own', async (context) => {
-  const broker = await DurableBroker.start(context);
+  const broker = await BrokerProcess.start(context);
   const topics = ['a', 'b', 'c', 'd', 'e', 'f'];
   const filters = topics.map((topic) => `$share/g/${topic}`);
   await subscribeAndLeave(context, broker, 'away', ...filters);

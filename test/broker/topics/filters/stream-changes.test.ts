@@ -3,9 +3,9 @@ import { after, before, type TestContext, test } from 'node:test';
 import { z } from 'zod';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { RawClient } from '../../../clients/raw-client.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 
-const broker = new DurableBroker({ settings: ['mqtt.shared_groups=[{"group":"workers","durable":true}]'] });
+const broker = new BrokerProcess({ settings: ['mqtt.shared_groups=[{"group":"workers","durable":true}]'] });
 before(() => broker.start());
 after(() => broker.dispose());
 

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { said } from '../../../clients/run-ctl.js';
 import { connectClient } from '../../../clients/running-broker.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
 import { countOf, seededRandom } from '../../../durability/run-options.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
+import { freePort } from '../../../harness/free-port.js';
 import { WITH_KAFKA } from '../../../protocols/amqp/crossing/clients.js';
 import { KafkaClient } from '../../../protocols/kafka/kafka-client.js';
 import { eventually } from '../../../resilience/deadline.js';
-import { freePort } from '../../../resilience/free-port.js';
 import { bad, good, recordsOf, registerReading, WAIT_MS } from './stage.js';
 
 const KILLS = countOf('DIVERT_KILLS', 2);
@@ -19,7 +19,7 @@ test(`bound schemas: over ${KILLS} kills each QoS 2 message is stored or diverte
 }, async (context) => {
   const random = seededRandom();
   context.diagnostic(`DURABILITY_SEED=${random.seed}`);
-  const broker = await DurableBroker.start(context, ...WITH_KAFKA, `mqtt.tcp.port=${await freePort()}`);
+  const broker = await BrokerProcess.start(context, ...WITH_KAFKA, `mqtt.tcp.port=${await freePort()}`);
   await registerReading(broker);
   await said(broker, 'stream', 'create', 'plant', '--filters', 'plant/#', '--partitions', String(PARTITIONS), '--store-origin');
   await said(broker, 'schema', 'bind', 'plant', 'reading');

@@ -14,7 +14,7 @@ import { ALTER_CONFIGS } from '../../../../src/protocols/kafka/messages/configs.
 import { PRODUCE } from '../../../../src/protocols/kafka/messages/records.js';
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../../src/protocols/kafka/messages/transactions.js';
 import { connectClient, connectInbox } from '../../../clients/running-broker.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { publishAll, STREAM, WITH_KAFKA } from '../../../protocols/amqp/crossing/clients.js';
 import { publish, RheaClient } from '../../../protocols/amqp/standard/rhea-client.js';
 import { KafkaClient } from '../../../protocols/kafka/kafka-client.js';
@@ -148,7 +148,7 @@ test('bound schemas: RocketMQ is refused or diverted, also in batches, with a de
 test('bound schemas: a direct stream of the settings has origins, and diverts everything until its subject exists', async (context) => {
   const store = mkdtempSync(join(tmpdir(), 'robustmq-store-'));
   const stream = 'streams=[{"name":"far","partitions":1,"tier":"direct","store_origin":true,"schema_subject":"reading"}]';
-  const starting = DurableBroker.start(context, ...WITH_KAFKA, `storage.remote.url=file://${store}`, stream);
+  const starting = BrokerProcess.start(context, ...WITH_KAFKA, `storage.remote.url=file://${store}`, stream);
   context.after(() => rmSync(store, { recursive: true }));
   const node = await starting;
   const kafka = await KafkaClient.connect(node.portOf('kafka.tcp'));

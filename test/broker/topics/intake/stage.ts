@@ -9,7 +9,7 @@ import { isTrusted } from '../../../../src/broker/topics/publish/trusted-batch.j
 import { BatchView } from '../../../../src/journal/batch/batch-view.js';
 import { FETCH } from '../../../../src/protocols/kafka/messages/records.js';
 import { said } from '../../../clients/run-ctl.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { closeQuietly, confirmChannel, connectTo, WITH_AMQP } from '../../../protocols/amqp/connections.js';
 import { WITH_KAFKA } from '../../../protocols/amqp/crossing/clients.js';
 import { KafkaClient } from '../../../protocols/kafka/kafka-client.js';
@@ -60,7 +60,7 @@ export async function recordsOf(kafka: KafkaClient, stream: string, partitions =
 }
 
 const SETTINGS = [...WITH_KAFKA, ...WITH_AMQP, ...WITH_ROCKETMQ, 'http.enabled=true', 'http.port=0', 'node.id=intake'];
-let shared: DurableBroker | null = null;
+let shared: BrokerProcess | null = null;
 
 export async function stopBroker(): Promise<void> {
   await shared?.dispose();
@@ -69,14 +69,14 @@ export async function stopBroker(): Promise<void> {
 
 /** The tests of a file share one broker with all protocols. Each uses streams of its own. */
 export class Stage {
-  readonly broker: DurableBroker;
+  readonly broker: BrokerProcess;
   readonly kafka: KafkaClient;
   readonly url: string;
   readonly #context: TestContext;
 
   static async open(context: TestContext): Promise<Stage> {
     if (shared === null) {
-      shared = new DurableBroker({ settings: SETTINGS });
+      shared = new BrokerProcess({ settings: SETTINGS });
       await shared.start();
     }
     const kafka = await KafkaClient.connect(shared.portOf('kafka.tcp'));
@@ -84,7 +84,7 @@ export class Stage {
     return new Stage(context, shared, kafka);
   }
 
-  constructor(context: TestContext, broker: DurableBroker, kafka: KafkaClient) {
+  constructor(context: TestContext, broker: BrokerProcess, kafka: KafkaClient) {
     this.#context = context;
     this.broker = broker;
     this.kafka = kafka;

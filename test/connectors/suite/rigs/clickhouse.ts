@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Fields } from '../../../../src/base/values.js';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 import { ROOT } from '../../../source-files.js';
 import { askServer } from '../../http/receiver.js';
 import type { RigType, SinkRig } from '../rig.js';

@@ -6,7 +6,7 @@ import { parquetReadObjects } from 'hyparquet';
 import { parseJson } from '../../../../src/base/exact-json.js';
 import type { Fields } from '../../../../src/base/values.js';
 import { openObjectStore } from '../../../../src/storage/objects/open-store.js';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 import { NO_S3, startS3, storeOptions } from '../../../storage/objects/servers.js';
 import { Receiver } from '../../http/receiver.js';
 import type { Reading, RigType, SinkRig } from '../rig.js';

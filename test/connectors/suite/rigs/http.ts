@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { parseJson } from '../../../../src/base/exact-json.js';
 import type { Fields } from '../../../../src/base/values.js';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 import { type Received, Receiver } from '../../http/receiver.js';
 import type { RigType, SinkRig } from '../rig.js';
 import { PASSWORD, readingOf } from '../stored-reading.js';

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { type Db, MongoClient } from 'mongodb';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 import type { RigType, SinkRig } from '../rig.js';
 import { ServerProcess, serverFolder } from '../server-process.js';
 import { PASSWORD, readingOf } from '../stored-reading.js';

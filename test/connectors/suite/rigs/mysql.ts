@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { programPath } from '../../../auth/sources/real-server.js';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 import type { RigType, SinkRig } from '../rig.js';
 import { ServerProcess, serverFolder } from '../server-process.js';
 import { PASSWORD, readingOf } from '../stored-reading.js';

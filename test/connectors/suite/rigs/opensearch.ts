@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { parseJson } from '../../../../src/base/exact-json.js';
 import type { Fields } from '../../../../src/base/values.js';
 import { ownerOf } from '../../../auth/sources/real-server.js';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 import { askServer } from '../../http/receiver.js';
 import type { Reading, RigType, SinkRig } from '../rig.js';
 import { ServerProcess, serverFolder } from '../server-process.js';

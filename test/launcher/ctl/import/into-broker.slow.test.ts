@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import mqtt from 'mqtt';
 import { read, run, said } from '../../../clients/run-ctl.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { EMQX_EXPORT, folderWith, lines, passwordFile } from './folders.js';
 
-const broker = new DurableBroker({ settings: ['auth.backoff=0s'] });
+const broker = new BrokerProcess({ settings: ['auth.backoff=0s'] });
 before(() => broker.start());
 after(() => broker.dispose());
 
@@ -111,7 +111,7 @@ test('import emqx: users log in with their passwords, under the rules and bans o
 });
 
 test('unverified names: a client gets the rules of its name, but no superuser rights and no other tenant', async (context) => {
-  const open = await DurableBroker.start(context, 'auth.chain=unverified-name');
+  const open = await BrokerProcess.start(context, 'auth.chain=unverified-name');
   await said(open, 'tenant', 'set', 'other');
   await said(open, 'import', 'emqx', EMQX_EXPORT, '--allow-wider');
   await eventually('the rules apply', async () => !(await may({ username: 'root' }, publish('plant/valve'), open.url)));

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { OPTIONS } from '../../../../src/launcher/ctl/import/mosquitto/options.js';
-import { freePort } from '../../../resilience/free-port.js';
+import { freePort } from '../../../harness/free-port.js';
 
 export interface Endpoint {
   readonly port: number;

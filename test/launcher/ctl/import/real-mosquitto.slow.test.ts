@@ -9,7 +9,7 @@ import { parse } from 'smol-toml';
 import { SETTINGS_SCHEMA } from '../../../../src/settings/schema.js';
 import { startMosquitto, WITHOUT_MOSQUITTO } from '../../../clients/mosquitto.js';
 import { said } from '../../../clients/run-ctl.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { CONFIGURATIONS } from './configurations.js';
 import { folderWith, lines, passwordFile } from './folders.js';
@@ -48,15 +48,18 @@ async function withMosquitto<T>({ folder, isLocalOnly, endpoints }: LocalCopy, u
 async function startImported(context: TestContext, { folder, isLocalOnly, endpoints }: LocalCopy): Promise<void> {
   const dataPath = join(folder, 'data');
   const configPath = join(folder, 'imported.toml');
-  const first = new DurableBroker({ dataPath });
-  const second = new DurableBroker({ dataPath, configPath });
+  const first = new BrokerProcess({ dataPath });
+  const second = new BrokerProcess({ dataPath, configPath });
   context.after(() => Promise.all([first.dispose(), second.dispose()]));
   await first.start();
   await said(first, 'import', 'mosquitto', folder, '--settings', configPath);
   await first.stop();
-  // DurableBroker overrides these settings, so they are set back to what the file says.
+  // BrokerProcess overrides these settings, so they are set back to what the file says.
   const written = SETTINGS_SCHEMA.parse(parse(readFileSync(configPath, 'utf8'))).mqtt;
-  for (const kind of ['tls', 'ws', 'wss'] as const) second.set(`mqtt.${kind}.enabled=${written[kind].enabled}`);
+  for (const kind of ['tls', 'ws', 'wss'] as const) {
+    second.set(`mqtt.${kind}.enabled=${written[kind].enabled}`);
+    second.set(`mqtt.${kind}.port=${written[kind].port}`);
+  }
   second.set(`mqtt.tcp.port=${isLocalOnly ? endpoints[0].port : written.tcp.port}`);
   await second.start();
 }

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { BrokerCluster } from '../../../cluster/faults/broker-cluster.js';
-import type { BrokerNode } from '../../../cluster/faults/broker-node.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
 import { countOf, TEST_DISK, unlessGiven } from '../../../durability/run-options.js';
 import { createHistory, numbersBelow, payloadOf, publish, TIERING, untilEvicted } from '../../../durability/tiered-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
+import { Cluster } from '../../../harness/cluster.js';
+import type { ClusterNode } from '../../../harness/cluster-node.js';
+import { freePort } from '../../../harness/free-port.js';
 import { eventually } from '../../../resilience/deadline.js';
-import { freePort } from '../../../resilience/free-port.js';
 import { closeQuietly, confirmChannel, connectTo, WITH_AMQP } from '../connections.js';
 import { Received } from './clients.js';
 import { type Door, RelayLoad } from './relay-load.js';
@@ -20,7 +20,7 @@ const PER_LIFE = 200;
 test('crossing: after kill -9, every acknowledged message is at its destinations once, and in order', {
   timeout: 60_000 * (KILLS + 2),
 }, async (context) => {
-  const broker = await DurableBroker.start(context, ...WITH_AMQP);
+  const broker = await BrokerProcess.start(context, ...WITH_AMQP);
   const door = (): Door => ({ mqttUrl: broker.url, amqpPort: broker.portOf('amqp.tcp') });
   const load = new RelayLoad();
   await load.declare(door());
@@ -39,7 +39,7 @@ test('crossing: after kill -9, every acknowledged message is at its destinations
 test('crossing: a stream queue is read from the remote store', { timeout: 300_000 }, async (context) => {
   const dataPath = mkdtempSync(join(TEST_DISK, 'robustmq-tiered-'));
   mkdirSync(join(dataPath, 'store'));
-  const broker = new DurableBroker({ dataPath, settings: [...TIERING, ...WITH_AMQP, `storage.remote.url=file://${dataPath}/store`] });
+  const broker = new BrokerProcess({ dataPath, settings: [...TIERING, ...WITH_AMQP, `storage.remote.url=file://${dataPath}/store`] });
   context.after(() => broker.dispose().then(() => rmSync(dataPath, { recursive: true, force: true })));
   await broker.start();
   await createHistory(broker);
@@ -60,9 +60,9 @@ test('crossing: the same holds in three nodes whose leaders are killed, and a st
   skip: unlessGiven('CROSSING_LEADER_KILLS'),
   timeout: 240_000 * (LEADER_KILLS + 2),
 }, async (context) => {
-  await BrokerCluster.use('loopback', async (cluster) => {
+  await Cluster.use('loopback', async (cluster) => {
     const ports = [await freePort(), await freePort(), await freePort()];
-    const doorOf = ({ mqttUrl, number }: BrokerNode): Door => ({ mqttUrl, amqpPort: ports[number - 1] });
+    const doorOf = ({ mqttUrl, number }: ClusterNode): Door => ({ mqttUrl, amqpPort: ports[number - 1] });
     await cluster.startThree(undefined, (node) => [
       'amqp.management.enabled=false',
       'amqp.tcp.enabled=true',
@@ -80,7 +80,7 @@ test('crossing: the same holds in three nodes whose leaders are killed, and a st
       const door = (): Door => doorOf(survivor);
       const connection = await connectTo(door().amqpPort);
       const reader = await Received.from(await confirmChannel(connection), 'plain-stream');
-      await load.during(door, PER_LIFE, () => victim.end('SIGKILL'));
+      await load.during(door, PER_LIFE, () => victim.kill());
       await load.during(door, PER_LIFE, () => victim.start());
       await closeQuietly(connection);
       const offsets = reader.messages.map(({ properties }) => Number(properties.headers?.['x-stream-offset']));

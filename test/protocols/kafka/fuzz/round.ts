@@ -5,7 +5,7 @@ import mqtt from 'mqtt';
 import { USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { LIST_TRANSACTIONS } from '../../../../src/protocols/kafka/messages/transactions.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { createTopic } from '../batches.js';
 import { KafkaClient } from '../kafka-client.js';
 import type { Generated, Generator } from './generator.js';
@@ -34,7 +34,7 @@ export interface Findings {
 export class Round {
   readonly #generator: Generator;
   readonly #findings: Findings;
-  readonly #broker = new DurableBroker({
+  readonly #broker = new BrokerProcess({
     settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
     environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
     // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
@@ -72,12 +72,8 @@ export class Round {
       () => subscriber.end(true),
       () => witness.close(),
     );
-    assert.equal(
-      broker.complaints.filter((line) => /^held 0 .*shard/.test(line)).length,
-      3,
-      `each shard has a probe: ${broker.complaints}`,
-    );
-    broker.complaints.length = 0; // Threads are held while they load their code.
+    assert.equal(broker.stderr.filter((line) => /^held 0 .*shard/.test(line)).length, 3, `each shard has a probe: ${broker.stderr}`);
+    broker.stderr.length = 0; // Threads are held while they load their code.
   }
 
   /** Creates a topic with as many partitions as one may have. */
@@ -133,11 +129,11 @@ export class Round {
   /** Notes what the broker reported since the last call. */
   async #judge(cause: string): Promise<void> {
     const findings = this.#findings;
-    const { complaints, log } = this.#broker;
+    const { stderr, log } = this.#broker;
     // Every shard answers this request, so each has finished the turn that it was in.
     const request = { stateFilters: [], producerIdFilters: [0], durationFilter: -1 };
     await this.#witness?.ask(LIST_TRANSACTIONS, 0, request).catch(() => this.#report(`another client was cut off by ${cause}`));
-    for (const line of complaints.splice(0)) {
+    for (const line of stderr.splice(0)) {
       const [, ms, thread] = /^held (\d+) (.*)$/.exec(line) ?? [];
       if (ms === undefined) this.#report(`${line} after ${cause}`);
       else if (thread.includes('shard')) {

@@ -6,13 +6,13 @@ import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../../src/protocols/kafka/mes
 import { CREATE_TOPICS, METADATA } from '../../../../src/protocols/kafka/messages/topics.js';
 import { ADD_OFFSETS_TO_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../../../../src/protocols/kafka/messages/transactions.js';
 import type { RequestOf } from '../../../../src/protocols/kafka/wire/api.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { KafkaClient } from '../kafka-client.js';
 import { metadataOf, NO_ID } from '../requests.js';
 
 /* Consumer groups as clients see them, spread over the shards of one broker. */
 
-const broker = new DurableBroker({ settings: ['runtime.shards=4', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+const broker = new BrokerProcess({ settings: ['runtime.shards=4', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let client: KafkaClient;
 
 async function connect(): Promise<void> {

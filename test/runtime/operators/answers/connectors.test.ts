@@ -10,8 +10,8 @@ import type { Question } from '../../../../src/admin/questions/question.js';
 import type { RunningNode } from '../../../../src/runtime/main/node.js';
 import { directoryFor } from '../../../auth/sources/real-server.js';
 import { sharedBroker } from '../../../clients/shared-broker.js';
+import { freePort } from '../../../harness/free-port.js';
 import { eventually } from '../../../resilience/deadline.js';
-import { freePort } from '../../../resilience/free-port.js';
 import { sharedNode } from '../../shared-node.js';
 
 /* Bridges, authentication sources and the audit log, as the API gives them. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { read, run, said } from '../../../clients/run-ctl.js';
-import { DEADLINE_MS, LocalNode } from '../../../cluster/local-node.js';
+import { ClusterNode, DEADLINE_MS } from '../../../harness/cluster-node.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { ManagedBroker } from './managed-broker.js';
 import { Receiver } from './receiver.js';
@@ -55,8 +55,8 @@ test(
     const receiver = await Receiver.start(context);
     const sinks = [{ name: 'hook', url: `http://ann:a-password@${receiver.host}`, filters: ['a'] }];
     // Two shards: several nodes run on one machine.
-    const start = (name: string) => LocalNode.start(context, name, 'runtime.shards=2', `connectors.sinks=${JSON.stringify(sinks)}`);
-    const [first, second, meta] = await Promise.all([start('n1'), start('n2'), LocalNode.start(context, 'n3', 'roles=meta')]);
+    const start = (name: string) => ClusterNode.startAlone(context, name, 'runtime.shards=2', `connectors.sinks=${JSON.stringify(sinks)}`);
+    const [first, second, meta] = await Promise.all([start('n1'), start('n2'), ClusterNode.startAlone(context, 'n3', 'roles=meta')]);
     await second.join(first);
     await meta.join(first);
     await (await second.connect()).publishAsync('a', '{}', { qos: 1 });

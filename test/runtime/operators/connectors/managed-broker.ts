@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { HTTP_TOKEN, WITH_EVENTS } from '../../../clients/event-client.js';
 import { type Ended, run } from '../../../clients/run-ctl.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { eventually } from '../../../resilience/deadline.js';
 
 type Json = ReturnType<typeof JSON.parse>;
@@ -13,12 +13,12 @@ type Json = ReturnType<typeof JSON.parse>;
 /** A broker process with a settings file, HTTP and gRPC. It keeps everything that the broker answered. */
 export class ManagedBroker {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'robustmq-connectors-'));
-  readonly process: DurableBroker;
+  readonly process: BrokerProcess;
   readonly answers: string[] = [];
 
   constructor(environment: Readonly<Record<string, string>> = {}) {
     const settings = [...WITH_EVENTS, 'http.port=0', 'grpc.enabled=true', 'grpc.port=0', 'log.level=debug'];
-    this.process = new DurableBroker({ configPath: this.file('server.toml', ''), settings, environment });
+    this.process = new BrokerProcess({ configPath: this.file('server.toml', ''), settings, environment });
   }
 
   /** @returns its path. */

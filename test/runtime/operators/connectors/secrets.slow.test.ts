@@ -120,7 +120,7 @@ test('secrets: they reach their server, and no answer, log, audit entry, event, 
   const status = await askControl(broker.process.dataPath, { verb: 'status' }, 60_000);
   const outputs = {
     answers: broker.answers,
-    log: [broker.process.log, broker.process.complaints],
+    log: [broker.process.log, broker.process.stderr],
     audit: audit(),
     heard,
     overGrpc,

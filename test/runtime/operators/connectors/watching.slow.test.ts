@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CONSUMER_LIST } from '../../../../src/admin/questions/consumers.js';
 import { read, said } from '../../../clients/run-ctl.js';
-import { DurableBroker } from '../../../durability/durable-broker.js';
+import { BrokerProcess } from '../../../harness/broker-process.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { startWebhook } from './webhook.js';
 
 test('a running sink is seen by explain, the list of consumers, metrics and alarms', async (context) => {
-  const node = await DurableBroker.start(
+  const node = await BrokerProcess.start(
     context,
     'http.port=0',
     'http.enabled=true',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { freePort } from '../resilience/free-port.js';
+import { freePort } from './free-port.js';
 
 /*
   Where the nodes of a test cluster live. As root each has a network namespace of its own on one bridge, and can be cut off from the others; the

@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { ROOT } from '../../source-files.js';
-import { canMakeNamespaces } from '../hosts.js';
+import { ROOT } from '../source-files.js';
+import { canMakeNamespaces } from './hosts.js';
 
 const SCRIPT: string | undefined = [process.env.SHARED_DIR, join(ROOT, '../shared'), join(ROOT, '../../shared')]
   .flatMap((folder) => (folder === undefined ? [] : [join(folder, 'tools/netns.sh')]))
