@@ -13,7 +13,6 @@
 
 const { spawn, spawnSync } = require('node:child_process');
 const fs = require('node:fs');
-const os = require('node:os');
 const path = require('node:path');
 const { startApacheKafka } = require('./apache-kafka.js');
 const { buildIfStale, ROOT } = require('./build.js');

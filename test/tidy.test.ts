@@ -70,6 +70,7 @@ const OF_THE_WHOLE = [
   'cluster',
   'connectors/suite',
   'durability',
+  'harness',
   'protocols/line',
   'protocols/mqtt/conformance',
   'protocols/mqtt/statements',

@@ -1,11 +1,13 @@
+import assert from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { PRODUCT_VERSION } from '../../../src/base/version.js';
 import { seededRandom } from '../../durability/run-options.js';
 import { Cluster } from '../../harness/cluster.js';
 import { ROOT } from '../../source-files.js';
 import { Load } from './load.js';
 
-/** A built checkout of the release to upgrade from, 0.4 or later. Without it, the rolling restart has this build on both sides. */
+/** A built checkout of the release to upgrade from, 0.9 or later. Without it, the rolling restart has this build on both sides. */
 const OLD_BUILD = resolve(process.env.CLUSTER_OLD_BUILD ?? ROOT);
 
 function seedOf(context: TestContext): number {
@@ -36,9 +38,12 @@ test('cluster faults: under load all nodes are upgraded one by one, and two lost
     await Load.run(context, cluster, seedOf(context), async (load) => {
       for (const node of [first, second, third])
         await load.disturb(async () => {
+          if (process.env.CLUSTER_OLD_BUILD !== undefined)
+            assert.notEqual((await node.status()).version, PRODUCT_VERSION, 'CLUSTER_OLD_BUILD must be a build of an earlier version');
           await node.stop();
           node.build = ROOT;
           await node.start();
+          assert.equal((await node.status()).version, PRODUCT_VERSION);
         });
       for (const node of [first, second])
         await load.disturb(async () => {

@@ -45,7 +45,7 @@ async function becomeMember(dataPath: string, grpcPort: number): Promise<void> {
     await ctlAt(guestPath, 'cluster', 'join', `127.0.0.1:${grpcPort}`, '--token', TOKEN);
     await ctlAt(dataPath, 'cluster', 'leave', 'guest', '--yes');
   } finally {
-    await guest.kill();
+    await guest.end('SIGKILL');
     rmSync(guestPath, { recursive: true });
   }
 }
@@ -66,7 +66,7 @@ try {
   if (values.connectors) await fillConnectors(dataPath);
   await fillAccounts(dataPath);
 } finally {
-  await node.kill();
+  await node.end('SIGKILL');
 }
 writeFileSync(file, packData(dataPath));
 rmSync(dataPath, { recursive: true });
