@@ -21,7 +21,9 @@ import { answerOperator, type OperatorQuestionName } from './operator/questions.
 import { ShardRelays } from './queues/relays/shard-relays.js';
 import { ShardQueues } from './queues/shard-queues.js';
 import type { TopicsPort } from './queues/topics-port.js';
+import { CommittedReader } from './streams/committed-reader.js';
 import { ShardIntake } from './streams/intake/shard-intake.js';
+import { serveReads } from './streams/records/serve-reads.js';
 import { ShardRecords } from './streams/records/shard-records.js';
 import { ShardStreams } from './streams/shard-streams.js';
 import { CAUSE } from './topics/cause.js';
@@ -103,6 +105,7 @@ export class BrokerEngine {
   readonly context: ShardContext;
   readonly topics: TopicsPort;
   readonly streams: ShardStreams;
+  readonly reader: CommittedReader;
   readonly records: ShardRecords;
   readonly queues: ShardQueues;
   readonly relays: ShardRelays;
@@ -165,6 +168,8 @@ export class BrokerEngine {
     broker.queues.onStreamsChanged(); // Their parts in memory are new.
 
     this.streams = new ShardStreams(context, resolver, parts.registry);
+    this.reader = new CommittedReader(context, this.streams);
+    serveReads(context, this.reader);
     this.records = new ShardRecords(context, this.streams, resolver);
     context.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName });
     this.topics = topicsPortOf(context);

@@ -1,5 +1,6 @@
 import type { BrokerEngine } from '../../broker/engine.js';
 import { isOperatorQuestion } from '../../broker/operator/questions.js';
+import { isOfTheDisk } from '../../broker/streams/committed-reader.js';
 import { isOfCopies } from '../../broker/topics/publish/copies.js';
 import type { Lane } from '../../journal/log/lane.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../../journal/partition-key.js';
@@ -21,7 +22,7 @@ import type {
   StreamCounts,
   StreamSize,
 } from './questions.js';
-import { isOfTheDisk, readPages } from './record-page.js';
+import { readPages } from './record-page.js';
 import { recordTimes } from './record-times.js';
 import { pollCollection } from './remote-collection.js';
 
@@ -52,7 +53,7 @@ export async function answerOf(asked: AskedShard, question: ShardQuestion): Prom
     case 'partitions':
       return extentsOf(journal, question.stream);
     case 'read':
-      return await readPages(journal, question.stream, question.from, question.bytesMax, question.look);
+      return await readPages(asked, question);
     case 'seek':
       return placesAt(journal, question.stream, question.timestampMs);
     case 'sessions':

@@ -106,6 +106,7 @@ export type OpenProtocol = (
   take: (connection: ConnectionId) => void,
   amqp: Pick<AmqpParts, 'topology' | 'access' | 'model'>,
   connectors: ConnectorPort,
+  engines: Engines,
 ) => ProtocolEngine;
 
 /** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
@@ -183,10 +184,10 @@ export function buildShard(
     kafkaCatalogue: new ShardCatalogue(catalogue.reader, base.catalogueRequests),
   });
   const isDeleted = deletedConnectors(catalogue.reader);
-  const { context, topics, streams, records, relays } = engine;
-  const connectors = openConnectors({ context, topics, streams, records, relays, isDeleted });
+  const { context, topics, streams, reader, records, relays } = engine;
+  const connectors = openConnectors({ context, topics, streams, reader, records, relays, isDeleted });
   const others: ProtocolEngine[] = protocols.map((open, i) =>
-    open(engine, (connection) => connections.open(connection, others[i], 0), amqp, connectors),
+    open(engine, (connection) => connections.open(connection, others[i], 0), amqp, connectors, engines),
   );
   const connections: Connections = new Connections([...Object.values(engines), ...others]);
   const parts: ShardParts = { ...base, broker, engine, engines, amqp, connectors, connections };

@@ -1,8 +1,8 @@
+import { isOfTheDisk } from '../../broker/streams/committed-reader.js';
 import type { Partition } from '../../journal/log/partition.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import type { Offset } from '../../journal/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import { isOfTheDisk } from './record-page.js';
 
 /** @param places three numbers for each record: stream, partition and offset. @returns their times; NaN for those of other shards. */
 export function recordTimes(journal: ShardJournal, places: Float64Array): Float64Array {

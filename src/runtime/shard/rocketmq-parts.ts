@@ -67,7 +67,7 @@ export class RocketMqListeners {
 export function openRocketMq({ broker, host, catalogue, listeners, ...ground }: RocketMqGround): RocketMqEngine {
   const { context, topics, streams, records } = broker;
   const codec = new FilteringCodec();
-  const directory = new PartitionDirectory(context, streams, {
+  const directory = new PartitionDirectory(context, streams, broker.reader, {
     nameOf: (stream) => catalogue.reader.streamOfId(stream)?.name ?? null,
     isDeleted: (stream) => catalogue.isDeleted(stream),
   });

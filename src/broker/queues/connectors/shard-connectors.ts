@@ -5,10 +5,11 @@ import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import type { ShardCore } from '../../core/shard-core.js';
+import type { CommittedReader } from '../../streams/committed-reader.js';
 import type { Streams } from '../../topics/streams/ports.js';
 import { CLAIM, forgetDeletedStates, type HomeParts, PEEK, PUSH, SAVE, serveConnectorHomes } from './connector-homes.js';
 import type { ConnectorPort, ConnectorRequests, IsConnectorDeleted, PlacesRequest, ReadPlace } from './ports.js';
-import { LOCATE_PLACES, MEASURE_PLACES, PlaceServer, READ_PLACES, WAIT_FOR_PLACES } from './serve-places.js';
+import { LOCATE_PLACES, MEASURE_PLACES, READ_PLACES, servePlaces, WAIT_FOR_PLACES } from './serve-places.js';
 
 const HOLD: RequestKind<Parameters<ConnectorRequests['hold']>[0], true> = { name: 'connector-hold', whenLeadEnds: 'ask-again' };
 /** The rows of deleted connectors are looked for every so many ticks. */
@@ -17,14 +18,15 @@ const LEADER_BYTES_MIN = 64 * 1024;
 
 export interface ConnectorParts extends HomeParts {
   readonly streams: Streams;
+  readonly reader: CommittedReader;
   readonly isDeleted: IsConnectorDeleted;
 }
 
 /** Opens both halves of the connectors' port. Every shard must do so before it starts. */
 export function openConnectors(parts: ConnectorParts): ConnectorPort {
-  const { context, streams, isDeleted } = parts;
+  const { context, reader, isDeleted } = parts;
   const logs = context.leadership.addLasting((log) => log, 'on-disk');
-  const places = new PlaceServer(context, streams);
+  servePlaces(context, reader);
   serveConnectorHomes(parts);
   context.peers.serve(HOLD, (request, call) => {
     for (const log of logs.values()) putHold(context, log, request);
@@ -33,7 +35,6 @@ export function openConnectors(parts: ConnectorParts): ConnectorPort {
   let ticks = 0;
   context.extensions.push({
     onTick: () => {
-      places.onTick();
       ticks += 1;
       if (ticks % SWEEP_TICKS === 0) for (const log of logs.values()) forgetDeleted(log, isDeleted);
     },

@@ -98,7 +98,7 @@ export class ShardHeld implements HeldRecords {
       const role = roles.get(call.log.id);
       if (!call.isOpen || role === undefined) return;
       const answer = apply(role, request);
-      if (answer === 'later') this.#directory.afterTick(() => arrivals.add([request, call]));
+      if (answer === 'later') this.#directory.reader.afterTick(() => arrivals.add([request, call]));
       else if (answer === 'no-room') call.answer(answer);
       else answerWhenCommitted(context.leadership, call, answer);
     });

@@ -58,14 +58,14 @@ export class GroupLeases<Message extends PlacedMessage> implements GroupRole, Cu
       if (cursor === null || leases === null) return;
       const taken = leases.take(request, context.nowMs, () => !isTurnSpent(context));
       cursor.step();
-      if (typeof taken === 'number') this.pages.load(request.address, log, taken, retry);
+      if (typeof taken === 'number') this.pages.load(call, request.address, log, taken, retry);
       else if (taken.length === 0) call.answer({ taken, ready: leases.ready });
       else {
         const answer = { taken, ready: leases.ready };
         call.log.confirmLead();
         context.leadership.whenCommitted(
           call.log,
-          () => this.directory.whenAnswerFits(call, () => call.answer(answer)),
+          () => this.directory.reader.serveRecords(call, () => call.answer(answer)),
           () => {},
         );
       }

@@ -3,9 +3,9 @@ import { ANY_TOKEN, isOffset, NO_KEY, newTaken, RELEASE } from '../../../journal
 import type { QueueCursor } from '../../../journal/cursor/queue-cursor.js';
 import { Waiter } from '../../../journal/cursor/waiter.js';
 import type { Offset } from '../../../journal/ports.js';
+import { readableRangeOf } from '../../streams/committed-reader.js';
 import type { MessagePages } from '../../streams/partitions/message-pages.js';
 import type { PartitionAddress, PlacedMessage } from '../../streams/partitions/ports.js';
-import { readableRangeOf } from '../../streams/partitions/serve-fetches.js';
 import type { PartitionReader } from '../../topics/streams/ports.js';
 import type { LeaseChange, LeaseReceipt } from './ports.js';
 import type { TakenMessages, TakeRequest } from './requests.js';

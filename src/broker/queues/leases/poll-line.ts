@@ -110,7 +110,7 @@ export class PollLine<Message extends PlacedMessage> {
     const { context } = directory;
     for (const source of [...this.#unwatched]) if (!isTurnSpent(context)) this.#watch(source);
     if (this.#unknown.size > 0 && this.#ready.size < this.#sources.length && this.#nowMs < this.#surveyEndMs) {
-      directory.afterTick(() => this.#arrangeStep());
+      directory.reader.afterTick(() => this.#arrangeStep());
       return;
     }
     let left = this.#waiting.size;

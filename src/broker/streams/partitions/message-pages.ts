@@ -1,11 +1,11 @@
 import { eachRecord } from '../../../journal/batch/each-record.js';
 import { CODEC } from '../../../journal/batch/layout.js';
 import type { Offset, RecordBatch, Sequence } from '../../../journal/ports.js';
-import { unlessBusy } from '../../../storage/ports.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
 import { readRecord } from '../../topics/messages/record-fields.js';
 import { isTrusted } from '../../topics/publish/trusted-batch.js';
 import type { PartitionReader } from '../../topics/streams/ports.js';
+import { type Caller, PAGE_BYTES, type Scan, type Scanned } from '../committed-reader.js';
 import type { PartitionDirectory } from './partition-directory.js';
 import type { MessageCodec, PartitionAddress, PlacedMessage, Position } from './ports.js';
 import { positionOf } from './positions.js';
@@ -13,7 +13,6 @@ import { positionOf } from './positions.js';
 const PAGE_RECORDS_MAX = 256;
 /** A read goes on to this many records when the shard is short of time. Otherwise each pull from a busy shard would get one batch. */
 const PAGE_RECORDS_MIN = 32;
-const PAGE_BYTES = 256 * 1024;
 /** Consumer groups at different offsets of one partition each need a page. */
 const PAGES_OF_PARTITION_MAX = 8;
 const CACHE_BYTES_MAX = 16 * 2 ** 20;
@@ -47,18 +46,17 @@ export class MessagePages<Message extends PlacedMessage> {
 
   /** The offset must be readable. @returns null if reading would wait for the disk or the remote store. Call `load` then. */
   at(address: PartitionAddress, log: PartitionReader, offset: Offset): ConvertedPage<Message> | null {
-    return this.cached(log, offset) ?? this.#read(address, log, offset, false);
+    const cached = this.cached(log, offset);
+    if (cached !== undefined) return cached;
+    const scan = this.#scan(address, log, offset);
+    return scan.keep(this.#directory.reader.readNow(scan, PAGE_BYTES, false));
   }
 
-  /** Calls back in a later turn, when `at` is worth another try. */
-  load(address: PartitionAddress, log: PartitionReader, offset: Offset, done: () => void): void {
-    const { context, streams } = this.#directory;
-    void log.prefetch(offset, PAGE_BYTES).then(() =>
-      context.later(() => {
-        if (offset < log.logStart || (this.cached(log, offset) ?? this.#read(address, log, offset, true)) !== null) done();
-        else streams.readLater(done);
-      }),
-    );
+  /** Calls back when `at` is worth another try. */
+  load(call: Caller, address: PartitionAddress, log: PartitionReader, offset: Offset, done: () => void): void {
+    const { reader, streams } = this.#directory;
+    const scan = this.#scan(address, log, offset);
+    reader.read(call, [scan], PAGE_BYTES, ([scanned]) => (scan.keep(scanned) === null ? streams.readLater(done) : done()));
   }
 
   clear(): void {
@@ -72,10 +70,9 @@ export class MessagePages<Message extends PlacedMessage> {
     return this.codec.messageOf(readRecord(batch, address.partition, isTrusted(batch.stored), noTopic), position);
   }
 
-  #read(address: PartitionAddress, log: PartitionReader, from: Offset, mayWait: boolean): ConvertedPage<Message> | null {
-    const { context, streams } = this.#directory;
+  #scan(address: PartitionAddress, log: PartitionReader, from: Offset): Scan & { keep(scanned: Scanned): ConvertedPage<Message> | null } {
+    const { context } = this.#directory;
     const group = this.#directory.groupOf(address);
-    const end = log.stableEnd;
     const messages = new Map<Offset, Message>();
     let to = from;
     let bytes = 0;
@@ -83,29 +80,21 @@ export class MessagePages<Message extends PlacedMessage> {
     const isFull = (): boolean => messages.size >= PAGE_RECORDS_MAX || bytes >= PAGE_BYTES;
     const isSmall = (): boolean => messages.size < PAGE_RECORDS_MIN && !isFull() && !hasInflated;
     const take = (batch: RecordBatch, baseSequence: Sequence): boolean => {
-      if (batch.baseOffset >= end) return false;
       hasInflated ||= batch.codec !== CODEC.none;
-      if (!batch.isControl && !log.transactions.isAborted(batch))
-        eachRecord(batch, () => {
-          if (batch.offset < to || batch.offset > batch.lastOffset) return true;
-          messages.set(batch.offset, this.convert(address, batch, positionOf(context.journal, group, baseSequence + batch.offsetDelta)));
-          bytes += batch.headersOffset + batch.headersLength - batch.keyOffset;
-          to = batch.offset + 1;
-          return !isFull();
-        });
-      if (!isFull()) to = Math.max(to, batch.lastOffset + 1);
+      eachRecord(batch, () => {
+        if (batch.offset < to || batch.offset > batch.lastOffset) return true;
+        messages.set(batch.offset, this.convert(address, batch, positionOf(context.journal, group, baseSequence + batch.offsetDelta)));
+        bytes += batch.headersOffset + batch.headersLength - batch.keyOffset;
+        to = batch.offset + 1;
+        return !isFull();
+      });
       return !isFull() && (isSmall() || !isTurnSpent(context));
     };
-    let status = 'busy';
-    streams.lend(() => {
-      status = unlessBusy(() => log.read(from, PAGE_BYTES, take), 'busy');
-    }, mayWait);
-    if (to === from) {
-      if (status === 'busy') return null;
-      if (status === 'corrupt') context.log.warn('stream.unreadable', 'a damaged record of a stream was skipped', { offset: from });
-      to = status === 'ok' ? end : from + 1; // Compaction has removed the rest.
-    }
-    return this.#keep(log, { from, to, messages, isSmall: isSmall() }, bytes + messages.size * MESSAGE_OVERHEAD_BYTES);
+    const keep = ({ next, busy }: Scanned): ConvertedPage<Message> | null => {
+      const page = { from, to: isFull() ? to : next, messages, isSmall: isSmall() };
+      return busy ? null : this.#keep(log, page, bytes + messages.size * MESSAGE_OVERHEAD_BYTES);
+    };
+    return { log, from, take, keep };
   }
 
   #keep(log: PartitionReader, page: ConvertedPage<Message>, bytes: number): ConvertedPage<Message> {

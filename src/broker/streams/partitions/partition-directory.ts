@@ -1,14 +1,12 @@
-import { assert } from '../../../base/assert.js';
 import { streamOf } from '../../../journal/partition-key.js';
 import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, PartitionKey, StreamId } from '../../../journal/ports.js';
 import { PARTITIONS_PER_STREAM_MAX } from '../../../journal/ports.js';
-import { unlessBusy } from '../../../storage/ports.js';
 import type { Call } from '../../core/peers/ports.js';
 import type { ShardCore } from '../../core/shard-core.js';
-import { whenTurnAllows } from '../../core/turn-budget.js';
 import type { PartitionReader, Streams } from '../../topics/streams/ports.js';
 import { streamIdOf } from '../../topics/streams/topic-id.js';
+import type { CommittedReader } from '../committed-reader.js';
 import type { Place } from '../records/open-batches.js';
 import type { PartitionAddress } from './ports.js';
 
@@ -19,16 +17,19 @@ export interface StreamIds {
   isDeleted(stream: StreamId): boolean;
 }
 
+type NullableCall = Omit<Call<null>, 'answerInPieces'>;
+
 /** Finds the logs that partition addresses name. */
 export class PartitionDirectory {
   readonly context: ShardCore;
   readonly streams: Streams;
+  readonly reader: CommittedReader;
   readonly #ids: StreamIds;
-  #waiting: (() => void)[] = [];
 
-  constructor(context: ShardCore, streams: Streams, ids: StreamIds) {
+  constructor(context: ShardCore, streams: Streams, reader: CommittedReader, ids: StreamIds) {
     this.context = context;
     this.streams = streams;
+    this.reader = reader;
     this.#ids = ids;
   }
 
@@ -59,53 +60,22 @@ export class PartitionDirectory {
     return { tenant, stream: topic.name, topicId: topic.topicId, partition: key % PARTITIONS_PER_STREAM_MAX };
   }
 
-  /**
-   * Serves a request on the partition's leader, as soon as the turn has time and this shard has heard of the stream. The answer for a deleted
-   * stream is null. `use` is called again if it throws because records must first come from the remote store.
-   */
-  serve(address: PartitionAddress, call: Pick<Call<null>, 'isOpen' | 'answer'>, use: (log: PartitionReader) => void): void {
-    const again = (): void => this.serve(address, call, use);
-    whenTurnAllows(this.context, () => {
-      if (!call.isOpen) return;
-      const target = this.placeOf(address)?.target;
-      if (target === undefined) {
-        if (this.isDeleted(address)) call.answer(null);
-        else this.afterTick(again);
-        return;
-      }
-      const partitions = this.streams.partitionsOf(target);
-      assert(partitions !== 'not-leader', 'a request about a partition goes to its leader');
-      if (unlessBusy(() => use(partitions.open(target)), 'busy') === 'busy') this.streams.readLater(again);
-    });
-  }
-
-  /** Runs work that may answer with megabytes, as soon as the turn has time and the link to the caller has room. */
-  whenAnswerFits(call: Pick<Call<null>, 'isOpen' | 'from'>, work: () => void): void {
-    whenTurnAllows(this.context, () => {
-      if (!call.isOpen) return;
-      if (this.context.isLinkFull(call)) this.afterTick(() => this.whenAnswerFits(call, work));
-      else work();
-    });
+  /** Serves a request through `CommittedReader.serve`, once this shard has heard of the stream. The answer for a deleted stream is null. */
+  serve(address: PartitionAddress, call: NullableCall, use: (log: PartitionReader) => void): void {
+    this.reader.serve(call, () => this.#open(address, call, use, () => this.serve(address, call, use)));
   }
 
   /** Like `serve`, for a request whose answer has messages. */
-  serveMessages(
-    address: PartitionAddress,
-    call: Pick<Call<null>, 'isOpen' | 'answer' | 'from'>,
-    use: (log: PartitionReader) => void,
-  ): void {
-    this.serve(address, call, (log) => {
-      if (this.context.isLinkFull(call)) this.afterTick(() => this.serveMessages(address, call, use));
-      else use(log);
-    });
+  serveMessages(address: PartitionAddress, call: NullableCall, use: (log: PartitionReader) => void): void {
+    this.reader.serveRecords(call, () => this.#open(address, call, use, () => this.serveMessages(address, call, use)));
   }
 
-  /** Runs work soon after the next tick. It is for conditions whose end nothing announces. */
-  afterTick(work: () => void): void {
-    this.#waiting.push(work);
-  }
-
-  onTick(): void {
-    if (this.#waiting.length > 0) for (const work of this.#waiting.splice(0)) this.context.later(work);
+  #open(address: PartitionAddress, call: NullableCall, use: (log: PartitionReader) => void, retry: () => void): void {
+    const { tenant, stream, topicId, partition } = address;
+    const isKnown = this.streams.find(tenant, stream)?.topicId === topicId;
+    const log = isKnown ? this.reader.find({ tenant, stream, streamId: streamIdOf(topicId), partition }) : null;
+    if (log !== null) use(log);
+    else if (this.isDeleted(address)) call.answer(null);
+    else this.reader.afterTick(retry);
   }
 }

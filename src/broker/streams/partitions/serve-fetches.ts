@@ -1,10 +1,8 @@
 import { BatchError } from '../../../journal/batch/batch-error.js';
 import type { GroupLog, Offset, Sequence } from '../../../journal/ports.js';
-import { unlessBusy } from '../../../storage/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
-import { readLater } from '../../core/read-later.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
-import type { PartitionReader } from '../../topics/streams/ports.js';
+import { isCommitted, readableRangeOf } from '../committed-reader.js';
 import type { MessagePages } from './message-pages.js';
 import type { PartitionDirectory } from './partition-directory.js';
 import type { FetchedMessages, FetchLimits, FoundMessage, OffsetRange, PartitionAddress, PlacedMessage } from './ports.js';
@@ -31,7 +29,7 @@ export function serveFetches<Message extends PlacedMessage>(
   directory: PartitionDirectory,
   pages: MessagePages<Message>,
 ): FetchKinds<Message> {
-  const { context } = directory;
+  const { context, reader } = directory;
   const { peers } = context;
   const kinds: FetchKinds<Message> = {
     fetch: { name: 'partition-fetch', whenLeadEnds: 'ask-again' },
@@ -41,28 +39,15 @@ export function serveFetches<Message extends PlacedMessage>(
   };
   peers.serve(kinds.fetch, (request, call) => serveFetch(directory, pages, request, call));
   peers.serve(kinds.range, (address, call) =>
-    directory.serve(address, call, (log) => context.whenLeadConfirmed(call.log.onDisk, () => call.answer(readableRangeOf(log)))),
+    directory.serve(address, call, (log) => reader.range(call, log, (range) => call.answer(range))),
   );
   peers.serve(kinds.offsetAt, ({ address, timeMs }, call) =>
-    directory.serve(address, call, (log) => {
-      const { start, end } = readableRangeOf(log);
-      call.answer(Math.max(start, Math.min(end, log.offsetForTimestamp(timeMs)?.offset ?? end)));
-    }),
+    directory.serve(address, call, (log) => reader.locate(call, log, { timeMs }, (offset) => call.answer(offset))),
   );
-  peers.serve(kinds.lookUp, ({ tenant, sequence }, call) => {
-    const lookUp = (): void => {
-      if (!call.isOpen) return;
-      const found = unlessBusy(() => findRecord(directory, pages, call.log, tenant, sequence), 'busy');
-      if (found === 'busy') readLater(context, lookUp);
-      else call.answer(found);
-    };
-    directory.whenAnswerFits(call, lookUp);
-  });
+  peers.serve(kinds.lookUp, ({ tenant, sequence }, call) =>
+    reader.serveRecords(call, () => call.answer(findRecord(directory, pages, call.log, tenant, sequence))),
+  );
   return kinds;
-}
-
-export function readableRangeOf({ logStart, stableEnd }: PartitionReader): OffsetRange {
-  return { start: logStart, end: Math.max(logStart, stableEnd) };
 }
 
 function serveFetch<Message extends PlacedMessage>(
@@ -71,24 +56,22 @@ function serveFetch<Message extends PlacedMessage>(
   request: FetchRequest,
   call: Call<FetchedMessages<Message> | null>,
 ): void {
-  const { context } = directory;
+  const { context, reader } = directory;
   const { address, from, filter, countMax, bytesMax } = request;
   directory.serveMessages(address, call, (log) => {
     const { start, end } = readableRangeOf(log);
     const messages: Message[] = [];
-    if (from < start || from > log.highWatermark) {
-      // A stream in memory begins again with its shard. A deposed leader must not move a consumer back to its own, old end.
-      const next = from < start || context.journal.isVolatile(call.log.id) ? start : end;
-      context.whenLeadConfirmed(call.log.onDisk, () => call.answer({ start, end, messages, next, isOutOfRange: true }));
+    let next = reader.resumeAt(log, from);
+    if (next !== from) {
+      reader.range(call, log, (range) => call.answer({ ...range, messages, next, isOutOfRange: true }));
       return;
     }
     const matches = pages.codec.matcherOf(filter);
-    let next = from;
     let bytes = 0;
     for (let pagesLeft = PAGES_MAX; pagesLeft > 0 && next < end && messages.length < countMax; pagesLeft -= 1) {
       const page = pages.at(address, log, next);
       if (page === null && next === from) {
-        pages.load(address, log, from, () => serveFetch(directory, pages, request, call));
+        pages.load(call, address, log, from, () => serveFetch(directory, pages, request, call));
         return;
       }
       if (page === null) break;
@@ -122,7 +105,7 @@ function findRecord<Message extends PlacedMessage>(
   log.readRecords(Float64Array.of(sequence), 0, 1, 1, (_sequence, key, batch) => {
     const address = directory.addressOf(tenant, key);
     const partition = log.find(key);
-    if (address === null || partition === undefined || batch.isControl || partition.transactions.isAborted(batch)) return false;
+    if (address === null || partition === undefined || !isCommitted(partition, batch)) return false;
     if (batch.offset < partition.logStart || batch.offset >= partition.stableEnd) return false;
     try {
       found = { address, message: pages.convert(address, batch, positionOf(directory.context.journal, log.id, sequence)) };

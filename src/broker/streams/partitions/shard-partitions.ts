@@ -30,7 +30,7 @@ const PRODUCER = { isOpen: true, phase: 'connected' } as const;
 
 type OnAppended = (appended: AppendedRecord | null) => void;
 
-/** Both halves of the partitions port on one shard. Every shard must open it before it starts, after the records port. */
+/** Both halves of the partitions port on one shard. Every shard must open it before it starts. */
 export class ShardPartitions<Message extends PlacedMessage> implements PartitionMessages<Message> {
   readonly pages: MessagePages<Message>;
   readonly #directory: PartitionDirectory;
@@ -46,7 +46,6 @@ export class ShardPartitions<Message extends PlacedMessage> implements Partition
     this.#kinds = serveFetches(directory, this.pages);
     directory.context.extensions.push({
       onTick: () => {
-        directory.onTick();
         this.#ticks += 1;
         if (this.#ticks % PAGE_TICKS === 0) this.pages.clear();
       },

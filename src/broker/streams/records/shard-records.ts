@@ -16,7 +16,7 @@ import { isStreamName } from '../../topics/streams/topic-name.js';
 import { IdentityGrants } from './grants.js';
 import { OpenBatches, type Place, type RecordPlaces } from './open-batches.js';
 import type { AppendOutcome, Destination, Grants, NewRecord, ReaderEvents, ReadStart, RecordReader, Records } from './ports.js';
-import { LOCATE, ReadServer } from './serve-reads.js';
+import { LOCATE } from './serve-reads.js';
 import { StreamReader } from './stream-reader.js';
 
 /** The records of a topic name it themselves. */
@@ -25,7 +25,7 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 /** A batch that has never left is sent again when its partition has a leader. */
 const PRODUCER = { isOpen: true, phase: 'connected' } as const;
 
-/** Both halves of the records port on one shard. Every shard must open it before it starts, because any of them may lead a partition. */
+/** The records port of one shard. The leaders of partitions answer its reads in serve-reads.ts. */
 export class ShardRecords implements Records, RecordPlaces {
   readonly #context: ShardContext;
   readonly #streams: Streams;
@@ -49,10 +49,8 @@ export class ShardRecords implements Records, RecordPlaces {
         PRODUCER,
       ),
     );
-    const server = new ReadServer(context, streams);
     context.extensions.push({
       onTick: () => {
-        server.onTick();
         for (const reader of this.#readers) reader.onTick();
       },
       endTurn: () => {

@@ -9,8 +9,9 @@ import { readRecord } from '../../topics/messages/record-fields.js';
 import { isTrusted } from '../../topics/publish/trusted-batch.js';
 import { TopicTrie } from '../../topics/routes/topic-trie.js';
 import type { Streams, StreamTopic } from '../../topics/streams/ports.js';
+import type { PartitionName } from '../committed-reader.js';
 import type { ReaderEvents, ReadRecord, ReadStart, RecordReader } from './ports.js';
-import { LOCATE, type PartitionName, READ } from './serve-reads.js';
+import { LOCATE, READ } from './serve-reads.js';
 
 /** A reader has so many pages at hand or under way. With more partitions than that, it probes them before it reads. */
 const PAGES_MAX = 4;

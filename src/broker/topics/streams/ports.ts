@@ -125,6 +125,7 @@ export interface Streams extends Pick<StreamRegistry, 'allowanceOf' | 'change'> 
 export interface PartitionReader
   extends Pick<
     PartitionLog,
+    | 'key'
     | 'logStart'
     | 'localStart'
     | 'uploadedEnd'
