@@ -6,18 +6,6 @@ import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
 import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
-import {
-  type Backlog,
-  countBacklogs,
-  endSessionByOperator,
-  listSessions,
-  type SessionDetails,
-  type SessionPosition,
-  type SessionsAsk,
-  type SessionsFound,
-  showSession,
-} from './operator/inspection.js';
-import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
 import { ShardRelays } from './queues/relays/shard-relays.js';
 import { ShardQueues } from './queues/shard-queues.js';
 import type { TopicsPort } from './queues/topics-port.js';
@@ -271,30 +259,6 @@ export class BrokerEngine {
 
   get sessionCount(): number {
     return this.context.sessions.size;
-  }
-
-  /** For operators: see inspection.ts. */
-  async listSessions(ask: SessionsAsk): Promise<SessionsFound> {
-    await this.context.survey.known(this.context);
-    return await listSessions(this.context, ask);
-  }
-
-  showSession(clientId: string): SessionDetails | null {
-    return showSession(this.context, clientId);
-  }
-
-  countBacklogs(positions: readonly SessionPosition[], countMax: number): readonly Backlog[] {
-    return countBacklogs(this.context, positions, countMax);
-  }
-
-  /** Within a turn. */
-  endSession(clientId: string, done: () => void): boolean {
-    return endSessionByOperator(this.context, clientId, done);
-  }
-
-  /** Within a turn. See operator/questions.ts. */
-  answerOperator(name: OperatorQuestionName, ask: unknown): unknown {
-    return answerOperator(this.context, name, ask);
   }
 
   /** Before anything else of a turn: the commands of the turn before have been executed. */

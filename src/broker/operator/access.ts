@@ -30,7 +30,7 @@ export interface AccessAnswer extends Decision {
   readonly isOfSession: boolean;
 }
 
-export function testAccess(
+function testAccess(
   context: ShardContext,
   { identity: given, prefersSession, action, topic, held, qos, isRetained }: AccessAsk,
 ): AccessAnswer {
@@ -69,3 +69,5 @@ function rewritten(context: ShardContext, { tenant, clientId, user, address }: I
   if (outcome.kind === 'unchanged') return name;
   return outcome.kind === 'refused' ? '' : (targetFor(outcome.parts, { clientId, user, host: address }) ?? '');
 }
+
+export const ACCESS_QUERIES = [{ name: 'access', on: 'all', run: testAccess }] as const;

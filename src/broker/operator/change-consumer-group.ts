@@ -16,7 +16,7 @@ export interface OffsetsAsk extends GroupAsk {
 }
 
 /** Where the group goes on. Answered when it is durable. */
-export function setGroupOffsets(context: ShardContext, { tenant, group, offsets }: OffsetsAsk): GroupChanged | Promise<GroupChanged> {
+function setGroupOffsets(context: ShardContext, { tenant, group, offsets }: OffsetsAsk): GroupChanged | Promise<GroupChanged> {
   const groups = groupsOf(context);
   const fault = faultOf(groups, { tenant, group });
   if (fault !== null) return fault;
@@ -29,7 +29,7 @@ export function setGroupOffsets(context: ShardContext, { tenant, group, offsets 
   return durably(groups, { tenant, group });
 }
 
-export function deleteConsumerGroup(context: ShardContext, ask: GroupAsk): GroupChanged | Promise<GroupChanged> {
+function deleteConsumerGroup(context: ShardContext, ask: GroupAsk): GroupChanged | Promise<GroupChanged> {
   const groups = groupsOf(context);
   const fault = faultOf(groups, ask);
   if (fault !== null) return fault;
@@ -49,3 +49,8 @@ function durably(groups: ConsumerGroups, { tenant, group }: GroupAsk): Promise<G
     groups.whenCommitted([sessionKey(tenant, group)], (isCommitted) => resolve(isCommitted ? 'done' : 'not-stored')),
   );
 }
+
+export const GROUP_CHANGE_QUERIES = [
+  { name: 'set-group-offsets', on: 'lanes', run: setGroupOffsets },
+  { name: 'delete-consumer-group', on: 'lanes', run: deleteConsumerGroup },
+] as const;

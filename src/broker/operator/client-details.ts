@@ -42,7 +42,7 @@ export interface ClientPart {
 export type SentClientPart = Omit<ClientPart, 'uses'> & { readonly uses: readonly (readonly [key: string, use: ClientUse])[] };
 
 /** @returns one part for each protocol that has a client of this name here. */
-export async function describeClient(context: ShardContext, ask: ClientDetailsAsk): Promise<readonly SentClientPart[]> {
+async function describeClient(context: ShardContext, ask: ClientDetailsAsk): Promise<readonly SentClientPart[]> {
   const parts = new Map<string, ClientPart>();
   await forEachConnection(context, ANY_CLIENT, (client) => {
     if (!hasName(client, ask)) return;
@@ -110,3 +110,5 @@ function factsOf(context: ShardContext, { connection, identity }: ClientConnecti
 function addPermission(known: Permission[], { verdict, sentence }: ReturnType<typeof decideOnName>): void {
   if (!known.some((permission) => permission.sentence === sentence)) known.push({ isAllowed: verdict === 'allow', sentence });
 }
+
+export const CLIENT_DETAIL_QUERIES = [{ name: 'client-details', on: 'all', run: describeClient }] as const;

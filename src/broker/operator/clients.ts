@@ -32,7 +32,7 @@ export interface ClientsFound {
 }
 
 /** The first behind the place that match. */
-export function listClients(context: ShardContext, ask: ClientsAsk): ClientsFound {
+function listClients(context: ShardContext, ask: ClientsAsk): ClientsFound {
   const first = new FirstKeys(ask.after, ask.limit, ask.afterValue);
   let total = 0;
   // Not by sessions: those that are away may be many more.
@@ -74,7 +74,7 @@ function rankOf(context: ShardContext, session: Session, sort: ClientSort): numb
 }
 
 /** Null: it is not connected here. */
-export function showClient(context: ShardContext, { key }: { readonly key: string }): ClientFacts | null {
+function showClient(context: ShardContext, { key }: { readonly key: string }): ClientFacts | null {
   const session = context.sessions.get(key);
   const connection = session?.connection ?? null;
   if (session === undefined || connection === null) return null;
@@ -107,7 +107,7 @@ function userOf(session: Session): string {
 }
 
 /** The client hears why. False: it is not connected here. */
-export function disconnectClient(context: ShardContext, ask: { readonly tenant: string; readonly clientId: string }): boolean {
+function disconnectClient(context: ShardContext, ask: { readonly tenant: string; readonly clientId: string }): boolean {
   const connection = context.sessions.get(sessionKey(ask.tenant, ask.clientId))?.connection ?? null;
   if (connection === null) return false;
   connection.end(CAUSE.administrative, 'an operator ended the connection');
@@ -124,3 +124,9 @@ function isWanted(context: ShardContext, session: Session, { match, user, addres
   const origin = context.originOf(connection.id);
   return (address === '' || matchesGlob(address, origin.address)) && (listener === '' || matchesGlob(listener, origin.listener));
 }
+
+export const CLIENT_QUERIES = [
+  { name: 'clients', on: 'all', run: listClients },
+  { name: 'client', on: 'all', run: showClient },
+  { name: 'disconnect-client', on: 'all', run: disconnectClient },
+] as const;

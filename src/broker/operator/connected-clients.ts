@@ -36,7 +36,7 @@ export interface ClientRanks {
   readonly spread: readonly ClientRank[];
 }
 
-export async function rankClients(context: ShardContext, { filter, sort, limit, after, afterValue }: ClientRanksAsk): Promise<ClientRanks> {
+async function rankClients(context: ShardContext, { filter, sort, limit, after, afterValue }: ClientRanksAsk): Promise<ClientRanks> {
   const first = new FirstKeys(after, limit, afterValue);
   const values = new Map<string, number>();
   const spread = new Map<string, number>();
@@ -90,7 +90,7 @@ export interface ClientRowsAsk {
 }
 
 /** The sums of the connections that the named clients have on this shard. */
-export async function sumClients(
+async function sumClients(
   context: ShardContext,
   { filter, keys }: ClientRowsAsk,
 ): Promise<readonly (readonly [key: string, part: ClientSummary])[]> {
@@ -135,7 +135,7 @@ export interface DisconnectAsk extends ClientName {
 }
 
 /** @returns how many connections were closed. */
-export async function disconnectConnections(context: ShardContext, ask: DisconnectAsk): Promise<number> {
+async function disconnectConnections(context: ShardContext, ask: DisconnectAsk): Promise<number> {
   const found: Connection[] = [];
   await forEachConnection(context, { ...ANY_CLIENT, user: ask.user, address: ask.address }, (client) => {
     if (hasName(client, ask)) found.push(client.connection);
@@ -150,3 +150,9 @@ export async function disconnectConnections(context: ShardContext, ask: Disconne
   );
   return found.length;
 }
+
+export const CONNECTED_CLIENT_QUERIES = [
+  { name: 'client-ranks', on: 'all', run: rankClients },
+  { name: 'client-rows', on: 'all', run: sumClients },
+  { name: 'disconnect-connections', on: 'all', run: disconnectConnections },
+] as const;

@@ -24,7 +24,7 @@ export interface DelayedAsk extends DelayedMatch {
   readonly limit: number;
 }
 
-export async function listDelayed(
+async function listDelayed(
   context: ShardContext,
   { after, limit, ...match }: DelayedAsk,
 ): Promise<{ readonly delayed: readonly DelayedFacts[]; readonly isCut: boolean }> {
@@ -37,7 +37,7 @@ export async function listDelayed(
 }
 
 /** @returns whether it was waiting here; it is gone for good. */
-export async function cancelDelayed(context: ShardContext, { id }: { readonly id: string }): Promise<boolean> {
+async function cancelDelayed(context: ShardContext, { id }: { readonly id: string }): Promise<boolean> {
   return await cancel(context, id);
 }
 
@@ -123,3 +123,9 @@ function factsOf(context: ShardContext, match: DelayedMatch, id: string, dueAtMs
   const bytes = Math.max(0, batch.valueLength);
   return { id, tenant, topic, publisher, qos, isRetained: retain === 1, bytes, receivedAtMs, dueAtMs };
 }
+
+export const DELAYED_QUERIES = [
+  { name: 'delayed', on: 'lanes', run: listDelayed },
+  { name: 'cancel-delayed', on: 'lanes', run: cancelDelayed },
+  { name: 'clear-delayed', on: 'lanes', run: clearDelayed },
+] as const;

@@ -34,7 +34,7 @@ export interface FollowBegun {
   readonly logGroup: GroupId | null;
 }
 
-export function beginFollow(context: ShardContext, { id, tenant, topic, payload }: FollowAsk): FollowBegun {
+function beginFollow(context: ShardContext, { id, tenant, topic, payload }: FollowAsk): FollowBegun {
   const route = context.broker.compileRoute(routingName(tenant, topic));
   const logGroup = route.log?.group ?? null;
   if ((context.follows?.messages.length ?? 0) >= FOLLOWS_MAX) return { isFollowed: false, more: 0, logGroup };
@@ -61,7 +61,7 @@ export interface FollowPublished {
 }
 
 /** On the shard that has the log of the topic, so that the place of the record is known. */
-export async function publishFollowed(context: ShardContext, message: OperatorMessage): Promise<FollowPublished> {
+async function publishFollowed(context: ShardContext, message: OperatorMessage): Promise<FollowPublished> {
   const fromUs = context.arrivals.next();
   return await new Promise((resolve) => {
     publishMessage(context, message, (outcome, place) => {
@@ -71,7 +71,7 @@ export async function publishFollowed(context: ShardContext, message: OperatorMe
 }
 
 /** What became of it here by now. */
-export function lookAtFollowed(
+function lookAtFollowed(
   context: ShardContext,
   { id, qos, isLast }: { readonly id: number; readonly qos: 0 | 1 | 2; readonly isLast: boolean },
 ): readonly DeliveryReport[] {
@@ -93,3 +93,9 @@ function forget(context: ShardContext, message: FollowedMessage): void {
   if (at >= 0) messages.splice(at, 1);
   if (messages.length === 0) context.follows = null;
 }
+
+export const FOLLOW_QUERIES = [
+  { name: 'follow-begin', on: 'all', run: beginFollow },
+  { name: 'follow-publish', on: 'all', run: publishFollowed },
+  { name: 'follow-look', on: 'all', run: lookAtFollowed },
+] as const;

@@ -90,8 +90,14 @@ export interface SessionsFound {
   readonly total: number;
 }
 
-/** The first behind the place that match. */
-export async function listSessions(context: ShardContext, ask: SessionsAsk): Promise<SessionsFound> {
+interface SessionSite {
+  readonly context: ShardContext;
+  readonly inTurn: (run: () => void) => void;
+}
+
+/** Lists the first matching sessions after the cursor. */
+async function listSessions({ context }: SessionSite, { ask }: { readonly ask: SessionsAsk }): Promise<SessionsFound> {
+  await context.survey.known(context);
   const { after, afterValue, limit, sort } = ask;
   let total = 0;
   const find = async (count: number): Promise<FirstKeys> => {
@@ -137,7 +143,7 @@ export function behindOf(context: ShardContext, session: Session): number | null
   return sinceMs === Number.POSITIVE_INFINITY ? null : Math.max(0, context.nowMs - sinceMs);
 }
 
-export function showSession(context: ShardContext, key: string): SessionDetails | null {
+function showSession({ context }: SessionSite, { clientId: key }: { readonly clientId: string }): SessionDetails | null {
   const session = context.sessions.get(key);
   if (session === undefined) return null;
   const { durable } = session;
@@ -158,7 +164,10 @@ export function showSession(context: ShardContext, key: string): SessionDetails 
 }
 
 /** How much the indexes of this shard's logs have for each of the sessions. */
-export function countBacklogs(context: ShardContext, positions: readonly SessionPosition[], countMax: number): readonly Backlog[] {
+function countBacklogs(
+  { context }: SessionSite,
+  { positions, countMax }: { readonly positions: readonly SessionPosition[]; readonly countMax: number },
+): readonly Backlog[] {
   return positions.map(({ filters, groups }) => {
     let count = 0;
     let isMore = false;
@@ -172,8 +181,16 @@ export function countBacklogs(context: ShardContext, positions: readonly Session
   });
 }
 
-/** As if it had expired now; a client that is there hears why. `done` when it is gone for good. False: there is none of this name. */
-export function endSessionByOperator(context: ShardContext, key: string, done: () => void): boolean {
+/** Ends a session as if it had expired, and resolves when that is durable. @returns false if this shard has no such session. */
+function deleteSession({ context, inTurn }: SessionSite, { clientId }: { readonly clientId: string }): Promise<boolean> {
+  return new Promise((resolve) => {
+    inTurn(() => {
+      if (!endSessionByOperator(context, clientId, () => resolve(true))) resolve(false);
+    });
+  });
+}
+
+function endSessionByOperator(context: ShardContext, key: string, done: () => void): boolean {
   const session = context.sessions.get(key);
   if (session === undefined) return false;
   const isDurable = session.durable !== null;
@@ -221,3 +238,10 @@ function positionOf(_context: ShardContext, durable: DurableSession): SessionPos
   if (groups.length === 0 || durable.filters.size === 0) return null;
   return { filters: [...durable.filters].map(([filter, since]) => [filter, [...since]] as const), groups };
 }
+
+export const SESSION_QUERIES = [
+  { name: 'sessions', on: 'all', run: listSessions },
+  { name: 'session', on: 'all', run: showSession },
+  { name: 'backlogs', on: 'lanes', run: countBacklogs },
+  { name: 'end-session', on: 'all', run: deleteSession },
+] as const;

@@ -32,7 +32,7 @@ export function groupsOf({ consumerGroups }: ShardContext): ConsumerGroups {
   return consumerGroups;
 }
 
-export function listConsumerGroups(context: ShardContext, { after, limit, ...wanted }: GroupsAsk): GroupsPage {
+function listConsumerGroups(context: ShardContext, { after, limit, ...wanted }: GroupsAsk): GroupsPage {
   const groups = groupsOf(context);
   const first = new FirstKeys(after, limit);
   const keys = groups.ids();
@@ -104,7 +104,7 @@ export interface GroupTotals {
   readonly offsets: number;
 }
 
-export function countConsumerGroups(context: ShardContext, _ask: null): GroupTotals {
+function countConsumerGroups(context: ShardContext, _ask: null): GroupTotals {
   const groups = groupsOf(context);
   const counts: Record<string, number> = {};
   for (const key of groups.ids()) {
@@ -113,3 +113,8 @@ export function countConsumerGroups(context: ShardContext, _ask: null): GroupTot
   }
   return { groups: counts, offsets: groups.offsets.size };
 }
+
+export const GROUP_LIST_QUERIES = [
+  { name: 'consumer-groups', on: 'lanes', run: listConsumerGroups },
+  { name: 'count-groups', on: 'lanes', run: countConsumerGroups },
+] as const;

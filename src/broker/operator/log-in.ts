@@ -21,7 +21,7 @@ export interface LoggedIn extends Identity {
 }
 
 /** Checks the credentials of an HTTP request as those of a client, and audits a refusal. @returns null if they are refused. */
-export async function logIn(
+async function logIn(
   context: ShardContext,
   { listener, address, credentials, refusedUser, listsBans }: LogInAsk,
 ): Promise<LoggedIn | null> {
@@ -48,3 +48,5 @@ export async function logIn(
   if (listsBans !== true) return identity;
   return { ...identity, bannedIn: [...tenants.facts.keys()].filter((tenant) => gate.banOf(identityIn(tenant, identity, '')) !== null) };
 }
+
+export const LOGIN_QUERIES = [{ name: 'log-in', on: 'all', run: logIn }] as const;

@@ -45,7 +45,7 @@ export type OperatorPublished =
   | 'storage-quota';
 
 /** Answers when it is durable, where it goes to a log, and kept, where it is to be retained. */
-export function publishByOperator(context: ShardContext, message: OperatorMessage): Promise<OperatorPublished> {
+function publishByOperator(context: ShardContext, message: OperatorMessage): Promise<OperatorPublished> {
   return new Promise((resolve) => publishMessage(context, message, resolve));
 }
 
@@ -137,3 +137,5 @@ function frameOf({ qos, retain, payload, expirySeconds, contentType, userPropert
   ]);
   return buildPublish({ version: 5, topic, qos, isRetained: retain, isDuplicate: false, packetId: qos === 0 ? 0 : 1, properties, payload });
 }
+
+export const PUBLISH_QUERIES = [{ name: 'publish', on: 'all', run: publishByOperator }] as const;

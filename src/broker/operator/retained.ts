@@ -28,7 +28,7 @@ export interface RetainedAsk {
 }
 
 /** The first topics behind `after` that match the filter. */
-export async function listRetained(
+async function listRetained(
   context: ShardContext,
   { after, limit, filter }: RetainedAsk,
 ): Promise<{ readonly retained: readonly RetainedFacts[]; readonly isCut: boolean }> {
@@ -48,7 +48,7 @@ export async function listRetained(
 }
 
 /** Null: this shard has none of this topic. */
-export function showRetained(
+function showRetained(
   context: ShardContext,
   { topic }: { readonly topic: string },
 ): (RetainedFacts & { readonly payload: Uint8Array }) | null {
@@ -59,7 +59,7 @@ export function showRetained(
 }
 
 /** @returns how many of the topics this shard had a message of; they are gone for good. */
-export async function deleteRetained(context: ShardContext, { filter }: { readonly filter: string }): Promise<number> {
+async function deleteRetained(context: ShardContext, { filter }: { readonly filter: string }): Promise<number> {
   let deleted = 0;
   const outcomes: Promise<void>[] = [];
   await forEachPage(context, filter, (messages) => {
@@ -103,3 +103,9 @@ function factsOf({ topic, frame, version, receivedAtMs, expiresAtMs }: StoredMes
   decodePublishProperties(frame, 0, frame.length, version, view);
   return { topic, qos: (frame[0] >> 1) & 3, bytes: view.payloadLength, receivedAtMs, expiresAtMs };
 }
+
+export const RETAINED_QUERIES = [
+  { name: 'retained', on: 'lanes', run: listRetained },
+  { name: 'retained-of', on: 'lanes', run: showRetained },
+  { name: 'delete-retained', on: 'lanes', run: deleteRetained },
+] as const;

@@ -45,7 +45,7 @@ export interface RuleImpact {
   readonly queues?: QueueImpact;
 }
 
-export async function predictRuleImpact(context: ShardContext, { tenant, deleted, written, limit }: RuleImpactAsk): Promise<RuleImpact> {
+async function predictRuleImpact(context: ShardContext, { tenant, deleted, written, limit }: RuleImpactAsk): Promise<RuleImpact> {
   const changes: RuleChanges = { deleted, written };
   const compileChanged = context.rights.preview(tenant, changes);
   const impact = { connected: emptyCount(), affected: emptyCount(), idle: emptyCount(), active: new Set<string>() };
@@ -100,3 +100,5 @@ function count({ withSession, keys }: ClientCount, client: ClientConnection): vo
   if (session !== null) withSession[protocol] = (withSession[protocol] ?? 0) + 1;
   else if (keys.size < KEYS_MAX) keys.add(clientKeyOf(client));
 }
+
+export const RULE_IMPACT_QUERIES = [{ name: 'rule-impact', on: 'all', run: predictRuleImpact }] as const;

@@ -4,7 +4,7 @@ import type { ShardContext } from '../topics/context.js';
  * Counts the connected clients of a tenant, of any protocol, that its first rule would restrict. No rule applies to superusers, and
  * clients whose authentication source gave them rules are restricted already.
  */
-export function countRuledClients(context: ShardContext, { tenant }: { readonly tenant: string }): number {
+function countRuledClients(context: ShardContext, { tenant }: { readonly tenant: string }): number {
   let count = 0;
   for (const connection of context.connections) {
     const identity = connection?.phase === 'connected' ? (connection.session?.identity ?? connection.identity) : null;
@@ -12,3 +12,5 @@ export function countRuledClients(context: ShardContext, { tenant }: { readonly 
   }
   return count;
 }
+
+export const RULED_CLIENT_QUERIES = [{ name: 'ruled-clients', on: 'all', run: countRuledClients }] as const;

@@ -58,3 +58,5 @@ function factsOf(view: QueueView | null): SharedGroupFacts[] {
     },
   ];
 }
+
+export const SHARED_GROUP_QUERIES = [{ name: 'shared-groups', on: 'all', run: listSharedGroups }] as const;

@@ -21,7 +21,7 @@ export interface MembersAsk extends GroupAsk {
 }
 
 /** Null: this shard does not have the group. */
-export function listGroupMembers(
+function listGroupMembers(
   context: ShardContext,
   { tenant, group: name, after, limit }: MembersAsk,
 ): { readonly members: readonly MemberFacts[]; readonly isCut: boolean } | null {
@@ -57,7 +57,7 @@ export interface GroupPartitionsPage {
 }
 
 /** Null: this shard does not have the group. */
-export function listGroupPartitions(context: ShardContext, ask: GroupPartitionsAsk): GroupPartitionsPage | null {
+function listGroupPartitions(context: ShardContext, ask: GroupPartitionsAsk): GroupPartitionsPage | null {
   const groups = groupsOf(context);
   const { offsets } = groups;
   const key = sessionKey(ask.tenant, ask.group);
@@ -143,3 +143,8 @@ function assignedCount({ partitions }: GroupMember): number {
   });
   return count;
 }
+
+export const GROUP_DETAIL_QUERIES = [
+  { name: 'group-members', on: 'lanes', run: listGroupMembers },
+  { name: 'group-partitions', on: 'lanes', run: listGroupPartitions },
+] as const;

@@ -8,7 +8,9 @@ export interface SlowAsk {
 }
 
 /** The slowest subscriptions of this shard first; null if delivery times are not measured. */
-export function listSlow({ slow }: ShardContext, { limit, tenant }: SlowAsk): readonly SlowSubscription[] | null {
+function listSlow({ slow }: ShardContext, { limit, tenant }: SlowAsk): readonly SlowSubscription[] | null {
   const all = slow?.list(Number.POSITIVE_INFINITY);
   return all?.filter((entry) => tenant === '' || entry.tenant === tenant).slice(0, limit) ?? null;
 }
+
+export const SLOW_QUERIES = [{ name: 'slow', on: 'all', run: listSlow }] as const;

@@ -34,7 +34,7 @@ export interface SubscriptionPage {
 }
 
 /** By session and filter. */
-export async function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): Promise<SubscriptionPage> {
+async function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): Promise<SubscriptionPage> {
   const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', ask.limit);
   await forEachSession(context, ask, (session) => {
     const { key } = session;
@@ -67,7 +67,7 @@ function isWanted(filter: string, ask: SubscriptionsAsk): boolean {
 export type Subscribed = 'done' | 'no-session' | 'bad-filter' | 'too-many';
 
 /** Subscribes a session of this shard, also while its client is away. What is retained is not sent: nobody asked for it. */
-export function addSubscription(
+function addSubscription(
   context: ShardContext,
   ask: SubscriptionOptions & { readonly tenant: string; readonly clientId: string; readonly filter: string },
 ): Subscribed | Promise<Subscribed> {
@@ -86,7 +86,7 @@ export function addSubscription(
 }
 
 /** Null: there is no such session here. Else whether it had the filter. */
-export function removeSubscription(
+function removeSubscription(
   context: ShardContext,
   ask: { readonly tenant: string; readonly clientId: string; readonly filter: string },
 ): boolean | null {
@@ -95,3 +95,9 @@ export function removeSubscription(
   const [existed] = unsubscribeSession(context, session, [routingFilter(ask.tenant, ask.filter)]);
   return existed;
 }
+
+export const SUBSCRIPTION_QUERIES = [
+  { name: 'subscriptions', on: 'all', run: listSubscriptions },
+  { name: 'add-subscription', on: 'all', run: addSubscription },
+  { name: 'remove-subscription', on: 'all', run: removeSubscription },
+] as const;

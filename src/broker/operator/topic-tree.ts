@@ -35,7 +35,7 @@ export interface TopicLevel {
   readonly isCut: boolean;
 }
 
-export async function listTopicLevel(context: ShardContext, ask: TopicLevelAsk): Promise<TopicLevel> {
+async function listTopicLevel(context: ShardContext, ask: TopicLevelAsk): Promise<TopicLevel> {
   const { tenant, prefix, match } = ask;
   const nodes = new Map<string, TopicNode>();
   const add = (topic: string, messagesRate: number, bytesRate: number, lastAtMs: number): void => {
@@ -91,7 +91,7 @@ export interface TopicUse extends TopicRates {
   readonly readers: readonly TopicClient[];
 }
 
-export async function describeTopic(context: ShardContext, { tenant, topic, stream }: TopicUseAsk): Promise<TopicUse> {
+async function describeTopic(context: ShardContext, { tenant, topic, stream }: TopicUseAsk): Promise<TopicUse> {
   const rates = { messagesRate: 0, bytesRate: 0, lastAtMs: 0 };
   const add = (messagesRate: number, bytesRate: number, lastAtMs: number): void => {
     rates.messagesRate += messagesRate;
@@ -124,3 +124,8 @@ export async function describeTopic(context: ShardContext, { tenant, topic, stre
     readers,
   };
 }
+
+export const TOPIC_TREE_QUERIES = [
+  { name: 'topic-level', on: 'all', run: listTopicLevel },
+  { name: 'topic-use', on: 'all', run: describeTopic },
+] as const;

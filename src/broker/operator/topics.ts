@@ -29,7 +29,7 @@ export interface TopicsAsk {
 }
 
 /** The first topics behind `after` that match the filter. */
-export async function listTopics(
+async function listTopics(
   context: ShardContext,
   { after, limit, tenant, filter }: TopicsAsk,
 ): Promise<{ readonly topics: readonly TopicFacts[]; readonly isCut: boolean }> {
@@ -63,3 +63,5 @@ export async function forEachRecentTopic(
   };
   for (let from = 0; look(from) > from + TOPICS_STEP; from += TOPICS_STEP) await new Promise<void>((resolve) => context.later(resolve));
 }
+
+export const TOPIC_QUERIES = [{ name: 'topics', on: 'all', run: listTopics }] as const;

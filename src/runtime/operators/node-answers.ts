@@ -88,7 +88,6 @@ export class NodeAnswers {
       watch: node.watch,
       dashboardLink: node.dashboardLink,
       askShards: (question) => poll.all(question),
-      askFronts: (question) => poll.fronts(question),
       askAnyShard: (question) => poll.any(question),
       streams: {
         get all() {

@@ -1,7 +1,7 @@
 import { BrokerError } from '../../base/errors.js';
 import { isClusterFront } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/core/model.js';
-import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../broker/operator/questions.js';
+import type { BrokerQueries } from '../shard/queries.js';
 import type { ShardAnswers, ShardQuestion } from '../shard/questions.js';
 import type { BrokerShards } from './broker-shards.js';
 import type { Enquiries } from './enquiries.js';
@@ -11,33 +11,6 @@ import type { Silent } from './questions.js';
 export interface Heard<T> extends Silent {
   readonly bodies: readonly (readonly [shard: ShardId, body: T])[];
 }
-
-/** Questions about what log groups hold. In a cluster only lanes are asked, so their answers are complete while a node is down. */
-const ABOUT_LOGS: ReadonlySet<ShardQuestion['kind'] | OperatorQuestionName> = new Set([
-  'totals',
-  'partitions',
-  'seek',
-  'journal',
-  'record-times',
-  'transactions',
-  'tier-status',
-  'tier-upload',
-  'tier-evict',
-  'tier-objects',
-  'tier-collect',
-  'retained',
-  'retained-of',
-  'delete-retained',
-  'delayed',
-  'cancel-delayed',
-  'clear-delayed',
-  'consumer-groups',
-  'count-groups',
-  'group-members',
-  'group-partitions',
-  'set-group-offsets',
-  'delete-consumer-group',
-]);
 
 /** Asks several shards at once. On the main thread. */
 export class ShardPoll {
@@ -51,9 +24,16 @@ export class ShardPoll {
 
   /** Asks all shards that can know the answer. @throws BrokerError RMQ-1024 if the node has none. */
   async all<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>> {
-    const shards = isAboutLogs(question) ? this.#shards.withLogs : this.#shards.all;
+    const shards = this.#shards.plan === null ? this.#shards.all : await this.#shardsInCluster(question);
     if (shards.length === 0) throw noShards();
     return await this.some(shards, () => question);
+  }
+
+  /** Only a cluster has shards of two kinds, so the main thread of a single node never loads the code of the queries. */
+  async #shardsInCluster(question: ShardQuestion): Promise<readonly ShardId[]> {
+    const on = (await import('../shard/queries.js')).findQuery(question)?.on;
+    const { all, withLogs } = this.#shards;
+    return on === 'lanes' ? withLogs : on === 'fronts' ? all.filter(isClusterFront) : all;
   }
 
   async some<K extends ShardQuestion['kind']>(
@@ -71,14 +51,14 @@ export class ShardPoll {
   }
 
   /** The broker engine of each. The answer is that of the name: the same build gives it. */
-  async mqtt<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<Heard<OperatorAnswer<N>>> {
+  async mqtt<N extends keyof BrokerQueries>(name: N, ask: BrokerQueries[N]['ask']): Promise<Heard<BrokerQueries[N]['result']>> {
     const { bodies, silent } = await this.all<'mqtt'>({ kind: 'mqtt', name, ask });
-    return { bodies: bodies.map(([shard, body]) => [shard, body as OperatorAnswer<N>]), silent };
+    return { bodies: bodies.map(([shard, body]) => [shard, body as BrokerQueries[N]['result']]), silent };
   }
 
   /** Asks the broker engine of a shard of this node that serves. @throws BrokerError RMQ-1024 if none does, or it goes down meanwhile. */
-  async mqttOfAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>> {
-    return (await this.any<'mqtt'>({ kind: 'mqtt', name, ask })) as OperatorAnswer<N>;
+  async mqttOfAny<N extends keyof BrokerQueries>(name: N, ask: BrokerQueries[N]['ask']): Promise<BrokerQueries[N]['result']> {
+    return (await this.any<'mqtt'>({ kind: 'mqtt', name, ask })) as BrokerQueries[N]['result'];
   }
 
   /** Asks the first shard that serves, preferably of this node. @throws BrokerError RMQ-1024. */
@@ -92,26 +72,12 @@ export class ShardPoll {
     return answer.body;
   }
 
-  /** Asks the shards that have connections. */
-  fronts<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>> {
-    const { all, plan } = this.#shards;
-    if (all.length === 0) return Promise.reject(noShards());
-    return this.some<K>(plan === null ? all : all.filter(isClusterFront), () => question);
-  }
-
   /** @throws BrokerError RMQ-1024. */
-  async mqttOf<N extends OperatorQuestionName>(shard: ShardId, name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>> {
+  async mqttOf<N extends keyof BrokerQueries>(shard: ShardId, name: N, ask: BrokerQueries[N]['ask']): Promise<BrokerQueries[N]['result']> {
     const answer = await this.#enquiries.ask<'mqtt'>(shard, { kind: 'mqtt', name, ask });
     if (answer === null) throw new BrokerError('RMQ-1024', `(${this.#shards.silenceText([shard])})`);
-    return answer.body as OperatorAnswer<N>;
+    return answer.body as BrokerQueries[N]['result'];
   }
-}
-
-function isAboutLogs(question: ShardQuestion): boolean {
-  if (question.kind !== 'mqtt') return ABOUT_LOGS.has(question.kind);
-  const { name, ask } = question;
-  if (name === 'consumers') return typeof ask === 'object' && ask !== null && 'kind' in ask && ask.kind === 'consumer-group';
-  return ABOUT_LOGS.has(name);
 }
 
 export function noShards(): BrokerError {

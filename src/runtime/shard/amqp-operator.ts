@@ -1,26 +1,17 @@
 import { ModelClient } from '../../protocols/amqp/model/client.js';
-import type { OperatorReply, RequestName } from '../../protocols/amqp/operator/ports.js';
-import { ShardOperator } from '../../protocols/amqp/operator/shard-operator.js';
 import type { OpenConnection, OperatorSite } from '../../protocols/amqp/operator/site.js';
 import { isTlsKind } from '../../settings/listeners.js';
 import type { ShardParts } from './parts.js';
 import type { Turns } from './turns.js';
 
-/** Answers a request of an operator about AMQP. This file is loaded with the first one. */
-export function answerAmqp(parts: ShardParts, turns: Turns, name: RequestName, ask: unknown): Promise<OperatorReply<unknown>> {
-  const { amqp } = parts;
-  const why = amqp.whyUnavailable();
-  if (why !== null) return Promise.resolve({ refusal: 'NOT_IMPLEMENTED', text: why });
-  amqp.operator ??= new ShardOperator(siteOf(parts, turns));
-  return amqp.operator.answer(name, ask);
-}
-
-function siteOf(parts: ShardParts, turns: Turns): OperatorSite {
+/** The parts of a shard that the queries about AMQP use. */
+export function amqpSiteOf(parts: ShardParts, turns: Turns): OperatorSite {
   const { amqp, clock, platform } = parts;
   return {
     model: amqp.model,
     topology: amqp.topology,
     queues: parts.engine.queues,
+    queueLooks: amqp.queueLooks,
     vhosts: amqp.access.vhosts,
     gate: parts.engine.context.gate,
     accessOf: (vhost, user) => amqp.access.operatorAccess(vhost, user),

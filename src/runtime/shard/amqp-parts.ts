@@ -8,7 +8,7 @@ import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
 import { ShardCrossing } from '../../protocols/amqp/crossing/shard-crossing.js';
 import { ShardModel } from '../../protocols/amqp/model/shard-model.js';
-import type { ShardOperator } from '../../protocols/amqp/operator/shard-operator.js';
+import type { OperatorSite } from '../../protocols/amqp/operator/site.js';
 import type { AmqpSettings, WireParts } from '../../protocols/amqp/ports.js';
 import { openStandard } from '../../protocols/amqp/standard/connection.js';
 import type { ShardTopology } from '../../protocols/amqp/topology/shard-topology.js';
@@ -35,8 +35,7 @@ export class AmqpParts implements WireParts {
     classic: openClassic,
     standard: openStandard,
   };
-  /** It is made with the first request of an operator. */
-  operator: ShardOperator | null = null;
+  readonly queueLooks: OperatorSite['queueLooks'] = new Map();
   readonly #ground: AmqpGround;
   readonly #crossing: ShardCrossing;
   #isEnabled = false;

@@ -34,7 +34,10 @@ interface BackedUpShard {
 const running = new WeakMap<ShardJournal, ShardBackup>();
 
 /** Takes one step of the backup with this id. A shard serves one backup at a time. */
-export async function takeBackupStep(shard: BackedUpShard, id: string, step: BackupStep): Promise<BackupAnswer> {
+export async function takeBackupStep(
+  shard: BackedUpShard,
+  { id, step }: { readonly id: string; readonly step: BackupStep },
+): Promise<BackupAnswer> {
   if (step === 'pin' && !running.has(shard.journal)) running.set(shard.journal, new ShardBackup(shard, id));
   const backup = running.get(shard.journal);
   if (backup?.id !== id)
@@ -109,3 +112,5 @@ class ShardBackup {
     return wasUnbroken;
   }
 }
+
+export const BACKUP_QUERIES = [{ name: 'backup', on: 'lanes', run: takeBackupStep }] as const;

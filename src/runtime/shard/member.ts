@@ -256,7 +256,7 @@ export class Member implements ClusterDirectory {
     else log.warn('cluster.unavailable', 'this node disconnects its clients and refuses new ones', { why: reason });
   }
 
-  /** The question is from the main thread of an authenticated node, and `answerOf` refuses one that it does not know. */
+  /** The question is from the main thread of an authenticated node, and `answerAsShard` refuses one that it does not know. */
   async #answer({ node, from, to, incarnation, extra }: Frame, question: unknown): Promise<void> {
     const shard = this.#shardOf(to);
     const isHere = shard?.links.incarnation === incarnation;

@@ -1,16 +1,15 @@
-import type { CoordinatedTransaction } from '../../broker/topics/groups/ports.js';
 import { partitionOf, streamOf } from '../../journal/partition-key.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import type { ShardTransactions, TransactionPart } from './questions.js';
+import type { AskedShard, ShardTransactions, TransactionPart } from './questions.js';
 import { batchTimeAt } from './record-times.js';
 
 /** Entries of each list in one answer. */
 const ENTRIES_MAX = 10_000;
 
 /** The transactions that hold back records in the partitions of this shard, and those that this shard coordinates. */
-export function openTransactions(journal: ShardJournal, ofCoordinator: Iterable<CoordinatedTransaction>): ShardTransactions {
+function openTransactions({ journal, context }: AskedShard): ShardTransactions {
   const parts = firstOf(partsOf(journal));
-  const coordinated = firstOf(ofCoordinator);
+  const coordinated = firstOf(context.openTransactions?.() ?? []);
   return { parts, coordinated, isPartial: parts.length === ENTRIES_MAX || coordinated.length === ENTRIES_MAX };
 }
 
@@ -39,3 +38,5 @@ function firstOf<Entry>(entries: Iterable<Entry>): Entry[] {
   for (const entry of entries) if (first.push(entry) === ENTRIES_MAX) break;
   return first;
 }
+
+export const TRANSACTION_QUERIES = [{ name: 'transactions', on: 'lanes', run: openTransactions }] as const;

@@ -1,12 +1,10 @@
-import type { Backlog, SessionDetails, SessionPosition, SessionsAsk, SessionsFound } from '../../broker/operator/inspection.js';
-import type { OperatorQuestionName } from '../../broker/operator/questions.js';
+import type { CommittedReader } from '../../broker/streams/committed-reader.js';
+import type { ShardContext } from '../../broker/topics/context.js';
 import type { CoordinatedTransaction } from '../../broker/topics/groups/ports.js';
 import type { GroupId, JournalState, Offset, StreamId } from '../../journal/ports.js';
-import type { TieringStatus } from '../../journal/tiering/ports.js';
-import type { OperatorReply, RequestName } from '../../protocols/amqp/operator/ports.js';
-import type { StoredObject } from '../../storage/objects/ports.js';
-import type { BackupAnswer, BackupStep } from './backup-steps.js';
-import type { CollectionOutcome } from './remote-collection.js';
+import type { ShardJournal } from '../../journal/shard-journal.js';
+import type { OperatorReply } from '../../protocols/amqp/operator/ports.js';
+import type { AmqpQueries, BrokerQueries, RuntimeQueries } from './queries.js';
 
 /*
   What an operator asks while the node runs. Main asks the shards that know, and puts their answers together:
@@ -15,44 +13,28 @@ import type { CollectionOutcome } from './remote-collection.js';
              <-----------------       <--answer, ticket----
 */
 
-/** What main asks one shard. */
+/** A query of queries.ts as it travels between threads and nodes. */
 export type ShardQuestion =
-  /** Answered when everything that was ordered before is done. */
-  | { readonly kind: 'orders-done' }
-  /** Of these streams alone, or of all. */
-  | { readonly kind: 'totals'; readonly streams: readonly StreamSize[] | null }
-  | { readonly kind: 'partitions'; readonly stream: StreamId }
-  | {
-      readonly kind: 'read';
-      readonly stream: StreamId;
-      readonly from: readonly PartitionPlace[];
-      readonly bytesMax: number;
-      /** Null: all records, whole. */
-      readonly look: RecordLook | null;
-    }
-  | { readonly kind: 'seek'; readonly stream: StreamId; readonly timestampMs: number }
-  | { readonly kind: 'sessions'; readonly ask: SessionsAsk }
-  | { readonly kind: 'session'; readonly clientId: string }
-  /** Messages that sessions, of whatever shard, have not fetched from the logs of this one. */
-  | { readonly kind: 'backlogs'; readonly positions: readonly SessionPosition[]; readonly countMax: number }
-  | { readonly kind: 'end-session'; readonly clientId: string }
-  | { readonly kind: 'journal' }
-  | { readonly kind: 'backup'; readonly id: string; readonly step: BackupStep }
-  /** `places` has three numbers for each record: stream, partition and offset. */
-  | { readonly kind: 'record-times'; readonly places: Float64Array }
-  | { readonly kind: 'transactions' }
-  /** The calls of the journal's `Tiering`. A stream of null means all streams. */
-  | { readonly kind: 'tier-status' }
-  | { readonly kind: 'tier-upload'; readonly stream: StreamId | null }
-  | { readonly kind: 'tier-evict'; readonly stream: StreamId | null; readonly isDryRun: boolean }
-  | { readonly kind: 'tier-objects'; readonly stream: StreamId | null; readonly after: string; readonly countMax: number }
-  | { readonly kind: 'tier-collect'; readonly job: string; readonly isDryRun: boolean }
-  /** To the broker engine: broker/operator/questions.ts. */
-  | { readonly kind: 'mqtt'; readonly name: OperatorQuestionName; readonly ask: unknown }
-  /** To protocols/amqp/operator. */
-  | { readonly kind: 'amqp'; readonly name: RequestName; readonly ask: unknown }
-  /** Where partitions begin and end, in the order in which they are asked for. `timestampMs`: and where that time is; null: nowhere. */
-  | { readonly kind: 'spans'; readonly partitions: readonly PartitionName[]; readonly timestampMs: number | null };
+  | { [Name in keyof RuntimeQueries]: { readonly kind: Name } & RuntimeQueries[Name]['ask'] }[keyof RuntimeQueries]
+  | { readonly kind: 'mqtt'; readonly name: keyof BrokerQueries; readonly ask: unknown }
+  | { readonly kind: 'amqp'; readonly name: keyof AmqpQueries; readonly ask: unknown };
+
+/** The bodies of the answers, by the kind of the question. */
+export type ShardAnswers = { readonly [Name in keyof RuntimeQueries]: RuntimeQueries[Name]['result'] } & {
+  readonly mqtt: unknown;
+  readonly amqp: OperatorReply<unknown>;
+};
+
+/** The parts of a shard that the runtime's queries use. */
+export interface AskedShard {
+  readonly shard: number;
+  readonly shardCount: number;
+  readonly journal: ShardJournal;
+  readonly context: ShardContext;
+  readonly reader: CommittedReader;
+  /** Runs work that changes state as a turn of its own. */
+  readonly inTurn: (run: () => void) => void;
+}
 
 export type StreamSize = readonly [stream: StreamId, partitions: number];
 
@@ -74,36 +56,6 @@ export type PartitionSpan = readonly [start: Offset, end: Offset, at: Offset, st
 
 /** `until`: reading ends before that offset; left out: it goes on. */
 export type PartitionPlace = readonly [partition: number, offset: Offset, until?: Offset];
-
-/** Answers, by kind of the question. */
-export interface ShardAnswers {
-  readonly 'orders-done': null;
-  readonly totals: readonly StreamCounts[];
-  readonly partitions: readonly PartitionExtent[];
-  readonly read: readonly PartitionPage[];
-  readonly seek: readonly PartitionPlace[];
-  readonly sessions: SessionsFound;
-  readonly session: SessionDetails | null;
-  readonly backlogs: readonly Backlog[];
-  /** False: the session is not there any more. */
-  readonly 'end-session': boolean;
-  readonly journal: JournalReport;
-  readonly backup: BackupAnswer;
-  /** Milliseconds since the epoch, for each place; NaN if the record is not on this shard. */
-  readonly 'record-times': Float64Array;
-  readonly transactions: ShardTransactions;
-  readonly 'tier-status': TieringStatus;
-  readonly 'tier-upload': null;
-  /** Bytes. */
-  readonly 'tier-evict': number;
-  readonly 'tier-objects': readonly StoredObject[];
-  /** Null while the job runs. */
-  readonly 'tier-collect': CollectionOutcome | null;
-  /** In the form of the name. */
-  readonly mqtt: unknown;
-  readonly amqp: OperatorReply<unknown>;
-  readonly spans: readonly PartitionSpan[];
-}
 
 export interface StreamTotals {
   readonly stream: StreamId;

@@ -3,8 +3,7 @@ import type { BatchView } from '../../journal/batch/batch-view.js';
 import type { Partition } from '../../journal/log/partition.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import type { Offset, StreamId } from '../../journal/ports.js';
-import type { AskedShard } from './answers.js';
-import type { PageRecord, PartitionPage, PartitionPlace, RecordLook } from './questions.js';
+import type { AskedShard, PageRecord, PartitionPage, PartitionPlace, RecordLook } from './questions.js';
 import { recordOf } from './record-fields.js';
 import { RecordSieve } from './record-sieve.js';
 
@@ -24,7 +23,7 @@ interface PagesAsk {
 }
 
 /** Reads a page of each partition until about `bytesMax` are read. The first record comes in any case. @throws StoreError busy. */
-export async function readPages({ journal, engine, inTurn }: AskedShard, ask: PagesAsk): Promise<readonly PartitionPage[]> {
+async function readPages({ journal, context, reader, inTurn }: AskedShard, ask: PagesAsk): Promise<readonly PartitionPage[]> {
   const look = ask.look ?? EVERYTHING;
   const sieve = look.key === '' && look.search === '' ? null : new RecordSieve(look);
   const pages: PartitionPage[] = [];
@@ -50,9 +49,9 @@ export async function readPages({ journal, engine, inTurn }: AskedShard, ask: Pa
       return hasRoom() && batch.lastOffset < until;
     };
     if (log !== undefined && bytesLeft > 0) {
-      const call = { log: log.group, from: engine.context.peers.self, isOpen: true };
+      const call = { log: log.group, from: context.peers.self, isOpen: true };
       const [page] = await new Promise<readonly Scanned[]>((resolve) => {
-        inTurn(() => engine.reader.read(call, [{ log, from, take }], bytesLeft, resolve));
+        inTurn(() => reader.read(call, [{ log, from, take }], bytesLeft, resolve));
       });
       if (page.from !== from) [status, next] = ['out-of-range', page.from];
       else if (page.busy) throw page.busy;
@@ -85,3 +84,5 @@ function behindFault(partition: Partition, offset: Offset): Offset {
   }
   return partition.highWatermark;
 }
+
+export const RECORD_QUERIES = [{ name: 'read', on: 'lanes', run: readPages }] as const;

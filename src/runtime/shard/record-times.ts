@@ -2,10 +2,10 @@ import { isOfTheDisk } from '../../broker/streams/committed-reader.js';
 import type { Partition } from '../../journal/log/partition.js';
 import { partitionKeyOf } from '../../journal/partition-key.js';
 import type { Offset } from '../../journal/ports.js';
-import type { ShardJournal } from '../../journal/shard-journal.js';
+import type { AskedShard } from './questions.js';
 
 /** @param places three numbers for each record: stream, partition and offset. @returns their times; NaN for those of other shards. */
-export function recordTimes(journal: ShardJournal, places: Float64Array): Float64Array {
+function recordTimes({ journal }: AskedShard, { places }: { readonly places: Float64Array }): Float64Array {
   return Float64Array.from({ length: places.length / 3 }, (_, at) => {
     const partition = journal.find(partitionKeyOf(places[3 * at], places[3 * at + 1]));
     return (partition === undefined ? null : batchTimeAt(partition, places[3 * at + 2])) ?? Number.NaN;
@@ -40,3 +40,5 @@ export function batchTimeAt(partition: Partition, wanted: Offset): number | null
   }
   return null;
 }
+
+export const RECORD_TIME_QUERIES = [{ name: 'record-times', on: 'lanes', run: recordTimes }] as const;

@@ -27,7 +27,7 @@ export interface ShardConsumers {
   readonly isPartial: boolean;
 }
 
-export async function listConsumers(context: ShardContext, ask: ShardConsumersAsk): Promise<ShardConsumers> {
+async function listConsumers(context: ShardContext, ask: ShardConsumersAsk): Promise<ShardConsumers> {
   const consumers: ConsumerFacts[] = [];
   // One more than a page, so that main sees whether there is a next page.
   const first = new FirstKeys(ask.after, ask.limit + 1, ask.afterValue);
@@ -62,3 +62,7 @@ export async function listConsumers(context: ShardContext, ask: ShardConsumersAs
   }
   return { consumers, others, isPartial };
 }
+
+export const CONSUMER_QUERIES = [
+  { name: 'consumers', on: ({ kind }: ShardConsumersAsk) => (kind === 'consumer-group' ? 'lanes' : 'all'), run: listConsumers },
+] as const;

@@ -20,7 +20,7 @@ export interface ProducedBatch extends Omit<BatchRequest, 'target'> {
 }
 
 /** Stores the batch as if a Kafka producer had sent it, and answers when it is durable. Null: the stream was deleted. */
-export function produceBatch(
+function produceBatch(
   context: ShardContext,
   { name, stream, partition, takesRates, ...batch }: ProducedBatch,
 ): Promise<StoredBatch> | 'over-rate' | null {
@@ -50,3 +50,5 @@ function faultOfRecord(context: ShardContext, intake: StreamIntake, bytes: Uint8
   if (fault !== null) intakeOn(context).countRefused(1);
   return fault;
 }
+
+export const PRODUCE_QUERIES = [{ name: 'produce', on: 'all', run: produceBatch }] as const;

@@ -15,7 +15,7 @@ export interface ShardUsage {
 }
 
 /** Counts what the quotas count (gate/connections.ts, gate/storage.ts), but also for tenants without quotas. @returns the usage in their order. */
-export async function countTenantUsage(context: ShardContext, tenants: readonly string[]): Promise<readonly ShardUsage[]> {
+async function countTenantUsage(context: ShardContext, tenants: readonly string[]): Promise<readonly ShardUsage[]> {
   const { broker } = context;
   const stored = context.gate.storedBytes();
   const usages = tenants.map(
@@ -46,3 +46,5 @@ export async function countTenantUsage(context: ShardContext, tenants: readonly 
   });
   return usages;
 }
+
+export const TENANT_USAGE_QUERIES = [{ name: 'tenant-usage', on: 'all', run: countTenantUsage }] as const;

@@ -97,7 +97,7 @@ export interface Explanation {
   readonly now: number;
 }
 
-export function explain(context: ShardContext, { tenant, clientId, topic }: ExplainAsk): Explanation {
+function explain(context: ShardContext, { tenant, clientId, topic }: ExplainAsk): Explanation {
   const key = sessionKey(tenant, clientId);
   const session = context.sessions.get(key) ?? null;
   const rewritten = rewrittenOf(context, tenant, session, topic);
@@ -177,3 +177,5 @@ function rewrittenOf(context: ShardContext, tenant: string, session: Session | n
   const whole = rewritten.parts.map((part) => (typeof part === 'string' ? part : `\${${part.of}}`)).join('');
   return session === null ? whole : (targetFor(rewritten.parts, namesOf(session)) ?? whole);
 }
+
+export const EXPLAIN_QUERIES = [{ name: 'explain', on: 'all', run: explain }] as const;

@@ -5,7 +5,7 @@ import type { BindingSpec } from '../topology/ports.js';
 import { tablesEqual } from '../wire/tables.js';
 import { shortText, tableOfJson } from './json-fields.js';
 import { scan } from './pages.js';
-import type { Acting, Binding, ExchangeDeclaration, QueueDeclaration, RequestOf, Unbinding } from './ports.js';
+import type { Acting, Binding, ExchangeDeclaration, Named, Policy, QueueDeclaration, Unbinding } from './ports.js';
 import { inModel, missing, type OperatorSite, vhostOf, withClient } from './site.js';
 import { propertiesKeyOf } from './topology-rows.js';
 
@@ -20,7 +20,7 @@ function act<Value>(
   return withClient(site, vhost, user, (client) => inModel<Value>(site, (done) => start(client, done, vhost)));
 }
 
-export async function declareQueue(site: OperatorSite, ask: QueueDeclaration): Promise<boolean> {
+async function declareQueue(site: OperatorSite, ask: QueueDeclaration): Promise<boolean> {
   const { isDurable, isAutoDelete } = ask;
   const queue = {
     name: shortText('the name', ask.name),
@@ -32,7 +32,7 @@ export async function declareQueue(site: OperatorSite, ask: QueueDeclaration): P
   return (await act<QueueFacts>(site, ask, (client, done) => client.declareQueue(queue, done))).isNew;
 }
 
-export function declareExchange(site: OperatorSite, ask: ExchangeDeclaration): Promise<boolean> {
+function declareExchange(site: OperatorSite, ask: ExchangeDeclaration): Promise<boolean> {
   const { type, isDurable, isAutoDelete, isInternal } = ask;
   const exchange = {
     name: shortText('the name', ask.name),
@@ -46,18 +46,18 @@ export function declareExchange(site: OperatorSite, ask: ExchangeDeclaration): P
 }
 
 /** Unlike a client, an operator is told when there is nothing to delete. */
-export function deleteQueue(site: OperatorSite, ask: RequestOf<'delete-queue'>): Promise<number> {
+function deleteQueue(site: OperatorSite, ask: Named & Acting & { readonly ifUnused: boolean; readonly ifEmpty: boolean }): Promise<number> {
   return act(site, ask, (client, done, vhost) => {
     if (client.findQueue(ask.name) === undefined) done(missing('queue', ask.name, vhost));
     else client.deleteQueue(ask.name, ask.ifUnused, ask.ifEmpty, done);
   });
 }
 
-export function purgeQueue(site: OperatorSite, ask: RequestOf<'purge-queue'>): Promise<number> {
+function purgeQueue(site: OperatorSite, ask: Named & Acting): Promise<number> {
   return act(site, ask, (client, done) => client.purgeQueue(ask.name, done));
 }
 
-export function deleteExchange(site: OperatorSite, ask: RequestOf<'delete-exchange'>): Promise<null> {
+function deleteExchange(site: OperatorSite, ask: Named & Acting & { readonly ifUnused: boolean }): Promise<null> {
   return act(site, ask, (client, done, vhost) => {
     if (site.topology.view(vhost.id).exchange(ask.name) === undefined) done(missing('exchange', ask.name, vhost));
     else client.deleteExchange(ask.name, ask.ifUnused, done);
@@ -68,13 +68,13 @@ function specOf({ source, destinationKind, destination, routingKey, arguments: t
   return { source, destinationKind, destination, routingKey: shortText('the routing key', routingKey), arguments: tableOfJson(table) };
 }
 
-export async function bind(site: OperatorSite, ask: Acting & Binding): Promise<string> {
+async function bind(site: OperatorSite, ask: Acting & Binding): Promise<string> {
   const binding = specOf(ask);
   await act<null>(site, ask, (client, done) => client.bind(binding, done));
   return propertiesKeyOf(binding);
 }
 
-export async function unbind(site: OperatorSite, ask: Unbinding): Promise<null> {
+async function unbind(site: OperatorSite, ask: Unbinding): Promise<null> {
   const vhost = vhostOf(site, ask.tenant);
   const wanted = specOf(ask);
   const isWanted = (binding: BindingSpec): boolean =>
@@ -93,7 +93,7 @@ export async function unbind(site: OperatorSite, ask: Unbinding): Promise<null> 
   return await act(site, ask, (client, done) => client.unbind(found[0], done));
 }
 
-export async function putPolicy(site: OperatorSite, ask: RequestOf<'put-policy'>): Promise<boolean> {
+async function putPolicy(site: OperatorSite, ask: Named & Policy): Promise<boolean> {
   const { name, isOperator, pattern, applyTo, priority, definition } = ask;
   const vhost = vhostOf(site, ask.tenant);
   const isNew = ![...site.topology.view(vhost.id).policies()].some((known) => known.name === name && known.isOperator === isOperator);
@@ -102,10 +102,22 @@ export async function putPolicy(site: OperatorSite, ask: RequestOf<'put-policy'>
   return isNew;
 }
 
-export async function deletePolicy(site: OperatorSite, { tenant, name, isOperator }: RequestOf<'delete-policy'>): Promise<null> {
+async function deletePolicy(site: OperatorSite, { tenant, name, isOperator }: Named & { readonly isOperator: boolean }): Promise<null> {
   const vhost = vhostOf(site, tenant);
   const result = await inModel(site, (done) => site.topology.change(vhost, { kind: 'delete-policy', name, isOperator }, done));
   if (result === 'unchanged')
     throw new Refusal('NOT_FOUND', `no ${isOperator ? 'operator ' : ''}policy '${name}' in vhost '${vhost.name}'`);
   return null;
 }
+
+export const CHANGE_QUERIES = [
+  { name: 'declare-queue', on: 'all', run: declareQueue },
+  { name: 'declare-exchange', on: 'all', run: declareExchange },
+  { name: 'put-policy', on: 'all', run: putPolicy },
+  { name: 'delete-queue', on: 'all', run: deleteQueue },
+  { name: 'purge-queue', on: 'all', run: purgeQueue },
+  { name: 'delete-exchange', on: 'all', run: deleteExchange },
+  { name: 'delete-policy', on: 'all', run: deletePolicy },
+  { name: 'bind', on: 'all', run: bind },
+  { name: 'unbind', on: 'all', run: unbind },
+] as const;

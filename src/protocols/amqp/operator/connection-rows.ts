@@ -10,8 +10,9 @@ import type {
   ConnectionRow,
   ConsumerRow,
   KeyedRows,
+  ListAsk,
+  Named,
   OfConnection,
-  RequestOf,
 } from './ports.js';
 import { inVhost, type OpenConnection, type OperatorSite, vhostsOf } from './site.js';
 
@@ -46,7 +47,7 @@ function numberKey(number: number): string {
   return String(number).padStart(10, '0');
 }
 
-export async function listConnections(site: OperatorSite, ask: RequestOf<'connections'>): Promise<KeyedRows<ConnectionRow>> {
+async function listConnections(site: OperatorSite, ask: ListAsk & ConnectionFilter): Promise<KeyedRows<ConnectionRow>> {
   return await firstPage(site, ask, await matching(site, ask), nameOf, (connection) => {
     const { state, host, port, isTls, connectedAtMs, channels } = connection;
     const { protocol, mechanism, heartbeatSeconds, frameMax, channelMax, clientProperties } = connection.report;
@@ -78,7 +79,7 @@ function* channelsOf(connections: readonly OpenConnection[]) {
   }
 }
 
-export async function listChannels(site: OperatorSite, ask: RequestOf<'channels'>): Promise<KeyedRows<ChannelRow>> {
+async function listChannels(site: OperatorSite, ask: ListAsk & ConnectionFilter): Promise<KeyedRows<ChannelRow>> {
   return await firstPage(
     site,
     ask,
@@ -90,7 +91,10 @@ export async function listChannels(site: OperatorSite, ask: RequestOf<'channels'
   );
 }
 
-export async function listConsumers(site: OperatorSite, ask: RequestOf<'consumers'>): Promise<KeyedRows<ConsumerRow>> {
+async function listConsumers(
+  site: OperatorSite,
+  ask: ListAsk & ConnectionFilter & { readonly queue: string },
+): Promise<KeyedRows<ConsumerRow>> {
   const connections = await matching(site, ask);
   function* all() {
     for (const found of channelsOf(connections)) {
@@ -129,7 +133,7 @@ export async function listConsumers(site: OperatorSite, ask: RequestOf<'consumer
   };
 }
 
-export async function countClients(site: OperatorSite, { tenant }: RequestOf<'client-totals'>): Promise<readonly ClientTotals[]> {
+async function countClients(site: OperatorSite, { tenant }: { readonly tenant: string }): Promise<readonly ClientTotals[]> {
   const totals = new Map<number, { -readonly [Name in keyof ClientTotals]: ClientTotals[Name] }>();
   await scan(site, await matching(site, { ...ANY, tenant }), ({ access: { vhost }, channels }) => {
     const total = totals.get(vhost.id) ?? { ...inVhost(vhost), connections: 0, channels: 0, consumers: 0 };
@@ -141,7 +145,10 @@ export async function countClients(site: OperatorSite, { tenant }: RequestOf<'cl
   return [...totals.values()];
 }
 
-export async function closeConnections(site: OperatorSite, ask: RequestOf<'close'>): Promise<number> {
+async function closeConnections(
+  site: OperatorSite,
+  ask: ConnectionFilter & { readonly tenant: string; readonly reason: string },
+): Promise<number> {
   const connections = await matching(site, ask);
   const why = new Refusal('CONNECTION_FORCED', ask.reason);
   await scan(site, connections, (connection) =>
@@ -154,9 +161,9 @@ export async function closeConnections(site: OperatorSite, ask: RequestOf<'close
 }
 
 /** The exchange is the default one if a queue has the name and no exchange does. */
-export async function listRights(
+async function listRights(
   site: OperatorSite,
-  { tenant, clientId, name }: RequestOf<'rights'>,
+  { tenant, clientId, name }: Named & { readonly clientId: string },
 ): Promise<readonly ConnectionRights[]> {
   // A client that has not named its connection has the empty id, which the filter takes for any.
   const connections = (await matching(site, { ...ANY, tenant, clientId })).filter((connection) => connection.clientId === clientId);
@@ -166,3 +173,12 @@ export async function listRights(
     return { protocol: report.protocol, state, read, write: access.check('write', 'exchange', exchange, true)?.text ?? null };
   });
 }
+
+export const CONNECTION_QUERIES = [
+  { name: 'connections', on: 'fronts', run: listConnections, needsTopology: false },
+  { name: 'channels', on: 'fronts', run: listChannels, needsTopology: false },
+  { name: 'consumers', on: 'fronts', run: listConsumers, needsTopology: false },
+  { name: 'client-totals', on: 'fronts', run: countClients, needsTopology: false },
+  { name: 'close', on: 'fronts', run: closeConnections, needsTopology: false },
+  { name: 'rights', on: 'fronts', run: listRights },
+] as const;

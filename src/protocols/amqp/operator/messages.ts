@@ -60,7 +60,7 @@ function passGate({ gate }: OperatorSite, request: GateRequest): Refusal | null 
 }
 
 /** Answers when every queue has the message durably. @returns whether it was routed. */
-export async function publish(site: OperatorSite, ask: Publishing): Promise<boolean> {
+async function publish(site: OperatorSite, ask: Publishing): Promise<boolean> {
   const message: Message = {
     exchange: shortText('the exchange', ask.exchange),
     routingKey: shortText('the routing key', ask.routingKey),
@@ -87,7 +87,7 @@ export async function publish(site: OperatorSite, ask: Publishing): Promise<bool
 }
 
 /** Settles only after the last message, so that a requeued one is not taken twice. */
-export function take(site: OperatorSite, ask: Taking): Promise<readonly TakenMessage[]> {
+function take(site: OperatorSite, ask: Taking): Promise<readonly TakenMessage[]> {
   return withChannel(site, ask, async (channel, sender) => {
     const request: GateRequest = { ...sender, direction: 'out', messages: 0, bytes: 0 };
     const untilMs = site.monotonicMs() + TAKING_MS_MAX;
@@ -128,3 +128,8 @@ function takenOf({ message, isRedelivered }: Delivery, remaining: number, { enco
     encoding: isText ? 'text' : 'base64',
   };
 }
+
+export const MESSAGE_QUERIES = [
+  { name: 'publish', on: 'all', run: publish },
+  { name: 'take', on: 'all', run: take },
+] as const;

@@ -238,46 +238,5 @@ export interface RouteAsk {
   readonly headers: JsonTable;
 }
 
-/** The request and response of each operation. Any one shard answers, except that each has only its own connections. */
-export interface OperatorRequests {
-  readonly queues: readonly [
-    ListAsk & { readonly match: string; readonly hasCounts: boolean; readonly skipsExclusive?: boolean },
-    KeyedRows<QueueRow>,
-  ];
-  readonly 'count-queues': readonly [null, { readonly queues: number; readonly exclusive: number }];
-  readonly queue: readonly [Named, QueueRow];
-  readonly exchanges: readonly [ListAsk & { readonly match: string }, KeyedRows<ExchangeRow>];
-  readonly exchange: readonly [Named, ExchangeRow];
-  readonly bindings: readonly [ListAsk & BindingFilter, KeyedRows<BindingRow>];
-  readonly policies: readonly [ListAsk, KeyedRows<PolicyRow>];
-  readonly route: readonly [RouteAsk, RouteFindings];
-  /** The declarations and `put-policy` answer whether the object is new. */
-  readonly 'declare-queue': readonly [QueueDeclaration, boolean];
-  readonly 'declare-exchange': readonly [ExchangeDeclaration, boolean];
-  readonly 'put-policy': readonly [Named & Policy, boolean];
-  /** These two answer the number of messages that were removed. */
-  readonly 'delete-queue': readonly [Named & Acting & { readonly ifUnused: boolean; readonly ifEmpty: boolean }, number];
-  readonly 'purge-queue': readonly [Named & Acting, number];
-  readonly 'delete-exchange': readonly [Named & Acting & { readonly ifUnused: boolean }, null];
-  readonly 'delete-policy': readonly [Named & { readonly isOperator: boolean }, null];
-  /** It answers the binding's `propertiesKey`. */
-  readonly bind: readonly [Acting & Binding, string];
-  readonly unbind: readonly [Unbinding, null];
-  /** It answers whether the message was routed. */
-  readonly publish: readonly [Publishing, boolean];
-  readonly take: readonly [Taking, readonly TakenMessage[]];
-  readonly connections: readonly [ListAsk & ConnectionFilter, KeyedRows<ConnectionRow>];
-  readonly channels: readonly [ListAsk & ConnectionFilter, KeyedRows<ChannelRow>];
-  readonly consumers: readonly [ListAsk & ConnectionFilter & { readonly queue: string }, KeyedRows<ConsumerRow>];
-  readonly 'client-totals': readonly [{ readonly tenant: string }, readonly ClientTotals[]];
-  readonly rights: readonly [Named & { readonly clientId: string }, readonly ConnectionRights[]];
-  /** It answers the number of connections that were closed. */
-  readonly close: readonly [ConnectionFilter & { readonly tenant: string; readonly reason: string }, number];
-}
-
-export type RequestName = keyof OperatorRequests;
-export type RequestOf<Name extends RequestName> = OperatorRequests[Name][0];
-export type ResultOf<Name extends RequestName> = OperatorRequests[Name][1];
-
 /** @param refusal the name of an AMQP reply code, such as `NOT_FOUND`. */
 export type OperatorReply<Result> = { readonly result: Result } | { readonly refusal: string; readonly text: string };

@@ -6,7 +6,7 @@ import type { QueueFacts } from '../model/ports.js';
 import type { QueueEntry } from '../topology/ports.js';
 import { jsonOfTable } from './json-fields.js';
 import { firstPage, keyOf, scan } from './pages.js';
-import type { KeyedRows, Named, QueueRow, QueueTraffic, RequestOf, ResultOf } from './ports.js';
+import type { KeyedRows, ListAsk, Named, QueueRow, QueueTraffic } from './ports.js';
 import { inModel, inVhost, missing, type OperatorSite, vhostOf, vhostsOf, withClient } from './site.js';
 
 /** A queue whose leader has not answered by then is listed without figures. Main waits 5 s for the whole list. */
@@ -16,27 +16,20 @@ const RATE_INTERVAL_MS_MIN = 1000;
 const RATE_INTERVAL_MS_MAX = 600_000;
 
 type Figures = Pick<QueueRow, 'ready' | 'readyBytes' | 'unacknowledged' | 'consumers' | 'totals' | 'rates'>;
+type QueuesAsk = ListAsk & { readonly match: string; readonly hasCounts: boolean; readonly skipsExclusive?: boolean };
 type Found = readonly [vhost: Vhost, queue: QueueEntry];
 
 const NO_FIGURES: Figures = { ready: null, readyBytes: null, unacknowledged: null, consumers: null, totals: null, rates: null };
 
-interface Look {
-  readonly atMs: number;
-  readonly totals: QueueTraffic;
-  readonly rates: QueueTraffic | null;
-}
-
 /** Lists queues with their figures. Rates come from two looks at a queue, so a queue that is never looked at costs nothing. */
-export class QueueRows {
+class QueueRows {
   readonly #site: OperatorSite;
-  /** The oldest look comes first. */
-  readonly #looks = new Map<QueueName, Look>();
 
   constructor(site: OperatorSite) {
     this.#site = site;
   }
 
-  async list(ask: RequestOf<'queues'>): Promise<KeyedRows<QueueRow>> {
+  async list(ask: QueuesAsk): Promise<KeyedRows<QueueRow>> {
     const site = this.#site;
     const keyFor = ([vhost, { name, isExclusive }]: Found): string | null => {
       if (isExclusive && ask.skipsExclusive === true) return null;
@@ -47,7 +40,7 @@ export class QueueRows {
     return { rows: rows.flatMap(([key, found], at) => (figures[at] === null ? [] : [[key, rowOf(found, figures[at])] as const])), isCut };
   }
 
-  async count(): Promise<ResultOf<'count-queues'>> {
+  async count(): Promise<{ readonly queues: number; readonly exclusive: number }> {
     const counts = { queues: 0, exclusive: 0 };
     await scan(this.#site, this.#all(''), ([, { isExclusive }]) => {
       counts.queues += 1;
@@ -115,12 +108,12 @@ export class QueueRows {
 
   #ratesOf(storage: QueueName, totals: QueueTraffic): QueueTraffic | null {
     const atMs = this.#site.monotonicMs();
-    const last = this.#looks.get(storage);
+    const last = this.#site.queueLooks.get(storage);
     const elapsedMs = atMs - (last?.atMs ?? Number.NEGATIVE_INFINITY);
     if (last !== undefined && elapsedMs < RATE_INTERVAL_MS_MIN) return last.rates;
     const rates = last === undefined || elapsedMs > RATE_INTERVAL_MS_MAX ? null : ratesBetween(last.totals, totals, elapsedMs);
-    this.#looks.delete(storage);
-    this.#looks.set(storage, { atMs, totals, rates });
+    this.#site.queueLooks.delete(storage);
+    this.#site.queueLooks.set(storage, { atMs, totals, rates });
     // Only a new look makes the table grow, so it removes the oldest ones that have expired.
     if (last === undefined) this.#forgetExpired(atMs);
     return rates;
@@ -128,9 +121,9 @@ export class QueueRows {
 
   #forgetExpired(nowMs: number): void {
     let removed = 0;
-    for (const [storage, { atMs }] of this.#looks) {
+    for (const [storage, { atMs }] of this.#site.queueLooks) {
       if (removed === 2 || nowMs - atMs <= RATE_INTERVAL_MS_MAX) return;
-      this.#looks.delete(storage);
+      this.#site.queueLooks.delete(storage);
       removed += 1;
     }
   }
@@ -160,3 +153,9 @@ function rowOf([vhost, queue]: Found, figures: Figures = NO_FIGURES): QueueRow {
     ...figures,
   };
 }
+
+export const QUEUE_QUERIES = [
+  { name: 'queues', on: 'all', run: (site: OperatorSite, ask: QueuesAsk) => new QueueRows(site).list(ask) },
+  { name: 'queue', on: 'all', run: (site: OperatorSite, ask: Named) => new QueueRows(site).show(ask) },
+  { name: 'count-queues', on: 'all', run: (site: OperatorSite, _ask: null) => new QueueRows(site).count() },
+] as const;

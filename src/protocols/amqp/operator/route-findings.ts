@@ -9,7 +9,7 @@ const SHOWN_MAX = 8;
 const QUEUES_MAX = 1000;
 
 /** Routes a message without sending it, and says where it would go or why it would go nowhere. */
-export function explainRoute(site: OperatorSite, ask: RouteAsk): RouteFindings {
+function explainRoute(site: OperatorSite, ask: RouteAsk): RouteFindings {
   const vhost = vhostOf(site, ask.tenant);
   const view = site.topology.view(vhost.id);
   const exchange = view.exchange(ask.exchange);
@@ -66,3 +66,5 @@ function namesText(names: readonly string[]): string {
   const shown = names.slice(0, SHOWN_MAX).map((name) => `"${name}"`);
   return `${shown.join(', ')}${names.length > SHOWN_MAX ? ` and ${names.length - SHOWN_MAX} more` : ''}`;
 }
+
+export const ROUTE_QUERIES = [{ name: 'route', on: 'all', run: explainRoute }] as const;

@@ -1,11 +1,11 @@
 import { matchesTenant } from '../../../base/tenant-patterns.js';
-import type { Queues } from '../../../broker/queues/ports.js';
+import type { QueueName, Queues } from '../../../broker/queues/ports.js';
 import type { Gate } from '../../../broker/topics/gate/ports.js';
 import type { Access, Vhost, Vhosts } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { ChannelReport, Client, ClientReport, Done, Model, SubscribeOptions } from '../model/ports.js';
 import type { QueueEntry, Topology } from '../topology/ports.js';
-import type { InVhost } from './ports.js';
+import type { InVhost, QueueTraffic } from './ports.js';
 
 export interface OpenChannel {
   report(): ChannelReport;
@@ -35,6 +35,8 @@ export interface OperatorSite {
   readonly model: Model;
   readonly topology: Topology;
   readonly queues: Queues;
+  /** The last look at each queue, the oldest first. Rates are computed from it. */
+  readonly queueLooks: Map<QueueName, { readonly atMs: number; readonly totals: QueueTraffic; readonly rates: QueueTraffic | null }>;
   readonly vhosts: Vhosts;
   readonly gate: Pick<Gate, 'admit' | 'charge'>;
   /** @param user empty for an operator. */

@@ -6,7 +6,7 @@ import { encodeTable } from '../wire/tables.js';
 import { encodeText } from '../wire/text.js';
 import { jsonOfTable } from './json-fields.js';
 import { firstPage, keyOf } from './pages.js';
-import type { BindingFilter, BindingRow, ExchangeRow, KeyedRows, ListAsk, Named, PolicyRow, RequestOf } from './ports.js';
+import type { BindingFilter, BindingRow, ExchangeRow, KeyedRows, ListAsk, Named, PolicyRow } from './ports.js';
 import { inVhost, missing, type OperatorSite, vhostOf, vhostsOf } from './site.js';
 
 /* Lists of exchanges, bindings and policies, from this shard's copy of the topology. */
@@ -15,7 +15,7 @@ function* ofVhosts<Item>(site: OperatorSite, tenant: string, itemsOf: (view: Vho
   for (const vhost of vhostsOf(site, tenant)) for (const item of itemsOf(site.topology.view(vhost.id))) yield [vhost, item];
 }
 
-export function listExchanges(site: OperatorSite, ask: RequestOf<'exchanges'>): Promise<KeyedRows<ExchangeRow>> {
+function listExchanges(site: OperatorSite, ask: ListAsk & { readonly match: string }): Promise<KeyedRows<ExchangeRow>> {
   return firstPage(
     site,
     ask,
@@ -25,7 +25,7 @@ export function listExchanges(site: OperatorSite, ask: RequestOf<'exchanges'>): 
   );
 }
 
-export function showExchange(site: OperatorSite, { tenant, name }: Named): ExchangeRow {
+function showExchange(site: OperatorSite, { tenant, name }: Named): ExchangeRow {
   const vhost = vhostOf(site, tenant);
   const exchange = site.topology.view(vhost.id).exchange(name);
   if (exchange === undefined) throw missing('exchange', name, vhost);
@@ -37,7 +37,7 @@ function exchangeRow(vhost: Vhost, exchange: ExchangeEntry): ExchangeRow {
   return { ...inVhost(vhost), name, type, isDurable, isAutoDelete, isInternal, arguments: jsonOfTable(exchange.arguments), policy };
 }
 
-export function listBindings(site: OperatorSite, ask: RequestOf<'bindings'>): Promise<KeyedRows<BindingRow>> {
+function listBindings(site: OperatorSite, ask: ListAsk & BindingFilter): Promise<KeyedRows<BindingRow>> {
   return firstPage(
     site,
     ask,
@@ -81,7 +81,7 @@ function argumentsHash({ arguments: table }: BindingSpec): string {
   return createHash('sha256').update(encodeTable(fields)).digest('base64url').slice(0, 12);
 }
 
-export function listPolicies(site: OperatorSite, ask: ListAsk): Promise<KeyedRows<PolicyRow>> {
+function listPolicies(site: OperatorSite, ask: ListAsk): Promise<KeyedRows<PolicyRow>> {
   return firstPage(
     site,
     ask,
@@ -92,3 +92,10 @@ export function listPolicies(site: OperatorSite, ask: ListAsk): Promise<KeyedRow
     },
   );
 }
+
+export const TOPOLOGY_QUERIES = [
+  { name: 'exchanges', on: 'all', run: listExchanges },
+  { name: 'exchange', on: 'all', run: showExchange },
+  { name: 'bindings', on: 'all', run: listBindings },
+  { name: 'policies', on: 'all', run: listPolicies },
+] as const;

@@ -32,9 +32,9 @@ import {
 import type { Done, Page, PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { counted } from '../../../broker/topics/observe/sentences.js';
-import type { ClientTotals, KeyedRows, OfConnection, QueueRow, RequestOf } from '../../../protocols/amqp/operator/ports.js';
+import type { ClientTotals, KeyedRows, OfConnection, QueueRow } from '../../../protocols/amqp/operator/ports.js';
 import type { Heard } from '../shard-poll.js';
-import { askAmqp, askAmqpFronts, pageOfKeyed, readQueues, withKey } from './amqp-requests.js';
+import { askAmqp, askAmqpFronts, pageOfKeyed, type RequestOf, readQueues, withKey } from './amqp-requests.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { pageOfAll } from './pages.js';
 

@@ -1,11 +1,16 @@
 import { PAGE_MAX, type Page, type PageAsk } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
-import type { KeyedRows, OperatorReply, QueueRow, RequestName, RequestOf, ResultOf } from '../../../protocols/amqp/operator/ports.js';
+import type { KeyedRows, OperatorReply, QueueRow } from '../../../protocols/amqp/operator/ports.js';
+import type { AmqpQueries } from '../../shard/queries.js';
 import type { Heard } from '../shard-poll.js';
 import type { AskedNode } from './answerer.js';
 import { cursorOf, mergePages, partsOf } from './pages.js';
 
 /* Sends the requests of protocols/amqp/operator to shards, and turns their refusals into errors. */
+
+type RequestName = keyof AmqpQueries;
+export type RequestOf<Name extends RequestName> = AmqpQueries[Name]['ask'];
+type ResultOf<Name extends RequestName> = AmqpQueries[Name]['result'];
 
 function resultOf<Name extends RequestName>(reply: OperatorReply<unknown>): ResultOf<Name> {
   if ('result' in reply) return reply.result as ResultOf<Name>; // A shard answers in the form of the name.
@@ -36,7 +41,7 @@ export async function askAmqpFronts<Name extends RequestName>(
   name: Name,
   ask: RequestOf<Name>,
 ): Promise<Heard<ResultOf<Name>>> {
-  const { bodies, silent } = await node.askFronts<'amqp'>({ kind: 'amqp', name, ask });
+  const { bodies, silent } = await node.askShards<'amqp'>({ kind: 'amqp', name, ask });
   return { bodies: bodies.map(([shard, reply]) => [shard, resultOf<Name>(reply)]), silent };
 }
 

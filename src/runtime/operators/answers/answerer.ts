@@ -2,12 +2,12 @@ import type { DashboardLink } from '../../../admin/questions/dashboard.js';
 import type { AnyQuestion, Question } from '../../../admin/questions/question.js';
 import type { Clock } from '../../../base/clock.js';
 import type { ShardId } from '../../../broker/core/model.js';
-import type { OperatorAnswer, OperatorAsk, OperatorQuestionName } from '../../../broker/operator/questions.js';
 import type { NodeConnectors } from '../../../connectors/control/ports.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { ClusterView } from '../../cluster/ports.js';
+import type { BrokerQueries } from '../../shard/queries.js';
 import type { ShardAnswers, ShardQuestion } from '../../shard/questions.js';
 import type { NodeStorage } from '../../storage/storage-supervisor.js';
 import type { NodeWatch } from '../../watch/node-watch.js';
@@ -33,9 +33,9 @@ export interface AskedNode {
   shardOfGroup(group: GroupId): ShardId;
   shardOfPartition(stream: StreamId, partition: number): ShardId;
   /** To the broker engines of all shards that answer. */
-  askAll<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<Heard<OperatorAnswer<N>>>;
+  askAll<N extends keyof BrokerQueries>(name: N, ask: BrokerQueries[N]['ask']): Promise<Heard<BrokerQueries[N]['result']>>;
   /** @throws BrokerError RMQ-1024 if it does not answer. */
-  askOne<N extends OperatorQuestionName>(shard: ShardId, name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>>;
+  askOne<N extends keyof BrokerQueries>(shard: ShardId, name: N, ask: BrokerQueries[N]['ask']): Promise<BrokerQueries[N]['result']>;
   /** Each of these shards about partitions that it has. */
   askSpans(
     shards: readonly ShardId[],
@@ -47,8 +47,6 @@ export interface AskedNode {
   dashboardLink(): DashboardLink;
   /** What shards know beside their engines. */
   askShards<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>>;
-  /** The same of the shards that have connections. */
-  askFronts<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<Heard<ShardAnswers[K]>>;
   /** The same of one shard that serves, preferably of this node. @throws BrokerError RMQ-1024. */
   askAnyShard<K extends ShardQuestion['kind']>(question: Extract<ShardQuestion, { kind: K }>): Promise<ShardAnswers[K]>;
   readonly streams: StreamReader;
@@ -56,7 +54,7 @@ export interface AskedNode {
   /** When every shard has done what it was ordered before. In a cluster, the other nodes then have this node's traces and listeners too. */
   ordersDone(): Promise<void>;
   /** Asks one shard that serves, preferably of this node. @throws BrokerError RMQ-1024 if there is none, or it does not answer. */
-  askAny<N extends OperatorQuestionName>(name: N, ask: OperatorAsk<N>): Promise<OperatorAnswer<N>>;
+  askAny<N extends keyof BrokerQueries>(name: N, ask: BrokerQueries[N]['ask']): Promise<BrokerQueries[N]['result']>;
   /** Older questions of robust-ctl. */
   answer(question: NodeQuestion): Promise<object>;
   /** In a cluster it also waits until the linked nodes have the change. @throws BrokerError RMQ-1029, RMQ-1031. */
