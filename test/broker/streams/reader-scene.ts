@@ -6,8 +6,8 @@ import type { ConnectorPort } from '../../../src/broker/queues/connectors/ports.
 import type { ShardContext } from '../../../src/broker/topics/context.js';
 import type { StreamTopic } from '../../../src/broker/topics/streams/ports.js';
 import type { PartitionLog } from '../../../src/journal/ports.js';
+import { RocketMqEngine } from '../../../src/protocols/rocketmq/engine.js';
 import type { ClusterView } from '../../../src/runtime/cluster/ports.js';
-import type { Engines } from '../../../src/runtime/shard/engines.js';
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { batchOfValue } from '../../protocols/kafka/batches.js';
 import { Cluster, FAIL_OVER_MS } from '../../simulation/broker/cluster/cluster.js';
@@ -20,7 +20,7 @@ const SETUP = { nodes: 3, shards: 1, lanes: 1, flushMs: 1, segmentBytes: 2 ** 20
 const SCENE_MS_MAX = 60_000;
 export const STREAM = 'events';
 
-export interface ShardPorts extends Pick<Engines['rocketmq']['model']['parts'], 'streams' | 'partitions'> {
+export interface ShardPorts extends Pick<RocketMqEngine['model']['parts'], 'streams' | 'partitions'> {
   readonly node: number;
   readonly context: ShardContext;
   readonly connectors: ConnectorPort;
@@ -59,6 +59,7 @@ export class ReaderScene {
   private constructor(scheduler: Scheduler) {
     scheduler.protocolsOf = (thread) => [
       (broker, _take, amqp, connectors, engines) => {
+        assert.ok(engines.rocketmq instanceof RocketMqEngine);
         const { streams, partitions } = engines.rocketmq.model.parts;
         const shard = { node: Number(/^n(\d+)/.exec(thread.name)?.[1]), context: broker.context, connectors, streams, partitions };
         if (isClusterFront(broker.context.peers.self)) this.#fronts.set(shard.node, shard);

@@ -22,7 +22,7 @@ test('backup: a slow shard holds the commits of the others only briefly, and the
       rigs[1].append(1, 0, ['the effect']);
     }
     const { journal } = rigs[shard];
-    return { body: await takeBackupStep({ shard: 0, shardCount: 1, journal, inTurn: () => journal.flush() }, id, step) };
+    return { body: await takeBackupStep({ shard: 0, shardCount: 1, journal, inTurn: () => journal.flush() }, { id, step }) };
   };
   const snapshot = new BrokerSnapshot({
     shards: new BrokerShards(2, () => rigs[0].journal.shape, null),
