@@ -20,6 +20,7 @@ function act<Value>(
   return withClient(site, vhost, user, (client) => inModel<Value>(site, (done) => start(client, done, vhost)));
 }
 
+/** @returns whether the queue is new. */
 async function declareQueue(site: OperatorSite, ask: QueueDeclaration): Promise<boolean> {
   const { isDurable, isAutoDelete } = ask;
   const queue = {
@@ -32,6 +33,7 @@ async function declareQueue(site: OperatorSite, ask: QueueDeclaration): Promise<
   return (await act<QueueFacts>(site, ask, (client, done) => client.declareQueue(queue, done))).isNew;
 }
 
+/** @returns whether the exchange is new. */
 function declareExchange(site: OperatorSite, ask: ExchangeDeclaration): Promise<boolean> {
   const { type, isDurable, isAutoDelete, isInternal } = ask;
   const exchange = {
@@ -53,6 +55,7 @@ function deleteQueue(site: OperatorSite, ask: Named & Acting & { readonly ifUnus
   });
 }
 
+/** @returns the number of removed messages. */
 function purgeQueue(site: OperatorSite, ask: Named & Acting): Promise<number> {
   return act(site, ask, (client, done) => client.purgeQueue(ask.name, done));
 }
@@ -68,6 +71,7 @@ function specOf({ source, destinationKind, destination, routingKey, arguments: t
   return { source, destinationKind, destination, routingKey: shortText('the routing key', routingKey), arguments: tableOfJson(table) };
 }
 
+/** @returns the binding's `propertiesKey`. */
 async function bind(site: OperatorSite, ask: Acting & Binding): Promise<string> {
   const binding = specOf(ask);
   await act<null>(site, ask, (client, done) => client.bind(binding, done));
@@ -93,6 +97,7 @@ async function unbind(site: OperatorSite, ask: Unbinding): Promise<null> {
   return await act(site, ask, (client, done) => client.unbind(found[0], done));
 }
 
+/** @returns whether the policy is new. */
 async function putPolicy(site: OperatorSite, ask: Named & Policy): Promise<boolean> {
   const { name, isOperator, pattern, applyTo, priority, definition } = ask;
   const vhost = vhostOf(site, ask.tenant);
