@@ -1,37 +1,42 @@
+// @ts-check
 'use strict';
 
-/*
-  Which test files run, and which of them in one process.
-*/
+/* Decides which test files run, which of them share a process, and in which order the jobs start. */
 
 const path = require('node:path');
 const { listChangedFiles } = require('./changed-files.js');
+const { readWeights } = require('./weights.js');
 
-/** Starts a whole broker, in this process or in another. */
+/** @typedef {InstanceType<typeof import('./import-graph.js').ImportGraph>} ImportGraph */
+/** @typedef {import('./pool.js').Job} Job */
+
+/** A test that reaches this file starts a whole broker, in its own process or in another. */
 const BROKER = 'workers/shard.ts';
-/** Brokers and a browser for all files of a process. They are loaded before them, so that their end is that of the process. */
+/** These hold a broker or a browser for all files of a process. They are loaded first, so that they end with the process. */
 const SHARED = ['test/clients/shared-broker.ts', 'test/dashboard/open-page.ts'];
-/** Its tests wait for disks and restarts: they come first, and others beside them. */
-const LONGEST = 'test/durability/';
-/** So many files share a process at most, and so many that start brokers: what comes last should be short. */
+/** The limits for one process: its files, its files that start brokers, and its expected time. A longer file has a process of its own. */
 const SHARING_MAX = 24;
 const SHARING_BROKERS_MAX = 8;
-/**
-  Loops of kills and outages, loads, fuzzers, tests in a browser and files that start many brokers take too long for `npm test`, which
-  has five minutes on two cores. They run when their path is named, and for every commit in .ci/run.
-*/
-const isSlow = (test) => test.endsWith('.slow.test.ts');
-/** These run up to five brokers under load for minutes, or add network interfaces. They come last, one at a time, with nothing beside them. */
-const isAlone = (test) => (isSlow(test) && test.startsWith('test/cluster/faults/')) || test === 'test/cluster/outage.slow.test.ts';
-/** Each of these takes minutes, which would bring a shared process near its time limit. They have their own processes and start first. */
-const UNSHARED = ['test/connectors/suite/all-sinks.slow.test.ts', 'test/dashboard/every-page.slow.test.ts'];
-/** A change to one of them may reach everything. */
+const SHARING_MS_MAX = 120_000;
+/** The expected times of files that have no weight. */
+const GUESS_MS = 1000;
+const SLOW_GUESS_MS = 20_000;
+/** These run up to five brokers under load for minutes, or add network interfaces, which makes a browser abort its requests. */
+const ALONE = /^test\/cluster\/(faults\/.*|outage)\.slow\.test\.ts$/;
+/** A change to one of these may affect every test. */
 const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/bundle.js'];
-/** Looks at the text of all files. */
+/** This test reads the text of all files. */
 const HOUSE_RULES = 'test/tidy.test.ts';
+const WEIGHTS = readWeights();
+
+/** Slow tests are left out of `npm test`. They run when their path is named, and in .ci/run. @param {string} test */
+function isSlow(test) {
+  return test.endsWith('.slow.test.ts');
+}
 
 /**
   @param {string[]} wanted parts of paths; `changed` stands for what a change reaches, `all` for everything. None: all but the slow ones.
+  @param {ImportGraph} graph
   @returns {{ tests: string[], leftOut: string[] }} `leftOut`: slow tests that would otherwise be among them.
 */
 function chooseTests(wanted, graph) {
@@ -44,6 +49,7 @@ function chooseTests(wanted, graph) {
   return { tests: tests.filter((test) => (named.includes(test) || reached.includes(test)) && !leftOut.includes(test)), leftOut };
 }
 
+/** @param {string[]} tests @param {ImportGraph} graph */
 function testsOfChange(tests, graph) {
   const changed = listChangedFiles();
   if (changed === null || changed.some((file) => FOUNDATIONS.includes(file) || file.startsWith('native-bindings/'))) return tests;
@@ -53,52 +59,73 @@ function testsOfChange(tests, graph) {
 }
 
 /**
-  Tests share processes, first with those of their room: Node's start and the modules are most of what a short test costs. Those that start brokers take longest and come first.
-  @returns {{ name: string, files: string[], isAlone: boolean }[]} files in the order in which a process loads them.
-*/
-function planJobs(chosen, graph) {
-  const tests = chosen.filter((test) => !isAlone(test) && !UNSHARED.includes(test));
-  const unshared = chosen.filter((test) => UNSHARED.includes(test)).map((test) => [test]);
-  const alone = chosen.filter((test) => isAlone(test)).map((test) => [test]);
-  const isWhole = (test) => graph.reachOf(test).has(BROKER);
-  const isLong = (test) => Number(test.startsWith(LONGEST));
-  const whole = share(
-    tests.filter(isWhole).sort((a, b) => isLong(b) - isLong(a)),
-    SHARING_BROKERS_MAX,
-  );
-  const parts = share(
-    tests.filter((test) => !isWhole(test)),
-    SHARING_MAX,
-  );
-  return [...unshared, ...whole, ...parts, ...alone].map((files) => ({
-    isAlone: alone.includes(files),
+ * Jobs that run alone come first, while there are still spare jobs to use the time that they leave. The others follow, longest first.
+ * @param {string[]} tests @param {ImportGraph} graph @param {Job[]} checks @returns {Job[]}
+ */
+function planJobs(tests, graph, checks) {
+  const jobs = shareProcesses(tests, graph).map((files) => ({
     name: nameOfAll(files),
+    load: loadOf(files[0]),
     files: files.length > 1 ? [...SHARED.filter((shared) => files.some((file) => graph.reachOf(file).has(shared))), ...files] : files,
   }));
+  return [...jobs, ...checks].sort((a, b) => Number(b.load === 'alone') - Number(a.load === 'alone') || weightOf(b) - weightOf(a));
 }
 
-function share(tests, max) {
+/** @param {string} test @returns {import('./pool.js').Load} */
+function loadOf(test) {
+  if (ALONE.test(test)) return 'alone';
+  return isSlow(test) && test.startsWith('test/cluster/') ? 'heavy' : 'normal';
+}
+
+/** @param {Job} job */
+function weightOf({ name, load, files }) {
+  // The wall time of a spare job only says how long it gave way to others.
+  if (load === 'spare') return WEIGHTS.get(name)?.cpuMs ?? GUESS_MS;
+  return expectedMs(files.length > 0 ? files : [name]);
+}
+
+/** @param {string[]} names of test files or checks. */
+function expectedMs(names) {
+  return names.reduce((sum, name) => sum + (WEIGHTS.get(name)?.wallMs ?? (isSlow(name) ? SLOW_GUESS_MS : GUESS_MS)), 0);
+}
+
+/** Neighbouring files of one kind share a process, because they load the same modules. @param {string[]} tests @param {ImportGraph} graph */
+function shareProcesses(tests, graph) {
+  /** @type {string[][]} */
   const processes = [];
+  /** The process of each kind that takes further files. @type {Map<string, string[]>} */
+  const open = new Map();
   for (const test of tests) {
-    const last = processes.at(-1);
-    if (last !== undefined && last.length < max) last.push(test);
-    else processes.push([test]);
+    const startsBroker = graph.reachOf(test).has(BROKER);
+    const kind = `${loadOf(test)} ${startsBroker}`;
+    const last = open.get(kind);
+    const filesMax = startsBroker ? SHARING_BROKERS_MAX : SHARING_MAX;
+    if (last !== undefined && last.length < filesMax && expectedMs([...last, test]) <= SHARING_MS_MAX) {
+      last.push(test);
+      continue;
+    }
+    const files = [test];
+    processes.push(files);
+    if (!ALONE.test(test) && expectedMs(files) < SHARING_MS_MAX) open.set(kind, files);
   }
   return processes;
 }
 
-/** `ring: copy, doorbell; settings: parse`. */
+/** `ring: copy, doorbell; settings: parse`. @param {string[]} files */
 function nameOfAll(files) {
   const rooms = [...new Set(files.map(roomOf))];
   if (files.length === 1) return nameOf(files[0]);
-  const within = (room) => files.filter((file) => roomOf(file) === room).map((file) => path.relative(room, nameOf(file)) || room);
+  const within = (/** @type {string} */ room) =>
+    files.filter((file) => roomOf(file) === room).map((file) => path.relative(room, nameOf(file)) || room);
   return rooms.map((room) => `${room}: ${within(room).join(', ')}`).join('; ');
 }
 
+/** @param {string} test */
 function roomOf(test) {
   return test.split('/')[1].replace(/\.test\.ts$/, '');
 }
 
+/** @param {string} test */
 function nameOf(test) {
   return test.slice('test/'.length).replace(/(\.slow)?\.test\.ts$/, '');
 }

@@ -1,59 +1,86 @@
+// @ts-check
 'use strict';
 
-/* What a developer sees: one line for each process of tests, all of the output of those that failed, and what failed once more at the end. */
+/* Prints one line for each job, the whole output of those that fail, and the failures once more at the end. */
 
-const COUNTS = /^ℹ (tests|fail|cancelled|skipped) (\d+)$/gm;
-const SKIPPED = /^\s*﹣ (.+) \([\d.]+ms\) # (.+)$/gm;
+const COUNTS = /^ℹ (tests|fail|cancelled) (\d+)$/gm;
+const SKIPPED_TEST = /^\s*﹣ .+ \([\d.]+ms\) # (.+)$/gm;
+/** A script reports a skip in the first form, and a nested run of this runner in the second. */
+const SKIPPED_CHECK = /^(?:﹣ \d+ )?skipped: (.+)$/gm;
+/** run-files.mjs writes these lines. */
+const FILE_TIMES = /⏱ (\S+) (\d+) (\d+)\n/g;
 /** Node's reporter repeats the failures of a process after this line. */
 const FAILURES = '✖ failing tests:';
 const SUMMARY_LINES_MAX = 14;
-const SUMMARY_LINE_CHARS_MAX = 200;
+const SUMMARY_LINE_CHARS_MAX = 400;
 const NOT_CHOSEN = 'test name does not match pattern';
 
 class Report {
-  #isDetailed;
+  /** By the path of a test file or the name of a check. @type {Map<string, import('./weights.js').Times>} */
+  times = new Map();
+  #options;
   #startedMs = performance.now();
   #tests = 0;
-  #skipped = 0;
   #cpuMs = 0;
+  /** @type {{ name: string, summary: string }[]} */
   #failed = [];
-  /** By reason: what was not looked at should be known. */
-  #reasons = new Map();
+  /** The numbers of skipped tests, by reason. @type {Map<string, number>} */
+  #skips = new Map();
 
-  /** @param {boolean} isDetailed each test has a line. */
-  constructor(isDetailed) {
-    this.#isDetailed = isDetailed;
+  /**
+   * @param {object} options
+   * @param {boolean} options.isDetailed whether each test gets a line.
+   * @param {string[] | null} options.allowedSkips a job fails if the reason of a skip contains none of these. null allows all skips.
+   * @param {(line: string) => void} options.print
+   */
+  constructor(options) {
+    this.#options = options;
   }
 
-  add(job, { code, output, wallMs, cpuMs }) {
+  /** @param {import('./pool.js').Job} job @param {import('./pool.js').JobEnd} end @returns {boolean} whether the job passed. */
+  add(job, end) {
+    const { isDetailed, allowedSkips, print } = this.#options;
+    const isCheck = job.command !== undefined;
+    const output = end.output.replace(FILE_TIMES, '');
     const counts = Object.fromEntries([...output.matchAll(COUNTS)].map(([, name, count]) => [name, Number(count)]));
-    const isWell = code === 0 && counts.fail === 0 && counts.cancelled === 0;
-    this.#tests += counts.tests ?? 0;
-    this.#cpuMs += cpuMs;
-    if (!isWell) this.#failed.push({ name: job.name, summary: summarizeFailures(output) });
-    for (const [, , reason] of output.matchAll(SKIPPED)) {
-      if (reason === NOT_CHOSEN) continue;
-      this.#skipped += 1;
-      this.#reasons.set(reason, (this.#reasons.get(reason) ?? 0) + 1);
-    }
-    if (this.#isDetailed || !isWell) process.stdout.write(`\n${output.trimEnd()}\n`);
-    process.stdout.write(
-      `${isWell ? '✔' : '✖'} ${job.name}: ${counts.tests ?? 'no'} tests, ${secondsOf(wallMs)} (processor ${secondsOf(cpuMs)})\n`,
-    );
+    const reasons = [...output.matchAll(isCheck ? SKIPPED_CHECK : SKIPPED_TEST)].map(([, why]) => why).filter((why) => why !== NOT_CHOSEN);
+    const unlisted = new Set(reasons.filter((why) => allowedSkips?.every((allowed) => !why.includes(allowed))));
+    const hasFailed = end.code !== 0 || (!isCheck && (counts.fail !== 0 || counts.cancelled !== 0));
+    const problems = [...unlisted].map((why) => `  This skip is not in .ci/allowed-skips.txt: ${why}`);
+    if (hasFailed) problems.unshift(summarizeFailures(output));
+    const isWell = problems.length === 0;
+
+    if (!isWell) this.#failed.push({ name: job.name, summary: problems.join('\n') });
+    if (!isCheck) this.#tests += counts.tests ?? 0;
+    for (const why of reasons) this.#skips.set(why, (this.#skips.get(why) ?? 0) + 1);
+    this.#addTimes(job, end);
+    if (isDetailed || !isWell) print(`\n${output.trimEnd()}`);
+    const tests = isCheck ? '' : `${counts.tests ?? 'no'} tests, `;
+    print(`${isWell ? '✔' : '✖'} ${job.name}: ${tests}${secondsOf(end.wallMs)} (processor ${secondsOf(end.cpuMs)})`);
+    return isWell;
   }
 
-  /** @returns {boolean} whether all passed. */
+  /** @returns {boolean} whether all jobs passed. */
   finish() {
-    for (const [reason, count] of this.#reasons) process.stdout.write(`﹣ ${count} skipped: ${reason}\n`);
-    for (const { name, summary } of this.#failed) process.stdout.write(`✖ failed: ${name} (its whole output is above)\n${summary}\n`);
+    const { print } = this.#options;
+    for (const [reason, count] of this.#skips) print(`﹣ ${count} skipped: ${reason}`);
+    for (const { name, summary } of this.#failed) print(`✖ failed: ${name} (its whole output is above)\n${summary}`);
     const isWell = this.#failed.length === 0;
+    const skipped = [...this.#skips.values()].reduce((sum, count) => sum + count, 0);
     const took = `${secondsOf(performance.now() - this.#startedMs)}, processor ${secondsOf(this.#cpuMs)}`;
-    process.stdout.write(`${isWell ? '✔ all well' : '✖ FAILED'}: ${this.#tests} tests, ${this.#skipped} skipped, ${took}\n`);
+    print(`${isWell ? '✔ all well' : '✖ FAILED'}: ${this.#tests} tests, ${skipped} skipped, ${took}`);
     return isWell;
+  }
+
+  /** @param {import('./pool.js').Job} job @param {import('./pool.js').JobEnd} end */
+  #addTimes({ name, files }, { output, wallMs, cpuMs }) {
+    this.#cpuMs += cpuMs;
+    if (files.length <= 1) this.times.set(files[0] ?? name, { wallMs, cpuMs });
+    else for (const [, file, wall, cpu] of output.matchAll(FILE_TIMES)) this.times.set(file, { wallMs: Number(wall), cpuMs: Number(cpu) });
   }
 }
 
-/** Returns the first failure of a process in a few lines, or the end of its output if it did not finish. */
+/** Returns the first failure of a process in a few lines, or the end of its output if it did not finish. @param {string} output */
 function summarizeFailures(output) {
   const at = output.lastIndexOf(FAILURES);
   const lines = output
@@ -64,6 +91,7 @@ function summarizeFailures(output) {
   return chosen.map((line) => `  ${line.slice(0, SUMMARY_LINE_CHARS_MAX)}`).join('\n');
 }
 
+/** @param {number} ms */
 function secondsOf(ms) {
   return `${(ms / 1000).toFixed(1)} s`;
 }

@@ -1,20 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { CLUSTER_MUTANTS } from './cluster/mutants.js';
-import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
-import { CROSSING_MUTANTS } from './crossing/mutants.js';
-import { DAMAGE_MUTANTS } from './damage/mutants.js';
+import { HUNTS } from './hunts.js';
 import { flagsFor } from './mutant-hooks.js';
-import { type BrokerMutant, MUTANTS } from './mutants.js';
-import { QUEUE_MUTANTS } from './queues/mutants.js';
-import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
-import { TIERING_MUTANTS } from './store/mutants.js';
-import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
+import type { BrokerMutant } from './mutants.js';
+import { play } from './play.js';
+import { planOf, readOptions } from './run-options.js';
 
 /*
   node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults]
-    [--cluster | --damage | --tiering | --queues | --topology | --crossing | --rocketmq | --connectors] [WORD...]
+    [--broker | --cluster | --damage | --tiering | --queues | --topology | --crossing | --rocketmq | --connectors] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.
@@ -39,18 +34,19 @@ function firstFailure(nodeFlags: readonly string[], flags: readonly string[], fi
 
 const cleanSeeds = new Map<string, boolean>();
 
-function passesWithoutBug(flags: readonly string[], seed: number): boolean {
+/** Control seeds play in this process, where the modules are already loaded and compiled. */
+async function passesWithoutBug(flags: readonly string[], seed: number): Promise<boolean> {
   const key = `${flags} ${seed}`;
-  const passes = cleanSeeds.get(key) ?? firstFailure([], flags, seed, 1) === null;
+  const passes = cleanSeeds.get(key) ?? (await play(planOf(seed, readOptions(flags)))).failures.length === 0;
   cleanSeeds.set(key, passes);
   return passes;
 }
 
 /** A seed counts only if it passes without the bug. */
-function search(mutant: BrokerMutant, flags: readonly string[], first: number, last: number): Found | null {
+async function search(mutant: BrokerMutant, flags: readonly string[], first: number, last: number): Promise<Found | null> {
   for (let from = first; from <= last; ) {
     const found = firstFailure(flagsFor(mutant), flags, from, last - from + 1);
-    if (found === null || passesWithoutBug(flags, found.seed)) return found;
+    if (found === null || (await passesWithoutBug(flags, found.seed))) return found;
     from = found.seed + 1;
   }
   return null;
@@ -61,34 +57,17 @@ const { values, positionals: words } = parseArgs({
   options: {
     seeds: { type: 'string', default: '200' },
     'all-faults': { type: 'boolean', default: false },
-    cluster: { type: 'boolean', default: false },
-    damage: { type: 'boolean', default: false },
-    queues: { type: 'boolean', default: false },
-    connectors: { type: 'boolean', default: false },
-    crossing: { type: 'boolean', default: false },
-    rocketmq: { type: 'boolean', default: false },
-    topology: { type: 'boolean', default: false },
-    tiering: { type: 'boolean', default: false },
+    ...Object.fromEntries(Object.keys(HUNTS).map((name) => [name, { type: 'boolean' } as const])),
   },
 });
-const MODES: readonly (readonly [isChosen: boolean, mutants: readonly BrokerMutant[], flags: readonly string[]])[] = [
-  [values.cluster, CLUSTER_MUTANTS, ['--nodes', '3']],
-  [values.damage, DAMAGE_MUTANTS, ['--damage']],
-  [values.tiering, TIERING_MUTANTS, ['--tiers', 'behind']],
-  [values.queues, QUEUE_MUTANTS, ['--queues']],
-  [values.topology, TOPOLOGY_MUTANTS, ['--topology']],
-  [values.connectors, CONNECTOR_MUTANTS, ['--connectors']],
-  [values.crossing, CROSSING_MUTANTS, ['--crossing']],
-  [values.rocketmq, ROCKETMQ_MUTANTS, ['--rocketmq']],
-];
-const [, mutants, modeFlags] = MODES.find(([isChosen]) => isChosen) ?? [true, MUTANTS, []];
+const { mutants, flags: modeFlags } = HUNTS[Object.keys(HUNTS).find((name) => name in values) ?? 'broker'];
 const chosen = mutants.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 let survivors = 0;
 for (const mutant of chosen) {
   const damage = mutant.damage === undefined ? [] : ['--file', mutant.damage];
   const flags = [...modeFlags, ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(','), ...damage])];
-  const known = values['all-faults'] ? null : search(mutant, flags, mutant.seed, mutant.seed);
-  const found = known ?? search(mutant, flags, 1, Number(values.seeds));
+  const known = values['all-faults'] ? null : await search(mutant, flags, mutant.seed, mutant.seed);
+  const found = known ?? (await search(mutant, flags, 1, Number(values.seeds)));
   if (found === null) survivors += 1;
   const fate = found === null ? 'SURVIVED' : `seed ${found.seed}`;
   process.stdout.write(`rule ${mutant.rule}  ${mutant.name.padEnd(50)} ${fate.padEnd(10)} ${found?.kind ?? mutant.breaks}\n`);

@@ -6,19 +6,13 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { DIST, mutate } from '../find-mutants.js';
 import { mayNeverBeStored } from './checkers/full-disk.js';
-import { CLUSTER_MUTANTS } from './cluster/mutants.js';
-import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
-import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { drawPlan } from './draw-plan.js';
 import { History } from './history.js';
+import { HUNTS } from './hunts.js';
 import { MUTANTS } from './mutants.js';
 import { FAULTS, type Plan, type Step } from './plan.js';
 import { play } from './play.js';
-import { QUEUE_MUTANTS } from './queues/mutants.js';
-import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
 import { shrink } from './shrink.js';
-import { TIERING_MUTANTS } from './store/mutants.js';
-import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
 
 /** The first part of a seed's plan, which keeps this file quick. The long runs are those of run.ts. */
 function shortened(plan: Plan, untilMs: number): Plan {
@@ -77,16 +71,9 @@ test('simulated broker: a session may be lost only if it began on a full disk, a
 
 test('simulated broker: every rule has a planted bug, and the place of each is in the program exactly once', () => {
   assert.deepEqual([...new Set(MUTANTS.map(({ rule }) => rule))], [1, 2, 3, 4, 5]);
-  const misplaced = [
-    ...MUTANTS,
-    ...CLUSTER_MUTANTS,
-    ...TIERING_MUTANTS,
-    ...QUEUE_MUTANTS,
-    ...TOPOLOGY_MUTANTS,
-    ...CROSSING_MUTANTS,
-    ...CONNECTOR_MUTANTS,
-    ...ROCKETMQ_MUTANTS,
-  ].filter((mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null);
+  const misplaced = Object.values(HUNTS)
+    .flatMap(({ mutants }) => mutants)
+    .filter((mutant) => mutate(readFileSync(join(DIST, mutant.file), 'utf8'), mutant) === null);
   assert.deepEqual(
     misplaced.map(({ name }) => name),
     [],

@@ -1,0 +1,138 @@
+// @ts-check
+'use strict';
+
+/* The checks that .ci/run puts into one queue with the test files. It sets the variables that their commands use. */
+
+const fs = require('node:fs');
+const path = require('node:path');
+const { pathToFileURL } = require('node:url');
+const { DIST } = require('../build.js');
+
+/**
+ * @typedef {object} Check
+ * @property {string} name
+ * @property {string} command for bash, in the root of the clone.
+ * @property {import('./pool.js').Load} load
+ * @property {string[]} [inputs] files and folders. A check that has passed with the same inputs is not repeated.
+ * @property {string} [shortCommand] runs in its place then.
+ */
+
+const PACKAGING = ['deploy', 'bin', ':!bin/test*', 'native-bindings', 'package.json', 'package-lock.json'];
+const FORMATION = 'src/runtime/formation';
+const SIMULATOR = 'dist/test/simulation';
+
+/** @returns {Promise<Check[]>} */
+async function listChecks() {
+  return [
+    ...protocolChecks(),
+    ...compatibilityChecks(),
+    ...packageChecks(),
+    ...simulations(),
+    ...(await plantedBugs()),
+    ...releaseChecks(),
+  ];
+}
+
+/** @returns {Check[]} */
+function protocolChecks() {
+  return [
+    { name: 'MQTT conformance on one shard', command: 'CONFORMANCE_SHARDS=1 node bin/test.js mqtt/conformance', load: 'heavy' },
+    { name: 'MQTT conformance on node:net', command: 'CONFORMANCE_TRANSPORT=node node bin/test.js mqtt/conformance', load: 'heavy' },
+    { name: 'MQTT clients and vectors', command: '.ci/mqtt-clients', load: 'heavy' },
+    ...['kafka-vectors', 'amqp-vectors', 'raft-vectors'].map((name) =>
+      sharedCheck(name, name, `node bin/${name}.js "$SHARED_DIR/${name}"`),
+    ),
+  ];
+}
+
+/** @returns {Check[]} */
+function compatibilityChecks() {
+  // These scripts use fixed ports, so each gets a network of its own.
+  const python = `unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$CLIENTS_PYTHON" -B`;
+  const stored = '"$SHARED_DIR"/stored-data';
+  const released = '"$SHARED_DIR"/interface';
+  const upgrade = process.env.CLUSTER_OLD_BUILD
+    ? `${python} ${stored}/rolling-upgrade.py "$CLUSTER_OLD_BUILD" .`
+    : `echo 'skipped: the released commit is not in this clone'`;
+  return [
+    sharedCheck('released interface', 'interface', `${python} ${released}/interface.py check . ${released}/released.json`),
+    sharedCheck('stored data', 'stored-data', `for file in ${stored}/*.tar.xz; do ${python} ${stored}/old-data.py check . "$file"; done`),
+    sharedCheck('rolling upgrade', 'stored-data', upgrade),
+  ];
+}
+
+/** @param {string} name @param {string} folder below SHARED_DIR that it needs. @param {string} command @returns {Check} */
+function sharedCheck(name, folder, command) {
+  const shared = process.env.SHARED_DIR;
+  const isThere = shared !== undefined && fs.existsSync(path.join(shared, folder));
+  const skip = `echo 'skipped: ${folder} is not beside this clone (SHARED_DIR says where it is)'`;
+  return { name, command: isThere ? command : skip, load: 'heavy' };
+}
+
+/** @returns {Check[]} */
+function packageChecks() {
+  return [
+    { name: 'npm package', command: '.ci/installed', short: 'SHORT=1', inputs: ['.ci/platforms'] },
+    { name: 'container image', command: '.ci/image', short: 'SHORT=1', inputs: [FORMATION] },
+    { name: 'Debian package', command: '.ci/debian', short: 'SHORT=1', inputs: [] },
+    { name: 'Helm chart and operator', command: '.ci/kubernetes', short: 'SCENARIO=validation,lease,options', inputs: [FORMATION] },
+  ].map(({ name, command, short, inputs }) => ({
+    name,
+    command,
+    load: 'heavy',
+    inputs: [command, ...PACKAGING, ...inputs],
+    shortCommand: `${short} ${command}`,
+  }));
+}
+
+/** @returns {Check[]} */
+function simulations() {
+  const features = [
+    ['--tiers behind,direct', 'SIMULATED_TIER_SEEDS'],
+    ['--queues', 'SIMULATED_QUEUE_SEEDS'],
+    ...['--topology', '--crossing', '--rocketmq', '--connectors'].map((flag) => [flag, 'SIMULATED_PROTOCOL_SEEDS']),
+  ];
+  const brokers = [
+    ['', 'SIMULATED_BROKERS'],
+    ['--nodes 3', 'SIMULATED_NODE_SEEDS'],
+    ['--damage', 'SIMULATED_DAMAGE_SEEDS'],
+    ...features,
+    ...features.map(([flags, seeds]) => [`${flags} --nodes 3`, seeds]),
+  ];
+  return [
+    simulation('simulated metadata', 'run.js --seeds "$SIMULATED_CLUSTERS" --minutes 7'),
+    ...brokers.map(([flags, seeds]) => simulation(`simulated brokers ${flags}`.trim(), `broker/run.js ${flags} --seeds "$${seeds}"`)),
+  ];
+}
+
+/** @param {string} name @param {string} program with its arguments. @returns {Check} */
+function simulation(name, program) {
+  return { name, command: `node --single-threaded-gc ${SIMULATOR}/${program}`, load: 'spare' };
+}
+
+/** These check the simulators, so their inputs are the simulators and the files with the bugs. @returns {Promise<Check[]>} */
+async function plantedBugs() {
+  const load = (/** @type {string} */ file) => import(pathToFileURL(path.join(DIST, 'test/simulation', file)).href);
+  const { MUTANTS } = await load('mutants.js');
+  const { HUNTS } = await load('broker/hunts.js');
+  /** @param {string} name @param {string} program @param {{ file: string }[]} mutants */
+  const hunt = (name, program, mutants) => ({
+    ...simulation(`planted bugs: ${name}`, program),
+    inputs: ['test/simulation', ...mutants.map(({ file }) => file.replace(/\.js$/, '.ts'))],
+  });
+  return [
+    hunt('metadata', process.env.CI_RELEASE ? 'find-mutants.js' : 'find-mutants.js --known', MUTANTS),
+    ...Object.keys(HUNTS).map((name) => hunt(name, `broker/hunt.js --${name}`, HUNTS[name].mutants)),
+  ];
+}
+
+/** @returns {Check[]} */
+function releaseChecks() {
+  if (!process.env.CI_RELEASE) return [];
+  return [
+    { name: 'clients in other languages', command: 'npm run interop', load: 'alone' },
+    { name: 'sanitizers', command: 'npm run test:sanitize', load: 'alone' },
+  ];
+}
+
+module.exports = { listChecks };

@@ -1,0 +1,28 @@
+import { CLUSTER_MUTANTS } from './cluster/mutants.js';
+import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
+import { CROSSING_MUTANTS } from './crossing/mutants.js';
+import { DAMAGE_MUTANTS } from './damage/mutants.js';
+import { type BrokerMutant, MUTANTS } from './mutants.js';
+import { QUEUE_MUTANTS } from './queues/mutants.js';
+import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
+import { TIERING_MUTANTS } from './store/mutants.js';
+import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
+
+interface Hunt {
+  readonly mutants: readonly BrokerMutant[];
+  /** The flags of run.js with which the bugs can show. */
+  readonly flags: readonly string[];
+}
+
+/** The groups of planted bugs, by their switches of hunt.js. CI runs each group as one job. */
+export const HUNTS: Readonly<Record<string, Hunt>> = {
+  broker: { mutants: MUTANTS, flags: [] },
+  cluster: { mutants: CLUSTER_MUTANTS, flags: ['--nodes', '3'] },
+  damage: { mutants: DAMAGE_MUTANTS, flags: ['--damage'] },
+  tiering: { mutants: TIERING_MUTANTS, flags: ['--tiers', 'behind'] },
+  queues: { mutants: QUEUE_MUTANTS, flags: ['--queues'] },
+  topology: { mutants: TOPOLOGY_MUTANTS, flags: ['--topology'] },
+  connectors: { mutants: CONNECTOR_MUTANTS, flags: ['--connectors'] },
+  crossing: { mutants: CROSSING_MUTANTS, flags: ['--crossing'] },
+  rocketmq: { mutants: ROCKETMQ_MUTANTS, flags: ['--rocketmq'] },
+};

@@ -1,0 +1,113 @@
+import { parseArgs } from 'node:util';
+import { type FileDamage, withOnlyDamage } from './damage/draw-damage.js';
+import { type Choices, drawPlan } from './draw-plan.js';
+import {
+  CLUSTER_FAULTS,
+  DAMAGE_RUN_FAULTS,
+  DAMAGES,
+  FAULTS,
+  isFault,
+  NODE_FAULTS,
+  type Plan,
+  STORED_FILES,
+  TIER_FAULTS,
+  TIERS,
+  type Tier,
+} from './plan.js';
+
+/* The command line of run.js, and the plan that it describes. */
+
+export const PROGRAM = 'node dist/test/simulation/broker/run.js';
+export const HELP = `${PROGRAM} [options]
+
+  --seeds N        how many seeds to play (10)
+  --first N        the first of them (1)
+  --seed N         this seed alone
+  --faults A,B     only these faults, or "none": ${FAULTS.join(', ')}
+  --nodes N        a cluster of so many nodes, which also has the faults ${NODE_FAULTS.join(', ')}
+  --damage         short runs of three nodes or more, with damaged files on one. Their faults are ${DAMAGE_RUN_FAULTS.join(', ')}
+  --file FILE:HOW  with --damage, only this damage. FILE: ${STORED_FILES.join(', ')}. HOW: ${DAMAGES.join(', ')}
+  --tiers A,B      a remote store, and streams with these tiers: ${TIERS.join(', ')}. It also has the faults ${TIER_FAULTS.join(', ')}
+  --queues         each front also publishes to queues and consumes from them
+  --topology       each front also declares and deletes exchanges, queues, bindings and policies of AMQP
+  --crossing       AMQP publishes to MQTT topics, and has a queue and a stream bound to them; not with the two above
+  --connectors     the fronts compete for one source; not with the three above
+  --rocketmq       RocketMQ clients send, delay, transact and pop
+  --shards N       shards at the first start; otherwise the seed decides
+  --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
+  --only TEXT      only findings whose kind has this text are failures
+  --steps 1,5,9    play only these steps of the plan, as shrinking names them
+  --trace          print every step, packet and warning
+  --first-failure  end at the first seed that fails
+`;
+
+const OPTIONS = {
+  seeds: { type: 'string', default: '10' },
+  first: { type: 'string', default: '1' },
+  seed: { type: 'string' },
+  faults: { type: 'string' },
+  nodes: { type: 'string' },
+  tiers: { type: 'string' },
+  damage: { type: 'boolean', default: false },
+  file: { type: 'string' },
+  queues: { type: 'boolean', default: false },
+  connectors: { type: 'boolean', default: false },
+  crossing: { type: 'boolean', default: false },
+  rocketmq: { type: 'boolean', default: false },
+  topology: { type: 'boolean', default: false },
+  shards: { type: 'string' },
+  shrink: { type: 'string', default: '80' },
+  only: { type: 'string' },
+  steps: { type: 'string' },
+  trace: { type: 'boolean', default: false },
+  'first-failure': { type: 'boolean', default: false },
+  help: { type: 'boolean', default: false },
+} as const;
+
+type RunOptions = ReturnType<typeof readOptions>;
+
+export function readOptions(args: readonly string[]) {
+  return parseArgs({ args: [...args], options: OPTIONS }).values;
+}
+
+export function planOf(seed: number, values: RunOptions): Plan {
+  const drawn = drawPlan(seed, readChoices(values));
+  return values.file === undefined ? drawn : withOnlyDamage(drawn, damageOf(values.file));
+}
+
+export function wholeNumber(flag: string, text: string, least: number): number {
+  if (!/^\d{1,9}$/.test(text) || Number(text) < least) throw new Error(`--${flag} takes a whole number from ${least} on, not "${text}"`);
+  return Number(text);
+}
+
+function tierOf(word: string): Tier {
+  const tier = TIERS.find((known) => known === word);
+  if (tier === undefined) throw new Error(`there is no tier "${word}"; there are ${TIERS.join(', ')}`);
+  return tier;
+}
+
+function damageOf(text: string): FileDamage {
+  for (const file of STORED_FILES) for (const how of DAMAGES) if (text === `${file}:${how}`) return { file, how };
+  throw new Error(`there is no damage "${text}"; --help lists the files and the kinds of damage`);
+}
+
+function readChoices(values: RunOptions): Choices {
+  const usual = values.nodes === undefined ? FAULTS : CLUSTER_FAULTS;
+  const known: readonly string[] = [...(values.damage ? DAMAGE_RUN_FAULTS : usual), ...(values.tiers === undefined ? [] : TIER_FAULTS)];
+  const words = values.faults?.split(',').filter((word) => word !== 'none') ?? known;
+  const unknown = words.find((word) => !known.includes(word));
+  if (unknown !== undefined) throw new Error(`there is no fault "${unknown}"; there are ${known.join(', ')}`);
+  const shards = values.shards === undefined ? null : wholeNumber('shards', values.shards, 1);
+  const choices = {
+    faults: words.filter(isFault),
+    shards,
+    hasDamage: values.damage,
+    hasQueues: values.queues,
+    hasTopology: values.topology,
+    hasConnectors: values.connectors,
+    hasCrossing: values.crossing,
+    hasRocketMq: values.rocketmq,
+    ...(values.tiers === undefined ? {} : { tiers: values.tiers.split(',').map(tierOf) }),
+  };
+  return values.nodes === undefined ? choices : { ...choices, nodes: wholeNumber('nodes', values.nodes, values.damage ? 3 : 2) };
+}
