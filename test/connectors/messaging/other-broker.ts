@@ -1,8 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connectAsync } from 'mqtt';
 import { said } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { freePort } from '../../harness/free-port.js';
+import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { PASSWORD } from '../suite/stored-reading.js';
 
@@ -24,6 +26,12 @@ export function localhostAuthority(): TestAuthority {
   return authority;
 }
 
+async function canLogIn(url: string, username: string): Promise<boolean> {
+  const client = await connectAsync(url, { username, password: PASSWORD, reconnectPeriod: 0 }, false).catch(() => null);
+  await client?.endAsync();
+  return client !== null;
+}
+
 export async function startSecondRobustmq(
   protocol: 'kafka' | 'amqp' | 'mqtt',
   ...more: readonly string[]
@@ -41,7 +49,11 @@ export async function startSecondRobustmq(
     await said(broker, 'user', verb, user, '--password-file', file);
   };
   await broker.start();
-  for (const user of ['sink', 'admin']) await setPassword('add', user, PASSWORD);
+  for (const user of ['sink', 'admin']) {
+    await setPassword('add', user, PASSWORD);
+    // The first login computes a hash at a low priority, which a busy machine may not finish in time. The broker remembers the result.
+    await eventually(`${user} can log in`, () => canLogIn(broker.url, user), 60_000);
+  }
   return {
     broker,
     port,
