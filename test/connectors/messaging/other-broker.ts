@@ -1,8 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { connectAsync } from 'mqtt';
 import { said } from '../../clients/run-ctl.js';
-import { DurableBroker } from '../../durability/durable-broker.js';
-import { freePort } from '../../resilience/free-port.js';
+import { BrokerProcess } from '../../harness/broker-process.js';
+import { freePort } from '../../harness/free-port.js';
+import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { PASSWORD } from '../suite/stored-reading.js';
 
@@ -24,15 +26,21 @@ export function localhostAuthority(): TestAuthority {
   return authority;
 }
 
+async function canLogIn(url: string, username: string): Promise<boolean> {
+  const client = await connectAsync(url, { username, password: PASSWORD, reconnectPeriod: 0 }, false).catch(() => null);
+  await client?.endAsync();
+  return client !== null;
+}
+
 export async function startSecondRobustmq(
   protocol: 'kafka' | 'amqp' | 'mqtt',
   ...more: readonly string[]
-): Promise<OtherBroker & { readonly broker: DurableBroker }> {
+): Promise<OtherBroker & { readonly broker: BrokerProcess }> {
   const [port, tlsPort] = [await freePort(), await freePort()];
   const authority = localhostAuthority();
   const tls = ['enabled=true', `port=${tlsPort}`, `cert=${authority.path('server.pem')}`, `key=${authority.path('server.key')}`];
   const listeners = ['tcp.enabled=true', `tcp.port=${port}`, ...tls.map((setting) => `tls.${setting}`)];
-  const broker = new DurableBroker({
+  const broker = new BrokerProcess({
     settings: [...listeners.map((setting) => `${protocol}.${setting}`), 'auth.anonymous=false', ...more],
   });
   const setPassword = async (verb: string, user: string, password: string): Promise<void> => {
@@ -41,7 +49,11 @@ export async function startSecondRobustmq(
     await said(broker, 'user', verb, user, '--password-file', file);
   };
   await broker.start();
-  for (const user of ['sink', 'admin']) await setPassword('add', user, PASSWORD);
+  for (const user of ['sink', 'admin']) {
+    await setPassword('add', user, PASSWORD);
+    // The first login computes a hash at a low priority, which a busy machine may not finish in time. The broker remembers the result.
+    await eventually(`${user} can log in`, () => canLogIn(broker.url, user), 60_000);
+  }
   return {
     broker,
     port,
