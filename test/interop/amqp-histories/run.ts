@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { Dice } from '../histories/dice.js';
 import type { Step } from './history.js';
 import { essence } from './justified.js';
@@ -49,13 +50,13 @@ function describe(ours: readonly Step[], theirs: readonly Step[], at: number, pl
 */
 async function compare(seed: number): Promise<void> {
   const plan = planHistory(new Dice(seed), '');
-  const file = recordings === undefined ? null : join(recordings, `${seed}.json`);
+  const file = recordings === undefined ? null : join(recordings, `${seed}.json.gz`);
   let theirs: Step[] =
     file !== null && existsSync(file)
-      ? JSON.parse(readFileSync(file, 'utf8'))
+      ? JSON.parse(gunzipSync(readFileSync(file)).toString())
       : await play(seed, theirPort, { quietRounds: 2, quietMs: 40 });
   for (let attempt = 1; ; attempt++) {
-    if (file !== null) writeFileSync(file, JSON.stringify(theirs));
+    if (file !== null) writeFileSync(file, gzipSync(JSON.stringify(theirs)));
     const ours = await play(seed, ourPort, { expected: theirs, quietRounds: 10, quietMs: 3000 });
     const at = firstDifference(ours, theirs, plan);
     if (at === -1) {
