@@ -7,7 +7,7 @@ import { OFFSET_COMMIT, OFFSET_FETCH } from '../../../src/protocols/kafka/messag
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
-import { pass } from '../../resilience/deadline.js';
+import { eventually, pass } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { readPartition } from './read-partition.js';
 import { batchOf, NO_ID, produceOf } from './requests.js';
@@ -39,6 +39,7 @@ export interface SoakFindings {
   readonly faults: readonly string[];
   /** The longest that a producer waited. */
   readonly stallMs: number;
+  readonly meanWaitMs: number;
   /** Of the broker, resident, in MiB: since when the first third of the time was over. */
   readonly residentMiB: readonly number[];
   /** Likewise without mapped files, whose pages the system takes away as it likes. */
@@ -78,6 +79,7 @@ class Soak {
   readonly #sent = new Array<number>(PRODUCERS).fill(-1);
   #isOn = true;
   #stallMs = 0;
+  #waitedMs = 0;
   #lives = 0;
   #topics = 0;
 
@@ -116,14 +118,23 @@ class Soak {
     this.#isOn = false;
     await producers;
     await others;
-    await pass(STALL_MS_MAX);
+    const hasAll = (): boolean => this.#sent.every((sent, producer) => live.lastOf(producer) === sent);
+    await eventually('the subscriber has all records', hasAll).catch(() => {}); // The faults below name what is missing.
     for (const [producer, sent] of this.#sent.entries())
       if (live.lastOf(producer) !== sent)
         this.#faults.push(`MQTT subscriber: ${live.lastOf(producer)} of producer ${producer} instead of ${sent}`);
     await subscriber.endAsync();
     admin.close();
-    const { records, stallMs, lives, topics } = { records: this.#total, stallMs: this.#stallMs, lives: this.#lives, topics: this.#topics };
-    return { records, stallMs, lives, topics, faults: this.#faults, residentMiB: resident, anonymousMiB: anonymous };
+    return {
+      records: this.#total,
+      stallMs: this.#stallMs,
+      meanWaitMs: this.#waitedMs / this.#total,
+      lives: this.#lives,
+      topics: this.#topics,
+      faults: this.#faults,
+      residentMiB: resident,
+      anonymousMiB: anonymous,
+    };
   }
 
   get #total(): number {
@@ -147,7 +158,9 @@ class Soak {
       const beganMs = Date.now();
       const { responses } = await client.ask(PRODUCE, 9, produceOf(TOPIC, producer % PARTITIONS, batchOf(`${producer} ${next}`)));
       const { errorCode } = responses[0].partitionResponses[0];
-      this.#stallMs = Math.max(this.#stallMs, Date.now() - beganMs);
+      const waitedMs = Date.now() - beganMs;
+      this.#waitedMs += waitedMs;
+      this.#stallMs = Math.max(this.#stallMs, waitedMs);
       if (errorCode === 0) this.#sent[producer] = next;
       else this.#faults.push(`producer ${producer}: error ${errorCode}`);
       await pass(PAUSE_MS);
