@@ -173,7 +173,7 @@ test('tidy: rooms import only what the table of rooms names', () => {
   const unknown = SOURCES.filter(({ path }) => ROOMS[roomOf(path)] === undefined).map(({ path }) => path);
   expectNone(unknown, 'a room that the table does not name');
   const found = SOURCES.flatMap(({ path, imports }) => imports.filter((to) => !mayImport(path, to)).map((to) => `${path} imports ${to}`));
-  expectNone(found, 'see the table of rooms in src/CONTRIBUTING.md');
+  expectNone(found, 'see ROOMS in this file, and Folders in src/ARCHITECTURE.md');
 });
 
 test('tidy: no layer of the broker imports a higher one (types included)', () => {

@@ -13,7 +13,7 @@ function allPages(): string[] {
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.md'))
       .map((name) => join(folder, name));
-  return ['README.md', ...['docs', 'src', 'bench'].flatMap(ofFolder)];
+  return ['README.md', 'test/README.md', ...['docs', 'src', 'bench'].flatMap(ofFolder)];
 }
 
 function manualPages(): string[] {
