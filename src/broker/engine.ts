@@ -6,22 +6,12 @@ import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
 import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
-import {
-  type Backlog,
-  countBacklogs,
-  endSessionByOperator,
-  listSessions,
-  type SessionDetails,
-  type SessionPosition,
-  type SessionsAsk,
-  type SessionsFound,
-  showSession,
-} from './operator/inspection.js';
-import { answerOperator, type OperatorQuestionName } from './operator/questions.js';
 import { ShardRelays } from './queues/relays/shard-relays.js';
 import { ShardQueues } from './queues/shard-queues.js';
 import type { TopicsPort } from './queues/topics-port.js';
+import { CommittedReader } from './streams/committed-reader.js';
 import { ShardIntake } from './streams/intake/shard-intake.js';
+import { serveReads } from './streams/records/serve-reads.js';
 import { ShardRecords } from './streams/records/shard-records.js';
 import { ShardStreams } from './streams/shard-streams.js';
 import { CAUSE } from './topics/cause.js';
@@ -103,6 +93,7 @@ export class BrokerEngine {
   readonly context: ShardContext;
   readonly topics: TopicsPort;
   readonly streams: ShardStreams;
+  readonly reader: CommittedReader;
   readonly records: ShardRecords;
   readonly queues: ShardQueues;
   readonly relays: ShardRelays;
@@ -165,6 +156,8 @@ export class BrokerEngine {
     broker.queues.onStreamsChanged(); // Their parts in memory are new.
 
     this.streams = new ShardStreams(context, resolver, parts.registry);
+    this.reader = new CommittedReader(context, this.streams);
+    serveReads(context, this.reader);
     this.records = new ShardRecords(context, this.streams, resolver);
     context.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName });
     this.topics = topicsPortOf(context);
@@ -266,30 +259,6 @@ export class BrokerEngine {
 
   get sessionCount(): number {
     return this.context.sessions.size;
-  }
-
-  /** For operators: see inspection.ts. */
-  async listSessions(ask: SessionsAsk): Promise<SessionsFound> {
-    await this.context.survey.known(this.context);
-    return await listSessions(this.context, ask);
-  }
-
-  showSession(clientId: string): SessionDetails | null {
-    return showSession(this.context, clientId);
-  }
-
-  countBacklogs(positions: readonly SessionPosition[], countMax: number): readonly Backlog[] {
-    return countBacklogs(this.context, positions, countMax);
-  }
-
-  /** Within a turn. */
-  endSession(clientId: string, done: () => void): boolean {
-    return endSessionByOperator(this.context, clientId, done);
-  }
-
-  /** Within a turn. See operator/questions.ts. */
-  answerOperator(name: OperatorQuestionName, ask: unknown): unknown {
-    return answerOperator(this.context, name, ask);
   }
 
   /** Before anything else of a turn: the commands of the turn before have been executed. */
