@@ -1,3 +1,4 @@
+// @ts-check
 'use strict';
 
 /*
@@ -40,7 +41,7 @@ const SOURCE_FILES = [
   'native-bindings/compile.mjs',
 ];
 
-/** @returns {boolean} false if the build failed; why is on standard error. */
+/** @param {boolean} isForced @returns {boolean} false if the build failed; why is on standard error. */
 function buildIfStale(isForced) {
   const stamp = stampOf(ALL.folders);
   if (!isForced && readStamp(ALL) === stamp) return buildProgramsIfStale();
@@ -81,7 +82,7 @@ function buildPrograms() {
   return true;
 }
 
-/** Each start asks whether there is something to build: what builds is loaded when there is. @returns {boolean} whether it ended well. */
+/** Each start asks whether there is something to build: what builds is loaded when there is. @param {string} script @param {string[]} args @returns {boolean} whether it ended well. */
 function run(script, ...args) {
   const { spawnSync } = require('node:child_process');
   return spawnSync(process.execPath, [script, ...args], { cwd: ROOT, stdio: ['ignore', 2, 2] }).status === 0;
@@ -89,7 +90,9 @@ function run(script, ...args) {
 
 /** The page for browsers is only checked: esbuild makes it. */
 function isCompiled() {
-  return run(TSC, '-p', path.join(ROOT, 'tsconfig.json')) && run(TSC, '-p', path.join(ROOT, 'dashboard/tsconfig.json'));
+  // Each checker thread infers the types of the schemas again, so more of them only help where cores are free.
+  const checkers = require('node:os').availableParallelism() < 4 ? ['--checkers', '1'] : [];
+  return ['tsconfig.json', 'dashboard/tsconfig.json'].every((project) => run(TSC, '-p', path.join(ROOT, project), ...checkers));
 }
 
 /** The addon may be missing: the transport on node:net works without. build.mjs says why. @returns {boolean} */
@@ -111,10 +114,12 @@ function removeOrphans() {
   }
 }
 
+/** @param {string} folder */
 function listFiles(folder) {
   return fs.existsSync(folder) ? filesIn(folder) : [];
 }
 
+/** @param {string} folder @returns {string[]} */
 function filesIn(folder) {
   return fs.readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const full = `${folder}/${entry.name}`;
@@ -122,6 +127,7 @@ function filesIn(folder) {
   });
 }
 
+/** @param {string[]} folders */
 function stampOf(folders) {
   const files = [...folders.flatMap((folder) => listFiles(path.join(ROOT, folder))), ...SOURCE_FILES.map((file) => path.join(ROOT, file))];
   const hash = createHash('sha1');
@@ -132,6 +138,7 @@ function stampOf(folders) {
   return hash.digest('hex');
 }
 
+/** @param {{ stamp: string }} build */
 function readStamp({ stamp }) {
   return fs.existsSync(stamp) ? fs.readFileSync(stamp, 'utf8') : '';
 }

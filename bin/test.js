@@ -43,9 +43,10 @@ function readAllowedSkips() {
   return lines.filter((line) => line.trim() !== '' && !line.startsWith('#'));
 }
 
-/** @param {InstanceType<typeof PassedChecks>} passed */
-async function chooseChecks(passed) {
-  return (await listChecks()).flatMap((check) => {
+/** @param {InstanceType<typeof PassedChecks>} passed @param {string[]} wanted `all`, or parts of names. */
+async function chooseChecks(passed, wanted) {
+  const checks = (await listChecks()).filter(({ name }) => wanted.some((word) => word === 'all' || name.includes(word)));
+  return checks.flatMap((check) => {
     const job = passed.jobOf(check, Boolean(process.env.CI_RELEASE));
     if (job === null) print(`= ${check.name}: has passed with the same inputs`);
     return job ?? [];
@@ -64,7 +65,9 @@ async function main(words) {
   }
   const graph = new ImportGraph();
   const { tests, leftOut } = chooseTests(wanted, graph);
-  if (tests.length === 0) {
+  const passed = new PassedChecks();
+  const jobs = planJobs(tests, graph, isCi ? await chooseChecks(passed, wanted) : []);
+  if (jobs.length === 0) {
     process.stderr.write('No test file has such a path.\n');
     return 2;
   }
@@ -73,8 +76,6 @@ async function main(words) {
   if (leftOut.length > 0) process.stdout.write(`Slow tests (${leftOut.length} files) are left out: \`npm test -- all\` has them.\n`);
   const isWhole = wanted.every((word) => word === 'all');
   const report = new Report({ isDetailed: !isWhole, allowedSkips: isCi ? readAllowedSkips() : null, print });
-  const passed = new PassedChecks();
-  const jobs = planJobs(tests, graph, isCi ? await chooseChecks(passed) : []);
   const { environment, remove } = openFolders();
   process.once('exit', remove);
   // Most tests are short lives of whole brokers: threads of the garbage collector would cost more than they give.
@@ -82,7 +83,7 @@ async function main(words) {
   await runJobs(jobs, { environment, flags: nodeFlags, timeoutMs }, (job, end) => {
     if (report.add(job, end)) passed.record(job.name);
   });
-  if (isCi && isWhole && !process.env.CI_RELEASE) writeWeights(report.times);
+  if (isCi && wanted.includes('all') && !process.env.CI_RELEASE) writeWeights(report.times);
   return report.finish() ? 0 : 1;
 }
 

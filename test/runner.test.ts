@@ -24,6 +24,7 @@ test('runner: a job fails by its exit code, by missing results, or by a skip tha
   assert.ok(passes({}, PASSING));
   assert.ok(!passes({}, PASSING, 1));
   assert.ok(!passes({}, ''));
+  assert.ok(!passes({}, `  ℹ skipped: one step needs kcat\n${PASSING}`));
   assert.ok(passes({}, `  ﹣ uploads (0.1ms) # it needs a cloud account\n${PASSING}`));
   assert.ok(!passes({}, `  ﹣ uploads (0.1ms) # moto is not installed\n${PASSING}`));
   assert.ok(passes({ command: 'check' }, 'skipped: it needs a cloud account\n'));

@@ -4,7 +4,8 @@
 /* Prints one line for each job, the whole output of those that fail, and the failures once more at the end. */
 
 const COUNTS = /^ℹ (tests|fail|cancelled) (\d+)$/gm;
-const SKIPPED_TEST = /^\s*﹣ .+ \([\d.]+ms\) # (.+)$/gm;
+/** A test that leaves out one of its steps says so in a diagnostic. */
+const SKIPPED_TEST = /^\s*(?:﹣ .+ \([\d.]+ms\) #|ℹ skipped:) (.+)$/gm;
 /** A script reports a skip in the first form, and a nested run of this runner in the second. */
 const SKIPPED_CHECK = /^(?:﹣ \d+ )?skipped: (.+)$/gm;
 /** run-files.mjs writes these lines. */

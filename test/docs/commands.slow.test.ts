@@ -87,7 +87,7 @@ async function follow(pages: readonly string[], context: TestContext): Promise<v
     for (const block of blocksOf(page)) {
       if (block.language !== 'sh' || NOT_RUN.has(block.text.trim())) continue;
       const missing = block.words.map((word) => /^needs=(.*)/.exec(word)?.[1] ?? 'bash').find((program) => !isInstalled(program));
-      if (missing !== undefined) context.diagnostic(`${placeOf(block)} is skipped: ${missing} is not installed`);
+      if (missing !== undefined) context.diagnostic(`skipped: ${placeOf(block)} needs ${missing}, which is not installed`);
       else if (block.words.includes('background')) waiting.push({ block, said: await startAndWait(shell, block) });
       else {
         const { code, text } = await shell.run(block.text);
