@@ -13,12 +13,14 @@ type Widened<T> = T extends string ? string : T extends number ? number : T exte
 /** Rejects unknown fields, also those that come from a variable or a spread, and literal texts that are not among a field's choices. */
 export type Checked<Name extends Operation, Given> = Given & NoInfer<Exact<Given, Operations[Name]['request']>>;
 
-type Exact<Given, Wanted> = unknown extends Wanted ? Given : string extends Given
+type Exact<Given, Wanted> = unknown extends Wanted
   ? Given
-  : Given extends string
-    ? Wanted
-    : Given extends readonly unknown[]
-      ? Given
-      : { [Key in keyof Given]: [FieldOf<Wanted, Key>] extends [never] ? never : Exact<Given[Key], FieldOf<Wanted, Key>> };
+  : string extends Given
+    ? Given
+    : Given extends string
+      ? Wanted
+      : Given extends readonly unknown[]
+        ? Given
+        : { [Key in keyof Given]: [FieldOf<Wanted, Key>] extends [never] ? never : Exact<Given[Key], FieldOf<Wanted, Key>> };
 
 type FieldOf<T, Key> = T extends unknown ? (Key extends keyof T ? T[Key] : never) : never;
