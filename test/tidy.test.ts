@@ -306,6 +306,7 @@ test('tidy: the language is used as agreed', () => {
   expectNone(linesWith(WRITTEN, /^export default.*/m), 'no default export');
   expectNone(linesWith(WRITTEN, /^export (?:\*|\{[^}]*\}) from.*/m), 'no barrels');
   expectNone(linesWith(WRITTEN, /\bcatch\s*(?:\([^)]*\))?\s*\{\s*\}/), 'no empty catch: say why nothing is to be done');
+  expectNone(linesWith(PRODUCT, /^import \{ z \}/m), 'use `import * as z`, which lets the bundler leave out unused parts of zod');
   expectNone(linesWith(PRODUCT, /\bconsole\.\w+/), 'no console: use the Logger, or write to standard output');
 });
 

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { loadSettings, type SettingsInput } from '../settings/parse.js';
 import { askControl } from './control-client.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The part of the node's own report that is shown. */
 const REPORT = z.object({

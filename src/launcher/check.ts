@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { settingAt } from '../settings/changes.js';
 import { grpcExposureOf } from '../settings/grpc-access.js';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import { BrokerError } from '../base/errors.js';
 

@@ -3,7 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { dataPathOf, loadSettings, type SettingsInput } from '../settings/parse.js';
 import { startInBackground, stopRunning } from './background.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { StatusReport } from './status-page.js';
 
 /** A node with only the role meta needs all its checks, and does not report `isNeeded`. */

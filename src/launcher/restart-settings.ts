@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { settingAt } from '../settings/changes.js';
 import { dataPathOf, loadSettings, type SettingsInput } from '../settings/parse.js';

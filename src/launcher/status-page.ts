@@ -1,5 +1,5 @@
 import Table from 'cli-table3';
-import { z } from 'zod';
+import * as z from 'zod';
 import { bridgeLines } from './bridge-lines.js';
 
 /** A setting that changed, as people may see it. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 
 /* Settings of what looks after access: clients that come and go too often, and the log of what somebody may ask about one day. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
 import { HTTP_TLS_SCHEMA } from './http-schema.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { nearest } from '../base/nearest.js';
 import { type AmountScale, bareNumberIn, judgeBareNumber } from './bare-numbers.js';
 import { findPlace, type PlaceKind, type Places } from './places.js';

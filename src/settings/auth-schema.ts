@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { MACHINE } from '../base/machine.js';
 import { BUILT_IN_SOURCES, UNVERIFIED_SOURCE } from './auth-chain.js';
 import { authSourceSchema } from './auth-source-schema.js';

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, DAY, duration, FILE, SECOND, secretFile, secretFiles } from './forms.js';
 import { host } from './hosts.js';
 import type { Infer } from './infer.js';

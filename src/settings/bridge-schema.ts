@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
 import type { Infer } from './infer.js';
 

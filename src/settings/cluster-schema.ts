@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { MIB, size } from './forms.js';
 import { advertisedAddress } from './metadata-schema.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 const RULE = 'must begin with a letter or digit, and have only letters, digits, dots, underscores and hyphens';
 const NAME = z.string().regex(/^[A-Za-z0-9][A-Za-z0-9._-]*$/, RULE);

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseAllowedTarget } from '../base/allowed-target.js';
 import { CONNECTOR_NAME, SECRET_NAME } from './connector-names.js';
 import { count, MIB, secretFile, size } from './forms.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { secretFile } from './forms.js';
 
 const KEYS_MAX = 8;

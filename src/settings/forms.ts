@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AmountScale } from './bare-numbers.js';
 import type { PlaceKind } from './places.js';
 import { ambiguityOfDuration, formatDuration, formatSize, parseDuration, parseSize } from './units.js';

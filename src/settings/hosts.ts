@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /*
   Settings that hold a host name or an IP address. Other products take a port, a scheme or a list in the same place; here each of those is

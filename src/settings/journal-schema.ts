@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
 import { SCHEMA_ACTIONS } from '../base/stream-intake.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import { host } from './hosts.js';
 import type { Infer, InferFields } from './infer.js';

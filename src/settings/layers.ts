@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { nearest } from '../base/nearest.js';
 import { asMeant, type Remark, type SchemaNode } from './as-meant.js';
 import { nodeWideNameOf } from './node-wide-names.js';

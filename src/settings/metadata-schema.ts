@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, file, MIB, secretFile, size } from './forms.js';
 import { host, isReachableAddress } from './hosts.js';
 import type { Infer } from './infer.js';

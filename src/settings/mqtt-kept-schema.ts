@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, DAY, duration, size } from './forms.js';
 
 /* Settings of what MQTT keeps in the journal beside sessions: delayed and retained messages. They stand in the section `mqtt`. */

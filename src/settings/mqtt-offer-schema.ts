@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 
 /* What an MQTT server offers its clients in CONNACK, and where it sends them instead. They stand in the section `mqtt`. */
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import type { Infer } from './infer.js';
 import { ADVERTISED_FIELDS } from './kafka-schema.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { LOG_LEVELS } from '../base/logger.js';
 import { MACHINE } from '../base/machine.js';
 import { AUDIT_SCHEMA, FLAPPING_SCHEMA } from './access-schema.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { count, DAY, duration, SECOND } from './forms.js';
 
 /* Settings of the statistics of slow subscriptions. */

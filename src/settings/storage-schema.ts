@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { DAY, duration, file, MIB, SECOND, secretFile, size } from './forms.js';
 import type { Infer } from './infer.js';
 import { mayHaveSecret } from './secrets.js';

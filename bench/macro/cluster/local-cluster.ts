@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { claimPort } from '../../../src/transport/websocket/claim-port.js';
 import { onlyListeners } from '../../robust-bench/free-ports.js';
 import { NodeProcess } from '../journal/node-process.js';

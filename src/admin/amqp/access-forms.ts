@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { faultOfNamePattern } from '../../base/name-pattern.js';
 import { parseRabbitHash, type RabbitDigest, storedRabbitHash } from '../../base/rabbitmq-hashes.js';
 import {

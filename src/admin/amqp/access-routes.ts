@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { makeRabbitHash, RABBIT_SALT_BYTES } from '../../base/rabbitmq-hashes.js';
 import {

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { patternOfTenant } from '../../base/tenant-patterns.js';
 import { PRODUCT_VERSION } from '../../base/version.js';

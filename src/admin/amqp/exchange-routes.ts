@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { BindingFilter, BindingRow, ExchangeRow, JsonTable, QueueRow } from '../../protocols/amqp/operator/ports.js';
 import { AMQP_PUBLISH, AMQP_QUEUE_LIST, AMQP_QUEUE_SHOW } from '../questions/amqp-queues.js';
 import {

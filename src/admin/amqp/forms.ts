@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { BindingRow, ExchangeRow, JsonTable, Policy, PolicyRow, QueueRow, QueueTraffic } from '../../protocols/amqp/operator/ports.js';
 import { APPLY_TO } from '../questions/amqp-routing.js';
 import { LOOSE_FLAG, LOOSE_TABLE, LOOSE_WHOLE } from './requests.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { JsonTable, QueueRow, Taking } from '../../protocols/amqp/operator/ports.js';
 import { AMQP_CONSUMER_LIST } from '../questions/amqp-connections.js';
 import {

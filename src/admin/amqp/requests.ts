@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { patternOfTenant } from '../../base/tenant-patterns.js';
 import type { InVhost, JsonTable } from '../../protocols/amqp/operator/ports.js';

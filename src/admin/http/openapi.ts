@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { EVENTS_READ } from '../questions/events.js';
 import { PROBLEM_TYPE } from './problem.js';
 import { API_PREFIX, pathFields, type QuestionRoute, routesOf } from './question-routes.js';

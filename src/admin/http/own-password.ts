@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError, describeError } from '../../base/errors.js';
 import type { AdminAccess, Grant } from '../ports.js';
 import { NEW_PASSWORD, OPERATOR_CHANGE } from '../questions/operators.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseBoundedJson } from '../../base/bounded-json.js';
 import type { AnyQuestion, HttpPlace } from '../questions/question.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { patternOfTenant } from '../../base/tenant-patterns.js';
 import type { Role } from '../questions/operators.js';

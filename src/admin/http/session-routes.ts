@@ -1,5 +1,5 @@
 import type { FastifyInstance } from 'fastify';
-import { z } from 'zod';
+import * as z from 'zod';
 import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
 import { BrokerError, describeError } from '../../base/errors.js';
 import type { AdminAccess } from '../ports.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { NAME_PATTERN_LENGTH_MAX } from '../../base/name-pattern.js';
 import type { Defaulted, Infer, InferFields } from '../../settings/infer.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf } from './question.js';

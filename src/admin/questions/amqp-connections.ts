@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ConsumerRow } from '../../protocols/amqp/operator/ports.js';
 import { inVhostFields, NAME_LENGTH_MAX, TABLE } from './amqp-fields.js';
 import { DONE, defineQuestion, nodeField, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { JsonTable } from '../../protocols/amqp/operator/ports.js';
 import type { Defaulted, Infer } from '../../settings/infer.js';
 import { openObject } from './question.js';

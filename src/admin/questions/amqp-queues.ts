@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { QueueRow, TakenMessage } from '../../protocols/amqp/operator/ports.js';
 import { DECLARED, flagAsk, inVhostFields, matchAsk, NAME_LENGTH_MAX, nameAsk, TABLE, tableAsk, userAsk, vhostAsk } from './amqp-fields.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';

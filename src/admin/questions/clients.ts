@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Defaulted, Infer, InferFields } from '../../settings/infer.js';
 import { CLIENT_SORTS } from './mqtt-clients.js';
 import {

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AnswerOf, DONE, defineQuestion, openObject } from './question.js';
 
 /* The cluster, as the node that is asked sees it. */

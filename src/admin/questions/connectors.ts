@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { shownPartOfUrl } from '../../base/connector-url.js';
 import type { ConnectorKind } from '../../connectors/control/ports.js';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ConsumerKind, ConsumerSort } from '../../broker/operator/consumers/ports.js';
 import type { Infer } from '../../settings/infer.js';
 import { type AnswerOf, type AskOf, defineQuestion, nextField, openObject, pageAsk, silentField } from './question.js';

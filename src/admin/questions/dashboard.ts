@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AnswerOf, defineQuestion, openObject } from './question.js';
 
 /** Not over HTTP: who can ask there has signed in. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AnswerOf, type AskOf, defineQuestion, openObject } from './question.js';
 
 /*

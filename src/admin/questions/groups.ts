@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { type AnswerOf, type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantAsk, tenantPatternAsk } from './question.js';
 import { TRANSACTION_ROW } from './transactions.js';

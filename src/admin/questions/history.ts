@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, tenantAsk } from './question.js';
 
 /* Recent history of one client, stream, consumer group or topic, for charts. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
 import type { StoredAclRule, StoredBan } from '../../metadata/ports.js';
 import type { Infer } from '../../settings/infer.js';

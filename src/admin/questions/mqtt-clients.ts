@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ClientSort } from '../../broker/operator/ports.js';
 import type { Defaulted, Infer } from '../../settings/infer.js';
 import {

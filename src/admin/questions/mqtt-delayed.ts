@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { DelayedFacts } from '../../broker/operator/ports.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, silentField, tenantAsk } from './question.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { oneClientAsk } from './clients.js';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, silentField, tenantAsk } from './question.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { PAYLOAD } from './mqtt-retained.js';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, type Silence, silentField, tenantAsk } from './question.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { hasDisallowedCodePoint } from '../../wire/utf8.js';
 import { PAYLOAD } from './mqtt-retained.js';
 import { type AskOf, DONE, defineQuestion, tenantAsk } from './question.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AskOf, DONE, defineQuestion, tenantAsk } from './question.js';
 import { resourceQuestions } from './resources.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SessionSort } from '../../broker/operator/ports.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import {

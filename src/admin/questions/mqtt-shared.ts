@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { SharedGroupFacts } from '../../broker/operator/ports.js';
 import { type AskOf, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AnswerOf, defineQuestion, nodeField, openObject, PAGE_MAX, silentField } from './question.js';
 
 /* Subscriptions whose clients take long for their messages. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { type AskOf, defineQuestion, openObject, pageAsk, pageOf, tenantAsk } from './question.js';
 

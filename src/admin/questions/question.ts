@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { OperatorRole } from '../../metadata/ports.js';
 import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
 

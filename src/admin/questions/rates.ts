@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { SERIES, secondsAsk } from './history.js';
 import type { NodeRates } from './overview.js';
 import { type AnswerOf, defineQuestion, openObject } from './question.js';

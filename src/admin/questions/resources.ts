@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
 import { DONE, type Done, type HttpPlace, type Need, openObject, type Page, pageAsk, pageOf, type Question } from './question.js';
 

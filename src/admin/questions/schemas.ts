@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_TYPES } from '../../schemas/ports.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import { type AnswerOf, DONE, defineQuestion, openObject, pageAsk, pageOf, tenantAsk } from './question.js';

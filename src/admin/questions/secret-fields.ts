@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { NOT_SHOWN } from '../../telemetry/audit/not-shown.js';
 
 /** Returns the harmless part of a value that has not been validated, or null to hide all of it. */

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { shownPartOfUrl } from '../../base/connector-url.js';
 import { SECRET_NAME } from '../../settings/connector-names.js';
 import type { Infer } from '../../settings/infer.js';

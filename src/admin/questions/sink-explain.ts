@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, silenceFields, tenantAsk } from './question.js';
 

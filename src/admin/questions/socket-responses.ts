@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import type { Infer } from '../../settings/infer.js';
 import { openObject, silentField } from './question.js';

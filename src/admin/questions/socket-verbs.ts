@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Infer } from '../../settings/infer.js';
 import { STREAM_CHANGES_SCHEMA, STREAM_SCHEMA } from '../../settings/journal-schema.js';
 import { CLUSTER_MEMBERS, CLUSTER_STATUS } from './cluster.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import { EXCERPT, FINDINGS, NAME_ASK, ORIGIN, TENANT_LIST_ASK } from './connector-forms.js';

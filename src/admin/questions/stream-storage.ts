@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type AnswerOf, defineQuestion, openObject, silentField } from './question.js';
 
 export const STORAGE_SHOW = defineQuestion({

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import { isScale } from '../../settings/as-meant.js';
 import { bareNumberIn, judgeBareNumber } from '../../settings/bare-numbers.js';

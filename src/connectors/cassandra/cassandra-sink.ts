@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { ROUNDING_OPTION, type Rounding } from '../columns/rounding.js';
 import { TIME_UNIT_OPTION, type TimeUnit } from '../columns/times.js';
 import { booleanOption, choiceOption, listOption, requiredOption, textOption } from '../options/forms.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { HttpResponse } from '../../storage/objects/http-client.js';
 import { Endpoint, jsonOfAnswer } from '../http/endpoint.js';
 import { databaseOf, originOf } from '../http/server-url.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { GateRefusal } from '../../base/entries.js';
 import { BrokerError } from '../../base/errors.js';
 import { callerIn } from '../../broker/topics/gate/ports.js';

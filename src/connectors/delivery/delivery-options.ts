@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { bytesOption, durationOption, integerOption } from '../options/forms.js';
 import type { BatchLimits } from '../ports.js';
 

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BadValue } from '../../base/values.js';
 import type { OutgoingRecord } from '../../broker/queues/connectors/ports.js';
 import type { NewMessage, Row, SinkType, SinkWriter } from '../ports.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { DESTINATION_FORMS, type DestinationOptions, hasOneDestination, ONE_DESTINATION } from '../messaging/destination.js';
 import { requiredOption } from '../options/forms.js';

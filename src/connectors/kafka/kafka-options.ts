@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { DESTINATION_FORMS, type DestinationOptions, hasOneDestination, ONE_DESTINATION } from '../messaging/destination.js';
 import { hasPlaceholders } from '../messaging/outgoing.js';
 import { choiceOption, listOption, type OptionForms, requiredOption, textOption } from '../options/forms.js';

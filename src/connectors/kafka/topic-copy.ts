@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { NO_TOPIC_ID } from '../../clients/kafka/kafka-cluster.js';
 import { KafkaError } from '../../clients/kafka/kafka-error.js';
 import { committedRecords, type KafkaRecord, sizeOfRecord } from '../../clients/kafka/whole-records.js';

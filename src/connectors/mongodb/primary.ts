@@ -1,5 +1,5 @@
 import { MongoClient, MongoNetworkError, MongoServerError, MongoServerSelectionError } from 'mongodb';
-import { z } from 'zod';
+import * as z from 'zod';
 import { CONNECT_TIMEOUT_MS, databaseOf, type Endpoint, formatEndpoint, parseEndpoint } from '../databases/database-url.js';
 import { hasCertificates, tlsOptionsFor } from '../options/tls.js';
 import { type Target, Unavailable } from '../ports.js';

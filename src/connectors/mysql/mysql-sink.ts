@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { SQL_FORMS, type SqlOptions } from '../databases/sql-options.js';
 import { TLS_SECRETS } from '../options/tls.js';
 import type { SinkType } from '../ports.js';

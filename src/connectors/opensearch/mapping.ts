@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BadValue, ExactNumber, type Fields, isFields, type Value } from '../../base/values.js';
 import { inColumn, misfit } from '../columns/misfit.js';
 import { decimalOf, integerConversion, toFloat } from '../columns/numbers.js';

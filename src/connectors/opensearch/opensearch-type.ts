@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { schemesOf } from '../http/server-url.js';
 import { requiredOption, textOption } from '../options/forms.js';
 import { TLS_FORMS, TLS_SECRETS, type TlsOptions } from '../options/tls.js';

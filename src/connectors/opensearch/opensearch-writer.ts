@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { jsonOf } from '../../base/exact-json.js';
 import { BadValue, type Fields } from '../../base/values.js';
 import { dateOfInstant, toInstant } from '../columns/times.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { schemesOf } from '../http/server-url.js';
 import { POINT_FORMS, type PointOptions } from '../line-protocol/points.js';
 import { choiceOption, requiredOption } from '../options/forms.js';

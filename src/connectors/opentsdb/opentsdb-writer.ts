@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BadValue, type Value } from '../../base/values.js';
 import type { HttpResponse } from '../../storage/objects/http-client.js';
 import { inColumn, misfit } from '../columns/misfit.js';

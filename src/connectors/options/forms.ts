@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { ambiguityOfDuration, formatDuration, formatSize, parseDuration, parseSize } from '../../settings/units.js';
 
 /* The options of a connector arrive as text. Each form reads one kind of value, and has a default and a description. */

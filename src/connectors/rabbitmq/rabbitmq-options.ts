@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { DESTINATION_FORMS, type DestinationOptions, hasOneDestination, ONE_DESTINATION } from '../messaging/destination.js';
 import { integerOption, requiredOption, textOption } from '../options/forms.js';
 import { TLS_FORMS, type TlsOptions } from '../options/tls.js';

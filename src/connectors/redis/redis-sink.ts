@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { choiceOption, durationOption, integerOption, requiredOption } from '../options/forms.js';
 import { TLS_FORMS, TLS_SECRETS, type TlsOptions } from '../options/tls.js';
 import type { SinkType } from '../ports.js';

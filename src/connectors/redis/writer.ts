@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { BadValue } from '../../base/values.js';
 import { toBytes, toText } from '../columns/scalars.js';
 import { movedPosition } from '../databases/moved-position.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { EXIT } from '../command-line.js';
 import { json } from './columns.js';
 import { type Verb, verb } from './verb.js';

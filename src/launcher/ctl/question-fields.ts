@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AnyQuestion } from '../../admin/questions/question.js';
 import { firstLine } from './password-file.js';
 import { wholeNumber } from './verb.js';

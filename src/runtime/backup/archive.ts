@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { BackupReport } from '../../admin/backup-report.js';
 import { BrokerError } from '../../base/errors.js';
 import type { JournalShape } from '../../journal/placement.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { serverOf } from '../../base/connector-url.js';
 import { faultOfDecryption } from '../../base/encrypted-text.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Settings } from '../../settings/schema.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
 

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { type Finding, isDamage, type LaneVerdict, type UncompactedName } from '../../journal/verify/findings.js';
 import { repairLane } from '../../journal/verify/repair-lane.js';

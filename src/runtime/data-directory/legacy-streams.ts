@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { renameDurably } from '../../base/durable-file.js';
 import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
 import { isStreamName } from '../../broker/topics/streams/topic-name.js';

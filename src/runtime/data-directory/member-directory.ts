@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';

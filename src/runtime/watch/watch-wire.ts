@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { EventSource, NodeEvent } from '../../admin/questions/events.js';
 import type { TracePart, TraceSpec } from '../../protocols/mqtt/trace/trace.js';
 

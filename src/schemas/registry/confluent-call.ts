@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { JsonTooLarge, parseBoundedJson } from '../../base/bounded-json.js';
 import { SCHEMA_TYPES } from '../ports.js';
 import { type Candidate, LATEST } from './registry.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { COMPATIBILITY_LEVELS, REGISTRY_MODES, SCHEMA_TYPES } from '../ports.js';
 import type { SchemaVersion } from '../tenant-schemas.js';
 import type { ConfluentCall } from './confluent-call.js';

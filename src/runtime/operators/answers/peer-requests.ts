@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
 import type { ShardId } from '../../../broker/core/model.js';
 import { isObjectName } from '../../../storage/objects/object-names.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import type { ConnectorDetails } from '../../../admin/questions/connector-forms.js';
 import type { ExplainedRecord } from '../../../admin/questions/sink-explain.js';
 import { type RecordRow, STREAM_RECORDS } from '../../../admin/questions/stream-records.js';

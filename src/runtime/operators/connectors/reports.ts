@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { CONNECTOR_REPORT, type ConnectorDetails } from '../../../admin/questions/connector-forms.js';
 import type { OnNode, Question } from '../../../admin/questions/question.js';
 import type { ConnectorName, ConnectorPlan, ConnectorReport } from '../../../connectors/control/ports.js';

@@ -1,4 +1,4 @@
-import { z } from 'zod';
+import * as z from 'zod';
 import { type HttpResponse, quotable } from '../http-client.js';
 import { ObjectError, type ObjectFault } from '../ports.js';
 
