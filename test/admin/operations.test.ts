@@ -93,6 +93,10 @@ test('operations: the declarations of each one agree with its route and fields',
     const fields = fieldsOf(question).map((field) => field.name);
     if (tenantScope === 'own') assert.ok(fields.includes('tenant'), `${name} needs a field "tenant" for the scope "own"`);
     if (http?.method === 'PUT' || http?.method === 'DELETE') assert.ok(isAudited, `${name} changes something, and must be audited`);
+    if (http?.method === 'GET' || http?.method === 'DELETE') {
+      const secretTexts = fieldsOf(question).filter((it) => it.schema.type !== 'boolean' && maskedFields(question).includes(it.name));
+      assert.deepEqual(secretTexts, [], `${name} would carry a secret in its URL: use POST or PUT`);
+    }
     for (const field of fields.filter((it) => isAudited && /^(password|passwordHash|token|payload)$/.test(it)))
       assert.ok(maskedFields(question).includes(field), `wrap the field "${field}" of ${name} in secret()`);
   }
