@@ -49,7 +49,12 @@ for version in mqttv311 mqttv5; do
   for qos in 0 1 2; do
     name="$version-qos$qos"
     subscribe "$name" -V $version -q $qos -t "debian/$name/#" -C 3
-    for word in one two three; do mosquitto_pub "${at[@]}" -V $version -q $qos -t "debian/$name/x" -m "$word"; done
+    if ((qos == 0)); then
+      # Without acknowledgements, only the messages of one connection have an order (MQTT 5, 4.6).
+      printf '%s\n' one two three | mosquitto_pub "${at[@]}" -V $version -t "debian/$name/x" -l
+    else
+      for word in one two three; do mosquitto_pub "${at[@]}" -V $version -q $qos -t "debian/$name/x" -m "$word"; done
+    fi
     collect "$name"
     verdict "$name" 'one:retain=0 two:retain=0 three:retain=0' "$came"
   done
@@ -118,6 +123,6 @@ done
 if [[ -n "$python" ]]; then
   "$python" "$here/paho-client.py" "$port" || failed=1
 else
-  echo 'skipped paho: the package python3-paho-mqtt is not installed'
+  echo 'skipped: the package python3-paho-mqtt is not installed'
 fi
 exit $failed
