@@ -38,7 +38,7 @@ function protocolChecks() {
   return [
     { name: 'MQTT conformance on one shard', command: 'CONFORMANCE_SHARDS=1 node bin/test.js mqtt/conformance', load: 'heavy' },
     { name: 'MQTT conformance on node:net', command: 'CONFORMANCE_TRANSPORT=node node bin/test.js mqtt/conformance', load: 'heavy' },
-    // The vectors take a short silence as the broker's answer.
+    // The vectors and Debian's clients have short, fixed deadlines.
     { name: 'MQTT clients and vectors', command: '.ci/mqtt-clients', load: 'alone' },
     ...['kafka-vectors', 'amqp-vectors', 'raft-vectors'].map((name) =>
       sharedCheck(name, name, `node bin/${name}.js "$SHARED_DIR/${name}"`),

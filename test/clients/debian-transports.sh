@@ -152,6 +152,6 @@ CFG
   mosquitto_pub -h 127.0.0.1 -p "$(port_of proxied)" -t debian/none -m x 2> /dev/null && answer=admitted || answer=refused
   verdict 'a client without the header of a proxy' refused "$answer"
 else
-  echo 'skipped HAProxy: the package haproxy is not installed'
+  echo 'skipped: the package haproxy is not installed'
 fi
 exit $failed
