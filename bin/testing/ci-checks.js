@@ -48,8 +48,8 @@ function protocolChecks() {
 
 /** @returns {Check[]} */
 function compatibilityChecks() {
-  // These scripts use fixed ports, so each gets a network of its own.
-  const python = `unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$CLIENTS_PYTHON" -B`;
+  // These scripts use fixed ports, so each gets a network of its own. They start Node often, and need no extra certificates.
+  const python = `env -u NODE_EXTRA_CA_CERTS unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$CLIENTS_PYTHON" -B`;
   const stored = '"$SHARED_DIR"/stored-data';
   const released = '"$SHARED_DIR"/interface';
   const upgrade = process.env.CLUSTER_OLD_BUILD
