@@ -27,6 +27,8 @@ export function differenceOf(left: MemoryDisk, right: MemoryDisk): string | null
 }
 
 function areSegmentsEqual(left: MemorySegment, right: MemorySegment): boolean {
+  // An unreadable file has no content to compare. If its segment is sealed, only a read or the scrub finds it, and the scrub is not simulated.
+  if (left.isUnreadable || right.isUnreadable) return left.isSealed && right.isSealed;
   if (left.isSealed !== right.isSealed || left.groups.size !== right.groups.size || !areRowsEqual(left.footers, right.footers))
     return false;
   return [...left.groups].every(([group, { indexes, bytes }]) => {
