@@ -10,7 +10,7 @@ let operator: Operator | null = null;
 
 /** @returns null: nobody is. @throws Problem: the server has no answer. */
 export async function findOperator(): Promise<Operator | null> {
-  const answer = await ask('signed-in', { quiet: true }); // Quiet: nobody is no fault, which browsers would report.
+  const answer = await ask('signed-in', { quiet: true }); // With `quiet`, a missing session is not an error in the console.
   operator = answer.role === undefined ? null : answer;
   return operator;
 }

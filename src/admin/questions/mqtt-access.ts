@@ -68,7 +68,7 @@ export const USER_PUT = defineQuestion({
   tenantScope: 'own',
   isAudited: true,
 });
-/** What is null stays as it is, or is what a new user has. */
+/** A null field keeps its value, or gets the default for a new user. */
 export type UserPutAsk = AskOf<typeof USER_PUT>;
 
 export const USER_DELETE = users.delete;

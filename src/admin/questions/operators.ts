@@ -64,7 +64,7 @@ export const OPERATOR_CHANGE = defineQuestion({
   tenantScope: 'none',
   isAudited: true,
 });
-/** What is left out stays as it is. */
+/** An omitted field keeps its value. */
 export type OperatorChangeAsk = AskOf<typeof OPERATOR_CHANGE>;
 
 export const OPERATOR_DELETE = defineQuestion({

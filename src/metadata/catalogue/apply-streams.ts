@@ -12,7 +12,7 @@ import { faultOfBinding, faultOfRange, faultOfStreamName, faultOfTemplate } from
   stays, and partitions do not become fewer.
 */
 
-/** What the broker cannot do without: CATCH_ALL and RETAINED of broker/topics/streams/definition.ts. */
+/** The streams that the broker requires: CATCH_ALL and RETAINED of broker/topics/streams/definition.ts. */
 const SYSTEM_STREAMS: readonly string[] = ['mqtt', 'mqtt.retained'];
 /** Numbers of streams in memory end where a signed 32-bit integer does. */
 const MEMORY_STREAMS_TO = 0x8000_0000;

@@ -10,7 +10,7 @@ import type { CommittedReader } from '../committed-reader.js';
 import type { Place } from '../records/open-batches.js';
 import type { PartitionAddress } from './ports.js';
 
-/** What a shard's copy of the catalogue says about the ids of streams. */
+/** Looks up stream ids in a shard's copy of the catalogue. */
 export interface StreamIds {
   nameOf(stream: StreamId): string | null;
   /** False for a stream that is so new that this shard has not heard of it. */
