@@ -19,7 +19,7 @@ const LATE = {
   'src/runtime/main/start.ts': ['./metadata-only-node.js'],
   'src/runtime/shard/bridges.ts': ['../../connectors/mqtt/bridge.js'],
   'src/settings/auth-schema.ts': ['./auth-source-schema.js'],
-  'src/settings/parse.ts': ['./contradictions.js', './schema.js'],
+  'src/settings/parse.ts': ['./contradictions.js', './schema.js', './shared-tls.js'],
 };
 
 /** Replaced as they stand. A build fails when one is not there. */

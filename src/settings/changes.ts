@@ -62,7 +62,8 @@ function whyNotLive(path: string, before: unknown, after: unknown): string {
 }
 
 /** A copy in which one value is another one. */
-function withSetting<T extends object>(node: T, [key, ...rest]: readonly string[], value: unknown): T {
+export function withSetting<T extends object>(node: T, [key, ...rest]: readonly string[], value: unknown): T {
   const inner: unknown = Reflect.get(node, key);
-  return { ...node, [key]: rest.length === 0 || typeof inner !== 'object' || inner === null ? value : withSetting(inner, rest, value) };
+  const changed = rest.length === 0 || typeof inner !== 'object' || inner === null ? value : withSetting(inner, rest, value);
+  return Object.assign(Array.isArray(node) ? [] : {}, node, { [key]: changed });
 }

@@ -10,6 +10,7 @@ import { listenerNamesOf, listenersOf } from './listeners.js';
 import { faultsOfMetadata } from './metadata-schema.js';
 import type { Settings } from './schema.js';
 import { faultsOfStorage } from './storage-schema.js';
+import { faultsOfSharedTls } from './tls-schema.js';
 import { doubtsOfFilters, faultsOfFilters } from './topic-filters.js';
 
 /** What each value may be alone, but not together. */
@@ -20,7 +21,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   if (mqtt.output_low_mark >= mqtt.output_high_mark) report('mqtt.output_low_mark', 'must be below mqtt.output_high_mark');
   if (mqtt.output_high_mark >= mqtt.output_bytes_max) report('mqtt.output_high_mark', 'must be below mqtt.output_bytes_max');
   if (mqtt.packet_bytes_max >= mqtt.output_bytes_max) report('mqtt.packet_bytes_max', 'must be below mqtt.output_bytes_max');
-  faults.push(...faultsOfListeners(settings));
+  faults.push(...faultsOfSharedTls(settings.tls), ...faultsOfListeners(settings));
   const names = new Set<string>();
   for (const [index, stream] of settings.streams.entries()) {
     const { name } = stream;

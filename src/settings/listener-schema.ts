@@ -78,7 +78,7 @@ const WEB_FIELDS = {
 export type WebListenerSettings = InferFields<typeof WEB_FIELDS>;
 
 export const TLS_FIELDS = {
-  cert: file('Server certificate and its chain (PEM file); empty: a generated development certificate'),
+  cert: file('Server certificate and its chain (PEM file); by default tls.cert, else a generated development certificate'),
   key: file('Private key of the certificate (PEM file)'),
   ca: file('CA certificates that client certificates are verified with (PEM file)'),
   crl: file('Certificate revocation lists, one of each CA (PEM file)'),
@@ -200,15 +200,23 @@ function faultsOf(listener: ListenerDefinition): readonly (readonly [key: string
     if (listener.origins.length > 0) faults.push(['origins', 'applies only to the kinds ws and wss']);
     if (listener.behind_proxy) faults.push(['behind_proxy', 'applies only to the kinds ws and wss']);
   }
+  faults.push(...faultsOfTlsFields(listener));
+  if (kind === 'ws' && listener.engine === 'uws' && listener.proxy_protocol !== 'off')
+    faults.push(['engine', 'cannot be "uws" with proxy_protocol']);
+  if (kind === 'wss' && listener.engine === 'uws') faults.push(['engine', 'cannot be "uws" with TLS']);
+  return faults;
+}
+
+export function faultsOfTlsFields(
+  listener: Pick<TlsListenerSettings, 'cert' | 'key' | 'ca' | 'crl' | 'verify' | 'tenant_from' | 'version_min' | 'version_max'>,
+): (readonly [key: string, what: string])[] {
+  const faults: (readonly [string, string])[] = [];
   if ((listener.cert === '') !== (listener.key === '')) faults.push(['cert', 'and key must be set together']);
   if (listener.verify !== 'none' && listener.ca === '') faults.push(['ca', 'is required to verify client certificates']);
   if (listener.crl !== '' && listener.verify === 'none') faults.push(['crl', 'requires verify = "optional" or "required"']);
   if ((listener.tenant_from === 'o' || listener.tenant_from === 'ou') && listener.verify === 'none')
     faults.push(['tenant_from', 'requires verify = "optional" or "required"']);
   if (listener.version_min > listener.version_max) faults.push(['version_min', 'is higher than version_max']);
-  if (kind === 'ws' && listener.engine === 'uws' && listener.proxy_protocol !== 'off')
-    faults.push(['engine', 'cannot be "uws" with proxy_protocol']);
-  if (kind === 'wss' && listener.engine === 'uws') faults.push(['engine', 'cannot be "uws" with TLS']);
   return faults;
 }
 

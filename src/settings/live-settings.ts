@@ -29,6 +29,8 @@ export const LIVE_RULES: ReadonlyMap<string, LiveRule> = new Map([
   ['auth.hashes_waiting_max', waits('sizes the queue of a thread pool that is created at startup')],
   ['streams', taken('main')],
   ['http', taken('main')],
+  ['tls', taken('main', 'shards')],
+  ['node.advertised_host', taken('main', 'shards')],
   ['security', taken('authentication', 'shards')],
   ['encryption', taken('main')],
   ['journal.streams_max', taken('main', 'shards')],

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BrokerError } from '../base/errors.js';
+import { withSetting } from './changes.js';
 import { contradictionsIn, doubtsIn, exposureOf } from './contradictions.js';
 import { defaultSettingsFile } from './default-file.js';
 import { issueText } from './issue-text.js';
@@ -18,11 +19,12 @@ import {
 import { DATA_PATH_DEFAULT } from './places.js';
 import { SETTINGS_SCHEMA, type Settings } from './schema.js';
 import { type Environment, fillSecrets } from './secret-sources.js';
+import { inheritedFromTls } from './shared-tls.js';
 
 /*
   The one reader of settings: files, environment and arguments. Later layers win:
 
-    defaults < file < data_path/override.toml < environment < --set
+    defaults < what follows from [tls] < file < data_path/override.toml < environment < --set
 */
 
 export interface SettingsInput {
@@ -137,7 +139,13 @@ export function examineSettings(input: SettingsInput): ExaminedSettings {
   if (wrong.size > 0) checked = SETTINGS_SCHEMA.safeParse(nest([...winners.values()].filter(({ path }) => !wrong.has(path))));
   if (checked.data === undefined) return { loaded: null, problems, exposure: null, whereOf };
 
-  const settings: Settings = { ...checked.data, data_path: resolve(workingDirectory, checked.data.data_path) };
+  let settings: Settings = { ...checked.data, data_path: resolve(workingDirectory, checked.data.data_path) };
+  const given = nest(winners.values());
+  const isGiven = (path: string): boolean => valueAt(given, path.split('.')) !== undefined;
+  for (const { path, value, from } of inheritedFromTls(settings, isGiven)) {
+    settings = withSetting(settings, path.split('.'), value);
+    if (LEAF_KINDS.has(path)) winners.set(path, { path, value, source: winners.get(from)?.source ?? DEFAULT_SOURCE });
+  }
   const sections = new Set([...wrong].map(sectionOf));
   for (const [path, what] of contradictionsIn(settings))
     if (!sections.has(sectionOf(path))) problems.push({ where: whereOf(path), what: `${leafOf(path)}: ${what}` });

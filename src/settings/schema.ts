@@ -26,6 +26,7 @@ import { SHARDS_MAX, shardsFor } from './shards-default.js';
 import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA } from './shared-schema.js';
 import { SLOW_SCHEMA } from './slow-schema.js';
 import { STORAGE_SCHEMA } from './storage-schema.js';
+import { TLS_SCHEMA } from './tls-schema.js';
 import { ALARMS_SCHEMA, SYS_SHAPE } from './watch-schema.js';
 
 /*
@@ -98,7 +99,7 @@ export const SETTINGS_SCHEMA = z.strictObject({
         .describe('Availability zone or rack of this node; a cluster spreads the copies of messages over zones'),
       advertised_host: host(
         'advertise',
-        'Host name or address by which Kafka and RocketMQ clients reach this node, unless a listener has its own',
+        'Public host name or address of this node: Kafka and RocketMQ clients are sent to it, and links to the dashboard name it',
       ),
     })
     .prefault({}),
@@ -143,6 +144,7 @@ export const SETTINGS_SCHEMA = z.strictObject({
         .describe('Who may connect without credentials; local: clients on this machine, open: all clients, hardened: none'),
     })
     .prefault({}),
+  tls: TLS_SCHEMA.prefault({}),
   encryption: ENCRYPTION_SCHEMA.prefault({}),
   journal: JOURNAL_SCHEMA.prefault({}),
   streams: STREAMS_SCHEMA,

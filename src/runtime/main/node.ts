@@ -116,10 +116,11 @@ export class RunningNode {
 
   /** Empty: there is no HTTP port. While there is no operator, it signs in once. */
   dashboardUrl(): string {
-    const { listeners, links, metadata } = this.#parts;
+    const { listeners, links, metadata, settings } = this.#parts;
     const { http } = listeners;
     if (http === null) return '';
-    return metadata.catalogue.reader.count('operator') === 0 ? dashboardLink(http, links).url : dashboardUrl(http);
+    const hasOperators = metadata.catalogue.reader.count('operator') > 0;
+    return hasOperators ? dashboardUrl(http, settings.inForce) : dashboardLink(http, links, settings.inForce).url;
   }
 
   connections(): number {

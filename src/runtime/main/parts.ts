@@ -168,7 +168,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     connectors,
     storage,
     watch,
-    dashboardLink: () => dashboardLink(listeners.http, links),
+    dashboardLink: () => dashboardLink(listeners.http, links, inForce()),
     shardCount,
     get shape() {
       return shards.shape;
