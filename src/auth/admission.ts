@@ -1,4 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto';
+import { rolesField } from '../base/client-roles.js';
 import type { Clock } from '../base/clock.js';
 import type { Logger } from '../base/logger.js';
 import { isScramMechanism, parseScramKeys, type ScramKeys, type ScramMechanism } from '../base/scram-keys.js';
@@ -8,6 +9,7 @@ import { BoundedMemory } from './chain/bounded-memory.js';
 import type { Chain } from './chain/chain.js';
 import { type BackOff, FailedLogins } from './chain/failed-logins.js';
 import type { ConnectFacts, ExchangeStep, Identity, RefusedVerdict } from './ports.js';
+import { USERS_SOURCE } from './ports.js';
 import { ScramServer } from './scram/scram-server.js';
 import { stampOf } from './sources/account-source.js';
 import type { Grant } from './sources/source.js';
@@ -40,7 +42,6 @@ const TURNED_AWAY_MAX = 50_000;
 const GOOD_MAX = 50_000;
 const GOOD_MS = 60 * 60 * 1000;
 /** The source of users of the catalogue, as the chain calls it. */
-export const USERS_SOURCE = 'users';
 
 /** Decides about clients on the thread of authentication: back-off, the chain of the listener, enhanced authentication. */
 export class Admission {
@@ -159,5 +160,9 @@ const SCRAM_FAULTS = {
 
 function admitted({ tenant, clientId, address }: ConnectFacts, grant: Grant, source: string): Admitted {
   const { user, isSuperuser, rules, expiresAtMs, stamp } = grant;
-  return { kind: 'admitted', identity: { tenant, user, clientId, address, isSuperuser, source, expiresAtMs, rules }, stamp };
+  return {
+    kind: 'admitted',
+    identity: { tenant, user, clientId, address, isSuperuser, source, expiresAtMs, rules, ...rolesField(grant.roles) },
+    stamp,
+  };
 }

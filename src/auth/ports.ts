@@ -11,6 +11,8 @@ import type { StoredAclRule } from '../metadata/ports.js';
 
 /** The user of a client that gave no name, where anonymous clients are allowed. */
 export const ANONYMOUS = '';
+/** The source that checks passwords against the users of the catalogue. */
+export const USERS_SOURCE = 'users';
 /** The name and password to which RabbitMQ's clients default. */
 export const GUEST = 'guest';
 
@@ -93,6 +95,8 @@ export interface Identity {
   readonly expiresAtMs: number;
   /** What the source itself allows and forbids, looked at before the rules of the catalogue; null: it says nothing. */
   readonly rules: readonly AccessRule[] | null;
+  /** The roles that its source gave; absent if none. `RightsBook.rolesOf` adds those of the catalogue's user. */
+  readonly roles?: readonly string[];
   /** Instead of those for all sessions. */
   readonly queueLimits?: QueueLimits;
   /** The user who logged in; see `identityIn`. Only AMQP may set it, because it leaves the checks of vhost permissions to the protocol. */
@@ -103,19 +107,30 @@ export interface Identity {
 
 /**
  * The identity of a client that has logged in and now enters a tenant. A user of another tenant is named `tenant@user` there, so that it
- * is not taken for a namesake. It is no superuser there, and the rules of its source stay behind.
+ * is not taken for a namesake. It is no superuser there, and the rules and roles of its source stay behind.
  */
 export function identityIn(tenant: string, loggedIn: Identity, clientId: string): Identity {
   const { user } = loggedIn;
   if (tenant === loggedIn.tenant) return { ...loggedIn, clientId, account: { tenant, user } };
-  const visitor = { ...loggedIn, tenant, clientId, isSuperuser: false, rules: null };
+  const visitor = { ...withoutRoles(loggedIn), tenant, clientId, isSuperuser: false, rules: null };
   if (user === ANONYMOUS) return { ...visitor, account: { tenant, user } };
   return { ...visitor, user: `${loggedIn.tenant}@${user}`, account: { tenant: loggedIn.tenant, user } };
 }
 
 /** Like `identityIn`, for an MQTT client in another tenant than its user's. Its rights include the checks of its vhost permission. */
 export function visitorIn(tenant: string, loggedInAs: Identity): Identity {
-  return { ...loggedInAs, tenant, user: `${loggedInAs.tenant}@${loggedInAs.user}`, isSuperuser: false, rules: null, loggedInAs };
+  return {
+    ...withoutRoles(loggedInAs),
+    tenant,
+    user: `${loggedInAs.tenant}@${loggedInAs.user}`,
+    isSuperuser: false,
+    rules: null,
+    loggedInAs,
+  };
+}
+
+export function withoutRoles({ roles: _, ...identity }: Identity): Identity {
+  return identity;
 }
 
 export type RefusalKind =
@@ -280,6 +295,8 @@ export interface RightsBook {
   /** Raised by every change of a rule, or of streams that rules depend on. Rights are then compiled again. */
   readonly version: number;
   compile(identity: Identity): Rights;
+  /** The roles from the client's source and from the catalogue, sorted. */
+  rolesOf(identity: Identity): readonly string[];
   /** See `Permissions`. */
   permissionOf(identity: Identity): VhostPermission | null;
   /** @returns a `compile` for clients of the tenant, as it would be after the changes. No rule is changed. */

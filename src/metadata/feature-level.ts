@@ -21,6 +21,7 @@ import type { CatalogueReader } from './ports.js';
         schemas: versions have the times of their registration and deletion, and may be longer
         members: brokers without state are retired, and voters are spread over zones
         scale-out: lanes split, the catalogue places them, and subscriptions go only where they are needed
+        roles: users have roles, and access rules can name them
         sinks: an operator can skip a record, and client events pass through the home of their session
 */
 
@@ -49,6 +50,7 @@ export const LEVEL_ENCRYPTION = 6;
 export const LEVEL_SHARE_GROUPS = 6;
 export const LEVEL_SCHEMA_TIMES = 6;
 export const LEVEL_SCALE_OUT = 6;
+const LEVEL_ROLES = 6;
 export const LEVEL_SINK_SKIP = 6;
 export const LEVEL_EVENT_ORDER = 6;
 /** The highest level that this build can do. */
@@ -94,10 +96,18 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
     lacksAmqp ? LEVEL_AMQP : 0,
     reader.count('secret') > 0 ? LEVEL_CONNECTORS : 0,
     reader.count('schema-registration') + reader.count('schema-config') > 0 ? LEVEL_CONNECTORS : 0,
+    known < LEVEL_ROLES && hasRoles(reader) ? LEVEL_ROLES : 0,
     levelAlone >= LEVEL_AMQP ? levelAlone : 0,
   );
   if (known >= needed) return null;
   return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
+}
+
+function hasRoles(reader: CatalogueReader): boolean {
+  return (
+    reader.list('acl-rule', { limit: RECORDS_MAX['acl-rule'] }).some(({ principal }) => principal.kind === 'role') ||
+    reader.list('user', { limit: RECORDS_MAX.user }).some(({ roles }) => roles !== undefined)
+  );
 }
 
 /** Why a command cannot be proposed yet. Null if every node can apply it. If the level is not recorded yet, the versions decide. */
@@ -107,6 +117,8 @@ export function faultOfCommandLevel(reader: CatalogueReader, command: Command): 
 }
 
 function levelOfCommand(command: Command): number {
+  if (command.kind === 'put-user' && command.value.roles !== undefined) return LEVEL_ROLES;
+  if (command.kind === 'put-acl-rule' && command.value.principal.kind === 'role') return LEVEL_ROLES;
   if (command.kind === 'put-secret' || command.kind === 'delete-secret') return LEVEL_CONNECTORS;
   if ((command.kind === 'register-schema' || command.kind === 'retire-schemas') && command.atMs !== 0) return LEVEL_SCHEMA_TIMES;
   if (['register-schema', 'retire-schemas', 'configure-schemas'].includes(command.kind)) return LEVEL_CONNECTORS;

@@ -22,6 +22,7 @@ export const ACCESS_TEST = defineQuestion({
       .describe('Topic, topic filter of a subscription, or name of a stream, consumer group or transactional id'),
     qos: z.literal([0, 1, 2]).default(0).describe('QoS of the publish or subscription'),
     retain: z.stringbool().or(z.boolean()).default(false).describe('Tests a publish with the retain flag'),
+    roles: z.string().max(4096).optional().describe('Roles in addition to those of the user, separated by commas'),
   }),
   answers: openObject({
     verdict: z.enum(['allow', 'deny', 'partly']).describe('`partly`: the subscription is allowed, but some of its topics are withheld'),
@@ -29,6 +30,7 @@ export const ACCESS_TEST = defineQuestion({
     sentence: z.string(),
     topic: z.string().describe('The topic after topic rewrite, which the rules are applied to; empty if the rewrite refuses it'),
     isOfSession: z.boolean().describe('True if the identity of a connected client was tested instead of the given fields'),
+    roles: z.array(z.string()).default([]).describe('Roles with which the client was tested'),
   }),
   http: { method: 'GET', path: '/acl-test', formerPath: '/mqtt/acl-test' },
   role: 'viewer',

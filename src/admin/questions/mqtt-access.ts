@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
+import { USER_ROLES_MAX } from '../../base/client-roles.js';
 import type { StoredAclRule, StoredBan } from '../../metadata/ports.js';
 import type { Infer } from '../../settings/infer.js';
 import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
@@ -21,6 +22,7 @@ const userRow = openObject({
   hasPassword: z.boolean().describe('False if password login is disabled for the user'),
   revision: z.int(),
   hasSecretKey,
+  roles: z.array(z.string()).default([]).describe('Roles of the user, sorted by name'),
 });
 export type UserRow = Omit<Infer<typeof userRow>, 'revision'>;
 
@@ -58,6 +60,7 @@ export const USER_PUT = defineQuestion({
       .describe('Also store the password itself, so that RocketMQ clients can use it as their secret key; absent: unchanged'),
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
+    roles: z.array(name).max(USER_ROLES_MAX).optional().describe('All roles of the user, which access rules can name; absent: unchanged'),
     when: z.enum(['create', 'change', 'any']).default('any').describe('create: fail if the user exists; change: fail if it does not'),
     isConfined: z.boolean().optional().describe('Fail if the user has tags or permissions that reach other tenants'),
     expected: z.int().min(0).nullable().default(null).describe('Fail unless the user has this revision'),
@@ -90,8 +93,8 @@ export const ACL_RULES = resourceQuestions({
     permission: z.enum(['allow', 'deny']),
     principal: z
       .strictObject({
-        kind: z.enum(['user', 'client', 'address', 'any']),
-        value: z.string().max(255).default('').describe('User name, client id, address or network; empty for `any`'),
+        kind: z.enum(['user', 'client', 'address', 'any', 'role']),
+        value: z.string().max(255).default('').describe('User name, role, client id, address or network; empty for `any`'),
       })
       .default({ kind: 'any', value: '' })
       .describe('Clients to which the rule applies; an address may be a network in CIDR notation'),

@@ -80,8 +80,8 @@ export const RULE_PUT_TEST = defineQuestion({
     permission: z.enum(['allow', 'deny']).describe('Effect of the rule'),
     filter: z.string().min(1).max(65_535).describe('Topic filter; for other resources a name, a prefix such as billing-*, or *'),
     actions: z.string().max(1000).default('publish,subscribe').describe('Actions, separated by commas'),
-    principalKind: z.enum(['user', 'client', 'address', 'any']).default('any').describe('What the rule selects clients by'),
-    principal: z.string().max(255).default('').describe('User name, client id, or IP address or network'),
+    principalKind: z.enum(['user', 'client', 'address', 'any', 'role']).default('any').describe('What the rule selects clients by'),
+    principal: z.string().max(255).default('').describe('User name, role, client id, or IP address or network'),
     order: z.int().min(0).default(100).describe('Rules with a lower order are checked first'),
     qos: z
       .string()

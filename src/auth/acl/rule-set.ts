@@ -18,8 +18,10 @@ interface Place {
 export interface TenantRules {
   /** Whether any rule is about things of this kind, whomever it concerns. */
   speaksOf(thing: AccessThing): boolean;
-  /** Adds to `found` the rules that are about the client, in no order. */
+  /** Adds to `found` the rules that are about the client, apart from those of its roles, in no order. */
   select(identity: Identity, found: ParsedRule[]): void;
+  /** Adds the rules of these roles. Null stands for unknown roles, and adds the denying rules of all roles. */
+  selectOfRoles(roles: readonly string[] | null, found: ParsedRule[]): void;
   /** See `StreamNames.ruleNaming`. */
   ruleNaming(stream: string, isExact: boolean): string | null;
 }
@@ -35,11 +37,16 @@ export class RuleSet implements TenantRules {
   readonly #counts = new Map<AccessThing, number>();
   readonly #any: Bucket = new Map();
   readonly #users = new Map<string, Bucket>();
+  readonly #roles = new Map<string, Bucket>();
   readonly #clients = new Map<string, Bucket>();
   readonly #networks = new AddressTable<Bucket>();
 
   get size(): number {
     return this.#places.size;
+  }
+
+  get namesRoles(): boolean {
+    return this.#roles.size > 0;
   }
 
   put(name: string, rule: AccessRule): void {
@@ -79,6 +86,12 @@ export class RuleSet implements TenantRules {
         for (const rule of present) if (!gone.has(rule.name)) found.push(rule);
         added.select(identity, found);
       },
+      selectOfRoles: (roles, found) => {
+        const present: ParsedRule[] = [];
+        this.selectOfRoles(roles, present);
+        for (const rule of present) if (!gone.has(rule.name)) found.push(rule);
+        added.selectOfRoles(roles, found);
+      },
       ruleNaming: (stream, isExact) => added.ruleNaming(stream, isExact) ?? this.#streamNames.ruleNaming(stream, isExact, gone),
     };
   }
@@ -103,6 +116,16 @@ export class RuleSet implements TenantRules {
     });
   }
 
+  selectOfRoles(roles: readonly string[] | null, found: ParsedRule[]): void {
+    if (roles !== null) {
+      for (const role of roles) take(this.#roles.get(role), found);
+      return;
+    }
+    for (const bucket of this.#roles.values()) {
+      for (const rule of bucket.values()) if (!rule.isAllowing) found.push(rule);
+    }
+  }
+
   #count(thing: AccessThing, amount: number): void {
     this.#counts.set(thing, (this.#counts.get(thing) ?? 0) + amount);
   }
@@ -113,6 +136,8 @@ export class RuleSet implements TenantRules {
         return { bucket: this.#any, close: () => {} };
       case 'user':
         return { bucket: bucketOf(this.#users, value), close: () => this.#users.delete(value) };
+      case 'role':
+        return { bucket: bucketOf(this.#roles, value), close: () => this.#roles.delete(value) };
       case 'client':
         return { bucket: bucketOf(this.#clients, value), close: () => this.#clients.delete(value) };
       case 'address': {
@@ -150,12 +175,14 @@ function take(bucket: Bucket | undefined, found: ParsedRule[]): void {
 }
 
 /** Whether a rule with this principal is about the client. */
-export function concerns({ kind, value }: AccessRule['principal'], { user, clientId, address }: Identity): boolean {
+export function concerns({ kind, value }: AccessRule['principal'], { user, clientId, address, roles }: Identity): boolean {
   switch (kind) {
     case 'any':
       return true;
     case 'user':
       return value === (user || ANONYMOUS_PRINCIPAL);
+    case 'role':
+      return roles?.includes(value) === true;
     case 'client':
       return value === clientId;
     case 'address':

@@ -1,4 +1,5 @@
 import type { AccessThing } from '../../base/access-actions.js';
+import { NO_ROLES } from '../../base/client-roles.js';
 import { PermittedRights } from '../permissions/permitted-rights.js';
 import {
   type AccessRule,
@@ -9,6 +10,7 @@ import {
   type RuleChanges,
   type StreamIndex,
   UNLIMITED,
+  USERS_SOURCE,
   type VhostPermission,
 } from '../ports.js';
 import { ClientRights } from './client-rights.js';
@@ -26,6 +28,9 @@ const NO_STREAMS: StreamIndex = {
   byId: () => undefined,
   filtersOf: () => [],
 };
+
+/** Looks up a user of the catalogue; null if there is none. */
+type FindUser = (tenant: string, name: string) => { readonly roles?: readonly string[] | undefined } | null;
 
 /** So that explain() does not say that there are no rules. */
 const SUPERUSER: Rights = {
@@ -51,8 +56,10 @@ export class RulesBook implements RightsBook {
   #dependsOnStreams = false;
 
   readonly #permissions: Permissions;
+  readonly #findUser: FindUser;
 
-  constructor(permissions: Permissions = { of: () => null }) {
+  constructor(permissions: Permissions = { of: () => null }, findUser: FindUser = () => ({})) {
+    this.#findUser = findUser;
     this.#permissions = permissions;
   }
 
@@ -90,6 +97,11 @@ export class RulesBook implements RightsBook {
     this.#isDirty = true;
   }
 
+  /** A user was written or deleted. That changes rights only where a rule names a role. */
+  onUserChanged(tenant: string): void {
+    if (this.#tenants.get(tenant)?.namesRoles === true) this.#isDirty = true;
+  }
+
   /** What was put and deleted since the last time counts. */
   commit(): void {
     if (!this.#isDirty) return;
@@ -117,6 +129,19 @@ export class RulesBook implements RightsBook {
     return rights;
   }
 
+  rolesOf(identity: Identity): readonly string[] {
+    return this.#knownRolesOf(identity) ?? NO_ROLES;
+  }
+
+  /** Null if the client's user was deleted. Its connections last a moment longer, and must not escape the denials of their roles. */
+  #knownRolesOf({ tenant, user, source, account, loggedInAs, roles = NO_ROLES }: Identity): readonly string[] | null {
+    const homeTenant = (account ?? loggedInAs)?.tenant ?? tenant;
+    if (homeTenant !== tenant) return NO_ROLES;
+    const known = this.#findUser(tenant, user);
+    if (known === null && source === USERS_SOURCE) return null;
+    return known?.roles === undefined ? roles : [...new Set([...roles, ...known.roles])].sort();
+  }
+
   permissionOf(identity: Identity): VhostPermission | null {
     return this.#permissions.of(identity);
   }
@@ -137,6 +162,7 @@ export class RulesBook implements RightsBook {
     if (set === undefined && identity.rules === null) return UNLIMITED;
     const found: ParsedRule[] = [];
     set?.select(identity, found);
+    set?.selectOfRoles(this.#knownRolesOf(identity), found);
     found.sort(byOrder);
     const rules: ParsedRule[] = [];
     const unfit: ParsedRule[] = [];

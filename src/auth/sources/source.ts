@@ -10,6 +10,8 @@ import type { AccessRule, ConnectFacts, Identity } from '../ports.js';
 export interface Grant {
   readonly user: string;
   readonly isSuperuser: boolean;
+  /** The roles that the source gives; absent if none. Build it with `rolesField`. */
+  readonly roles?: readonly string[];
   /** null: the source says nothing of rights. */
   readonly rules: readonly AccessRule[] | null;
   /** Milliseconds since the epoch; 0: never. */

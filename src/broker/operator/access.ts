@@ -28,6 +28,8 @@ export interface AccessAnswer extends Decision {
   /** As rewrite makes it; empty: rewrite refuses it, whatever the rules say. */
   readonly topic: string;
   readonly isOfSession: boolean;
+  /** Nodes before version 0.10 do not send it. */
+  readonly roles?: readonly string[];
 }
 
 function testAccess(
@@ -39,18 +41,20 @@ function testAccess(
   const there = ofSession ?? (prefersSession ? identityWithoutSession(context, given) : null);
   const identity = there ?? given;
   const isOfSession = there !== null;
-  if (!isTopicAction(action)) return { ...decideOnName(context, identity, action, held), topic, isOfSession };
+  const roles = context.rights.rolesOf(identity);
+  if (!isTopicAction(action)) return { ...decideOnName(context, identity, action, held), topic, isOfSession, roles };
   const asked = action === 'subscribe' ? filterToMatch(fullFilter(topic)) : topic;
   const renamed = rewritten(context, identity, action, asked);
   const inside = action === 'publish' ? topicToAsk(renamed) : renamed;
   if (inside === '')
-    return { verdict: 'deny', rules: [], sentence: `a topic rewrite refuses ${asked} to this client`, topic: '', isOfSession };
+    return { verdict: 'deny', rules: [], sentence: `a topic rewrite refuses ${asked} to this client`, topic: '', isOfSession, roles };
   const rights = context.rights.compile(identity);
   return {
     ...rights.decide(action, inside, qos, isRetained),
     sentence: rights.explain(action, inside, qos, isRetained),
     topic: inside,
     isOfSession,
+    roles,
   };
 }
 

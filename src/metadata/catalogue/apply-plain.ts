@@ -1,4 +1,5 @@
 import { ACCESS_ACTIONS, thingOf } from '../../base/access-actions.js';
+import { USER_ROLES_MAX } from '../../base/client-roles.js';
 import { storedLengthMax } from '../../base/encrypted-text.js';
 import { storedSecretKeyOf } from '../../base/secret-keys.js';
 import { faultOfAmqpUser, faultOfPermission, faultOfVhost } from './apply-amqp.js';
@@ -30,7 +31,8 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
     faultOfName('name', value.name) ??
     faultOfLength('passwordHash', value.passwordHash, PASSWORD_HASH_LENGTH_MAX) ??
     faultOfLength('comment', value.comment, COMMENT_LENGTH_MAX) ??
-    faultOfScram(value.scram),
+    faultOfScram(value.scram) ??
+    faultOfRoles(value.roles ?? []),
   'acl-rule': (edit, value) => edit.faultOfTenant(value.tenant) ?? faultOfAclRule(value),
   ban: (edit, value) =>
     edit.faultOfTenant(value.tenant) ??
@@ -160,6 +162,16 @@ function faultOfActions({ actions, filter, qos, retain }: AclRuleValue): Refused
 
 function faultOfSet(field: string, values: readonly (string | number)[]): Refused | null {
   return new Set(values).size === values.length ? null : refuse('invalid', `${field}: contains a duplicate`);
+}
+
+function faultOfRoles(roles: readonly string[]): Refused | null {
+  if (roles.length > USER_ROLES_MAX) return refuse('limit', `roles: has ${roles.length} roles; the limit is ${USER_ROLES_MAX}`);
+  for (const role of roles) {
+    const fault = faultOfName('role', role);
+    if (fault !== null) return fault;
+    if (role.includes(',') || role !== role.trim()) return refuse('invalid', `role "${role}" has a comma, or a space at its start or end`);
+  }
+  return faultOfSet('roles', roles);
 }
 
 function faultOfScram(keys: readonly string[]): Refused | null {

@@ -215,6 +215,16 @@ export function sparseRecord<T extends object>(fields: FieldForms<T>, later: NoI
   return new RecordForm(fields, later, true);
 }
 
+/** A list at the end of a record, with `undefined` as its `later` value. While it is absent, older nodes can read the record. */
+export function optionalList<T>(item: Form<T>): Form<readonly T[] | undefined> {
+  const form = list(item);
+  return {
+    bytesMax: (items) => (items === undefined ? 0 : form.bytesMax(items)),
+    write: (writer, items) => form.write(writer, items ?? []),
+    read: (reader) => form.read(reader),
+  };
+}
+
 class RecordForm<T extends object> implements Form<T> {
   readonly #names: readonly (keyof T)[];
   readonly #forms: readonly Form<T[keyof T]>[];
@@ -248,7 +258,7 @@ class RecordForm<T extends object> implements Form<T> {
     const names = this.#names;
     const forms = this.#forms;
     let count = names.length;
-    while (this.#isSparse && count > this.#required && value[names[count - 1]] === this.#later[names[count - 1]]) count -= 1;
+    while (count > this.#required && this.#isOmitted(value, names[count - 1])) count -= 1;
     writer.writeU8(count);
     for (let index = 0; index < count; index += 1) forms[index].write(writer, value[names[index]]);
   }
@@ -262,9 +272,14 @@ class RecordForm<T extends object> implements Form<T> {
     const value: Partial<T> = {};
     for (let index = 0; index < names.length; index += 1) {
       const name = names[index];
-      value[name] = index < count ? forms[index].read(reader) : this.#later[name];
+      const field = index < count ? forms[index].read(reader) : this.#later[name];
+      if (field !== undefined) value[name] = field;
     }
     return value as T; // The loop went over every field of T: `FieldForms` leaves none out.
+  }
+
+  #isOmitted(value: T, name: keyof T): boolean {
+    return value[name] === this.#later[name] && (this.#isSparse || value[name] === undefined);
   }
 
   masked(value: T): object {

@@ -2,7 +2,7 @@ import type { AccessAction } from '../../base/access-actions.js';
 import type { WireReader } from '../../wire/reader.js';
 import type { WireWriter } from '../../wire/writer.js';
 import { NO_LIMIT, type TopicPermission } from './amqp-resources.js';
-import { choice, type Form, flag, keysOf, list, record, secret, sparseRecord, text, whole, wholeFrom } from './forms.js';
+import { choice, type Form, flag, keysOf, list, optionalList, record, secret, sparseRecord, text, whole, wholeFrom } from './forms.js';
 import type {
   KeyByKind,
   NodeState,
@@ -80,7 +80,7 @@ const quotas: Form<TenantQuotas> = record<TenantQuotas>({
   streams: whole,
 });
 
-const principal: Form<Principal> = record<Principal>({ kind: choice({ user: 0, client: 1, address: 2, any: 3 }), value: text });
+const principal: Form<Principal> = record<Principal>({ kind: choice({ user: 0, client: 1, address: 2, any: 3, role: 4 }), value: text });
 
 const streamSettings: Form<StreamSettings> = record<StreamSettings>({
   flush: choice({ commit: 0, interval: 1, none: 2 }),
@@ -153,9 +153,17 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
     joinedAtMs: whole,
   }),
   tenant: record({ name: text, quotas, comment: text }),
-  user: record(
-    { tenant: text, name: text, passwordHash: secret(text), isSuperuser: flag, comment: text, scram: secret(list(text)) },
-    { scram: [] }, // Version 1 had none.
+  user: record<ValueByKind['user']>(
+    {
+      tenant: text,
+      name: text,
+      passwordHash: secret(text),
+      isSuperuser: flag,
+      comment: text,
+      scram: secret(list(text)),
+      roles: optionalList(text),
+    },
+    { scram: [], roles: undefined }, // Version 1 had neither.
   ),
   'acl-rule': record({
     tenant: text,

@@ -85,10 +85,12 @@ export interface UserValue {
   readonly comment: string;
   /** For enhanced authentication, one for each mechanism: `SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey`. */
   readonly scram: readonly string[];
+  /** Absent if the user has none, so that nodes below feature level 6 can read the record. Build it with `rolesField`. */
+  readonly roles?: readonly string[] | undefined;
 }
 
 export interface Principal {
-  readonly kind: 'user' | 'client' | 'address' | 'any';
+  readonly kind: 'user' | 'client' | 'address' | 'any' | 'role';
   /** Empty for `any`. An address may be a network: 10.0.0.0/8. */
   readonly value: string;
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { rolesField } from '../../base/client-roles.js';
 import { withoutSecretKey } from '../../base/secret-keys.js';
 import { NO_LIMIT } from '../catalogue/amqp-resources.js';
 import { keysOf } from '../catalogue/forms.js';
@@ -158,8 +159,8 @@ const CONVERSIONS: Conversions = {
   },
   tenant: { toWire: (tenant) => tenant, fromWire: (tenant) => ({ ...tenant, quotas: tenant.quotas ?? NO_QUOTAS }) },
   user: {
-    toWire: (user) => ({ ...user, scram: withoutSecretKey(user.scram) }),
-    fromWire: (user) => ({ ...user, tenant: tenantOf(user.tenant) }),
+    toWire: ({ roles, ...user }) => ({ ...user, scram: withoutSecretKey(user.scram), ...(roles && { roles: { names: roles } }) }),
+    fromWire: ({ roles, ...user }) => ({ ...user, tenant: tenantOf(user.tenant), ...rolesField(roles?.names) }),
   },
   'acl-rule': {
     toWire: (rule) => ({

@@ -61,6 +61,7 @@ export const PRINCIPAL_KIND: Words<Principal['kind'], resources.PrincipalKind> =
   client: resources.PrincipalKind.CLIENT,
   address: resources.PrincipalKind.ADDRESS,
   any: resources.PrincipalKind.ANY,
+  role: resources.PrincipalKind.ROLE,
 });
 
 export const ACL_ACTION: Words<AclRuleValue['actions'][number], resources.AclAction> = words('an action of a rule', {

@@ -18,7 +18,11 @@ export class AccessBooks {
   readonly close: () => void;
 
   constructor(catalogue: ThreadCatalogue) {
-    this.rules = new RulesBook(new PermissionBook(catalogue.reader));
+    this.rules = new RulesBook(new PermissionBook(catalogue.reader), (tenant, name) => catalogue.reader.get('user', { tenant, name }));
+    const stopUsers = catalogue.follow('user', (change) => {
+      if (change === 'reset') this.rules.touch();
+      else this.rules.onUserChanged(change.key.tenant);
+    });
     const stopPermissions = catalogue.follow('permission', () => this.rules.touch());
     const stopLimits = (['vhost', 'amqp-user'] as const).map((kind) =>
       catalogue.follow(kind, () => {
@@ -46,6 +50,7 @@ export class AccessBooks {
     this.close = () => {
       stopRules();
       stopBans();
+      stopUsers();
       stopPermissions();
       for (const stop of stopLimits) stop();
     };

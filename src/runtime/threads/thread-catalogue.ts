@@ -53,7 +53,7 @@ export class ThreadCatalogue {
     this.#view.onChange('tenant', () => {
       this.#hasNewTenants = true;
     });
-    for (const kind of ['acl-rule', 'ban', 'vhost', 'amqp-user', 'permission'] as const)
+    for (const kind of ['acl-rule', 'user', 'ban', 'vhost', 'amqp-user', 'permission'] as const)
       this.#view.onChange(kind, () => {
         this.#hasNewAccess = true;
       });

@@ -57,6 +57,7 @@ const CLUSTER_IS_REFUSED =
   'ACLs apply only to topics, groups and transactional ids: cluster operations need a superuser, and idempotent producers need no ACL';
 const ORDER_DENY = 0;
 const ORDER_ALLOW = 1_000_000;
+const ROLE = 'Role:';
 const USER = 'User:';
 const EVERY = '*';
 const PLACEHOLDER = '${';
@@ -100,14 +101,15 @@ export function ruleOf(tenant: string, binding: Binding): StoredAclRule | string
 export function bindingsOf(rule: StoredAclRule): readonly { readonly binding: Binding; readonly actions: readonly AccessAction[] }[] {
   const thing = thingOf(rule.actions);
   const { kind, value } = rule.principal;
-  const isShown = (kind === 'any' || kind === 'user' || (kind === 'address' && !value.includes('/'))) && !rule.filter.includes(PLACEHOLDER);
+  const isShown = kind !== 'client' && !(kind === 'address' && value.includes('/')) && !rule.filter.includes(PLACEHOLDER);
   if (thing === 'topic' || thing === 'queue' || thing === 'exchange' || !isShown || isClosingRule(rule)) return [];
   const [resourceType] = [...THINGS].find(([, each]) => each === thing) ?? [0];
   const isPrefix = rule.filter.endsWith(EVERY) && rule.filter !== EVERY;
   const place = {
     ...{ resourceType, resourceName: isPrefix ? rule.filter.slice(0, -EVERY.length) : rule.filter },
     ...{ patternType: isPrefix ? PREFIXED : LITERAL, permissionType: rule.permission === 'allow' ? ALLOW : DENY },
-    ...{ principal: USER + (kind === 'user' ? value : EVERY), host: kind === 'address' ? value : EVERY },
+    principal: kind === 'role' ? ROLE + value : USER + (kind === 'user' ? value : EVERY),
+    host: kind === 'address' ? value : EVERY,
   };
   if (rule.actions.length === actionsOn(thing).length) return [{ binding: { ...place, operation: ALL }, actions: rule.actions }];
   const isOfConfigs = rule.name.startsWith('kafka-') && rule.name.endsWith(CONFIGS_SUFFIX);
@@ -127,7 +129,12 @@ function filterOf({ resourceName: name, patternType }: Binding): string | null {
 }
 
 function principalOf({ principal, host }: Binding): StoredAclRule['principal'] | string {
-  if (!principal.startsWith(USER) || principal === USER) return 'the principal must be User:<name> or User:*';
+  if (principal.startsWith(ROLE)) {
+    const value = principal.slice(ROLE.length);
+    if (value === '' || value === EVERY) return 'the principal must name one role, as in Role:billing';
+    return host === EVERY ? { kind: 'role', value } : 'an ACL can name a role or a host, but not both';
+  }
+  if (!principal.startsWith(USER) || principal === USER) return 'the principal must be User:<name>, User:* or Role:<name>';
   const name = principal.slice(USER.length);
   if (host === EVERY) return name === EVERY ? { kind: 'any', value: '' } : { kind: 'user', value: name };
   return name === EVERY ? { kind: 'address', value: host } : 'an ACL can name a user or a host, but not both';

@@ -1,3 +1,4 @@
+import { rolesField } from '../../../base/client-roles.js';
 import { digestBytesOf, parseScramKeys, SCRAM_MECHANISMS, type ScramMechanism, scramKeysText } from '../../../base/scram-keys.js';
 import { withoutSecretKey } from '../../../base/secret-keys.js';
 import { type CatalogueCommand, type CatalogueReader, reachesOtherTenants } from '../../../metadata/ports.js';
@@ -112,7 +113,7 @@ function commandFor(
     const { isSuperuser: isSuper = false, comment = '' } = known ?? {};
     return {
       kind: 'put-user',
-      value: { tenant, name, passwordHash: keys, isSuperuser: isSuper, comment, scram: [...others, keys] },
+      value: { tenant, name, passwordHash: keys, isSuperuser: isSuper, comment, scram: [...others, keys], ...rolesField(known?.roles) },
       expected,
     };
   }
@@ -121,7 +122,15 @@ function commandFor(
   const { passwordHash, isSuperuser: isSuper, comment } = known;
   // A password that these keys verified is that of the others now.
   const isOver = others.length === 0 || passwordHash.startsWith(own);
-  const value = { tenant, name, passwordHash: isOver ? (others.at(0) ?? '') : passwordHash, isSuperuser: isSuper, comment, scram: others };
+  const value = {
+    tenant,
+    name,
+    passwordHash: isOver ? (others.at(0) ?? '') : passwordHash,
+    isSuperuser: isSuper,
+    comment,
+    scram: others,
+    ...rolesField(known.roles),
+  };
   return { kind: 'put-user', value, expected };
 }
 

@@ -3,6 +3,7 @@ import { USER_DELETE, USER_LIST, USER_PUT, type UserPutAsk, type UserRow } from 
 import type { Done } from '../../../admin/questions/question.js';
 import type { Kept } from '../../../admin/questions/resources.js';
 import type { Credentials } from '../../../auth/passwords/credentials.js';
+import { rolesField } from '../../../base/client-roles.js';
 import { BrokerError } from '../../../base/errors.js';
 import { includesSecretKey, secretKeyText, withoutSecretKey } from '../../../base/secret-keys.js';
 import { parseStoredPassword, whyUnsupported } from '../../../base/stored-password.js';
@@ -32,6 +33,7 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
     scram: withSecretKey(scram, ask, includesSecretKey(known?.scram ?? [])),
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
+    ...rolesField(ask.roles ?? known?.roles),
   };
   const note = noteOfNewUser(node, tenant);
   // What was left as it was must not have changed meanwhile.
@@ -97,8 +99,8 @@ export async function credentialsOf(password: string): Promise<Credentials> {
   }
 }
 
-function rowOf({ passwordHash, scram, ...user }: ResourceRecord<'user'>): Kept<UserRow> {
-  return { ...user, hasPassword: passwordHash !== '', ...(includesSecretKey(scram) ? { hasSecretKey: true } : {}) };
+function rowOf({ passwordHash, scram, roles = [], ...user }: ResourceRecord<'user'>): Kept<UserRow> {
+  return { ...user, roles, hasPassword: passwordHash !== '', ...(includesSecretKey(scram) ? { hasSecretKey: true } : {}) };
 }
 
 export const USER_ANSWERS: readonly Answerer[] = [

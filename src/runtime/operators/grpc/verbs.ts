@@ -145,7 +145,10 @@ export const VERBS: Readonly<Record<Exclude<MqttMethod, 'ask'>, MqttVerb>> = {
   listDelayed: verb(others.listDelayed, DELAYED_LIST, (page) => ({ messages: page.items, ...tailOf(page) })),
   cancelDelayed: verb(others.cancelDelayed, DELAYED_CANCEL, done),
   clearDelayed: verb(others.clearDelayed, DELAYED_CLEAR, ({ cancelled, silent }) => ({ cancelled, silentShards: silent })),
-  putUser: verb(others.putUser, USER_PUT, done, ({ when, ...request }) => ({ ...given(request), when: wordOf(PutWhen, when) })),
+  putUser: verb(others.putUser, USER_PUT, done, ({ when, roles, ...request }) => ({
+    ...given({ ...request, roles: roles?.names }),
+    when: wordOf(PutWhen, when),
+  })),
   testAccess: verb(
     others.testAccess,
     ACCESS_TEST,

@@ -560,7 +560,15 @@ export interface PutUserRequest {
     | boolean
     | undefined;
   /** Also store the password in a readable form, as the secret key of RocketMQ clients. */
-  readonly hasSecretKey?: boolean | undefined;
+  readonly hasSecretKey?:
+    | boolean
+    | undefined;
+  /** Replaces all roles of the user. */
+  readonly roles?: UserRoles | undefined;
+}
+
+export interface UserRoles {
+  readonly names: readonly string[];
 }
 
 export interface PutUserResponse {
@@ -740,6 +748,8 @@ export interface TestAccessRequest {
   readonly qos: number;
   /** Of a publish: with the retain flag. */
   readonly retain: boolean;
+  /** Roles in addition to those of the user, separated by commas. */
+  readonly roles?: string | undefined;
 }
 
 export interface TestAccessResponse {
@@ -751,6 +761,8 @@ export interface TestAccessResponse {
   readonly topic: string;
   /** It is about a client that is connected, with the rules that its source of authentication gave. */
   readonly isOfSession: boolean;
+  /** The roles with which the client was tested. */
+  readonly roles: readonly string[];
 }
 
 function createBaseAskRequest(): AskRequest {
@@ -5182,6 +5194,7 @@ function createBasePutUserRequest(): PutUserRequest {
     passwordHash: undefined,
     isConfined: undefined,
     hasSecretKey: undefined,
+    roles: undefined,
   };
 }
 
@@ -5216,6 +5229,9 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
     }
     if (message.hasSecretKey !== undefined) {
       writer.uint32(80).bool(message.hasSecretKey);
+    }
+    if (message.roles !== undefined) {
+      UserRoles.encode(message.roles, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -5311,6 +5327,60 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
             }
 
             message.hasSecretKey = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.roles = UserRoles.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseUserRoles(): UserRoles {
+  return { names: [] };
+}
+
+export const UserRoles: MessageFns<UserRoles> = {
+  encode(message: UserRoles, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UserRoles {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUserRoles() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
             continue;
           }
         }
@@ -6910,7 +6980,17 @@ export const DeleteTraceResponse: MessageFns<DeleteTraceResponse> = {
 };
 
 function createBaseTestAccessRequest(): TestAccessRequest {
-  return { tenant: "", user: "", clientId: "", address: "", action: 0, topic: "", qos: 0, retain: false };
+  return {
+    tenant: "",
+    user: "",
+    clientId: "",
+    address: "",
+    action: 0,
+    topic: "",
+    qos: 0,
+    retain: false,
+    roles: undefined,
+  };
 }
 
 export const TestAccessRequest: MessageFns<TestAccessRequest> = {
@@ -6938,6 +7018,9 @@ export const TestAccessRequest: MessageFns<TestAccessRequest> = {
     }
     if (message.retain !== false) {
       writer.uint32(64).bool(message.retain);
+    }
+    if (message.roles !== undefined) {
+      writer.uint32(74).string(message.roles);
     }
     return writer;
   },
@@ -7019,6 +7102,14 @@ export const TestAccessRequest: MessageFns<TestAccessRequest> = {
             message.retain = reader.bool();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.roles = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -7033,7 +7124,7 @@ export const TestAccessRequest: MessageFns<TestAccessRequest> = {
 };
 
 function createBaseTestAccessResponse(): TestAccessResponse {
-  return { verdict: 0, rules: [], sentence: "", topic: "", isOfSession: false };
+  return { verdict: 0, rules: [], sentence: "", topic: "", isOfSession: false, roles: [] };
 }
 
 export const TestAccessResponse: MessageFns<TestAccessResponse> = {
@@ -7052,6 +7143,9 @@ export const TestAccessResponse: MessageFns<TestAccessResponse> = {
     }
     if (message.isOfSession !== false) {
       writer.uint32(40).bool(message.isOfSession);
+    }
+    for (const v of message.roles) {
+      writer.uint32(50).string(v!);
     }
     return writer;
   },
@@ -7107,6 +7201,14 @@ export const TestAccessResponse: MessageFns<TestAccessResponse> = {
             }
 
             message.isOfSession = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.roles.push(reader.string());
             continue;
           }
         }

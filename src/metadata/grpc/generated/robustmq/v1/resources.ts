@@ -93,7 +93,7 @@ export namespace AclPermission {
   export type DENY = typeof AclPermission.DENY;
 }
 
-export const PrincipalKind = { UNSPECIFIED: 0, USER: 1, CLIENT: 2, ADDRESS: 3, ANY: 4 } as const;
+export const PrincipalKind = { UNSPECIFIED: 0, USER: 1, CLIENT: 2, ADDRESS: 3, ANY: 4, ROLE: 5 } as const;
 
 export type PrincipalKind = typeof PrincipalKind[keyof typeof PrincipalKind];
 
@@ -103,6 +103,7 @@ export namespace PrincipalKind {
   export type CLIENT = typeof PrincipalKind.CLIENT;
   export type ADDRESS = typeof PrincipalKind.ADDRESS;
   export type ANY = typeof PrincipalKind.ANY;
+  export type ROLE = typeof PrincipalKind.ROLE;
 }
 
 export const AclAction = {
@@ -413,6 +414,12 @@ export interface User {
   readonly comment: string;
   /** For enhanced authentication, one for each mechanism: SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey. */
   readonly scram: readonly string[];
+  /** Absent in a response if the user has none. Absent in a request: the user keeps its roles. */
+  readonly roles?: RoleList | undefined;
+}
+
+export interface RoleList {
+  readonly names: readonly string[];
 }
 
 export interface Principal {
@@ -2451,7 +2458,7 @@ export const Tenant: MessageFns<Tenant> = {
 };
 
 function createBaseUser(): User {
-  return { tenant: "", name: "", passwordHash: "", isSuperuser: false, comment: "", scram: [] };
+  return { tenant: "", name: "", passwordHash: "", isSuperuser: false, comment: "", scram: [], roles: undefined };
 }
 
 export const User: MessageFns<User> = {
@@ -2473,6 +2480,9 @@ export const User: MessageFns<User> = {
     }
     for (const v of message.scram) {
       writer.uint32(50).string(v!);
+    }
+    if (message.roles !== undefined) {
+      RoleList.encode(message.roles, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -2536,6 +2546,60 @@ export const User: MessageFns<User> = {
             }
 
             message.scram.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.roles = RoleList.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRoleList(): RoleList {
+  return { names: [] };
+}
+
+export const RoleList: MessageFns<RoleList> = {
+  encode(message: RoleList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.names) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RoleList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRoleList() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.names.push(reader.string());
             continue;
           }
         }
