@@ -8,6 +8,7 @@ import { AMQP } from './amqp/amqp-verbs.js';
 import { ASK_VERB } from './ask.js';
 import { AUDIT } from './audit-verbs.js';
 import { BACKUP_VERB } from './backup.js';
+import { BACKUP_STATUS_VERB } from './backup-status.js';
 import { CLIENT_VERBS, TOPIC_VERBS } from './client-verbs.js';
 import { CLUSTER } from './cluster-verbs.js';
 import { SINK_VERBS, SOURCE_VERBS } from './connectors/connector-verbs.js';
@@ -77,6 +78,7 @@ const COMMANDS: CommandTable = {
   events: () => EVENTS_VERB,
   dashboard: () => DASHBOARD_VERB,
   backup: () => BACKUP_VERB,
+  'backup-status': () => BACKUP_STATUS_VERB,
   demo: () => DEMO_VERB,
   ask: () => ASK_VERB,
   client: () => CLIENT_VERBS,

@@ -11,6 +11,7 @@ import { ObjectError, type ObjectPage, type RemoteStorage } from '../../storage/
 import { FORMAT_NEWEST } from '../data-directory/journal-shape.js';
 import { BufferGarbage } from '../threads/buffer-garbage.js';
 import type { BackupHeader } from './archive.js';
+import type { BackupHistory } from './backup-history.js';
 import { BackupFailure, BrokerSnapshot, type SnapshotSources } from './broker-snapshot.js';
 import { FrameWriter, SIGNATURE } from './frames.js';
 
@@ -18,6 +19,7 @@ export interface BackedUpNode extends SnapshotSources {
   readonly reader: CatalogueReader;
   readonly remote: RemoteStorage | null;
   readonly clock: Clock;
+  readonly history: BackupHistory;
   /** Writes to the log and to the audit log. */
   readonly note: (event: 'started' | 'sent' | 'failed', fields: { readonly id: string; readonly why?: string }) => void;
 }
@@ -29,11 +31,15 @@ export async function* sendBackup(node: BackedUpNode): AsyncGenerator<Uint8Array
   const frames = new FrameWriter();
   let why: string | null = 'the client went away';
   node.note('started', { id });
+  node.history.begin({ id, kind: 'full', location: '', resumes: 0, copiedBytes: 0 });
+  let bytes = 0;
   try {
     yield SIGNATURE;
     const garbage = new BufferGarbage(2);
     for await (const piece of contentFrames(node, snapshot, frames)) {
       yield piece;
+      bytes += piece.length;
+      node.history.onProgress(id, bytes, 0);
       garbage.onReceived(piece.length);
     }
     why = null;
@@ -42,6 +48,7 @@ export async function* sendBackup(node: BackedUpNode): AsyncGenerator<Uint8Array
     why = isExpected ? error.message : describeError(error);
   } finally {
     await snapshot.release();
+    node.history.end(id, why === null ? 'sent' : 'failed', why ?? '');
     if (why === null) node.note('sent', { id });
     else node.note('failed', { id, why });
   }

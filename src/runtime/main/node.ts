@@ -150,6 +150,7 @@ export class RunningNode {
       reader: metadata.catalogue.reader,
       remote: storage?.remote ?? null,
       clock: new SystemClock(),
+      history: await this.#parts.backups(),
       note: (event, fields) => {
         log[event === 'failed' ? 'warn' : 'info'](`backup.${event}`, `backup ${event}`, fields);
         audit.noteBackup(`backup.${event}`, fields);

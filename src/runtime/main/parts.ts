@@ -9,6 +9,7 @@ import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditTrail } from '../audit/audit-trail.js';
 import { spawnAuth } from '../auth/spawn.js';
+import type { BackupHistory } from '../backup/backup-history.js';
 import { ConnectorThreads } from '../connectors/connector-threads.js';
 import { markLevel } from '../data-directory/journal-shape.js';
 import { holdingsOfShards } from '../formation/holdings.js';
@@ -72,6 +73,7 @@ export interface NodeParts extends OpenedParts {
   readonly storage: StorageSupervisor | null;
   readonly connectors: ConnectorThreads;
   readonly audit: AuditTrail;
+  readonly backups: () => Promise<BackupHistory>;
   readonly bans: FlappingBans;
   readonly catalogue: StreamCatalogue;
   readonly enquiries: Enquiries;
@@ -164,7 +166,9 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   });
   const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
+  const backups = lazyBackupHistory(opened, clock);
   const answers = new NodeAnswers({
+    backups,
     connectors,
     storage,
     watch,
@@ -199,6 +203,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     storage,
     connectors,
     audit,
+    backups,
     bans: new FlappingBans({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
     catalogue,
     enquiries,
@@ -212,6 +217,16 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   wireThreads(parts);
   wireShards(parts);
   return parts;
+}
+
+/** The history is loaded at its first use, to keep the start short. */
+function lazyBackupHistory({ settings, log }: OpenedParts, clock: Clock): () => Promise<BackupHistory> {
+  let history: BackupHistory | undefined;
+  return async () => {
+    const { BackupHistory } = await import('../backup/backup-history.js');
+    history ??= new BackupHistory(settings.inForce.data_path, clock, log);
+    return history;
+  };
 }
 
 function startStorage(

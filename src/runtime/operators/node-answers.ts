@@ -40,6 +40,7 @@ export interface AnsweringNode {
   readonly cluster?: ClusterView;
   readonly storage?: AskedNode['storage'];
   readonly connectors?: AskedNode['connectors'];
+  readonly backups?: AskedNode['backups'];
   readonly reader: CatalogueReader;
   readonly clock: Clock;
   readonly watch: AskedNode['watch'];
@@ -69,6 +70,7 @@ export class NodeAnswers {
       others: new OtherNodes(cluster, shards),
       storage: node.storage ?? null,
       connectors: node.connectors ?? null,
+      backups: node.backups,
       clock: node.clock,
       catalogue: node.reader,
       shardOfGroup: (group) => shards.ownerOf(group),

@@ -13,6 +13,7 @@ import { AMQP_ANSWERS } from './amqp-answers.js';
 import { AMQP_PERMISSION_ANSWERS } from './amqp-permission-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
 import { AUDIT_ANSWERS } from './audit-answers.js';
+import { BACKUP_ANSWERS } from './backup-answers.js';
 import { BRIDGE_ANSWERS } from './bridge-answers.js';
 import { CLIENT_ANSWERS } from './client-answers.js';
 import { CLIENT_DETAILS_ANSWER } from './client-details-answer.js';
@@ -56,6 +57,7 @@ const ANSWERS: readonly Answerer[] = [
   ...RECOVERY_ANSWERS,
   ...LANE_ANSWERS,
   ...PLACEMENT_ANSWERS,
+  ...BACKUP_ANSWERS,
   ...BRIDGE_ANSWERS,
   ...CONNECTOR_ANSWERS,
   ...CONNECTOR_DEFINITION_ANSWERS,

@@ -6,6 +6,7 @@ import type { NodeConnectors } from '../../../connectors/control/ports.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import type { BackupHistory } from '../../backup/backup-history.js';
 import type { ClusterView } from '../../cluster/ports.js';
 import type { ClusterQuestion } from '../../metadata/orders.js';
 import type { BrokerQueries } from '../../shard/queries.js';
@@ -28,6 +29,8 @@ export interface AskedNode {
   readonly storage: NodeStorage | null;
   /** Null on a node that has only the role meta. */
   readonly connectors: NodeConnectors | null;
+  /** Absent on a node that has only the role meta. */
+  readonly backups?: (() => Promise<BackupHistory>) | undefined;
   readonly clock: Clock;
   readonly catalogue: CatalogueReader;
   /** The shard that leads a log group, and the one that has a partition. */

@@ -7,6 +7,7 @@ import { WATCH_REQUEST } from '../../watch/watch-wire.js';
 import { OWN_REPORTS_ANSWER } from '../connectors/reports.js';
 import { OWN_ALARM_ANSWERS } from './alarm-answers.js';
 import type { Answerer, AskedNode } from './answerer.js';
+import { OWN_BACKUP_ANSWER } from './backup-answers.js';
 import { OWN_BRIDGE_ANSWERS } from './bridge-answers.js';
 import { OWN_OVERVIEW_ANSWERS } from './overview-answers.js';
 import { OWN_REMOTE_STATUS_ANSWER } from './remote-status-answers.js';
@@ -42,6 +43,7 @@ const OWN_ANSWERS: readonly Answerer[] = [
   ...OWN_BRIDGE_ANSWERS,
   ...OWN_TRACE_ANSWERS,
   OWN_REMOTE_STATUS_ANSWER,
+  OWN_BACKUP_ANSWER,
   OWN_PROBE_ANSWER,
   OWN_REPORTS_ANSWER,
 ];
