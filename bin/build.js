@@ -33,6 +33,7 @@ const SOURCE_FILES = [
   'bin/dashboard.js',
   'bin/bundle-texts.js',
   'bin/small-map.js',
+  'bin/library.js',
   'bin/licences.js',
   'bin/third-party/parts.json',
   'bin/uws.js',

@@ -44,6 +44,7 @@ async function bundle() {
   const { TEXTS } = require('./bundle-texts.js');
   const { writeLicences } = require('./licences.js');
   const { bundleDashboard } = require('./dashboard.js');
+  const { bundleLibrary } = require('./library.js');
   const before = fs.existsSync(BUNDLES) ? fs.readdirSync(BUNDLES) : [];
   let outputs;
   let inputs;
@@ -76,7 +77,7 @@ async function bundle() {
     });
     outputs = metafile.outputs;
     files = outputFiles;
-    inputs = [...Object.keys(metafile.inputs), ...(await bundleDashboard())];
+    inputs = [...Object.keys(metafile.inputs), ...(await bundleDashboard()), ...(await bundleLibrary(BUNDLES))];
   } catch {
     return false; // It has said why.
   }

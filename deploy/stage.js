@@ -20,7 +20,7 @@ const { arch, versions } = process;
 /** The product's own files, by folder. Every entry must match a file. @type {[folder: string, names: RegExp][]} */
 const PRODUCT_FILES = [
   ['.', /^(LICENSE|package\.json)$/],
-  ['bin', /^(robust.*|package\.json|(bundled|platform|programs|signals|stacks)\.js)$/],
+  ['bin', /^(robust.*|package\.json|(bundled|child-broker|platform|programs|signals|stacks)\.js)$/],
   ['config', /\.toml$/],
   ['config/monitoring', /\.(json|yml)$/],
   ['dist/bench/robust-bench', /^load-worker\.js$/],

@@ -27,6 +27,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   settings: ['base'],
   telemetry: ['base'],
   launcher: ['base', 'settings', 'telemetry', 'admin', 'clients', 'protocols/kafka', 'protocols/amqp'], // admin: the questions that robust-ctl asks; the last three: its demo.
+  library: ['base', 'settings', 'launcher'],
   ring: ['base', 'native', 'telemetry'],
   transport: ['base', 'wire', 'native', 'telemetry'],
   storage: ['base', 'wire', 'native', 'telemetry'],
@@ -95,6 +96,7 @@ const ENTRIES = [
   'src/early.ts',
   'src/main.ts',
   'src/ctl.ts',
+  'src/library/start.ts',
   'dashboard/main.tsx',
   'bench/robust-bench/main.ts',
   'bench/micro/run.ts',

@@ -31,6 +31,7 @@ async function listChecks() {
     ...protocolChecks(),
     ...compatibilityChecks(),
     ...packageChecks(),
+    gitInstallation(),
     ...simulations(),
     ...(await plantedBugs()),
     ...releaseChecks(),
@@ -90,6 +91,12 @@ function packageChecks() {
     inputs: [command, ...PACKAGING, ...inputs],
     shortCommand: `${short} ${command}`,
   }));
+}
+
+/** npm builds everything in a clone of its own for this. @returns {Check} */
+function gitInstallation() {
+  const inputs = ['.ci/installed', '.ci/library', 'src/library', ...PACKAGING];
+  return { name: 'installation from git', command: '.ci/installed "git+file://$PWD#$(git rev-parse HEAD)"', load: 'heavy', inputs };
 }
 
 /** @returns {Check[]} */

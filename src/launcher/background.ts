@@ -23,9 +23,13 @@ const LOG_BYTES_MAX = 16 * 2 ** 20;
 /** Longer than the server's own deadline for a drain. */
 const STOP_DEADLINE_MS = 35_000;
 
-export type StartMessage = { readonly ready: string } | { readonly failed: string };
+/** `listeners` has the URL of each listener by its name. */
+export type StartMessage = { readonly ready: string; readonly listeners: Readonly<Record<string, string>> } | { readonly failed: string };
 
-const START_MESSAGE: z.ZodType<StartMessage> = z.union([z.strictObject({ ready: z.string() }), z.strictObject({ failed: z.string() })]);
+const START_MESSAGE: z.ZodType<StartMessage> = z.union([
+  z.strictObject({ ready: z.string(), listeners: z.record(z.string(), z.string()) }),
+  z.strictObject({ failed: z.string() }),
+]);
 
 /** @param args for `node`: script and its arguments. @returns the banner. Throws RMQ-1010, or what the server said (`failed`). */
 export async function startInBackground(input: SettingsInput, args: readonly string[]): Promise<StartMessage> {

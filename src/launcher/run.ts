@@ -88,9 +88,9 @@ async function serveHere(input: SettingsInput, { startNode, sendDatagram }: Run)
     isTerminal,
     howToStop: hasStarter ? 'Stop it with `robust-server stop`' : 'Ctrl-C to stop',
     startedAtMs: performance.timeOrigin,
-    onReady: (text) => {
+    onReady: (text, listeners) => {
       if (isTerminal) process.stdout.write(text);
-      tellStarter({ ready: text });
+      tellStarter({ ready: text, listeners });
     },
   });
   // All is closed. A handle that somebody forgot must not keep a stopped server alive; without one this timer does not either.

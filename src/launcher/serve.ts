@@ -24,6 +24,10 @@ import { SystemdNotifier } from './systemd-notifier.js';
 const STOP_DEADLINE_MS = 30_000;
 /** The time that a start has to finish after a request to stop. It is below the 10 s after which Docker kills a container. */
 const START_GRACE_MS = 5000;
+/** bin/child-broker.js stops the server with this reason. */
+const PARENT_REASON = 'parent process';
+const CLOSING_GRACE_MS = 1000;
+const CLOSING_POLL_MS = 5;
 
 export interface ServeOptions {
   readonly input: SettingsInput;
@@ -32,8 +36,8 @@ export interface ServeOptions {
   readonly sendDatagram: SendDatagram;
   readonly isTerminal: boolean;
   readonly howToStop: string;
-  /** Called with the banner when all listeners are open. */
-  readonly onReady: (text: string) => void;
+  /** Called with the banner and the listeners' URLs when all listeners are open. */
+  readonly onReady: (text: string, listeners: Readonly<Record<string, string>>) => void;
   readonly startedAtMs: number;
 }
 
@@ -112,6 +116,7 @@ export class ServerProcess {
       const secretTimer = setInterval(() => void this.#secrets.look(), SECRET_LOOK_MS);
       await stopAsked;
       clearInterval(secretTimer);
+      if (this.#stopReason === PARENT_REASON) await letClientsClose(node);
       await this.#drain(node);
       return this.#exitCode;
     } finally {
@@ -128,18 +133,12 @@ export class ServerProcess {
     const options = this.#options;
     const readyMs = Math.round(performance.now() + performance.timeOrigin - options.startedAtMs);
     const text = banner({ version: options.version, node, loaded, readyMs, howToStop: options.howToStop });
+    const listeners = openListeners(node, loaded.settings);
     if (this.#logOutput.format === 'json') {
-      for (const { name, url, host, port } of node.listeners)
-        this.#log.info('listener.ready', `listening on ${url}`, { name, url, host, port });
-      if (node.grpcAddress !== '')
-        this.#log.info('listener.ready', `listening on ${node.grpcAddress}`, { name: 'grpc', url: node.grpcAddress });
-      const http = `${loaded.settings.http.tls.enabled ? 'https' : 'http'}://${node.httpAddress}`;
-      if (node.httpAddress !== '') this.#log.info('listener.ready', `listening on ${http}`, { name: 'http', url: http });
-      const { managementUrl: url = '' } = node;
-      if (url !== '') this.#log.info('listener.ready', `listening on ${url}`, { name: 'amqp.management', url });
+      for (const listener of listeners) this.#log.info('listener.ready', `listening on ${listener.url}`, { ...listener });
       this.#log.info('server.ready', 'ready', { ms: readyMs, shards: node.shardCount, transport: node.transportKind });
     }
-    options.onReady(text);
+    options.onReady(text, Object.fromEntries(listeners.map(({ name, url }) => [name, url])));
     this.#systemd.ready();
   }
 
@@ -332,6 +331,26 @@ export class ServerProcess {
       node: node?.status() ?? null,
     };
   }
+}
+
+/**
+ * A test stops its broker directly after its clients. RocketMQ's client for Node.js is then still closing, and throws an uncaught error
+ * if it loses its connection.
+ */
+async function letClientsClose(node: RunningNode): Promise<void> {
+  for (let waitedMs = 0; waitedMs < CLOSING_GRACE_MS && node.connections() > 0; waitedMs += CLOSING_POLL_MS)
+    await new Promise((resolve) => setTimeout(resolve, CLOSING_POLL_MS));
+}
+
+/** Returns the listeners of the protocols and those for management. */
+function openListeners(node: RunningNode, settings: Settings): { readonly name: string; readonly url: string }[] {
+  const scheme = settings.http.tls.enabled ? 'https' : 'http';
+  return [
+    ...node.listeners.map(({ name, url, host, port }) => ({ name, url, host, port })),
+    { name: 'grpc', url: node.grpcAddress },
+    { name: 'http', url: node.httpAddress === '' ? '' : `${scheme}://${node.httpAddress}` },
+    { name: 'amqp.management', url: node.managementUrl ?? '' },
+  ].filter(({ url }) => url !== '');
 }
 
 /** Without secrets. */
