@@ -35,6 +35,7 @@ const SOURCE_FILES = [
   'bin/small-map.js',
   'bin/library.js',
   'bin/licences.js',
+  'bin/mongodb-bundle.js',
   'bin/third-party/parts.json',
   'bin/uws.js',
   'tsconfig.json',

@@ -36,7 +36,7 @@ const ENTRIES = [
 ];
 
 /** Packages with binaries or files of their own, and clients of databases that few have: they are loaded from node_modules when they are needed. */
-const NOT_BUNDLED = ['@grpc/reflection', '@node-rs/argon2', 'grpc-health-check', 'ioredis', 'ldapts', 'mongodb', 'mysql2', 'pg', 'piscina'];
+const NOT_BUNDLED = ['@grpc/reflection', '@node-rs/argon2', 'grpc-health-check', 'ioredis', 'ldapts', 'mysql2', 'pg', 'piscina'];
 
 /** @returns {Promise<boolean>} false if a bundle could not be made; why is on standard error. */
 async function bundle() {
@@ -45,6 +45,7 @@ async function bundle() {
   const { writeLicences } = require('./licences.js');
   const { bundleDashboard } = require('./dashboard.js');
   const { bundleLibrary } = require('./library.js');
+  const { bundleMongoDb, MONGODB_IMPORTS } = require('./mongodb-bundle.js');
   const before = fs.existsSync(BUNDLES) ? fs.readdirSync(BUNDLES) : [];
   let outputs;
   let inputs;
@@ -61,7 +62,7 @@ async function bundle() {
       target: 'node20.19',
       external: NOT_BUNDLED,
       supported: { 'dynamic-import': false },
-      plugins: [TEXTS],
+      plugins: [TEXTS, MONGODB_IMPORTS],
       alias: { 'readable-stream': 'node:stream' }, // A copy of what Node has: much to load, for one class.
       banner: { js: "'use strict';" },
       // Whitespace and comments are a quarter of a bundle. Lines stay short, because Node prints the line of an uncaught error.
@@ -77,7 +78,8 @@ async function bundle() {
     });
     outputs = metafile.outputs;
     files = outputFiles;
-    inputs = [...Object.keys(metafile.inputs), ...(await bundleDashboard()), ...(await bundleLibrary(BUNDLES))];
+    const otherInputs = await Promise.all([bundleDashboard(), bundleLibrary(BUNDLES), bundleMongoDb(BUNDLES)]);
+    inputs = [...Object.keys(metafile.inputs), ...otherInputs.flat()];
   } catch {
     return false; // It has said why.
   }

@@ -37,7 +37,7 @@ const UNUSED_PACKAGE = /\/(@types\/.*|undici-types|strict-event-emitter-types|.*
 const RUNTIME_FILE = /\.([cm]?js|json|proto|wasm)$/;
 const LICENCE_FILE = /(^|\/)(licen[cs]e|copying|copyright|notice)[^/]*$/i;
 const DEVELOPMENT_FILE = /(^|\/)(\.|(tests?|bench|benchmarks?|examples?|docs?|bin|etc)\/|(eslint|tsconfig)[^/]*$)|\.test\.js$/;
-const BROWSER_BUILD = /\/(protobufjs\/dist\/|bson\/lib\/bson\.(bundle|rn)\.)/;
+const BROWSER_BUILD = /\/protobufjs\/dist\//;
 
 /** @returns {string[]} paths relative to the clone. */
 function productFiles() {

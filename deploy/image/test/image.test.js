@@ -74,7 +74,7 @@ test('docker run: only the first user gets in, and SIGTERM under load loses noth
   assert.equal(await broker.exec('robust-server', 'reload'), 'nothing changed\n');
   assert.match(await broker.exec('robust-bench', '--help'), /Usage/);
   const loadAll = 'for (const name of process.argv.slice(1)) require("node:module").createRequire("/usr/lib/robustmq/")(name)';
-  await broker.exec('node', '-e', loadAll, 'pg', 'mysql2', 'ioredis', 'ldapts', 'mongodb', '@napi-rs/nice');
+  await broker.exec('node', '-e', loadAll, 'pg', 'mysql2', 'ioredis', 'ldapts', './dist/bundle/mongodb.cjs', '@napi-rs/nice');
   const modules = (await broker.exec('node', '-p', 'process.versions.modules')).trim();
   await broker.exec('node', '-e', loadAll, `./native-bindings/build/uws_linux_${process.arch}_${modules}.node`);
   assert.ok(Number(await broker.exec('node', '-p', 'tls.rootCertificates.length')) > 50);
