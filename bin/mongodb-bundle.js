@@ -27,8 +27,8 @@ exports.bundleMongoDb = async function bundleMongoDb(folder) {
     bundle: true,
     platform: 'node',
     target: 'node20.19',
-    // The driver uses these for features such as Kerberos, if a user has installed them.
-    external: Object.keys(peerDependencies),
+    // The driver uses these for features such as Kerberos, if a user has installed them. SOCKS proxies always work.
+    external: Object.keys(peerDependencies).filter((name) => name !== 'socks'),
     keepNames: true,
     minifyWhitespace: true,
     lineLimit: 200,
