@@ -53,7 +53,7 @@ export function encodeRequest(name: Operation, fields: object): HttpRequest {
   });
   const hasBody = method === 'POST' || method === 'PUT';
   for (const [field, value] of hasBody ? [] : rest)
-    if (value !== undefined && value !== '' && value !== null && value !== false)
+    if (value !== undefined && (value !== '' || (name === 'explain' && field === 'clientId')) && value !== null && value !== false)
       query.set(field, typeof value === 'object' ? JSON.stringify(value) : String(value));
   // Relative to /dashboard/, because a proxy may serve the node below a path.
   const url = `../api/v1${filled}${query.size === 0 ? '' : `?${query}`}`;

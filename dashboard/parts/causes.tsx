@@ -14,6 +14,8 @@ const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Re
   queues: ['clients', { sort: 'queued' }],
   clients: ['clients'],
   consumers: ['consumers'],
+  amqpQueues: ['queues'],
+  exchanges: ['exchanges'],
   rules: ['rules'],
   audit: ['audit'],
   streams: ['streams', { sort: 'bytes' }],
@@ -28,7 +30,7 @@ const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Re
 };
 
 /** The pages that an operator of one tenant may open too. */
-const OF_ONE_TENANT = ['clients', 'consumers', 'rules', 'schemas', 'streams', 'topics'];
+const OF_ONE_TENANT = ['clients', 'consumers', 'exchanges', 'queues', 'rules', 'schemas', 'streams', 'topics'];
 
 export function linkToCause(cause: Cause): string {
   const [page, query] = PLACES[cause];

@@ -68,7 +68,7 @@ export function ClientActions({ details, isBanned, onDone }: ClientActionsProps)
       {session !== null && <AskFirst action={t.client.endSession} about={t.client.endSessionAbout} isDanger onDo={onEnd} />}
       {isBanned ? (
         <AskFirst action={t.client.unban} about={t.client.unbanAbout} onDo={onUnban} />
-      ) : (
+      ) : client?.isUnnamed ? null : (
         <AskFirst action={t.client.ban} about={t.client.banAbout} isDanger onDo={onBan}>
           <Choice name="time" label={t.client.banFor} options={Object.entries(t.client.banTimes)} />
           <Field name="reason" label={t.client.banReason} maxLength={1024} />

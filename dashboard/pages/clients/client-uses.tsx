@@ -6,6 +6,7 @@ import { rate } from '../../parts/numbers.js';
 import { Box } from '../../parts/page.js';
 import { Table } from '../../parts/table.js';
 import { t } from '../../texts/texts.js';
+import { ExchangeLink, QueueLink } from '../amqp/amqp-parts.js';
 import { isPlainTopic, TopicLink } from '../topics/topic-link.js';
 import { GroupLink } from './client-backlog.js';
 
@@ -43,6 +44,8 @@ export function ClientUses({ details: { tenant, uses, hasMoreUses } }: { readonl
 }
 
 function UseName({ tenant, use: { action, name } }: { readonly tenant: string; readonly use: Use }): JSX.Element {
+  if (action === 'write-exchange') return <ExchangeLink tenant={tenant} name={name} />;
+  if (action === 'read-queue') return <QueueLink tenant={tenant} name={name} />;
   if (action === 'use-group') return <GroupLink tenant={tenant} group={name} />;
   return action !== 'use-transaction' && isPlainTopic(name) ? <TopicLink tenant={tenant} topic={name} /> : <ForeignText of={name} />;
 }

@@ -80,6 +80,8 @@ export const CLIENTS = {
       subscribe: 'Subscribes to',
       'write-stream': 'Produces to',
       'read-stream': 'Consumes',
+      'write-exchange': 'Publishes to exchange',
+      'read-queue': 'Consumes queue',
       'use-group': 'Consumer group',
       'use-transaction': 'Transactional ID',
     },

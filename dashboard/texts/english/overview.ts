@@ -68,6 +68,8 @@ export const OVERVIEW = {
   },
   /** Links to where a cause can be seen or removed. */
   causes: {
+    amqpQueues: 'Queues',
+    exchanges: 'Exchanges',
     dropping: 'Affected clients',
     refused: 'Refused clients',
     busiest: 'Busiest clients',

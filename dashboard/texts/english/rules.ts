@@ -99,6 +99,8 @@ export const RULES = {
       subscribe: 'Subscription',
       'write-stream': 'Producing to',
       'read-stream': 'Consuming',
+      'write-exchange': 'Publishing to exchange',
+      'read-queue': 'Consuming queue',
       'use-group': 'Consumer group',
       'use-transaction': 'Transactional ID',
     },

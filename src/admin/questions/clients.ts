@@ -27,6 +27,7 @@ const CLIENT = openObject({
   protocolVersion: z.string(),
   software: z.string(),
   connections: z.int(),
+  isUnnamed: z.boolean().optional().describe('The connection has no name, so `clientId` is its address and port'),
   hasOtherUsers: z.boolean(),
   hasOtherAddresses: z.boolean(),
   hasSession: z.boolean().describe('Whether the broker pushes messages to the client; if not, `queued`, `inFlight` and `drops` are 0'),
@@ -81,7 +82,16 @@ export const oneClientAsk = {
 };
 export type OneClientAsk = InferFields<typeof oneClientAsk>;
 
-export const USE_ACTION = z.enum(['publish', 'subscribe', 'write-stream', 'read-stream', 'use-group', 'use-transaction']);
+export const USE_ACTION = z.enum([
+  'publish',
+  'subscribe',
+  'write-stream',
+  'read-stream',
+  'use-group',
+  'use-transaction',
+  'write-exchange',
+  'read-queue',
+]);
 
 const CONNECTION = openObject({
   user: z.string(),
@@ -102,9 +112,9 @@ const CONNECTION = openObject({
 
 const USE = openObject({
   action: USE_ACTION,
-  name: z.string().describe('The topic, topic filter, stream, consumer group or transactional id'),
+  name: z.string().describe('The topic, topic filter, stream, exchange, queue, consumer group or transactional id'),
   qos: z.int().nullable().describe('QoS of a publish or subscription; null for other actions'),
-  messagesRate: z.number().nullable().describe('Messages per second for a stream; null for other resources'),
+  messagesRate: z.number().nullable().describe('Messages per second for a stream, exchange or queue; null for other resources'),
   lastAtMs: z.number().nullable().describe('Time of the latest use; null for publishes and subscriptions'),
   access: z.enum(['allow', 'partly', 'deny']).describe('The decision of the current access rules on this use'),
 });

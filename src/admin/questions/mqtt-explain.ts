@@ -11,7 +11,7 @@ export const EXPLAIN = defineQuestion({
   summary: 'Explains why a client does or does not receive the messages of a topic',
   asks: z.strictObject({
     tenant: tenantAsk,
-    clientId: z.string().min(1).max(65_535).describe('Client id'),
+    clientId: z.string().max(65_535).describe('Client id'),
     topic: z.string().min(1).max(65_535).describe('Topic, without wildcards'),
   }),
   answers: openObject({

@@ -1,6 +1,7 @@
 import { type Identity, identityIn, type Origin } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import type { Connection } from '../topics/clients/connection.js';
+import type { ActivityLog } from '../topics/clients/ports.js';
 import type { ShardContext } from '../topics/context.js';
 import { pauseByMeter } from '../topics/flow/throttle.js';
 import type { DeferredEntry, LoginRefusal } from './ports.js';
@@ -56,6 +57,10 @@ export class ConnectionEntry implements DeferredEntry {
     if (this.#steps.isBanned(identity)) return 'banned';
     this.#connection.identity = identity;
     return null;
+  }
+
+  get activity(): ActivityLog | null {
+    return this.#connection.activity;
   }
 
   get isStorageFull(): boolean {

@@ -1,6 +1,7 @@
 import type { Identity, Origin } from '../../auth/ports.js';
 import type { ConnectionId } from '../../transport/ports.js';
 import type { Connection } from '../topics/clients/connection.js';
+import type { ActivityLog } from '../topics/clients/ports.js';
 
 /*
   How a protocol without sessions lets its clients in. The protocol carries the bytes of SASL in its own frames; the broker does the rest:
@@ -72,6 +73,8 @@ export interface DeferredEntry {
    * @returns why the client is refused, or null if it is connected now.
    */
   enter(tenant: string | null, clientId: string): LoginRefusal | null;
+  /** Takes what operators see of the client. It is null until the client has entered. */
+  readonly activity: ActivityLog | null;
   /** Counts messages of the client against its rates. That may pause the connection. */
   meter(messages: number, bytes: number): void;
   /** The same for messages that go to the client. */

@@ -75,12 +75,12 @@ function addConnection(context: ShardContext, part: ClientPart, client: ClientCo
       part.hasMoreUses = true;
       return;
     }
-    const isStream = use.action === 'write-stream' || use.action === 'read-stream';
+    const hasRate = 'traffic' in use && use.action !== 'use-group' && use.action !== 'use-transaction';
     addUse(part.uses, {
       action: use.action,
       name: use.name,
       qos: 'qos' in use ? use.qos : null,
-      messagesRate: isStream ? use.traffic.messagesRate(context.nowMs) : null,
+      messagesRate: hasRate ? use.traffic.messagesRate(context.nowMs) : null,
       lastAtMs: 'traffic' in use ? use.traffic.lastAtMs : null,
       access: verdictOn(context, client, rights, use),
     });

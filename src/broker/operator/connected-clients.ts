@@ -116,6 +116,7 @@ export function summaryOf(context: ShardContext, { connection, identity, clientI
     protocolVersion: connection.protocolVersion,
     software: connection.software,
     connections: 1,
+    ...(session === null && identity.clientId === '' ? { isUnnamed: true } : {}),
     hasOtherUsers: false,
     hasOtherAddresses: false,
     hasSession: session !== null,

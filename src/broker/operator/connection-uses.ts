@@ -13,7 +13,7 @@ import type { ClientConnection } from './matching-connections.js';
 
 /* What a connection does, in the terms of access rules. */
 
-const ACTIVITY_KINDS: readonly ActivityKind[] = ['write-stream', 'read-stream', 'use-group', 'use-transaction'];
+const ACTIVITY_KINDS = ['write-stream', 'read-stream', 'use-group', 'use-transaction', 'write-exchange', 'read-queue'] as const;
 
 export type ConnectionUse =
   | { readonly action: TopicAction; readonly name: string; readonly qos: 0 | 1 | 2; readonly isRetained: boolean }
@@ -25,6 +25,7 @@ export function usesOf(context: ShardContext, { session, published, activity }: 
   for (const { filter, options } of session === null ? [] : context.broker.subscriptionsOf(session))
     uses.push({ action: 'subscribe', name: plainFilter(filter), qos: options.qos, isRetained: false });
   if (activity === null) return uses;
+  for (const name of activity.usesOf('publish').keys()) uses.push({ action: 'publish', name, qos: activity.publishQos, isRetained: false });
   for (const action of ACTIVITY_KINDS)
     for (const [name, { target, traffic }] of activity.usesOf(action)) uses.push({ action, name, target, traffic });
   return uses;

@@ -1,4 +1,5 @@
 import type { Identity } from '../../auth/ports.js';
+import { authorityOf } from '../../base/authority.js';
 import { matchesGlob } from '../../base/glob.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { Connection } from '../topics/clients/connection.js';
@@ -31,7 +32,8 @@ export function clientKeyOf({ connection, identity, clientId }: ClientConnection
 }
 
 export function hasName({ connection, identity, clientId }: ClientConnection, name: ClientName): boolean {
-  return clientId === name.clientId && identity.tenant === name.tenant && (name.protocol === '' || name.protocol === connection.protocol);
+  const isMeant = name.clientId === '' ? connection.identity?.clientId === '' : clientId === name.clientId;
+  return isMeant && identity.tenant === name.tenant && (name.protocol === '' || name.protocol === connection.protocol);
 }
 
 /** Visits the matching connections of this shard, of all protocols. A long scan takes several turns. */
@@ -47,17 +49,23 @@ export async function forEachConnection(
       await new Promise<void>((resolve) => context.later(resolve));
       untilMs = clock.monotonicMs() + STEP_MS;
     }
-    const client = clientOf(connections[id]);
+    const client = clientOf(context, connections[id]);
     if (client !== null && matches(context, client, filter)) visit(client);
   }
 }
 
-function clientOf(connection: Connection | null): ClientConnection | null {
+function clientOf(context: ShardContext, connection: Connection | null): ClientConnection | null {
   if (connection === null || connection.phase !== 'connected' || !connection.isOpen) return null;
   const { session } = connection;
   const identity = session?.identity ?? connection.identity;
   if (identity === null || (session !== null && session.connection !== connection)) return null;
-  return { connection, identity, clientId: session?.clientId ?? identity.clientId };
+  return { connection, identity, clientId: session?.clientId ?? (identity.clientId || nameByAddress(context, connection)) };
+}
+
+/** Connections without a name have nothing in common, so each is a client of its own. Access rules and bans never see this name. */
+function nameByAddress(context: ShardContext, { id }: Connection): string {
+  const { address, port } = context.originOf(id);
+  return authorityOf(address, port);
 }
 
 function matches(context: ShardContext, { connection, identity, clientId }: ClientConnection, filter: ClientFilter): boolean {

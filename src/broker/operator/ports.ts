@@ -131,6 +131,8 @@ export interface ClientSummary extends ClientTraffic {
   readonly protocolVersion: string;
   readonly software: string;
   readonly connections: number;
+  /** It sent no name, so `clientId` is its address and port. */
+  readonly isUnnamed?: boolean | undefined;
   readonly hasOtherUsers: boolean;
   readonly hasOtherAddresses: boolean;
   /** The broker pushes messages to it. Without a session, `queued`, `inFlight` and `drops` are always 0. */
@@ -163,16 +165,24 @@ export interface ConnectionFacts {
   readonly outputBytes: number;
 }
 
-export type UseAction = 'publish' | 'subscribe' | 'write-stream' | 'read-stream' | 'use-group' | 'use-transaction';
+export type UseAction =
+  | 'publish'
+  | 'subscribe'
+  | 'write-stream'
+  | 'read-stream'
+  | 'use-group'
+  | 'use-transaction'
+  | 'write-exchange'
+  | 'read-queue';
 
 /** Something that a client writes, reads or takes part in. */
 export interface ClientUse {
   readonly action: UseAction;
-  /** The topic, topic filter, stream, consumer group or transactional id. */
+  /** The topic, topic filter, stream, exchange, queue, consumer group or transactional id. */
   readonly name: string;
   /** Null unless it is a publish or a subscription. */
   readonly qos: number | null;
-  /** Null unless it is a stream. */
+  /** Null unless it is a stream, exchange or queue. */
   readonly messagesRate: number | null;
   /** Null for publishes and subscriptions. */
   readonly lastAtMs: number | null;

@@ -45,8 +45,9 @@ async function listTopicLevel(context: ShardContext, ask: TopicLevelAsk): Promis
   await forEachRecentTopic(context, tenant, (topic, lastAtMs, rates) => add(topic, rates.messages, rates.bytes, lastAtMs));
   await forEachConnection(context, ANY_CLIENT, ({ connection, identity }) => {
     if (identity.tenant !== tenant) return;
-    for (const [name, { traffic }] of connection.activity?.usesOf('write-stream') ?? [])
-      add(name, traffic.messagesRate(context.nowMs), traffic.bytesRate(context.nowMs), traffic.lastAtMs);
+    for (const kind of ['write-stream', 'publish'] as const)
+      for (const [name, { traffic }] of connection.activity?.usesOf(kind) ?? [])
+        add(name, traffic.messagesRate(context.nowMs), traffic.bytesRate(context.nowMs), traffic.lastAtMs);
   });
   const all = [...nodes];
   if (all.length <= NODES_MAX) return { nodes: all, isCut: false };
@@ -106,7 +107,7 @@ async function describeTopic(context: ShardContext, { tenant, topic, stream }: T
   await forEachConnection(context, ANY_CLIENT, ({ connection, identity, clientId }) => {
     if (identity.tenant !== tenant) return;
     const { protocol, activity, published } = connection;
-    const written = activity?.usesOf('write-stream').get(stream)?.traffic;
+    const written = (activity?.usesOf('write-stream').get(stream) ?? activity?.usesOf('publish').get(topic))?.traffic;
     const read = activity?.usesOf('read-stream').get(stream)?.traffic;
     if (written !== undefined) add(written.messagesRate(context.nowMs), written.bytesRate(context.nowMs), written.lastAtMs);
     if (writers.length < CLIENTS_MAX && (written !== undefined || published?.has(topic) === true))

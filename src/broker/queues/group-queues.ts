@@ -1,6 +1,7 @@
 import type { BufferPool } from '../../base/buffer-pool.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { GroupLog } from '../../journal/ports.js';
+import { DROP } from '../../telemetry/metrics/drops.js';
 import type { GroupRole } from '../core/leadership/ports.js';
 import { readLater } from '../core/read-later.js';
 import type { ShardCore } from '../core/shard-core.js';
@@ -15,6 +16,14 @@ import { type OwnedPartition, QueueRows } from './queue-rows.js';
 import { DEAD_LETTER, groupOfQueue } from './requests.js';
 import { TargetRooms } from './target-rooms.js';
 import { type BuryOutcome, NO_ROUTE } from './waiting-letters.js';
+
+/** How a message is counted that dies in a queue without a route for dead letters. */
+const DROPS: Readonly<Record<DeadLetter['reason'], number>> = {
+  expired: DROP.expired,
+  length: DROP.queueLimit,
+  rejected: DROP.rejected,
+  limit: DROP.rejected,
+};
 
 const QUEUES_MAX = 2 ** 15;
 /** Every so many ticks the queues that were active give back disk space and memory. */
@@ -185,7 +194,10 @@ export class GroupQueues implements GroupRole, QueueHost {
 
   bury(source: Queue, record: QueueRecord, priority: number, reason: DeadLetter['reason'], note: Uint8Array | null): BuryOutcome {
     const { deadLetters } = source.options;
-    if (deadLetters === null) return true;
+    if (deadLetters === null) {
+      this.#context.counts[DROPS[reason]] += 1;
+      return true;
+    }
     const { journal, outbox, nowMs } = this.#context;
     const { route, isGuaranteed } = deadLetters;
     const { key, headers, value } = record;

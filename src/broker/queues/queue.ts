@@ -134,7 +134,8 @@ export class Queue {
     const bytes = message.value.length;
     const waiting = overflow === 'drop-head' ? 0 : this.#sum(({ length }) => length);
     if (mayRefuse && overflow !== 'drop-head' && this.#exceeds(waiting - this.#passing.length + 1, bytes - this.#passingBytes)) {
-      if (overflow === 'reject-publish-dlx' && host.mayBury) host.bury(this, message, priority, 'length', null);
+      if (overflow === 'reject-publish-dlx' && this.options.deadLetters !== null && host.mayBury)
+        host.bury(this, message, priority, 'length', null);
       return 'refused';
     }
     let level = this.levels.find(({ partition }) => partition.priority === priority);

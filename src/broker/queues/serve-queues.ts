@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
+import { DROP } from '../../telemetry/metrics/drops.js';
 import { mayAppend } from '../core/outbox/may-append.js';
 import type { Call } from '../core/peers/ports.js';
 import type { ShardCore } from '../core/shard-core.js';
@@ -129,7 +130,9 @@ export function serveQueues(
     if (queue === undefined) return true;
     if (!mayAppend(journal, true)) return false;
     // A message for many queues often dies in all of them, and one dead letter can go to many queues.
-    if (queue.append({ ...message, isShared: true }, !isGuaranteed) === 'no-room') return false;
+    const outcome = queue.append({ ...message, isShared: true }, !isGuaranteed);
+    if (outcome === 'no-room') return false;
+    if (outcome === 'refused') context.counts[DROP.queueLimit] += 1;
     group.onAppended(queue);
     return true;
   });

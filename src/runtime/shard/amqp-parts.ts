@@ -67,6 +67,7 @@ export class AmqpParts implements WireParts {
       vhosts,
       random: context.random,
       counts: context.counts,
+      nowMs: () => context.nowMs,
       later: (work) => context.later(work),
       settings: () => this.settings(),
     });

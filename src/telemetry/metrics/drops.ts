@@ -29,6 +29,9 @@ export const DROP = {
   notRelayed: 45,
   schemaInvalid: 46,
   eventNotStored: 47,
+  unroutable: 48,
+  queueLimit: 49,
+  rejected: 50,
 } as const;
 
 export type DropName = keyof typeof DROP;
@@ -60,7 +63,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   expired: {
     reason: 'expired',
     of: 'delivery',
-    sentence: 'its Message Expiry Interval passed before it could be delivered',
+    sentence: 'its Message Expiry Interval or AMQP time to live passed before it could be delivered',
     settings: [],
   },
   tooLarge: {
@@ -78,7 +81,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   publisherDenied: {
     reason: 'publisher-denied',
     of: 'publish',
-    sentence: 'access rules do not allow its publisher to publish to this topic; `robust-ctl acl list` shows them',
+    sentence: 'access rules do not allow its publisher to publish to this topic or exchange; `robust-ctl acl list` shows them',
     settings: [],
   },
   reservedTopic: {
@@ -188,6 +191,24 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
     reason: 'event-not-stored',
     of: 'publish',
     sentence: 'it was a client event below $events/, and its stream was too slow, had no room or lost its leader',
+    settings: [],
+  },
+  unroutable: {
+    reason: 'unroutable',
+    of: 'publish',
+    sentence: 'its AMQP exchange routed it to no queue; `robust-ctl amqp explain` shows where a routing key goes',
+    settings: [],
+  },
+  queueLimit: {
+    reason: 'queue-limit',
+    of: 'delivery',
+    sentence: 'an AMQP queue at its maximum length or size refused it, or removed it and has no dead-letter exchange',
+    settings: [],
+  },
+  rejected: {
+    reason: 'rejected',
+    of: 'delivery',
+    sentence: 'a consumer rejected it or it reached the delivery limit, and its AMQP queue has no dead-letter exchange',
     settings: [],
   },
 };

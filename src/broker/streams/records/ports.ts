@@ -1,6 +1,7 @@
 import type { Identity } from '../../../auth/ports.js';
 import type { NamedAction } from '../../../base/access-actions.js';
 import type { Offset } from '../../../journal/ports.js';
+import type { StreamPosition, UsedStream } from '../../topics/clients/ports.js';
 import type { Header, NewRecord, ReadRecord, SharedFields } from '../../topics/messages/ports.js';
 
 /*
@@ -35,6 +36,9 @@ export interface ReaderEvents {
 
 /** Reads committed records, in order within each partition. It outlives changes of leaders without skipping or repeating a record. */
 export interface RecordReader {
+  readonly stream: UsedStream;
+  /** The offset of the next record in each partition. */
+  positions(): readonly StreamPosition[];
   /** @returns null if no record is at hand. More are then fetched. */
   next(): ReadRecord | null;
   /** Finds the present end of the stream. `done` gets a function that says whether `next` has returned everything before that end. */

@@ -4,6 +4,7 @@ import { BatchView } from '../../../journal/batch/batch-view.js';
 import type { GroupId, Offset } from '../../../journal/ports.js';
 import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { RequestKind } from '../../core/peers/ports.js';
+import type { StreamPosition } from '../../topics/clients/ports.js';
 import type { ShardContext } from '../../topics/context.js';
 import { readRecord } from '../../topics/messages/record-fields.js';
 import { isTrusted } from '../../topics/publish/trusted-batch.js';
@@ -70,6 +71,14 @@ export class StreamReader implements RecordReader {
     this.#followsAll = partition === null;
     if (partition === null) this.#addNewPartitions();
     else this.#addPartition(partition);
+  }
+
+  get stream(): StreamTopic {
+    return this.#stream;
+  }
+
+  positions(): readonly StreamPosition[] {
+    return this.#positions.map(({ name, offset }) => ({ topic: name.stream, stream: name.streamId, partition: name.partition, offset }));
   }
 
   start(start: ReadStart): void {

@@ -3,7 +3,7 @@
   the details of a client, in search, in `explain`, and in the preview of an access rule. They can also be disconnected.
 
     every connection               implements `ObservedConnection`, by extending `Connection`
-    a protocol of whole batches    logs in through admission/ports.ts, and then reports to the `ActivityLog` in `connection.activity`
+    a protocol without sessions    logs in through admission/ports.ts, and then reports to the `ActivityLog` in `connection.activity`
 
   The broker itself knows what a session publishes and subscribes to, and the transport counts the bytes of every connection.
 */
@@ -26,7 +26,23 @@ export interface UsedStream {
   readonly filters: readonly string[];
 }
 
-/** Takes what one connection does. Report once for each request or batch, never for each record. Times are milliseconds since the epoch. */
+/** A consumer whose progress only its connection knows, because it belongs to no consumer group. */
+export interface OpenConsumer {
+  /** The queue that it consumes; null if it reads a stream. */
+  readonly queue: string | null;
+  unacknowledged(): number;
+  /** The next offset in each partition that it reads. */
+  positions(): readonly StreamPosition[];
+}
+
+export interface StreamPosition {
+  readonly topic: string;
+  readonly stream: number;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** Takes what one connection does. A known name allocates nothing. Times are milliseconds since the epoch. */
 export interface ActivityLog {
   wrote(stream: UsedStream, records: number, bytes: number, nowMs: number): void;
   /** Records that the broker refused to write, for lack of rights. */
@@ -36,4 +52,13 @@ export interface ActivityLog {
   /** @param memberName the client id under which the consumer group lists the members of this client. */
   usedGroup(group: string, memberName: string, nowMs: number): void;
   usedTransaction(transactionalId: string, nowMs: number): void;
+  wroteExchange(exchange: string, bytes: number, nowMs: number): void;
+  refusedExchange(exchange: string, nowMs: number): void;
+  /** A message that `wroteExchange` has counted goes on to a stream, or to an MQTT topic. */
+  routedToStream(stream: UsedStream, bytes: number, nowMs: number): void;
+  routedToTopic(topic: string, qos: 0 | 1, bytes: number, nowMs: number): void;
+  /** @param queue empty for messages that pass no queue. @param stream the stream behind the queue, if it has one. */
+  readQueue(queue: string, stream: UsedStream | null, messages: number, bytes: number, nowMs: number): void;
+  /** The protocol adds each of its consumers while that is open. */
+  readonly consumers: Set<OpenConsumer>;
 }

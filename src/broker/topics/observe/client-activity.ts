@@ -1,4 +1,4 @@
-import type { ActivityLog, UsedStream } from '../clients/ports.js';
+import type { ActivityLog, OpenConsumer, UsedStream } from '../clients/ports.js';
 import { RateCounter } from './rate-counter.js';
 
 /** Streams that are remembered for one connection, in each direction. */
@@ -10,9 +10,9 @@ const NAME_LENGTH_MAX = 512;
 const STALE_MS = 60_000;
 const NO_FILTERS: readonly string[] = [];
 
-export type ActivityKind = 'write-stream' | 'read-stream' | 'use-group' | 'use-transaction';
+export type ActivityKind = 'write-stream' | 'read-stream' | 'use-group' | 'use-transaction' | 'write-exchange' | 'read-queue' | 'publish';
 
-/** One stream, consumer group or transactional id that a connection uses. */
+/** One stream, topic, exchange, queue, consumer group or transactional id that a connection uses. */
 export interface NameUse {
   target: UsedStream;
   readonly traffic: RateCounter;
@@ -26,10 +26,16 @@ export class ClientActivity implements ActivityLog {
   /** See `ActivityLog.usedGroup`. */
   memberName = '';
   refusedRecords = 0;
+  /** The QoS of its latest message to an MQTT topic. */
+  publishQos: 0 | 1 = 0;
+  readonly consumers: Set<OpenConsumer> = new Set();
   readonly #written = new NameTable(STREAMS_MAX);
   readonly #read = new NameTable(STREAMS_MAX);
   readonly #groups = new NameTable(NAMES_MAX);
   readonly #transactions = new NameTable(NAMES_MAX);
+  readonly #exchanges = new NameTable(STREAMS_MAX);
+  readonly #queues = new NameTable(STREAMS_MAX);
+  readonly #topics = new NameTable(STREAMS_MAX);
 
   constructor(nowMs: number) {
     this.connectedAtMs = nowMs;
@@ -39,7 +45,8 @@ export class ClientActivity implements ActivityLog {
 
   /** Some names are missing, because a table was full. */
   get isCut(): boolean {
-    return this.#written.isCut || this.#read.isCut || this.#groups.isCut || this.#transactions.isCut;
+    const tables = [this.#written, this.#read, this.#groups, this.#transactions, this.#exchanges, this.#queues, this.#topics];
+    return tables.some(({ isCut }) => isCut);
   }
 
   wrote(stream: UsedStream, records: number, bytes: number, nowMs: number): void {
@@ -66,6 +73,31 @@ export class ClientActivity implements ActivityLog {
     this.#transactions.noteName(transactionalId, nowMs);
   }
 
+  wroteExchange(exchange: string, bytes: number, nowMs: number): void {
+    this.inbound.add(1, bytes, nowMs);
+    this.#exchanges.noteName(exchange, nowMs, 1, bytes);
+  }
+
+  refusedExchange(exchange: string, nowMs: number): void {
+    this.refusedRecords += 1;
+    this.#exchanges.noteName(exchange, nowMs);
+  }
+
+  routedToStream(stream: UsedStream, bytes: number, nowMs: number): void {
+    this.#written.note(stream, 1, bytes, nowMs);
+  }
+
+  routedToTopic(topic: string, qos: 0 | 1, bytes: number, nowMs: number): void {
+    this.publishQos = qos;
+    this.#topics.noteName(topic, nowMs, 1, bytes);
+  }
+
+  readQueue(queue: string, stream: UsedStream | null, messages: number, bytes: number, nowMs: number): void {
+    this.outbound.add(messages, bytes, nowMs);
+    this.#queues.noteName(queue, nowMs, messages, bytes);
+    if (stream !== null) this.#read.note(stream, messages, bytes, nowMs);
+  }
+
   usesOf(kind: ActivityKind): ReadonlyMap<string, NameUse> {
     switch (kind) {
       case 'write-stream':
@@ -76,6 +108,12 @@ export class ClientActivity implements ActivityLog {
         return this.#groups.uses;
       case 'use-transaction':
         return this.#transactions.uses;
+      case 'write-exchange':
+        return this.#exchanges.uses;
+      case 'read-queue':
+        return this.#queues.uses;
+      case 'publish':
+        return this.#topics.uses;
     }
   }
 }
@@ -97,32 +135,33 @@ class NameTable {
     return this.#uses ?? NO_USES;
   }
 
-  noteName(name: string, nowMs: number): void {
+  noteName(name: string, nowMs: number, messages = 0, bytes = 0): void {
     if (name === '' || name.length > NAME_LENGTH_MAX) return;
-    this.note(this.#uses?.get(name)?.target ?? { name, isInternal: false, filters: NO_FILTERS }, 0, 0, nowMs);
+    const use = this.#uses?.get(name) ?? this.#add(name, nowMs);
+    use?.traffic.add(messages, bytes, nowMs);
   }
 
   note(target: UsedStream, records: number, bytes: number, nowMs: number): void {
-    const use = this.#uses?.get(target.name) ?? this.#add(target, nowMs);
+    const use = this.#uses?.get(target.name) ?? this.#add(target.name, nowMs);
     if (use === null) return;
     use.target = target; // The filters of a stream can change.
     use.traffic.add(records, bytes, nowMs);
   }
 
   /** @returns null if the table is full. */
-  #add(target: UsedStream, nowMs: number): NameUse | null {
+  #add(name: string, nowMs: number): NameUse | null {
     this.#uses ??= new Map();
     const uses = this.#uses;
     if (uses.size >= this.#namesMax && Math.abs(nowMs - this.#sweptAtMs) >= STALE_MS) {
       this.#sweptAtMs = nowMs;
-      for (const [name, { traffic }] of uses) if (nowMs - traffic.lastAtMs >= STALE_MS) uses.delete(name);
+      for (const [known, { traffic }] of uses) if (nowMs - traffic.lastAtMs >= STALE_MS) uses.delete(known);
     }
     if (uses.size >= this.#namesMax) {
       this.isCut = true;
       return null;
     }
-    const use = { target, traffic: new RateCounter(nowMs) };
-    uses.set(target.name, use);
+    const use = { target: { name, isInternal: false, filters: NO_FILTERS }, traffic: new RateCounter(nowMs) };
+    uses.set(name, use);
     return use;
   }
 }

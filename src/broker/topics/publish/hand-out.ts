@@ -132,7 +132,7 @@ export class HandOut {
   /** Must be called in the same turn, after the last record. */
   end(): void {
     this.#copies.flush();
-    spreadWhenCommitted(this.#context, this.#log, this.#source.tenant, this.#unindexed);
+    spreadWhenCommitted(this.#context, this.#log, this.#source.tenant, this.#unindexed, 'stored');
   }
 
   #deliverWhenDurable(target: LogTarget, batch: OpenBatch, view: RecordBatch): void {

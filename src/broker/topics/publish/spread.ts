@@ -21,6 +21,7 @@ import type { Tenant } from '../tenants/tenants.js';
  * @param connection who published, to be held back if a link is congested; null if nobody of this shard.
  * @param isFed the feed has had the run, or is not to get it. That is so for every logged run.
  * @param topic the number of the run's topic, which speeds up a look-up in a cluster.
+ * @param isStored a stream has the messages although the run is not logged, so they are no drops if nobody subscribes.
  */
 export function spread(
   context: ShardContext,
@@ -29,6 +30,7 @@ export function spread(
   plan: Plan,
   isFed = false,
   topic: TopicId = UNNUMBERED,
+  isStored = false,
 ): void {
   const { run, feed, routes } = context;
   context.deliveries.add(plan.fanOuts);
@@ -36,7 +38,7 @@ export function spread(
   if (run.logGroup === NOT_LOGGED) {
     const mayBeRelayed = feed !== null && !isFed && feed.wants(tenant.name, null);
     const isRelayed = mayBeRelayed && feed.takeUnlogged({ tenant: tenant.name, topic: run.topic }, run);
-    const unheard = plan.hasSubscribers || isRelayed ? 0 : run.count;
+    const unheard = plan.hasSubscribers || isRelayed || isStored ? 0 : run.count;
     const others = routes.isEnabled ? routes.shardsOfFrame(tenant.name, run.bytes, run.offset, unheard, topic) : NO_SHARDS;
     if (others.length === 0) context.counts[DROP.noSubscriber] += unheard;
     else forwardBesidePlan(context, connection, tenant, plan, others);
@@ -187,20 +189,26 @@ export function takeOwnFrame(context: ShardContext, tenant: Tenant, frame: Uint8
 }
 
 /** Delivers a PUBLISH of MQTT 5 that no client of this shard has sent, and that no index has. */
-export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array, isFed = false): void {
+export function spreadFrame(context: ShardContext, tenant: string, frame: Uint8Array, isFed = false, isStored = false): void {
   const owner = context.tenantOf(tenant);
   takeOwnFrame(context, owner, frame);
-  spread(context, null, owner, context.plans.ofFrame(owner, frame, 0), isFed);
+  spread(context, null, owner, context.plans.ofFrame(owner, frame, 0), isFed, UNNUMBERED, isStored);
 }
 
 /**
  * Delivers such frames when the open entry of `log` is committed. If it is lost, so is their cause, which is then taken up again.
  * The caller gives them to the feed.
  */
-export function spreadWhenCommitted(context: ShardContext, log: GroupLog, tenant: string, frames: readonly Uint8Array[]): void {
+export function spreadWhenCommitted(
+  context: ShardContext,
+  log: GroupLog,
+  tenant: string,
+  frames: readonly Uint8Array[],
+  kind: 'stored' | 'unstored',
+): void {
   if (frames.length === 0) return;
   const spreadAll = (): void => {
-    for (const frame of frames) spreadFrame(context, tenant, frame, true);
+    for (const frame of frames) spreadFrame(context, tenant, frame, true, kind === 'stored');
   };
   context.leadership.whenCommitted(log, spreadAll, () => {});
 }

@@ -84,5 +84,5 @@ function storeCopies(context: ShardContext, log: GroupLog, name: string, frames:
     else appendTaken(context, tenant, copyTarget(context.journal, target, topicBytes));
   }
   moved.flush();
-  spreadWhenCommitted(context, log, name, unindexed);
+  spreadWhenCommitted(context, log, name, unindexed, 'stored');
 }

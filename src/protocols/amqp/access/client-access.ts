@@ -1,5 +1,6 @@
 import { type Identity, isAllowedInAmqp, type Rights, type VhostPermission } from '../../../auth/ports.js';
 import type { DeferredEntry } from '../../../broker/admission/ports.js';
+import type { ActivityLog } from '../../../broker/topics/clients/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { ConnectionLimits } from './limits.js';
 import type { AccessParts } from './parts.js';
@@ -93,10 +94,12 @@ export class ClientAccess implements Access {
     this.#connection?.entry.meter(messages, bytes);
   }
 
-  meterOutput(messages: Parameters<Access['meterOutput']>[0]): void {
-    let bytes = 0;
-    for (const { message } of messages) bytes += message.body.length;
-    this.#connection?.entry.meterOutput(messages.length, bytes);
+  meterOutput(messages: number, bytes: number): void {
+    this.#connection?.entry.meterOutput(messages, bytes);
+  }
+
+  get activity(): ActivityLog | null {
+    return this.#connection?.entry.activity ?? null;
   }
 
   get isStorageFull(): boolean {

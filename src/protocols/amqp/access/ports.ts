@@ -1,4 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
+import type { ActivityLog } from '../../../broker/topics/clients/ports.js';
 import type { Refusal } from '../message/refusal.js';
 
 /** A virtual host is a tenant. */
@@ -33,6 +34,8 @@ export interface Access {
   readonly user: string;
   readonly identity: Identity;
   readonly mayImpersonate: boolean;
+  /** Null for an operator, who has no connection. */
+  readonly activity: ActivityLog | null;
   /** Changes whenever an answer of this object may have changed, so that callers can cache answers. */
   readonly version: number;
   /** The default exchange is named `amq.default`. `any` is for a passive declaration. @returns null if the client has the right. */
@@ -42,7 +45,7 @@ export interface Access {
   /** Counts published messages against rates and quotas. That may pause the connection. */
   meter(messages: number, bytes: number): void;
   /** The same for deliveries. The socket is congested while the client is over its rate. */
-  meterOutput(messages: readonly { readonly message: { readonly body: Uint8Array } }[]): void;
+  meterOutput(messages: number, bytes: number): void;
   /** The tenant has used up its storage quota, so its messages are refused. */
   readonly isStorageFull: boolean;
   /** Counts a channel or session against the limit of the user. Those that are open when the connection closes need no `closeChannel`. */

@@ -1,3 +1,4 @@
+import type { StreamPosition, UsedStream } from '../../../broker/topics/clients/ports.js';
 import type { Access, Vhost } from '../access/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import type { Refusal } from '../message/refusal.js';
@@ -6,6 +7,9 @@ import type { BindingSpec, QueueEntry, QueueSpec, Routing } from '../topology/po
 
 /** A subscription to a stream. */
 export interface StreamReader extends Omit<Subscription, 'queue'> {
+  /** Null once the reader is closed. */
+  readonly stream: UsedStream | null;
+  positions(): readonly StreamPosition[];
   /** Nothing is delivered meanwhile, whatever the credit. */
   pause(isPaused: boolean): void;
   close(): void;

@@ -65,8 +65,8 @@ export class ShardCrossing implements Crossing {
     else this.#parts.records.findHeard(tenant, topic, done);
   }
 
-  publish({ vhost, identity }: Access, routing: Routing, message: Message, done: (outcome: Outcome) => void): void {
-    const { records, relays, clock } = this.#parts;
+  publish({ vhost, identity, activity }: Access, routing: Routing, message: Message, done: (outcome: Outcome) => void): void {
+    const { records, relays, streams, clock } = this.#parts;
     const topic = routing.reachesTopics ? this.#topicOf(message) : null;
     const part = topic === null ? null : { topic, isPublished: false, grants: records.grantsOf(identity) };
     const destinations = recordDestinations(this.#parts, vhost, routing, part);
@@ -82,8 +82,14 @@ export class ShardCrossing implements Crossing {
       if (stored === 'invalid' && outcome === 'accepted') outcome = 'invalid';
       finish(stored === 'stored' || stored === 'invalid');
     };
-    for (const destination of destinations)
-      records.append(vhost.tenant, destination, this.#converter.recordFor(destination, message, clock.nowMs()), onAppended, identity);
+    for (const destination of destinations) {
+      const { kind, name } = destination;
+      const nowMs = clock.nowMs();
+      const stream = kind === 'topic' ? null : streams.find(vhost.tenant, name);
+      if (kind === 'topic') activity?.routedToTopic(name, this.#converter.of(message).qos, message.body.length, nowMs);
+      else if (stream !== null) activity?.routedToStream(stream, message.body.length, nowMs);
+      records.append(vhost.tenant, destination, this.#converter.recordFor(destination, message, nowMs), onAppended, identity);
+    }
     for (const { name } of routing.delayedBy) {
       const delayed = { vhostId: vhost.id, exchange: name, principal: this.#principals.textOf(identity), topic, message };
       relays.hold(delayKeyOf(delayed), clock.nowMs() + delayOf(this.#converter.of(message).properties), encodeDelayed(delayed), finish);

@@ -1,4 +1,5 @@
 import type { ReaderEvents, RecordReader } from '../../../broker/streams/records/ports.js';
+import type { StreamPosition, UsedStream } from '../../../broker/topics/clients/ports.js';
 import type { Access } from '../access/ports.js';
 import type { Message } from '../message/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
@@ -83,6 +84,14 @@ class StreamConsumer implements StreamReader, ReaderEvents {
     this.#reading = reading;
     this.#events = events;
     this.#onStarted = onStarted;
+  }
+
+  get stream(): UsedStream | null {
+    return this.reader?.stream ?? null;
+  }
+
+  positions(): readonly StreamPosition[] {
+    return this.reader?.positions() ?? [];
   }
 
   grant(messages: number): void {

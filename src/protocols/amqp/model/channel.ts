@@ -1,4 +1,5 @@
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { Access } from '../access/ports.js';
 import { noteWith } from '../message/annotations.js';
@@ -30,6 +31,8 @@ import { allOf, NO_MESSAGE, QueueSource, type Source, StreamSource } from './sub
 const SOURCES_MAX = 2 ** 17;
 
 const QUORUM_CONSUMER_TIMEOUT_MS = 30 * 60_000;
+/** The name that access rules and operators use for the exchange without a name. */
+const DEFAULT_EXCHANGE = 'amq.default';
 
 type Got = { readonly delivery: Delivery; readonly ready: number } | null;
 
@@ -74,7 +77,9 @@ export class ModelChannel implements Channel {
 
   prepare(message: Message): Prepared | Refusal {
     if (this.#replies?.isClosed) this.#routes.replyAddress = null;
-    return this.#routes.prepare(message);
+    const prepared = this.#routes.prepare(message);
+    if (prepared instanceof Refusal) this.#countRefusal(message, prepared);
+    return prepared;
   }
 
   publish(prepared: Prepared, given: Receipts | null, sequence: number, onUnrouted?: () => void): void {
@@ -85,8 +90,10 @@ export class ModelChannel implements Channel {
     const receipts = given === null ? null : this.#guarded(given);
     const bytes = message.body.length + message.properties.length;
     access.meter(1, bytes);
+    access.activity?.wroteExchange(message.exchange || DEFAULT_EXCHANGE, bytes, context.parts.nowMs());
     context.parts.counts[COUNT.amqpMessagesReceived] += 1;
     if (access.isStorageFull && (routing.delayedBy.length > 0 || routing.queues.some(({ storage }) => storage !== ''))) {
+      context.parts.counts[DROP.storageFull] += 1;
       publisher.report(receipts, sequence, 'refused', null);
       return;
     }
@@ -94,7 +101,7 @@ export class ModelChannel implements Channel {
     let destinations = (isCrossing ? 1 : 0) + (isInDoubt ? 1 : 0);
     for (const { type } of routing.queues) if (type !== 'stream') destinations += 1;
     if (!isRouted) {
-      context.parts.traffic.count(access.vhost.id, 'unroutable');
+      this.#countUnroutable();
       publisher.report(receipts, sequence, 'released', null);
     }
     if (destinations === 0) return;
@@ -106,7 +113,7 @@ export class ModelChannel implements Channel {
       context.parts.crossing.findHeard(access.vhost, message, (isHeard) => {
         if (!isHeard) {
           pending.outcome = 'released';
-          context.parts.traffic.count(access.vhost.id, 'unroutable');
+          this.#countUnroutable();
           onUnrouted?.();
         }
         publisher.finish(pending, 'accepted', null);
@@ -200,6 +207,20 @@ export class ModelChannel implements Channel {
     this.settle([delivery], note === undefined ? settlement : { ...settlement, note });
   }
 
+  #countRefusal({ exchange }: Message, { reply }: Refusal): void {
+    const { parts } = this.#context;
+    if (reply === 'NOT_FOUND') parts.counts[DROP.unroutable] += 1;
+    if (reply !== 'ACCESS_REFUSED') return;
+    parts.counts[DROP.publisherDenied] += 1;
+    this.access.activity?.refusedExchange(exchange || DEFAULT_EXCHANGE, parts.nowMs());
+  }
+
+  #countUnroutable(): void {
+    const { traffic, counts } = this.#context.parts;
+    traffic.count(this.access.vhost.id, 'unroutable');
+    counts[DROP.unroutable] += 1;
+  }
+
   #pull(queue: QueueEntry, acceptsAtOnce: boolean, answer: Done<Got>): void {
     let delivery: Delivery | null = null;
     const options = { queue: queue.name, name: '', prefetch: 0, isExclusive: false, acceptsAtOnce, arguments: [] };
@@ -272,7 +293,7 @@ export class ModelChannel implements Channel {
     else {
       const source = new StreamSource(this.#context, this, queue, options, events);
       this.#context.parts.crossing.readStream(names.access, queue, options, source, (reader) => {
-        if (!(reader instanceof Refusal)) source.reader = reader;
+        if (!(reader instanceof Refusal)) source.begin(reader);
         source.pause(this.#host.isPaused);
         if (reader instanceof Refusal || source.isClosed) source.close(false);
         answer(reader instanceof Refusal ? reader : source);

@@ -1,4 +1,5 @@
 import type { DeadLetter, DeadLetterRouter, DeadLetterTarget } from '../../../broker/queues/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
 import { annotated } from '../message/annotations.js';
 import { type Death, isCycle, recordDeath } from '../message/dead-letter.js';
 import { messageOf, queueMessageFor } from '../message/record.js';
@@ -15,14 +16,18 @@ const REASONS: Readonly<Record<DeadLetter['reason'], Death['reason']>> = {
 };
 
 /** Routes a dead letter on the leader of its queue, by that shard's copy of the topology. */
-export function routeDeadLetter({ topology, crossing }: ModelParts, letter: DeadLetter): ReturnType<DeadLetterRouter> {
+export function routeDeadLetter({ topology, crossing, counts }: ModelParts, letter: DeadLetter): ReturnType<DeadLetterRouter> {
   if (!topology.isReady || topology.mustYield) return null;
   const source = topology.queueByStorage(letter.queue);
   // The queue is being deleted, or a policy has just changed it. Its own options follow within moments.
   if (source === undefined || source.settings.deadLetterExchange === null) return null;
   const { deadLetterExchange: exchange, deadLetterRoutingKey: routingKey } = source.settings;
   const view = topology.view(source.vhostId);
-  if (view.exchange(exchange) === undefined) return letter.isGuaranteed ? 'no-route' : { queues: [] };
+  if (view.exchange(exchange) === undefined) {
+    if (letter.isGuaranteed) return 'no-route';
+    counts[DROP.unroutable] += 1;
+    return { queues: [] };
+  }
 
   const death = { queue: source.name, reason: REASONS[letter.reason], nowMs: letter.nowMs, exchange, routingKey };
   const { message, keys, priority, deaths } = recordDeath(annotated(messageOf(letter.record), letter.note), death);
@@ -38,6 +43,7 @@ export function routeDeadLetter({ topology, crossing }: ModelParts, letter: Dead
       limit: letter.isGuaranteed ? refusingLimitOf(queue) : undefined,
     }));
   const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0 || routing.isCutShort;
+  if (direct.length === 0 && !crosses) counts[DROP.unroutable] += 1;
   return { queues: direct, sendElsewhere: () => !crosses || crossing.relay(source, routing, message) };
 }
 

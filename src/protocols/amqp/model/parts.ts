@@ -16,6 +16,8 @@ export interface ModelParts {
   readonly random: Random;
   /** The shard's counters. */
   readonly counts: Float64Array;
+  /** The time of the current turn, in milliseconds since the epoch. */
+  nowMs(): number;
   /** Runs the work in a later turn. */
   later(work: () => void): void;
   readonly traffic: ClientTraffic;

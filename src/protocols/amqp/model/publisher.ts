@@ -1,4 +1,5 @@
 import type { BatchOutcome, MessageBatch, PublishOutcome, QueueMessage } from '../../../broker/queues/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { Outcome } from '../message/ports.js';
 import { keyLengthOf, priorityIn, writeKey } from '../message/record.js';
 import type { QueueEntry } from '../topology/ports.js';
@@ -25,6 +26,14 @@ const OUTCOMES: Readonly<Record<PublishOutcome, Outcome>> = {
   'too-large': 'failed',
   'no-room': 'failed',
   unknown: 'failed',
+};
+
+const DROPS: Readonly<Record<Exclude<PublishOutcome, 'stored'>, number>> = {
+  'no-queue': DROP.unroutable,
+  refused: DROP.queueLimit,
+  'too-large': DROP.notStored,
+  'no-room': DROP.notStored,
+  unknown: DROP.notStored,
 };
 
 /** The bytes of one client that wait for an outcome. */
@@ -249,6 +258,10 @@ export class Publisher {
       run.window.change(-run.bytes, this.#pendingBytes > SHARD_BYTES_MAX);
     }
     for (let at = 0; at < pending.length; at += 1) this.finish(pending[at], outcomeAt(first + at), queue.name);
+    for (let at = 0; outcomes !== 'stored' && at < first + pending.length; at += 1) {
+      const outcome = typeof outcomes === 'string' ? outcomes : outcomes[at];
+      if (outcome !== 'stored') this.#parts.counts[DROPS[outcome]] += 1;
+    }
     this.#resumeLater();
     this.#onAnswered();
   }

@@ -1,4 +1,5 @@
 import type { Consumer, ConsumerEnd, ConsumerOptions, Delivery as QueueDelivery, Settlement } from '../../../broker/queues/ports.js';
+import type { OpenConsumer, UsedStream } from '../../../broker/topics/clients/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { Access } from '../access/ports.js';
 import type { StreamReader } from '../crossing/ports.js';
@@ -35,6 +36,8 @@ export abstract class Source implements Subscription {
   protected readonly context: ModelContext;
   protected readonly events: SubscriptionEvents;
   protected readonly owner: SourceOwner;
+  /** Null until it has started, and for direct replies. */
+  #observed: OpenConsumer | null = null;
 
   constructor(context: ModelContext, owner: SourceOwner, options: SubscribeOptions, events: SubscriptionEvents) {
     this.context = context;
@@ -68,6 +71,7 @@ export abstract class Source implements Subscription {
     this.isStopped = true;
     this.isClosed = true;
     this.owner.sources.delete(this);
+    if (this.#observed !== null) this.owner.access.activity?.consumers.delete(this.#observed);
   }
 
   /** Closes it, and tells the wire unless that has cancelled it. */
@@ -78,10 +82,30 @@ export abstract class Source implements Subscription {
     this.context.flush();
   }
 
+  protected get stream(): UsedStream | null {
+    return null;
+  }
+
+  /** Shows the consumer to operators until it is closed. */
+  protected observe(consumer: OpenConsumer): void {
+    if (this.isClosed) return;
+    this.#observed = consumer;
+    this.owner.access.activity?.consumers.add(consumer);
+    this.#countRead(0, 0);
+  }
+
+  #countRead(messages: number, bytes: number): void {
+    const name = this.#observed === null ? '' : this.queue.name;
+    this.owner.access.activity?.readQueue(name, this.stream, messages, bytes, this.context.parts.nowMs());
+  }
+
   protected handOver(deliveries: readonly Delivery[]): void {
     this.context.parts.counts[COUNT.amqpMessagesSent] += deliveries.length;
     for (const { isRedelivered } of deliveries) if (isRedelivered) this.context.parts.traffic.totals.redelivered += 1;
-    this.owner.access.meterOutput(deliveries);
+    let bytes = 0;
+    for (const { message } of deliveries) bytes += message.body.length;
+    this.#countRead(deliveries.length, bytes);
+    this.owner.access.meterOutput(deliveries.length, bytes);
     this.events.onDeliveries(deliveries);
     for (const delivery of deliveries) delivery.message = NO_MESSAGE;
   }
@@ -131,6 +155,7 @@ export class QueueSource extends Source {
     this.#consumer = this.context.parts.queues.consume(this.queue.storage, options, {
       onStarted: () => {
         this.hasStarted = true;
+        this.observe({ queue: this.queue.name, unacknowledged: () => this.#held, positions: () => [] });
         done(null);
       },
       onDeliveries: (deliveries) => this.#deliver(deliveries),
@@ -259,6 +284,15 @@ export class StreamSource extends Source {
   constructor(context: ModelContext, owner: SourceOwner, queue: QueueEntry, options: SubscribeOptions, events: SubscriptionEvents) {
     super(context, owner, options, events);
     this.queue = queue;
+  }
+
+  begin(reader: StreamReader): void {
+    this.reader = reader;
+    this.observe({ queue: null, unacknowledged: () => 0, positions: () => reader.positions() });
+  }
+
+  protected override get stream(): UsedStream | null {
+    return this.reader?.stream ?? null;
   }
 
   onMessages(messages: readonly Pick<Delivery, 'message' | 'offset'>[]): void {

@@ -27,13 +27,18 @@ function nameOf({ peerHost, peerPort, host, port }: OpenConnection): string {
   return `${authorityOf(peerHost, peerPort)} -> ${authorityOf(host, port)}`;
 }
 
+/** The list of clients names a connection without a name by its address. */
+function hasId({ clientId, peerHost, peerPort }: OpenConnection, id: string): boolean {
+  return clientId === id || (clientId === '' && authorityOf(peerHost, peerPort) === id);
+}
+
 async function matching(site: OperatorSite, filter: ConnectionFilter & { readonly tenant: string }): Promise<readonly OpenConnection[]> {
   const vhosts = new Set(vhostsOf(site, filter.tenant).map(({ id }) => id));
   const found: OpenConnection[] = [];
   await scan(site, site.connections(), (connection) => {
-    const { access, clientId } = connection;
+    const { access } = connection;
     if (!vhosts.has(access.vhost.id) || (filter.username !== '' && access.user !== filter.username)) return;
-    if (filter.clientId !== '' && clientId !== filter.clientId) return;
+    if (filter.clientId !== '' && !hasId(connection, filter.clientId)) return;
     if (filter.connection === '' || nameOf(connection) === filter.connection) found.push(connection);
   });
   return found;
@@ -177,7 +182,7 @@ async function listRights(
   { tenant, clientId, name }: Named & { readonly clientId: string },
 ): Promise<readonly ConnectionRights[]> {
   // A client that has not named its connection has the empty id, which the filter takes for any.
-  const connections = (await matching(site, { ...ANY, tenant, clientId })).filter((connection) => connection.clientId === clientId);
+  const connections = (await matching(site, { ...ANY, tenant, clientId })).filter((connection) => hasId(connection, clientId));
   return connections.slice(0, RIGHTS_MAX).map(({ access, report, state }) => {
     const exchange = site.topology.view(access.vhost.id).exchange(name) === undefined ? 'amq.default' : name;
     const read = access.check('read', 'queue', name, true)?.text ?? null;

@@ -9,6 +9,7 @@ import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducer
 import type { BatchRequest, StoredBatch } from '../../../broker/topics/publish/ports.js';
 import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { mayWrite } from '../../../broker/topics/streams/rights.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
@@ -213,7 +214,9 @@ class Produce {
     const { tenantName: tenant } = client;
     const topic = topics.find(tenant, name);
     if (topic !== null && !mayWrite(broker, client, topic)) {
-      this.#connection.activity?.refused(topic, countRecords(bytes), broker.nowMs);
+      const records = countRecords(bytes);
+      broker.counts[DROP.publisherDenied] += records;
+      this.#connection.activity?.refused(topic, records, broker.nowMs);
       return ERROR.topicAuthorizationFailed;
     }
     const isThere = topic !== null && answer.index >= 0 && answer.index < topic.partitionCount;
@@ -313,7 +316,10 @@ class Produce {
       answer.baseOffset = sifted === undefined ? stored.baseOffset : NONE;
       answer.logStartOffset = stored.logStart ?? NONE;
       if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
-      if (stored.refusal === 'storage-quota') answer.errorMessage = 'the storage quota of the tenant is used up';
+      if (stored.refusal === 'storage-quota') {
+        answer.errorMessage = 'the storage quota of the tenant is used up';
+        kafka.broker.counts[DROP.storageFull] += recordCount;
+      }
       // The transaction that the connection remembers has ended without a new epoch. The retry adds the partition again.
       if (stored.refusal === 'no-transaction') this.#connection.transactionalProducer?.added.clear();
       this.#end(answer, outcomeOf(stored, version));

@@ -2,6 +2,7 @@ import type { StreamIntake } from '../../../base/stream-intake.js';
 import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/queues/held/ports.js';
 import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/streams/partitions/ports.js';
 import type { NewRecord } from '../../../broker/streams/records/ports.js';
+import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { BodyCodec } from '../ports.js';
 import { mapBatch } from './large-batches.js';
 import type { NewMessage, StoredMessage } from './message.js';
@@ -109,7 +110,9 @@ export function plainBodyOf({ model: { parts } }: Session, body: Uint8Array, cod
 }
 
 export function checkStorage(session: Session): void {
-  if (session.entry.isStorageFull) throw new Refusal('unavailable', `the storage quota of tenant ${quoted(session.tenant)} is used up`);
+  if (!session.entry.isStorageFull) return;
+  session.model.host.counts[DROP.storageFull] += 1;
+  throw new Refusal('unavailable', `the storage quota of tenant ${quoted(session.tenant)} is used up`);
 }
 
 export function appendMessages(session: Session, address: PartitionAddress, messages: readonly NewMessage[]): Task<AppendedRecord[]> {

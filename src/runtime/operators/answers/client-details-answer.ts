@@ -9,7 +9,16 @@ import { askIfThere, assignmentsOf, findClients, readGroupsOf } from './client-p
 const SESSION_PROTOCOL = 'mqtt';
 const CONNECTIONS_MAX = 100;
 const USES_MAX = 500;
-const USE_ORDER: readonly ClientUse['action'][] = ['publish', 'write-stream', 'subscribe', 'read-stream', 'use-group', 'use-transaction'];
+const USE_ORDER: readonly ClientUse['action'][] = [
+  'publish',
+  'write-exchange',
+  'write-stream',
+  'subscribe',
+  'read-queue',
+  'read-stream',
+  'use-group',
+  'use-transaction',
+];
 
 export async function readClient(node: AskedNode, { tenant, clientId, protocol }: OneClientAsk): Promise<ClientDetails> {
   const { clients, silent } = await findClients(node, { tenant, clientId, protocol: '', stream: null });

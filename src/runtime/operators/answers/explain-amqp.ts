@@ -26,7 +26,7 @@ export async function explainAmqpClient(
   ]);
   if (rights.length === 0) return null;
   const connected = `It is connected over ${rights[0].protocol}, with ${counted(rights.length, 'connection')}.`;
-  const own = consumers.filter((consumer) => consumer.clientId === clientId); // The filter takes the empty id for any.
+  const own = consumers.filter((consumer) => clientId !== '' || consumer.clientId === ''); // The filter takes the empty id for any.
   const { verdict, sentences } = explainConsuming(name, queue, own, rights);
   const target = exchange !== null ? (exchange.isInternal ? 'internal' : 'exchange') : queue !== null ? 'queue' : 'nothing';
   return { verdict, sentences: [connected, ...sentences], publishing: explainPublishing(name, target, rights) };
