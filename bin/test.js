@@ -55,6 +55,9 @@ async function chooseChecks(passed, wanted) {
 
 /** @param {string[]} words */
 async function main(words) {
+  // No test may reach the remote broker of a developer's own context.
+  process.env.ROBUST_MQ_CONTEXT = 'local';
+  process.env.ROBUST_MQ_URL = '';
   const isCi = words.includes(CI_FLAG);
   const wanted = words.filter((word) => !word.startsWith('-'));
   const flags = words.filter((word) => word.startsWith('-') && !word.startsWith(TIMEOUT_FLAG) && word !== CI_FLAG);

@@ -20,6 +20,14 @@ const { DIST } = require('../build.js');
 const PACKAGING = ['deploy', 'bin', ':!bin/test*', 'native-bindings', 'package.json', 'package-lock.json'];
 const FORMATION = 'src/runtime/formation';
 const TLS_TESTS = '--test --test-concurrency=1 --test-reporter=dot dist/test/transport/{tls/*,native-stream-edges}.test.js';
+/** The tests of robust-ctl that use a broker. */
+const CTL_TESTS = [
+  'clients/robust-ctl',
+  ...['all-protocols', 'amqp', 'storage', 'tier', 'users'].map((name) => `launcher/ctl-${name}`),
+  'ctl/import/into-broker',
+  'operators/connectors/commands',
+  'backup/commands',
+];
 const SIMULATOR = 'dist/test/simulation';
 /** Much of a simulation's code runs too rarely to repay an early optimization. Later versions of V8 do not have this flag. */
 const LATE_OPTIMIZATION = process.versions.node.startsWith('20.') ? '--interrupt-budget=400000' : '';
@@ -29,6 +37,7 @@ const SIMULATOR_FLAGS = '--single-threaded-gc --min-semi-space-size=32 --max-sem
 async function listChecks() {
   return [
     ...protocolChecks(),
+    { name: 'robust-ctl over HTTPS', command: `CTL_REMOTE=1 node bin/test.js ${CTL_TESTS.join(' ')}`, load: 'heavy' },
     ...compatibilityChecks(),
     ...packageChecks(),
     gitInstallation(),

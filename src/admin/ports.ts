@@ -4,6 +4,7 @@ import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { EventsAsk, NodeEvent } from './questions/events.js';
 import type { Role } from './questions/operators.js';
 import type { AnyQuestion } from './questions/question.js';
+import type { VerbRequest } from './questions/socket-verbs.js';
 
 /* What the HTTP admin needs of the node. `runtime/main/admin-access.ts` is it. */
 
@@ -99,6 +100,12 @@ export interface RegistryResponse {
   readonly text: string;
 }
 
+/** The verbs of the control socket, for a remote robust-ctl. The rights must have been checked. `by` names the caller in the audit log. */
+export interface ControlAccess {
+  send(request: VerbRequest, by: string): Promise<object>;
+  streamOfId(id: number): { readonly name: string; readonly tenant: string } | null;
+}
+
 export interface AdminAccess {
   readonly version: string;
   /** The node serves; false again as soon as it is told to stop. */
@@ -118,6 +125,7 @@ export interface AdminAccess {
   /** Whether somebody may sign in with this key, of a link that the node made. Only once. */
   takeKey(key: string): boolean;
   readonly events: NodeEvents;
+  readonly control: ControlAccess;
   /** Absent on a node without a broker. @param tenant null is the default tenant. */
   httpSource?(tenant: string | null, name: string): Promise<HttpSource | null>;
   /** Those that there are: the API has a route for each. */

@@ -280,6 +280,17 @@ export const ERROR_TABLE = {
     cause: 'A file with SQL, an option or a secret is empty, or its encoding is unknown. Nothing was changed.',
     cure: 'Check the content of the file',
   },
+  'RMQ-1055': {
+    title: 'the connection to the remote broker failed',
+    cause:
+      'robust-ctl could not reach the HTTP port, did not trust its certificate, or lost the connection. A change may have been applied.',
+    cure: 'Check the URL and the network, and before you repeat a change, check whether it was applied',
+  },
+  'RMQ-1056': {
+    title: 'cannot use this context',
+    cause: 'The context, URL or token of robust-ctl is missing, ambiguous or unsafe, or the command works only on the host of the broker.',
+    cure: '`robust-ctl context list` shows the contexts',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

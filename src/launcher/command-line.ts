@@ -1,10 +1,12 @@
-import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
+import { Argument, Command, CommanderError, InvalidArgumentError } from 'commander';
 import type { BackupRestoreRequest } from '../admin/backup-report.js';
 import type { RestoreRequest } from '../admin/restore-report.js';
+import { COMPLETE, COMPLETION_EXAMPLES, COMPLETION_SCRIPTS, COMPLETION_SUMMARY, candidatesAfter, SHELLS } from './completion.js';
 import { hideEmptyDefaults, pointToHelp } from './help.js';
+import { CONFIG_HELP, inputOf, outputOption, type SettingsFlags, setOption, settingsOptions, splitLine } from './shared-options.js';
 
 /*
-  robust-server <verb> [config.toml] [--set section.key=value]...
+  robust-server <verb> [config.toml | --config file] [--data-path directory] [--set section.key=value]...
 */
 
 export type Verb = 'start' | 'stop' | 'restart' | 'status' | 'health' | 'reload' | 'check' | 'restore' | 'settings' | 'demo-cluster';
@@ -35,8 +37,7 @@ export interface CommandLineEnd {
 
 export const EXIT = { ok: 0, failure: 1, usage: 2, unreachable: 3 } as const;
 
-interface VerbOptions {
-  readonly set?: readonly string[];
+interface VerbOptions extends SettingsFlags {
   readonly foreground?: boolean;
   readonly output?: 'table' | 'json';
   readonly fromStore?: boolean;
@@ -53,7 +54,8 @@ interface VerbPage {
   readonly examples: readonly string[];
 }
 
-const CONFIG_HELP = 'settings file; default: $ROBUST_MQ_CONFIG, or /etc/robustmq/server.toml in a system installation';
+/** Commands of robust-ctl that users look for here. */
+const CTL_COMMANDS = ['overview', 'backup', 'dashboard', 'demo', 'context', 'cluster', 'stream', 'topic', 'user', 'acl', 'token'];
 
 const PAGES: readonly VerbPage[] = [
   {
@@ -122,15 +124,14 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
       .summary(summary)
       .description(details === undefined ? summary : `${summary}. ${details}`)
       .argument('[config]', CONFIG_HELP)
-      .addOption(setOption())
       .addHelpText('after', examplesText(examples));
+    for (const option of settingsOptions()) command.addOption(option);
     if (verb === 'start') command.option('-f, --foreground', 'stay in the foreground and log to standard output', false);
     if (verb === 'status' || verb === 'check') command.addOption(outputOption());
     command.action((config: string | undefined, options: VerbOptions) => {
       result = {
         verb,
-        configPath: config ?? null,
-        assignments: options.set ?? [],
+        ...settingsOf(command, config),
         isForeground: options.foreground ?? false,
         output: options.output ?? 'table',
       };
@@ -155,15 +156,30 @@ export function parseCommandLine(args: readonly string[], version: string): Comm
     .description('Run a cluster of three nodes on this machine, until Ctrl-C. Their settings and data stay in the folder for the next run')
     .argument('[folder]', 'folder for the settings and data of the nodes', 'demo-cluster')
     .option('--any-ports', 'in a new folder, use any free ports instead of 1883, 1983, 2083 and so on')
-    .addHelpText('after', examplesText(['demo-cluster', 'demo-cluster /tmp/demo', 'demo-cluster --any-ports']))
-    .action((folder: string, { anyPorts = false }: { readonly anyPorts?: boolean }) => {
+    .addOption(setOption())
+    .addHelpText('after', examplesText(['demo-cluster', 'demo-cluster /tmp/demo --set runtime.shards=2', 'demo-cluster --any-ports']))
+    .action((folder: string, { anyPorts = false, set = [] }: SettingsFlags & { readonly anyPorts?: boolean }) => {
       const demo = { folder, takesAnyPorts: anyPorts };
-      result = { verb: 'demo-cluster', configPath: null, assignments: [], isForeground: true, output: 'table', demo };
+      result = { verb: 'demo-cluster', configPath: null, assignments: set, isForeground: true, output: 'table', demo };
+    });
+  program
+    .command('completion')
+    .description(COMPLETION_SUMMARY)
+    .addArgument(new Argument(`<${SHELLS.join('|')}>`).choices(SHELLS))
+    .addHelpText('after', examplesText(COMPLETION_EXAMPLES))
+    .action((shell: string) => {
+      end.out += COMPLETION_SCRIPTS[shell];
     });
   pointToHelp(program);
+  if (args[0] === COMPLETE) {
+    const candidates = candidatesAfter(program, args.slice(1), settingsOptions());
+    return { ...end, out: candidates.map((word) => `${word}\n`).join('') };
+  }
 
+  const { words, options, rest } = splitLine(args);
   try {
-    program.parse(args, { from: 'user' });
+    if (CTL_COMMANDS.includes(words[0])) program.error(`error: unknown command '${words[0]}'\n(Did you mean robust-ctl ${words[0]}?)`);
+    program.parse([...words, ...(words.length === 0 ? [] : options), ...rest], { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     end.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
@@ -183,13 +199,13 @@ function addRestore(program: Command, take: (line: CommandLine) => void): void {
     'restore s3://backups/robustmq/monday config/server.toml --dry-run',
     'restore --from-store config/server.toml --before 2026-05-01T12:00:00Z',
   ];
-  program
-    .command('restore')
+  const restore = program.command('restore');
+  for (const option of settingsOptions()) restore.addOption(option);
+  restore
     .summary(summary)
     .description(`${summary}. With --from-store the new cluster takes the store over, so the old one can no longer write to it`)
     .argument('[backup]', 'a file, a folder of an object store, or - for standard input; left out with --from-store')
     .argument('[config]', CONFIG_HELP)
-    .addOption(setOption())
     .option('--dry-run', 'only check and report what would come back')
     .option('--from-store', 'restore from the store that storage.remote.url names')
     .option('--before <time>', 'with --from-store: ignore checkpoints from after this time (2026-05-01T12:00:00Z, or now)', timeOf)
@@ -197,13 +213,13 @@ function addRestore(program: Command, take: (line: CommandLine) => void): void {
     .addOption(outputOption())
     .addHelpText('after', examplesText(examples))
     .action((first: string | undefined, second: string | undefined, options: VerbOptions, command: Command) => {
-      const { fromStore = false, dryRun = false, before, skipMissing, set = [], output = 'table' } = options;
-      const line = { verb: 'restore', assignments: set, isForeground: false, output } as const;
-      if (fromStore && second === undefined) return take({ ...line, configPath: first ?? null, restore: restoreRequestOf(options) });
+      const { fromStore = false, dryRun = false, before, skipMissing, output = 'table' } = options;
+      const line = { verb: 'restore', isForeground: false, output } as const;
+      if (fromStore && second === undefined) return take({ ...line, ...settingsOf(command, first), restore: restoreRequestOf(options) });
       if (fromStore || first === undefined || first.endsWith('.toml'))
         command.error('error: name either a backup or --from-store, and then the settings file');
       if (before !== undefined || skipMissing) command.error('error: --before and --skip-missing need --from-store');
-      take({ ...line, configPath: second ?? null, restore: { location: first, isDryRun: dryRun } });
+      take({ ...line, ...settingsOf(command, second), restore: { location: first, isDryRun: dryRun } });
     });
 }
 
@@ -219,16 +235,12 @@ function timeOf(text: string): number {
   return timeMs;
 }
 
-function setOption(): Option {
-  return new Option('--set <section.key=value>', 'override a setting; may be repeated').argParser(appendTo);
-}
-
-function outputOption(): Option {
-  return new Option('-o, --output <form>', 'output format').choices(['table', 'json']).default('table');
-}
-
-function appendTo(value: string, previous: readonly string[] | undefined): readonly string[] {
-  return [...(previous ?? []), value];
+/** @param argument the settings file, if it was given without --config. */
+function settingsOf(command: Command, argument: string | undefined): Pick<CommandLine, 'configPath' | 'assignments'> {
+  const flags = command.opts<SettingsFlags>();
+  if (argument !== undefined && flags.config !== undefined)
+    command.error('error: pass the settings file either as an argument or with --config');
+  return inputOf({ ...flags, config: argument ?? flags.config });
 }
 
 function examplesText(examples: readonly string[]): string {

@@ -28,6 +28,7 @@ const PORTS = {
   http: 58_080,
   grpc: 1228,
 } as const;
+const OF_ONE_NODE = /^(data_path|node\.id|[\w.]+\.port)\s*=(?!0$)/;
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const FORMING_MS_MAX = 30_000;
 const ANSWER_MS_MAX = 10_000;
@@ -40,11 +41,21 @@ export interface DemoCluster {
   readonly takesAnyPorts: boolean;
 }
 
-/** Runs until a signal ends it. @param scriptPath starts a server. @returns the exit code. @throws BrokerError. */
-export async function runDemoCluster({ folder, takesAnyPorts }: DemoCluster, scriptPath: string): Promise<number> {
+/** Runs until a signal ends it. @param scriptPath starts a server. @param assignments for every node. @returns the exit code. @throws BrokerError. */
+export async function runDemoCluster(
+  { folder, takesAnyPorts }: DemoCluster,
+  scriptPath: string,
+  assignments: readonly string[],
+): Promise<number> {
+  const ofOneNode = assignments.map((assignment) => OF_ONE_NODE.exec(assignment)?.[1]).find((name) => name !== undefined);
+  if (ofOneNode !== undefined)
+    throw new BrokerError('RMQ-1002', `(--set applies to all nodes, and each needs its own ${ofOneNode})`, {
+      cure: `Change it in the settings files in ${folder}`,
+    });
+  const sets = assignments.flatMap((assignment) => ['--set', assignment]);
   const files = NAMES.map((name) => join(folder, `${name}.toml`));
   if (!files.some((file) => existsSync(file))) await writeSettings(folder, takesAnyPorts);
-  const inputs = files.map((configPath): SettingsInput => ({ configPath, assignments: [] }));
+  const inputs = files.map((configPath): SettingsInput => ({ configPath, assignments }));
   const dataPaths = inputs.map(dataPathOf);
   for (const dataPath of dataPaths)
     if (existsSync(dataPath) && (await isLocked(dataPath)))
@@ -54,7 +65,7 @@ export async function runDemoCluster({ folder, takesAnyPorts }: DemoCluster, scr
   for (const signal of SIGNALS) process.on(signal, () => end.abort());
   try {
     const starts = await Promise.allSettled(
-      inputs.map((input, at) => startInBackground(input, [scriptPath, 'start', '--foreground', files[at]])),
+      inputs.map((input, at) => startInBackground(input, [scriptPath, 'start', '--foreground', files[at], ...sets])),
     );
     for (const start of starts) {
       if (start.status === 'rejected') throw start.reason;
@@ -164,7 +175,7 @@ function bannerOf(folder: string, inputs: readonly SettingsInput[]): string {
     `See the cluster   robust-ctl cluster status --data-path ${join(folder, 'n1')}`,
     `Sign in           robust-ctl dashboard --data-path ${join(folder, 'n1')}`,
     `Stop a node       robust-server stop ${join(folder, 'n2.toml')}`,
-    `Start it again    robust-server start ${join(folder, 'n2.toml')}`,
+    `Start it again    robust-server start ${join(folder, 'n2.toml')}${inputs[1].assignments.length > 0 ? '  # with the same --set' : ''}`,
     '\nCtrl-C stops all nodes.\n',
   ].join('\n');
 }

@@ -73,7 +73,7 @@ async function runVerb(run: Run): Promise<number> {
       return (await import('./settings-list.js')).listSettings(parsed.words ?? [], parsed.output);
     case 'demo-cluster':
       assert(parsed.demo !== undefined, 'the verb has its options');
-      return (await import('./demo-cluster.js')).runDemoCluster(parsed.demo, run.scriptPath);
+      return (await import('./demo-cluster.js')).runDemoCluster(parsed.demo, run.scriptPath, parsed.assignments);
   }
 }
 

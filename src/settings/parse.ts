@@ -72,6 +72,11 @@ export function notifySocket(): string {
   return process.env['NOTIFY_SOCKET'] ?? '';
 }
 
+/** The variables with which robust-ctl selects a broker and finds its contexts. */
+export function environmentOfCtl(): Record<string, string | undefined> {
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => /^(ROBUST_MQ_|HOME$|XDG_CONFIG_HOME$)/.test(name)));
+}
+
 /** The variables from which the engines of the remote store take credentials. */
 export function environmentOfStore(): Record<string, string> {
   const isForStore = (name: string): boolean => name.startsWith('AWS_') || name === 'HOME' || name === 'UV_THREADPOOL_SIZE';

@@ -30,10 +30,14 @@ export function doubtsOfFilters(settings: Settings): Finding[] {
     const shown = JSON.stringify(filter);
     if (!isListed && filter.includes(',')) return [[path, `${shown} is one filter with a comma in it; write one table for each filter`]];
     if (filter !== filter.trim()) return [[path, `${shown} begins or ends with a space, so it only matches topics with that space`]];
-    return filter.split('/').includes('*')
-      ? [[path, `${shown} matches a literal *; the wildcards are + (one level) and # (the rest)`]]
-      : [];
+    return doubtsOfStar(filter).map((doubt) => [path, doubt]);
   });
+}
+
+/** A level `*` is a wildcard in AMQP and in shells, but not in MQTT. */
+export function doubtsOfStar(filter: string): string[] {
+  if (!filter.split('/').includes('*')) return [];
+  return [`${JSON.stringify(filter)} matches a literal *; the wildcards are + (one level) and # (the rest)`];
 }
 
 interface FoundFilter {

@@ -8,7 +8,7 @@ import { after, type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { type Ended, read, run, said } from './run-ctl.js';
+import { brokerOptions, type Ended, read, run, said } from './run-ctl.js';
 import { connectClient, disconnectOf } from './running-broker.js';
 
 /* robust-ctl as an operator uses it, against a broker of three shards: in this process where only what it says counts, which is quicker. */
@@ -34,8 +34,8 @@ interface Running {
   interrupt(): void;
 }
 
-function launch(broker: BrokerProcess, ...args: string[]): Running {
-  const child = spawn(process.execPath, [CTL, ...args, '--data-path', broker.dataPath], { stdio: ['ignore', 'pipe', 'pipe'] });
+async function launch(broker: BrokerProcess, ...args: string[]): Promise<Running> {
+  const child = spawn(process.execPath, [CTL, ...args, ...(await brokerOptions(broker, args))], { stdio: ['ignore', 'pipe', 'pipe'] });
   const ended = endOf(child);
   let out = '';
   let onText = (): void => {};
@@ -166,8 +166,8 @@ test('robust-ctl: an export of many pages has every record, however long', async
   await Promise.all([...publishes, publisher.publishAsync('big/long', Buffer.alloc(1_900_000, 0xff), { qos: 1 })]);
   const lines = linesOf(await said(broker, 'stream', 'export', 'big'));
   assert.equal(lines.length, 61);
-  const shell = (command: string): Promise<Ended> => {
-    const program = `${process.execPath} ${CTL} stream export big --data-path ${broker.dataPath}`;
+  const shell = async (command: string): Promise<Ended> => {
+    const program = `${process.execPath} ${CTL} stream export big ${(await brokerOptions(broker, [])).join(' ')}`;
     return endOf(spawn('bash', ['-o', 'pipefail', '-c', `${program} ${command}`], { stdio: ['ignore', 'pipe', 'pipe'] }));
   };
   const head = await shell('| head -n 1');
@@ -193,7 +193,7 @@ test('robust-ctl: tail follows what comes until Ctrl-C, and ends well', async (c
   const broker = await runningBroker();
   const publisher = await connectClient(context, broker.url, { protocolVersion: 5 });
   await publisher.publishAsync('old', 'before', { qos: 1 });
-  const tail = launch(broker, 'stream', 'tail', 'mqtt', '--from', 'earliest', '--follow', '-o', 'json');
+  const tail = await launch(broker, 'stream', 'tail', 'mqtt', '--from', 'earliest', '--follow', '-o', 'json');
   await tail.lines(1);
   for (const topic of ['a', 'b', 'c']) await publisher.publishAsync(topic, `to ${topic}`, { qos: 1 });
   const values = linesOf((await tail.lines(4)).join('\n')).map(({ value }) => value);

@@ -3,6 +3,7 @@ import { runCtl } from '../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../src/launcher/ctl/terminal.js';
 import { saveBackup } from '../../src/runtime/backup/save-backup.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
+import { IS_CTL_REMOTE } from '../harness/broker-process.js';
 
 /* robust-ctl in this process: quicker, where only what it says counts. */
 
@@ -15,6 +16,11 @@ export interface Ended {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
+}
+
+/** The options that select the broker for a command. */
+export async function brokerOptions({ dataPath }: Node, args: readonly string[]): Promise<string[]> {
+  return IS_CTL_REMOTE ? await (await import('../harness/remote-ctl.js')).remoteOptions(dataPath, args) : ['--data-path', dataPath];
 }
 
 export async function run(broker: Node, ...args: string[]): Promise<Ended> {
@@ -34,8 +40,13 @@ export async function run(broker: Node, ...args: string[]): Promise<Ended> {
       secret: async () => '',
     },
   };
-  const code = await runCtl({ args: [...args, '--data-path', broker.dataPath], saveBackup, journal: { lanesOnDisk, checkLane }, terminal });
-  return { code, out, err };
+  const code = await runCtl({
+    args: [...args, ...(await brokerOptions(broker, args))],
+    saveBackup,
+    journal: { lanesOnDisk, checkLane },
+    terminal,
+  });
+  return { code, out, err: err.replace(/^Acting on https:.*\n/m, '') };
 }
 
 /** What it says when all is well. */

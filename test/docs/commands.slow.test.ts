@@ -49,6 +49,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/kafka.md', 'docs/kafka-clients.md'],
   ['docs/amqp.md', 'docs/amqp-management.md', 'docs/amqp-access.md'],
   ['docs/rocketmq.md'],
+  ['docs/cli.md'],
   ['docs/connectors.md'],
   ['docs/moving.md'],
   ['docs/rules.md'],

@@ -19,6 +19,9 @@ export const NODE_FLAGS: readonly string[] = process.execArgv.filter((flag) => f
 /** A machine that is busy with other tests is no reason to turn clients away. */
 export const NO_SHEDDING = 'mqtt.overload.enabled=false';
 
+/** Set if robust-ctl is to reach the brokers over HTTPS. */
+export const IS_CTL_REMOTE: boolean = process.env.CTL_REMOTE === '1';
+
 const DEFAULTS = [...onlyListeners('mqtt.tcp'), 'log.format=json', THREE_SHARDS, NO_SHEDDING];
 const START_MS_MAX = 120_000;
 const STOP_MS_MAX = 60_000;
@@ -122,6 +125,8 @@ export class BrokerProcess {
     const [command, ...words] = [...prefix, process.execPath, ...nodeFlags, join(this.build, 'dist/src/main.js'), 'start'];
     if (configPath !== undefined) words.push(configPath);
     words.push('--foreground', ...this.settings.flatMap((setting) => ['--set', setting]));
+    if (IS_CTL_REMOTE && !this.settings.includes('http.enabled=true'))
+      words.push(...(await import('./remote-ctl.js')).WITH_HTTPS.flatMap((setting) => ['--set', setting]));
     const beganMs = performance.now();
     const child = spawn(command, words, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...environment } });
     children.add(child);

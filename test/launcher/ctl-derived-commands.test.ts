@@ -65,7 +65,11 @@ function asksOf({ asked }: StubRun): unknown[] {
 
 test('derived commands: the name, summary and field descriptions of a question become its help', () => {
   assert.match(textOf('--help'), /\n {2}widget /);
-  assert.match(textOf('widget --help'), /list \[options\] +List widgets\n +put \[options\] <widget-id> +Publish a widget and check it\n/);
+  assert.match(
+    textOf('widget --help'),
+    /list \[options\] +List widgets\n +create \[options\] <widget-id> +Publish a widget and check it\n/,
+  );
+  assert.match(textOf('widget --help'), /put \[options\] <widget-id> +Same as create and update\n/);
   assert.match(
     textOf('widget list --help'),
     /--sort <choice> +sort order \(choices: "name", "size",\s+default:\s+"name"\)\n +--idle +only idle/,

@@ -45,6 +45,7 @@ export async function runWithStub({ run, form }: CtlLine, respond: (request: Nod
     form,
     terminal,
     input: { configPath: null, assignments: [] },
+    environment: {},
     saveBackup,
     journal: { lanesOnDisk, checkLane },
   }).catch((error: unknown) => {

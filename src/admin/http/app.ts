@@ -8,6 +8,7 @@ import type { AdminAccess } from '../ports.js';
 import type { Need } from '../questions/question.js';
 import type { AccessToken } from './access-token.js';
 import { type Caller, Callers, isLoopback } from './callers.js';
+import { addControlRoutes } from './control-routes.js';
 import { addDashboard } from './dashboard-files.js';
 import { addEvents } from './events.js';
 import { group, type HealthAnswer, live, oneCheck, ready, StopCheck, started } from './health.js';
@@ -148,7 +149,9 @@ export async function openAdminApp({
   app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>
     reply.type(EXPOSITION_TYPE).send(await metricsPage(access)),
   );
-  const routes = routesOf(await access.questions());
+  const questions = await access.questions();
+  addControlRoutes(app, access, callers, questions);
+  const routes = routesOf(questions);
   for (const route of routes) {
     const { url, http, question } = route;
     app.route<{ Params: Record<string, string>; Querystring: Record<string, unknown> }>({

@@ -29,6 +29,11 @@ export function withoutSecrets(schema: z.core.$ZodType | undefined, request: unk
   );
 }
 
+export function isSecretField(schema: z.core.$ZodType, name: string): boolean {
+  if (schema instanceof z.ZodPipe) return isSecretField(schema.in, name);
+  return schema instanceof z.ZodObject && containsSecret(schema.shape[name], new Set());
+}
+
 /** Searches a schema's definition, so that a mark also counts inside `.optional()`, a list or a nested object. */
 function containsSecret(part: unknown, seen: Set<object>): boolean {
   if (typeof part !== 'object' || part === null || seen.has(part)) return false;

@@ -8,7 +8,7 @@ import { secret } from './secret-fields.js';
 import { JOURNAL_STATUS, MEMBERSHIP, PLACES, RECORDS, STREAM_CHANGE, STREAM_LIST, STREAM_PAGE } from './socket-responses.js';
 
 /*
-  The questions that only the control socket serves. They were released as `{"verb": name, ...fields}`, and both ends keep that format, so
+  The questions that only robust-ctl asks. They were released as `{"verb": name, ...fields}`, and both ends keep that format, so
   that robust-ctl and the server may differ in version. Add no verb: a new operation belongs in the registry.
 
   They are kept apart from the registry, because gRPC's `Ask` reaches all of that, and because five of them share their names with
@@ -18,7 +18,7 @@ import { JOURNAL_STATUS, MEMBERSHIP, PLACES, RECORDS, STREAM_CHANGE, STREAM_LIST
 /** The most partitions in one `stream-read`. */
 export const PLACES_MAX = 500;
 
-/** Only the owner of the data directory can open the socket, and the owner is an admin of all tenants. */
+/** The owner of the socket is an admin of all tenants. ../http/verb-rights.ts opens some verbs to other roles. */
 function verb<Name extends string, A extends object, R extends object>(
   name: Name,
   summary: string,

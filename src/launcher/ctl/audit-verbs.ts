@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Option } from 'commander';
-import { AUDIT_LIST } from '../../admin/questions/audit.js';
+import { AUDIT_LIST, type AuditPage } from '../../admin/questions/audit.js';
+import { PAGE_MAX } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { auditEntries } from '../../telemetry/audit/audit-entries.js';
 import { latestAudit, verifyAudit } from '../../telemetry/audit/audit-log.js';
@@ -17,7 +18,7 @@ interface CountFlag {
 /** Of one event: a change by an operator has two. */
 const RECORDS_MAX = 2;
 
-/** `robust-ctl audit`: reads the files of the data directory, whether or not the broker runs. */
+/** `robust-ctl audit`: reads the files of a local broker, whether or not it runs. */
 export const AUDIT: VerbGroup = {
   topic: 'audit',
   summary: 'The audit log: refused requests, and changes by operators',
@@ -32,13 +33,12 @@ export const AUDIT: VerbGroup = {
       covers: [AUDIT_LIST],
       faultOf: (_args, { count }) => (count === 0 ? '--count must be at least 1' : null),
       async run(call, _args, { count }) {
-        const directory = directoryOf(call);
         if (call.form === 'json') {
-          const lines = latestAudit(directory, count);
+          const lines = await latestLines(call, count);
           await call.terminal.out(lines.map((line) => `${line}\n`).join(''));
           return EXIT.ok;
         }
-        const entries = auditEntries(latestAudit(directory, count * RECORDS_MAX)).slice(-count);
+        const entries = auditEntries(await latestLines(call, count * RECORDS_MAX)).slice(-count);
         await call.terminal.out(auditTable(entries));
         return EXIT.ok;
       },
@@ -61,6 +61,24 @@ export const AUDIT: VerbGroup = {
     }),
   ],
 };
+
+/** The latest records, oldest first. Those of a remote broker lack the hashes that chain them. */
+async function latestLines(call: RunCall, count: number): Promise<readonly string[]> {
+  if (call.node.remote === null) return latestAudit(directoryOf(call), count);
+  const lines: string[] = [];
+  let after: string | null = '';
+  while (after !== null && lines.length < count) {
+    const page: AuditPage = await call.node.put(AUDIT_LIST, {
+      after,
+      limit: Math.min(PAGE_MAX, count - lines.length),
+      match: '',
+      event: '',
+    });
+    for (const { seq, atMs, event, fields } of page.items) lines.push(JSON.stringify({ seq, time: new Date(atMs), event, ...fields }));
+    after = page.next;
+  }
+  return lines.reverse();
+}
 
 function directoryOf({ node }: RunCall): string {
   const directory = join(node.dataPath, 'audit');

@@ -66,7 +66,7 @@ async function askPatiently({ node, terminal }: RunCall): Promise<ClusterHealth>
     try {
       return await askHealth(node);
     } catch (error) {
-      const isUnavailable = error instanceof BrokerError && (error.code === 'RMQ-1029' || error.code === 'RMQ-1024');
+      const isUnavailable = error instanceof BrokerError && ['RMQ-1024', 'RMQ-1029', 'RMQ-1055'].includes(error.code);
       if (!isUnavailable || terminal.signal.aborted || performance.now() >= untilMs) throw error;
     }
     await pause(LOOK_MS, terminal.signal);

@@ -11,6 +11,7 @@ import { BACKUP_VERB } from './backup.js';
 import { BACKUP_STATUS_VERB } from './backup-status.js';
 import { CLIENT_VERBS, TOPIC_VERBS } from './client-verbs.js';
 import { CLUSTER } from './cluster-verbs.js';
+import { COMPLETION_VERB } from './completion-verb.js';
 import { SINK_VERBS, SOURCE_VERBS } from './connectors/connector-verbs.js';
 import { RULE_VERBS } from './connectors/rule-verbs.js';
 import { SECRET_VERBS } from './connectors/secret-verbs.js';
@@ -36,6 +37,7 @@ import { NODE } from './node-verbs.js';
 import { OPERATORS, TOKENS } from './operators.js';
 import { OVERVIEW_VERB } from './overview.js';
 import { derivedVerb } from './question-verb.js';
+import { CONTEXT_VERBS } from './remote/context-verbs.js';
 import { SCHEMA_VERBS } from './schema-verbs.js';
 import { SESSIONS } from './session-verbs.js';
 import { STORAGE } from './storage-verbs.js';
@@ -112,6 +114,8 @@ const COMMANDS: CommandTable = {
   audit: () => AUDIT,
   operator: () => OPERATORS,
   token: () => TOKENS,
+  context: () => CONTEXT_VERBS,
+  completion: () => COMPLETION_VERB,
 };
 
 /** Returns the branch of the tree that the first words name, or the whole tree if they name none. */

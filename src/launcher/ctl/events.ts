@@ -2,6 +2,8 @@ import { Option } from 'commander';
 import { EVENT_TOPICS, EVENTS_READ } from '../../admin/questions/events.js';
 import { EXIT } from '../command-line.js';
 import { printable } from './columns.js';
+import type { NodeClient } from './node-client.js';
+import { type LiveEvent, remoteEvents } from './remote/remote-events.js';
 import { pause } from './terminal.js';
 import { type Verb, verb, wholeNumber } from './verb.js';
 
@@ -30,20 +32,27 @@ export const EVENTS_VERB: Verb = verb<EventFlags>({
   covers: [EVENTS_READ],
   run: async ({ node, terminal, form }, _args, { topics, filter, tenant, count = Number.POSITIVE_INFINITY }) => {
     let left = count;
-    let after = '';
-    while (left > 0 && !terminal.signal.aborted) {
-      const page = await node.ask({ verb: 'ask', question: EVENTS_READ.name, ask: { topics, filter, tenant, after } }, EVENTS_READ.answers);
-      after = page.after;
-      const events = page.items.slice(0, left);
-      left -= events.length;
-      await terminal.out(
-        events.map(({ event, data }) => (form === 'json' ? `${JSON.stringify({ event, data })}\n` : lineOf(event, data))).join(''),
-      );
-      if (left > 0) await pause(LOOK_MS, terminal.signal);
+    if (left === 0) return EXIT.ok;
+    const ask = { topics, filter, tenant };
+    const events = node.remote === null ? localEvents(node, ask, terminal.signal) : remoteEvents(node.remote, ask, terminal.signal);
+    for await (const { event, data } of events) {
+      await terminal.out(form === 'json' ? `${JSON.stringify({ event, data })}\n` : lineOf(event, data));
+      left -= 1;
+      if (left === 0) break;
     }
     return EXIT.ok;
   },
 });
+
+async function* localEvents(node: NodeClient, ask: object, signal: AbortSignal): AsyncGenerator<LiveEvent> {
+  let after = '';
+  while (!signal.aborted) {
+    const page = await node.ask({ verb: 'ask', question: EVENTS_READ.name, ask: { ...ask, after } }, EVENTS_READ.answers);
+    after = page.after;
+    yield* page.items;
+    await pause(LOOK_MS, signal);
+  }
+}
 
 /** `client  what=connected clientId=dev-1 ...` */
 function lineOf(event: string, data: unknown): string {

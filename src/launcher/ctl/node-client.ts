@@ -5,27 +5,41 @@ import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
 import { askControl, RemoteError } from '../control-client.js';
 import { STATUS_REPORT, type StatusReport } from '../status-page.js';
+import type { RemoteBroker } from './remote/remote-broker.js';
 import type { Terminal } from './terminal.js';
 
 /** Longer than shards take at most, twice. */
 const ANSWER_MS_MAX = 20_000;
 
-/** Asks the broker of a data directory. */
+/** Asks the broker of a data directory, or a remote one. */
 export class NodeClient {
-  readonly dataPath: string;
+  readonly #broker: string | RemoteBroker;
 
-  constructor(dataPath: string) {
-    this.dataPath = dataPath;
+  constructor(dataPathOrRemote: string | RemoteBroker) {
+    this.#broker = dataPathOrRemote;
+  }
+
+  get remote(): RemoteBroker | null {
+    return typeof this.#broker === 'string' ? null : this.#broker;
+  }
+
+  /** @throws BrokerError RMQ-1056 for a remote broker, so that no command falls back to the data of this machine. */
+  get dataPath(): string {
+    if (typeof this.#broker === 'string') return this.#broker;
+    throw new BrokerError('RMQ-1056', `(this command needs the data directory, and ${this.#broker.label} is remote)`, {
+      cure: 'Run it on the host of the broker, with --data-path or --context local',
+    });
   }
 
   /** @throws BrokerError RMQ-1009 if none runs, RMQ-1015; RemoteError with what the server says. */
   async ask<T>(question: NodeQuestion, schema: z.ZodType<T>): Promise<T> {
+    if (this.remote !== null) return this.#checked(await this.remote.ask(question), schema);
     const answer = await askControl(this.dataPath, question, ANSWER_MS_MAX);
     if (answer === null) throw notRunning(this.dataPath);
     return this.#checked(answer.body, schema);
   }
 
-  /** What the server says of itself. @throws as `ask`. */
+  /** The status of a local server. @throws as `ask`. */
   async status(): Promise<StatusReport> {
     const answer = await askControl(this.dataPath, { verb: 'status' }, ANSWER_MS_MAX);
     if (answer === null) throw notRunning(this.dataPath);

@@ -1,4 +1,6 @@
+import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import type { Payload } from '../../admin/questions/mqtt-retained.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { isReadable, textOf } from '../../base/file-text.js';
 
@@ -45,4 +47,14 @@ export function noteOnBlanks(password: string): string {
 
 function blanks(count: number): string {
   return count === 1 ? '1 space' : `${count} spaces`;
+}
+
+/** All bytes of a file, unchanged. @throws BrokerError RMQ-1001. */
+export function payloadIn(path: string): Payload {
+  try {
+    const bytes = readFileSync(path === '-' ? 0 : path); // Descriptor 0: standard input.
+    return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') };
+  } catch (error) {
+    throw new BrokerError('RMQ-1001', `from ${path}: ${systemCodeOf(error)}`, { cause: error });
+  }
 }

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import * as z from 'zod';
 import type { AnyQuestion } from '../../admin/questions/question.js';
+import { isSecretField } from '../../admin/questions/secret-fields.js';
 import { firstLine } from './password-file.js';
 import { wholeNumber } from './verb.js';
 
@@ -12,6 +13,7 @@ export interface Field {
   readonly name: string;
   readonly schema: Schema;
   readonly isRequired: boolean;
+  readonly isSecret: boolean;
 }
 
 export interface FieldFlag {
@@ -24,7 +26,7 @@ export interface FieldFlag {
 export function fieldsOf({ asks }: AnyQuestion): readonly Field[] {
   const { properties = {}, required = [] } = z.toJSONSchema(asks, { io: 'input', unrepresentable: 'any' });
   return Object.entries(properties).flatMap(([name, schema]) =>
-    typeof schema === 'object' ? [{ name, schema, isRequired: required.includes(name) }] : [],
+    typeof schema === 'object' ? [{ name, schema, isRequired: required.includes(name), isSecret: isSecretField(asks, name) }] : [],
   );
 }
 
@@ -118,7 +120,7 @@ function alternativesOf(schema: Schema): readonly Schema[] {
   return schema.anyOf?.flatMap((choice) => (typeof choice === 'object' ? alternativesOf(choice) : [])) ?? [schema];
 }
 
-function hasType(schema: Schema, type: string): boolean {
+export function hasType(schema: Schema, type: string): boolean {
   return alternativesOf(schema).some((alternative) => [alternative.type].flat().some((known) => known === type));
 }
 

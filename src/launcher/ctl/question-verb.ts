@@ -1,4 +1,4 @@
-import { InvalidArgumentError } from 'commander';
+import { InvalidArgumentError, type Option } from 'commander';
 import type { AnyQuestion, Page, PageAsk, Question } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
@@ -6,7 +6,8 @@ import { answerText, type Column, tableText } from './answer-text.js';
 import { json, printable } from './columns.js';
 import { warnOfSilence } from './node-client.js';
 import { showRows } from './pages.js';
-import { choicesOf, type Field, type FieldFlag, fieldsOf, flagOf, parseField, wordsOf } from './question-fields.js';
+import { choicesOf, type Field, type FieldFlag, fieldsOf, flagOf, hasType, parseField, wordsOf } from './question-fields.js';
+import { secretFileOption, secretIn } from './secret-flags.js';
 import { confirm } from './terminal.js';
 import { limit, type RunCall, type Verb, type VerbForm, yes } from './verb.js';
 
@@ -16,6 +17,7 @@ import { limit, type RunCall, type Verb, type VerbForm, yes } from './verb.js';
     summary, field descriptions      help
     required fields                  arguments
     other fields                     flags: `clientId` is `--client-id`
+    secret fields                    also a file: `payload` is `--payload-file`
     `after` and `limit`              `--limit`; pages are read until that many rows have arrived
     the HTTP method DELETE           a confirmation, and `--yes`
     the answer                       a table or a list of facts (answer-text.ts), or JSON
@@ -44,6 +46,8 @@ export interface Layout<A, R> {
 interface Inputs {
   readonly args: readonly Field[];
   readonly flags: readonly FieldFlag[];
+  /** The secret fields, which may come from a file instead of their argument or flag. */
+  readonly files: readonly { readonly field: Field; readonly option: Option }[];
   readonly isPaged: boolean;
 }
 
@@ -60,13 +64,23 @@ export function questionVerb<A extends object, R extends object>(words: string, 
       return {
         description: layout.description === undefined ? summary : `${summary}. ${layout.description}`,
         args: inputs.args.map(argumentOf),
-        options: [...(inputs.isPaged ? [limit()] : []), ...inputs.flags.map(({ option }) => option), ...(isAsked ? [yes()] : [])],
+        options: [
+          ...(inputs.isPaged ? [limit()] : []),
+          ...[...inputs.flags, ...inputs.files].map(({ option }) => option),
+          ...(isAsked ? [yes()] : []),
+        ],
         examples: layout.examples ?? examplesOf(words, inputs.args),
         prepare: (texts, flags) => {
           const given = argumentsOf(inputs.args, texts);
           if (typeof given === 'string') return given;
+          const fault = faultOfFiles(inputs, given, flags);
+          if (fault !== null) return fault;
           return async (call) => {
-            const ask = { ...given, ...Object.fromEntries(inputs.flags.map(({ field, read }) => [field, read(flags)])) };
+            const ask = {
+              ...given,
+              ...Object.fromEntries(inputs.flags.map(({ field, read }) => [field, read(flags)])),
+              ...secretsIn(inputs, flags),
+            };
             const checked = check(question, ask, inputs);
             const prompt = (): string => layout.confirm?.(checked) ?? `${summary} (${texts.join(' ')})?`.replace(' ()', '');
             if (isAsked) await confirm(call.terminal, flags.yes === true, printable(prompt()));
@@ -91,13 +105,35 @@ function inputsOf<A, R>(question: AnyQuestion, layout: Layout<A, R>): Inputs {
   const names: readonly string[] =
     layout.args ?? fields.filter(({ name, isRequired }) => isRequired && name !== 'password').map(({ name }) => name);
   const spellings: Readonly<Record<string, string | null | undefined>> = layout.flags ?? {};
-  return {
-    args: names.flatMap((name) => fields.filter((field) => field.name === name)),
-    flags: fields
-      .filter(({ name }) => !names.includes(name) && spellings[name] !== null)
-      .map((field) => flagOf(field, spellings[field.name] ?? undefined)),
-    isPaged,
-  };
+  const offered = fields.filter(({ name }) => spellings[name] !== null);
+  const flags = offered
+    .filter(({ name }) => !names.includes(name))
+    .map((field) => flagOf({ ...field, isRequired: field.isRequired && !hasFile(field) }, spellings[field.name] ?? undefined));
+  const files = offered.filter(hasFile).map((field) => {
+    const rivals = flags.filter((flag) => flag.field === field.name).map(({ option }) => option.attributeName());
+    return { field, option: secretFileOption(field).conflicts(rivals) };
+  });
+  return { args: names.flatMap((name) => fields.filter((field) => field.name === name)), flags, files, isPaged };
+}
+
+/** The only flag of a password is already a file. */
+function hasFile({ name, schema, isSecret }: Field): boolean {
+  return isSecret && name !== 'password' && !hasType(schema, 'boolean');
+}
+
+function faultOfFiles({ args, files }: Inputs, given: object, flags: Readonly<Record<string, unknown>>): string | null {
+  const fromInput = Object.entries(flags).filter(([name, value]) => name.endsWith('File') && value === '-');
+  if (fromInput.length > 1) return 'only one option can read standard input';
+  for (const { field, option } of files.filter((file) => args.includes(file.field))) {
+    const sources = Number(field.name in given) + Number(option.attributeName() in flags);
+    if (sources > 1 || (sources === 0 && field.isRequired)) return `pass either the ${wordsOf(field.name)} or ${option.long}`;
+  }
+  return null;
+}
+
+function secretsIn({ files }: Inputs, flags: Readonly<Record<string, unknown>>): object {
+  const given = files.filter(({ option }) => option.attributeName() in flags);
+  return Object.fromEntries(given.map(({ field, option }) => [field.name, secretIn(field, String(flags[option.attributeName()]))]));
 }
 
 /** Tells a list with a last page from a question that reads on without end, such as the records of a stream. */
@@ -106,9 +142,10 @@ function endsSomewhere({ answers }: AnyQuestion): boolean {
   return error?.issues.every(({ path }) => path[0] !== 'next') ?? true;
 }
 
-function argumentOf({ name, schema, isRequired }: Field): string {
+function argumentOf({ name, schema, isRequired, isSecret }: Field, at: number, all: readonly Field[]): string {
   const text = choicesOf(schema).join('|') || wordsOf(name);
-  return isRequired ? `<${text}>` : `[${text}]`;
+  const mayBeFile = isSecret && at === all.length - 1;
+  return isRequired && !mayBeFile ? `<${text}>` : `[${text}]`;
 }
 
 /** @returns the fields, or a usage error. */

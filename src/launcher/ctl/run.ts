@@ -1,13 +1,15 @@
 import type { AnyQuestion } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
-import { dataPathOf } from '../../settings/parse.js';
+import { dataPathOf, environmentOfCtl } from '../../settings/parse.js';
 import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
 import { errorText } from '../error-text.js';
 import type { CheckJournal, SaveBackup } from '../ports.js';
-import { isCtlLine, parseCtlLine } from './command-line.js';
+import { type CtlLine, isCtlLine, parseCtlLine } from './command-line.js';
 import { NodeClient } from './node-client.js';
+import { type Environment, LOCAL, readContexts } from './remote/contexts.js';
+import { selectTarget } from './remote/target.js';
 import { processTerminal, type Terminal } from './terminal.js';
 
 /** One run of robust-ctl. */
@@ -20,22 +22,45 @@ export interface CtlRun {
   readonly questions?: () => readonly AnyQuestion[];
   /** That of this process, unless somebody else reads. */
   readonly terminal?: Terminal;
+  readonly environment?: Environment;
 }
 
 /** Does what the arguments say. Errors are written to standard error. @returns the exit code. */
-export async function runCtl({ args, journal, saveBackup, questions, terminal = processTerminal() }: CtlRun): Promise<number> {
-  const parsed = parseCtlLine(args, PRODUCT_VERSION, questions);
-  if (!isCtlLine(parsed)) {
-    await terminal.out(parsed.out);
-    terminal.err(parsed.err);
-    return parsed.exitCode;
-  }
+export async function runCtl({
+  args,
+  journal,
+  saveBackup,
+  questions,
+  terminal = processTerminal(),
+  environment = environmentOfCtl(),
+}: CtlRun): Promise<number> {
+  const contextNames = (): string[] => [LOCAL, ...readContexts(environment).contexts.map(({ name }) => name)];
   try {
+    const parsed = parseCtlLine(args, PRODUCT_VERSION, questions, contextNames);
+    if (!isCtlLine(parsed)) {
+      await terminal.out(parsed.out);
+      terminal.err(parsed.err);
+      return parsed.exitCode;
+    }
     const { run, input, form } = parsed;
-    return await run({ node: new NodeClient(dataPathOf(input)), input, form, terminal, journal, saveBackup });
+    const node = await clientOf(parsed, environment, terminal);
+    return await run({ node, input, environment, form, terminal: namingBroker(terminal, node), journal, saveBackup });
   } catch (error) {
     terminal.err(errorText(error));
     const code = error instanceof BrokerError || error instanceof RemoteError ? error.code : '';
-    return code === 'RMQ-1009' ? EXIT.unreachable : EXIT.failure;
+    return code === 'RMQ-1009' || code === 'RMQ-1055' ? EXIT.unreachable : EXIT.failure;
   }
+}
+
+async function clientOf({ target, input }: CtlLine, environment: Environment, terminal: Terminal): Promise<NodeClient> {
+  if (target === null) return new NodeClient('');
+  const remote = selectTarget(target, environment);
+  if (remote === null) return new NodeClient(dataPathOf(input));
+  const { RemoteBroker } = await import('./remote/remote-broker.js');
+  return new NodeClient(new RemoteBroker(remote, terminal));
+}
+
+/** A user who is asked to confirm, or has time to cancel, must know which broker is meant. */
+function namingBroker(terminal: Terminal, { remote }: NodeClient): Terminal {
+  return remote === null ? terminal : { ...terminal, nameBroker: () => remote.announce() };
 }

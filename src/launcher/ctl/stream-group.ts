@@ -141,7 +141,7 @@ export const STREAMS: VerbGroup = {
       run: (call, [name], flags) => deleteStream(call, { name, tenant: flags.tenant }, flags.yes === true, flags.ifExists === true),
     }),
     questionVerb('stream produce', STREAM_PRODUCE, {
-      description: 'Key, value and headers are text here; for binary data or a tombstone, use `ask stream-produce`',
+      description: 'For a binary value, use --payload-file; for a binary key or a tombstone, use `ask stream-produce`',
       args: ['name', 'payload'],
       flags: { key: '-k, --key <key>', headers: '-H, --header <name=value>', partition: '-p, --partition <number>' },
       examples: [

@@ -18,6 +18,8 @@ export interface Terminal {
   confirm(question: string, timeoutMs?: number): Promise<boolean>;
   /** A line that nobody sees being typed; empty if there was none. */
   secret(question: string): Promise<string>;
+  /** Says which broker the command acts on, if that is a remote one. */
+  nameBroker?(): void;
 }
 
 /** That of this process. */
@@ -93,6 +95,7 @@ function askOnTerminal(question: string, signal: AbortSignal, isShown: boolean, 
 /** Asks, unless `--yes` answered. @throws BrokerError RMQ-1025. */
 export async function confirm(terminal: Terminal, isConfirmed: boolean, question: string): Promise<void> {
   if (isConfirmed) return;
+  terminal.nameBroker?.();
   if (!terminal.isInteractive) throw new BrokerError('RMQ-1025', '(cannot ask for confirmation without a terminal)');
   if (!(await terminal.confirm(question))) throw new BrokerError('RMQ-1025', '(nothing was changed)');
 }
@@ -101,6 +104,7 @@ const STOP_MS = 10_000;
 
 /** For what somebody at a terminal may not expect, and a script that has one must not hang at. @throws BrokerError RMQ-1025. */
 export async function giveTimeToStop(terminal: Terminal, text: string): Promise<void> {
+  terminal.nameBroker?.();
   terminal.err(`${text}\nPress Ctrl-C within ${STOP_MS / 1000} s to cancel; --yes skips this wait.\n`);
   await pause(STOP_MS, terminal.signal);
   if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was changed)');
@@ -110,6 +114,7 @@ const OFFER_MS = 30_000;
 
 /** Like `giveTimeToStop`, with a question. No answer is no. @throws BrokerError RMQ-1025. */
 export async function offer(terminal: Terminal, text: string, question: string): Promise<boolean> {
+  terminal.nameBroker?.();
   terminal.err(`${text}\nPress Ctrl-C to cancel. No answer within ${OFFER_MS / 1000} s means no; --yes skips this question.\n`);
   const isAccepted = await terminal.confirm(question, OFFER_MS);
   if (terminal.signal.aborted) throw new BrokerError('RMQ-1025', '(nothing was changed)');

@@ -6,6 +6,7 @@ import type { SettingsInput } from '../../settings/parse.js';
 import { ambiguityOfDuration, parseDuration } from '../../settings/units.js';
 import type { CheckJournal, SaveBackup } from '../ports.js';
 import type { NodeClient } from './node-client.js';
+import type { Environment } from './remote/contexts.js';
 import type { Terminal } from './terminal.js';
 
 /*
@@ -22,6 +23,7 @@ export interface RunCall {
   readonly saveBackup: SaveBackup;
   /** Where the broker's settings come from. */
   readonly input: SettingsInput;
+  readonly environment: Environment;
 }
 
 /** F: its own flags, as commander names them. */
@@ -32,6 +34,8 @@ export interface VerbPlan<F extends object> {
   /** `<topic>` is needed, `[message]` is not. */
   readonly args: readonly string[];
   readonly options: readonly Option[];
+  /** The command does not use `node`, and has no options that select a broker. */
+  readonly isStandalone?: boolean;
   /** Without `robust-ctl`. */
   readonly examples: readonly [string, ...string[]];
   /** Questions that this command serves, so that they get no derived command. */
@@ -43,7 +47,7 @@ export interface VerbPlan<F extends object> {
 }
 
 /** The arguments, flags and help of a command. */
-export interface VerbForm extends Pick<VerbPlan<never>, 'args' | 'options' | 'examples'> {
+export interface VerbForm extends Pick<VerbPlan<never>, 'args' | 'options' | 'examples' | 'isStandalone'> {
   readonly description: string;
   /** @returns a usage error, or the function that runs the command. */
   readonly prepare: (args: readonly string[], flags: Readonly<Record<string, unknown>>) => string | ((call: RunCall) => Promise<number>);

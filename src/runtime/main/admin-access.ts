@@ -56,6 +56,7 @@ export interface NodeFacts {
   readonly connectors: ConnectorCalls;
   readonly isServing: () => boolean;
   readonly ask: AdminAccess['ask'];
+  readonly control: AdminAccess['control'];
 }
 
 export function adminAccess(node: NodeFacts): AdminAccess {
@@ -95,6 +96,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     },
     questions: async () => (await import('../operators/answers/all-answers.js')).QUESTIONS,
     ask: node.ask,
+    control: node.control,
     registry: async (request) => {
       const { answerRegistry } = await import('../schemas/registry-requests.js');
       return await answerRegistry({ node: node.answers.asked, settings: node.settings.inForce, audit: node.audit }, request);

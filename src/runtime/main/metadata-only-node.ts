@@ -199,6 +199,7 @@ export class MetadataOnlyNode {
         listen: () => Promise.reject(noShards()),
       },
       ask: (question, ask) => this.query({ verb: 'ask', question, ask }),
+      control: { send: (request) => this.query(request), streamOfId: () => null },
     };
     this.#served = { access, dataPath, log };
     this.#http?.serve(this.#served);

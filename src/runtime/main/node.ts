@@ -247,6 +247,10 @@ export class RunningNode {
       ...this.#parts,
       isServing: () => this.#stopped === null,
       ask: (question, ask, by) => this.query({ verb: 'ask', question, ask }, by),
+      control: {
+        send: (request, by) => this.query(request, by),
+        streamOfId: (id) => this.#parts.metadata.catalogue.reader.streamOfId(id),
+      },
     };
   }
 

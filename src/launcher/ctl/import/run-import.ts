@@ -1,3 +1,4 @@
+import { SETTING_LIST } from '../../../admin/questions/node.js';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
 import { counted, json, printable } from '../columns.js';
@@ -36,7 +37,7 @@ const HEADINGS: readonly (readonly [Outcome, string])[] = [
 
 export async function runImport(call: RunCall, plan: ImportPlan, flags: ImportFlags): Promise<number> {
   const { dryRun = false, allowWider = false, replace = false, settings: settingsFile = null } = flags;
-  const fileStep = settingsFile === null ? [] : settingsStep(plan, settingsFile, call.node.dataPath, replace);
+  const fileStep = settingsFile === null ? [] : settingsStep(plan, settingsFile, await dataPathOf(call), replace);
   const brokerSteps = await stepsOf(call, plan, replace).catch((error: unknown) => {
     if (dryRun && error instanceof BrokerError && error.code === 'RMQ-1009') return null;
     throw error;
@@ -84,4 +85,10 @@ function summaryText({ result, needs, users, rules, bans, changes, settingsFile 
   const imported = `Imported ${contents} (${effect}).`;
   if (settingsFile === null) return imported;
   return `${imported}\nListeners, the refusal of anonymous clients, limits and bridges take effect when you restart the broker with ${printable(settingsFile)}.`;
+}
+
+async function dataPathOf({ node }: RunCall): Promise<string> {
+  if (node.remote === null) return node.dataPath;
+  const { items } = await node.put(SETTING_LIST, { after: '', limit: 1, match: 'data_path', isChanged: false });
+  return String(items[0].value);
 }

@@ -1,10 +1,7 @@
-import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
 import { InvalidArgumentError, Option } from 'commander';
 import { PUBLISH } from '../../../admin/questions/mqtt-messages.js';
-import type { Payload } from '../../../admin/questions/mqtt-retained.js';
-import { BrokerError, systemCodeOf } from '../../../base/errors.js';
 import { tellDone } from '../pages.js';
+import { payloadIn } from '../password-file.js';
 import { qosNumber, type TenantFlag, tenant, type Verb, verb, wholeSeconds } from '../verb.js';
 
 interface PublishFlags extends TenantFlag {
@@ -38,7 +35,7 @@ export const PUBLISH_VERB: Verb = verb<PublishFlags>({
   faultOf: ([, message], { file }) => (message !== undefined && file !== undefined ? 'pass either a message or --file' : null),
   run: (call, [topic, message = ''], flags) =>
     tellDone(call, PUBLISH, {
-      ...{ tenant: flags.tenant, topic, payload: flags.file === undefined ? message : payloadOf(flags.file) },
+      ...{ tenant: flags.tenant, topic, payload: flags.file === undefined ? message : payloadIn(flags.file) },
       ...{ qos: flags.qos, retain: flags.retain === true, expirySeconds: flags.expiry },
       ...{ contentType: flags.contentType, userProperties: flags.property },
     }),
@@ -48,13 +45,4 @@ function property(text: string, previous: readonly (readonly [string, string])[]
   const equals = text.indexOf('=');
   if (equals < 1) throw new InvalidArgumentError('Must have the form name=value.');
   return [...previous, [text.slice(0, equals), text.slice(equals + 1)]];
-}
-
-function payloadOf(path: string): Payload {
-  try {
-    const bytes = readFileSync(path === '-' ? 0 : path); // Descriptor 0: standard input.
-    return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') };
-  } catch (error) {
-    throw new BrokerError('RMQ-1001', `from ${path}: ${systemCodeOf(error)}`, { cause: error });
-  }
 }

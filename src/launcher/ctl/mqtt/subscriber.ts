@@ -1,9 +1,10 @@
-import { connect, type Socket } from 'node:net';
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import mqttPacket from 'mqtt-packet';
 import { authorityOf } from '../../../base/authority.js';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
 
-/* A client of MQTT 5.0 that only subscribes, over plain TCP. It acknowledges what it has shown, and ends when it is told to or the broker ends it. */
+/* A client of MQTT 5.0 that only subscribes. It acknowledges what it has shown, and ends when it is told to or the broker ends it. */
 
 const KEEP_ALIVE_SECONDS = 30;
 const CONNECT_MS_MAX = 10_000;
@@ -11,6 +12,8 @@ const CONNECT_MS_MAX = 10_000;
 export interface SubscriberOptions {
   readonly host: string;
   readonly port: number;
+  /** Connects over TLS. Without `ca`, the public CAs are trusted. */
+  readonly tls?: { readonly ca: string | undefined };
   readonly clientId: string;
   /** Null: none is given. */
   readonly userName: string | null;
@@ -33,9 +36,11 @@ export interface ReceivedMessage {
 
 /** Done when it was told to end. @throws BrokerError RMQ-1039. */
 export async function subscribe(options: SubscriberOptions): Promise<void> {
-  const { host, port, signal } = options;
+  const { host, port, tls, signal } = options;
   if (signal.aborted) return;
-  const socket = connect({ host, port });
+  const servername = isIP(host) === 0 ? host : '';
+  const socket: Socket =
+    tls === undefined ? connect({ host, port }) : connectTls({ host, port, servername, ca: tls.ca, rejectUnauthorized: true });
   const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${CONNECT_MS_MAX} ms`)), CONNECT_MS_MAX);
   const ping = setInterval(() => socket.write(mqttPacket.generate({ cmd: 'pingreq' })), (KEEP_ALIVE_SECONDS * 1000) / 2);
   const end = (): void => void socket.end(mqttPacket.generate({ cmd: 'disconnect', reasonCode: 0 }, { protocolVersion: 5 }));
