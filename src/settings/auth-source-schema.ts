@@ -100,6 +100,7 @@ const jwt = z
     user_claim: z.string().max(255).default('sub').describe('Claim that has the user name'),
     claims: templates.default({}).describe('Further claims and their required values'),
     rules_claim: z.string().max(255).default('acl').describe('Claim that has access rules'),
+    roles_claim: z.string().max(255).default('').describe('Claim that has the roles, or a path such as realm_access.roles; empty: none'),
     superuser_claim: z.string().max(255).default('').describe('Claim that makes the user a superuser; empty: none'),
   })
   .refine(({ secret, public_key, jwks_url }) => [secret, public_key, jwks_url].filter((one) => one !== '').length === 1, {
@@ -157,6 +158,17 @@ const ldap = z
       .describe('How the password is verified; bind: by a bind as the user, compare: with the hash in password_attribute'),
     password_attribute: z.string().max(255).default('userPassword').describe('Attribute that has the password hash'),
     superuser_attribute: z.string().max(255).default('').describe('Attribute that makes the user a superuser if it is TRUE; empty: none'),
+    group_base_dn: optional().describe('DN below which the groups of a user are searched, whose names become its roles; empty: none'),
+    group_filter: z
+      .string()
+      .max(4096)
+      .refine(
+        (filter) => filter.includes('${') && !/\$\{(?!(?:dn|username)\})/.test(filter),
+        'needs ${dn} or ${username}, and no other placeholder',
+      )
+      .default('(|(member=${dn})(uniqueMember=${dn}))')
+      .describe('Search filter for the groups of a user, with ${dn} or ${username}'),
+    group_name_attribute: z.string().min(1).max(255).default('cn').describe('Attribute of a group that has the name of the role'),
     publish_attribute: z.string().max(255).default('').describe('Attribute with topic filters that the user may publish to; empty: none'),
     subscribe_attribute: z
       .string()

@@ -14,6 +14,7 @@ import { Operator } from './operator.js';
 
 /* What operators are told before the first rule or user changes things for everybody. */
 
+const REST = ['the-rest', 'the-rest-of-exchanges', 'the-rest-of-queues'];
 const ADD = ['mqtt', 'acl', 'add', 'no-guest', 'deny', 'cmd/#', '--user', 'guest'];
 
 /** Adds the rule in a terminal. @returns what the operator saw. */
@@ -49,9 +50,12 @@ test('first rule: robust-ctl says how many clients it restricts, and offers to a
     for (const name of names) await said(broker, 'mqtt', 'acl', 'delete', name, '--yes');
     return names;
   };
-  assert.match(await addInTerminal(broker, 'yes'), /first rule[\s\S]*2 connected clients[\s\S]*Allow all other topics now\?/);
+  assert.match(
+    await addInTerminal(broker, 'yes'),
+    /first rule[\s\S]*2 connected clients[\s\S]*Allow all other topics, queues and exchanges now\?/,
+  );
   assert.equal(await addInTerminal(broker, 'yes'), '', 'only the first rule is asked about');
-  assert.deepEqual(await takeRules(), ['no-guest', 'the-rest']);
+  assert.deepEqual(await takeRules(), ['no-guest', ...REST]);
   await addInTerminal(broker, 'no');
   assert.deepEqual(await takeRules(), ['no-guest']);
   await addInTerminal(broker, 'interrupt');
@@ -60,7 +64,7 @@ test('first rule: robust-ctl says how many clients it restricts, and offers to a
   assert.match((await run(broker, ...ADD)).err, /^Warning: .*2 connected clients/);
   assert.deepEqual(await takeRules(), ['no-guest']);
   await said(broker, ...ADD, '--allow-rest');
-  assert.deepEqual(await takeRules(), ['no-guest', 'the-rest']);
+  assert.deepEqual(await takeRules(), ['no-guest', ...REST]);
 });
 
 test('first rule: the dialog counts the clients that it cannot check, and allows the rest', { skip: NO_BROWSER }, async (context) => {
@@ -80,7 +84,7 @@ test('first rule: the dialog counts the clients that it cannot check, and allows
   await dialog.getByText(/1 connected client has not used any topic yet/).waitFor();
   await dialog.getByRole('button', { name: 'Create' }).click();
   await page.getByText('Saved the rule "no-guest".').waitFor();
-  assert.deepEqual((await operator.ask(ACL_RULES.list, {})).items.map(({ name }) => name).sort(), ['groups', 'no-guest', 'the-rest']);
+  assert.deepEqual((await operator.ask(ACL_RULES.list, {})).items.map(({ name }) => name).sort(), ['groups', 'no-guest', ...REST]);
   await device.publishAsync('site/1', 'x', { qos: 1 });
 });
 

@@ -97,7 +97,7 @@ test('dashboard: a rule that locks clients out is announced before it is saved o
   await clicks.choose(dialog.getByLabel('Effect', { exact: true }), 'deny');
   await dialog.getByLabel('User name').fill('guest');
   await dialog.getByLabel('Topic filter').fill('cmd/#');
-  await dialog.getByText(/Without the second rule, this would cut off 2 of 2 connected clients \(1 MQTT, 1 Kafka\)/).waitFor();
+  await dialog.getByText(/Without allowing the rest, this would cut off 2 of 2 connected clients \(1 MQTT, 1 Kafka\)/).waitFor();
 
   const rest = dialog.getByLabel('Allow all other topics');
   await rest.uncheck();
@@ -106,7 +106,7 @@ test('dashboard: a rule that locks clients out is announced before it is saved o
   assert.deepEqual(await accessFaults(page), []);
   await rest.check();
   await clicks.on(dialog.getByRole('button', { name: 'Create' }));
-  const restRow = page.getByRole('row', { name: /the-rest/ });
+  const restRow = page.getByRole('row', { name: /the-rest / });
   await page.getByRole('row', { name: /no-guest/ }).waitFor();
   await produce(producer, 'invoices', 1, 1);
 
@@ -129,7 +129,7 @@ test('dashboard: a rule that locks clients out is announced before it is saved o
   await dialog.getByRole('row', { name: /order-service Kafka Producing to invoices/ }).waitFor();
   assert.deepEqual(
     (await askOf(node, ACL_RULES.list, {})).items.map(({ name }) => name),
-    ['no-guest', 'the-rest'],
+    ['no-guest', 'the-rest', 'the-rest-of-exchanges', 'the-rest-of-queues'],
   );
 });
 

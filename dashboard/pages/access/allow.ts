@@ -1,9 +1,7 @@
+import type { RuleTestAnswer } from '../../../src/admin/questions/rule-tests.js';
 import { ask } from '../../api/ask.js';
 
 /* Rules that go with a new user. */
-
-/** Behind all others. */
-const LAST = 1_000_000;
 
 /** Filters with spaces between them; empty: none. @throws Problem. */
 export async function allowUser(
@@ -24,7 +22,8 @@ export async function allowUser(
   }
 }
 
-/** With the first rule everything that no rule allows is forbidden: this keeps it as it is. @throws Problem. */
-export async function allowOthers(tenant: string): Promise<void> {
-  await ask('mqtt-acl-rule-put', { name: 'the-rest', tenant, permission: 'allow', filter: '#', order: LAST });
+/** Saves the rules that keep everything else open. AMQP's come first, because the other one would close its queues. @throws Problem. */
+export async function allowRest({ rest }: RuleTestAnswer): Promise<void> {
+  if (rest === null) return;
+  for (const rule of [...rest.amqpRules, rest.rule]) await ask('mqtt-acl-rule-put', rule);
 }

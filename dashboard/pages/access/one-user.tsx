@@ -5,7 +5,7 @@ import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge, ProtocolBadge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, textOf } from '../../parts/form.js';
+import { Field, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { duration } from '../../parts/numbers.js';
@@ -13,6 +13,7 @@ import { Box, Page } from '../../parts/page.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
+import { RolesField, rolesOf } from './roles.js';
 import { RULE_COLUMNS } from './rule-columns.js';
 import { DeleteRule } from './rules.js';
 import { TryOut } from './try-out.js';
@@ -30,7 +31,10 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
   const clients = useList('client-list', { tenant, user: name }, AGAIN_MS);
   const rules = useList('mqtt-acl-rule-list', { tenant }, 0, RULES_MAX);
   const about = rules.value?.items.filter(
-    ({ principal }) => principal.kind === 'any' || (principal.kind === 'user' && principal.value === name),
+    ({ principal }) =>
+      principal.kind === 'any' ||
+      (principal.kind === 'user' && principal.value === name) ||
+      (principal.kind === 'role' && user?.roles.includes(principal.value)),
   );
 
   const onPassword = async (fields: FormData): Promise<string> => {
@@ -38,9 +42,19 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
       name,
       tenant,
       password: textOf(fields, 'password'),
+      hasSecretKey: fields.has('secretKey'),
       when: 'change',
     });
+    found.again();
     return text;
+  };
+  const onRoles = async (fields: FormData): Promise<string> => {
+    try {
+      // The revision keeps a page that has been open for long from restoring a revoked role.
+      return (await ask('mqtt-user-put', { name, tenant, roles: rolesOf(fields), when: 'change', expected: user?.revision ?? null })).text;
+    } finally {
+      found.again();
+    }
   };
   const onDelete = async (): Promise<string> => {
     await ask('mqtt-user-delete', { name, tenant });
@@ -57,8 +71,12 @@ export function UserPage({ rest }: PlaceProps): JSX.Element {
       <AskFirst isForAdmins action={t.user.allow} about={t.user.allowAbout} onDo={onAllow}>
         <RightsFields tenant={tenant} />
       </AskFirst>
+      <AskFirst isForAdmins action={t.clientRoles.change} about={t.clientRoles.changeAbout} onDo={onRoles}>
+        <RolesField key={user.revision} roles={user.roles} />
+      </AskFirst>
       <AskFirst isForAdmins action={t.user.changePassword} about={t.user.newPasswordAbout} onDo={onPassword}>
         <Field name="password" label={t.user.newPassword} type="password" required autocomplete="new-password" />
+        <Tick name="secretKey" label={t.users.secretKey} defaultChecked={user.hasSecretKey === true} />
       </AskFirst>
       <AskFirst isForAdmins action={t.words.delete} about={t.user.deleteAbout} isDanger onDo={onDelete} />
     </>
@@ -110,6 +128,11 @@ function badgesOf(user: UserRow | undefined): JSX.Element {
   return (
     <>
       <Badge tone={user.hasPassword ? 'good' : 'warning'}>{user.hasPassword ? t.users.passwordLogin : t.users.noPassword}</Badge>
+      {user.roles.map((role) => (
+        <Badge key={role}>
+          {t.rules.kinds.role} <ForeignText of={role} lengthMax={40} />
+        </Badge>
+      ))}
       {user.isSuperuser && <Badge tone="warning">{t.users.superuser}</Badge>}
     </>
   );

@@ -8,6 +8,7 @@ import { AskFirst } from '../../parts/ask-first.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, Tick, textOf } from '../../parts/form.js';
 import { t } from '../../texts/texts.js';
+import { allowRest } from './allow.js';
 import { IMPACT_ROWS, impactOf, RuleImpact } from './rule-impact.js';
 
 /* The dialog for a new rule. It previews the effect on connected clients while the operator types. */
@@ -43,8 +44,8 @@ export function NewRule({ tenant, onCreated }: { readonly tenant: string; readon
       link.onEdit();
       throw new Problem(1, t.rules.review);
     }
-    // The rule for the rest is saved first, so that no client is locked out in between.
-    if (allowsRest && preview.rest !== null) await ask('mqtt-acl-rule-put', preview.rest.rule);
+    // The rules for the rest are saved first, so that no client is locked out in between.
+    if (allowsRest) await allowRest(preview);
     await ask('mqtt-acl-rule-put', {
       name,
       tenant,
@@ -95,11 +96,13 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
   const [restChoice, setRestChoice] = useState<boolean | null>(null);
   const actionSets = Object.entries(t.rules.actionSets[resource]);
   const first = useAnswer('mqtt-acl-first-test', { tenant, action: actionSets[0][0].split(',')[0] });
-  const firstOfTopics = useAnswer(resource === 'stream' ? 'mqtt-acl-first-test' : null, { tenant });
+  const firstOfTopics = useAnswer('mqtt-acl-first-test', { tenant });
+  const firstOfStreams = useAnswer('mqtt-acl-first-test', { tenant, action: 'read-stream' });
   const preview = useAnswer('acl-put-test', draft);
   const isShown = draft !== null && !preview.isAsking && preview.problem === null;
-  const isFirst = first.value?.isFirst === true && !first.isAsking && (resource !== 'stream' || firstOfTopics.value !== null);
-  const widens = resource === 'stream' && firstOfTopics.value?.isFirst === false;
+  const isFirst = first.value?.isFirst === true && !first.isAsking && firstOfTopics.value !== null && firstOfStreams.value !== null;
+  const isClosed = firstOfTopics.value?.isFirst === false || firstOfStreams.value?.isFirst === false;
+  const widens = isClosed && ['stream', 'queue', 'exchange'].includes(resource);
   link.shownUrl = isShown ? urlOf('acl-put-test', draft) : '';
 
   useEffect(() => {

@@ -14,13 +14,14 @@ export function TryOut({ tenant, user }: { readonly tenant: string; readonly use
   const [answer, setAnswer] = useState<AccessTestAnswer | null>(null);
   const onSubmit = async (fields: FormData): Promise<string> => {
     const request = { tenant, user: user || textOf(fields, 'user'), action: textOf(fields, 'action'), topic: textOf(fields, 'topic') };
-    setAnswer(await ask('mqtt-acl-test', request));
+    setAnswer(await ask('mqtt-acl-test', { ...request, roles: textOf(fields, 'roles') }));
     return '';
   };
   return (
     <Box title={t.tryOut.title}>
       <Form isInline submit={t.tryOut.submit} onSubmit={onSubmit}>
         {user === '' && <Field name="user" label={t.tryOut.user} />}
+        {user === '' && <Field name="roles" label={t.tryOut.roles} />}
         <Choice name="action" label={t.rules.actions} options={Object.entries(t.tryOut.actions)} />
         <Field name="topic" label={t.tryOut.topic} required />
       </Form>

@@ -1,8 +1,9 @@
 import type { JSX } from 'preact';
+import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { Field, Tick, textOf } from '../../parts/form.js';
 import { t } from '../../texts/texts.js';
-import { allowOthers, allowUser } from './allow.js';
+import { allowRest, allowUser } from './allow.js';
 
 /** Fields for the topics of a user. If they would be the tenant's first rules, it offers not to lock all other clients out. */
 export function RightsFields({ tenant }: { readonly tenant: string }): JSX.Element {
@@ -19,6 +20,7 @@ export function RightsFields({ tenant }: { readonly tenant: string }): JSX.Eleme
 /** Saves the rules that `RightsFields` describe. @throws Problem. */
 export async function saveRights(tenant: string, user: string, fields: FormData): Promise<void> {
   const filters = { publish: textOf(fields, 'publish').trim(), subscribe: textOf(fields, 'subscribe').trim() };
-  if (fields.has('others') && filters.publish + filters.subscribe !== '') await allowOthers(tenant);
+  if (fields.has('others') && filters.publish + filters.subscribe !== '')
+    await allowRest(await ask('acl-put-test', { tenant, name: user, permission: 'allow', filter: '#' }));
   await allowUser(tenant, user, filters);
 }

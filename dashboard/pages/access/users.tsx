@@ -1,17 +1,19 @@
 import type { JSX } from 'preact';
+import { useState } from 'preact/hooks';
 import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
-import { Field, FilterField, textOf } from '../../parts/form.js';
+import { Field, FilterField, Tick, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
 import { Page } from '../../parts/page.js';
 import { ownTenant } from '../../shell/operator.js';
 import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
+import { RolesBox, RolesField, rolesOf } from './roles.js';
 import { tenantColumn } from './tenant-column.js';
 import { RightsFields, saveRights } from './user-rights.js';
 
@@ -19,17 +21,20 @@ import { RightsFields, saveRights } from './user-rights.js';
 export function UsersPage({ query }: PlaceProps): JSX.Element {
   const prefix = query.get('prefix') ?? '';
   const tenant = query.get('tenant') ?? ownTenant();
-  const list = useList('mqtt-user-list', { prefix, tenant: useTenant() });
-  const rules = useAnswer('mqtt-acl-first-test', { tenant });
-  const isOpen = rules.value?.isFirst === true;
+  const shownTenant = useTenant();
+  const list = useList('mqtt-user-list', { prefix, tenant: shownTenant });
+  const rules = useAnswer('mqtt-acl-rule-list', { tenant: shownTenant, limit: 1 });
+  const isOpen = rules.value?.items.length === 0;
+  const [createdCount, setCreatedCount] = useState(0);
 
   const onCreate = async (fields: FormData): Promise<string> => {
     const name = textOf(fields, 'name');
     const user = { tenant, name, password: textOf(fields, 'password'), comment: textOf(fields, 'comment') };
-    const { text } = await ask('mqtt-user-put', { ...user, when: 'create' });
+    const { text } = await ask('mqtt-user-put', { ...user, roles: rolesOf(fields), hasSecretKey: fields.has('secretKey'), when: 'create' });
     await saveRights(tenant, name, fields);
     list.again();
     rules.again();
+    setCreatedCount(createdCount + 1);
     return text;
   };
   const create = (
@@ -43,6 +48,8 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
     >
       <Field name="name" label={t.words.name} required maxLength={255} />
       <Field name="password" label={t.users.password} type="password" required autocomplete="new-password" />
+      <Tick name="secretKey" label={t.users.secretKey} />
+      <RolesField />
       <RightsFields tenant={tenant} />
       <Field name="comment" label={t.words.comment} maxLength={1024} />
     </AskFirst>
@@ -71,10 +78,16 @@ export function UsersPage({ query }: PlaceProps): JSX.Element {
             name: t.users.rights,
             cell: ({ isSuperuser }) => (isSuperuser ? <Badge tone="warning">{t.users.superuser}</Badge> : t.users.byRules),
           },
-          { name: t.users.login, cell: ({ hasPassword }) => (hasPassword ? t.users.passwordLogin : t.users.noPassword) },
+          { name: t.clientRoles.title, cell: ({ roles }) => roles.length > 0 && <ForeignText of={roles.join(', ')} lengthMax={80} /> },
+          {
+            name: t.users.login,
+            cell: ({ hasPassword, hasSecretKey }) =>
+              hasSecretKey ? t.users.secretKeyLogin : hasPassword ? t.users.passwordLogin : t.users.noPassword,
+          },
           { name: t.words.comment, isExtra: true, cell: ({ comment }) => comment && <ForeignText of={comment} lengthMax={80} /> },
         ]}
       />
+      <RolesBox key={createdCount} />
     </Page>
   );
 }

@@ -18,12 +18,24 @@ export const ACCESS = {
     noPassword: 'No password',
     create: 'New user',
     createAbout:
-      'Once a tenant has a user, its clients that send a user name must send a valid password. Only a hash of it is stored. ' +
-      'RocketMQ clients need a secret key instead: create their users with robust-ctl user add --secret-key.',
+      'Once a tenant has a user, its clients that send a user name must send a valid password. Only a hash of it is stored, ' +
+      'unless it is also the secret key of RocketMQ clients.',
+    secretKey: 'Allow RocketMQ clients. The broker then stores the secret itself, to check their signatures.',
+    secretKeyLogin: 'Password and RocketMQ key',
     mayPublish: 'May publish to',
     maySubscribe: 'May subscribe to',
     filtersHint: 'Topic filters, separated by spaces. Each becomes an access rule.',
-    others: 'Keep all topics open to everyone. Otherwise these first rules deny everything else, also to other clients.',
+    others: 'Keep all topics open to everyone, and AMQP as it is. Otherwise these first rules deny everything else, also to other clients.',
+  },
+  clientRoles: {
+    title: 'Roles',
+    about: 'Clients can also get roles from a token or from LDAP groups. Their users are not listed here.',
+    hint: 'Separated by commas. An access rule for a role applies to all its users.',
+    rules: 'Access rules',
+    none: 'None',
+    more: (count: string) => `and ${count} more`,
+    change: 'Change roles',
+    changeAbout: 'The change applies immediately, also to connected clients.',
   },
   user: {
     unknown: 'User not found',

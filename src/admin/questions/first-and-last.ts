@@ -1,4 +1,4 @@
-import { type AccessThing, thingOf } from '../../base/access-actions.js';
+import { type AccessThing, actionsOn, thingOf } from '../../base/access-actions.js';
 import type { AclRule } from './mqtt-access.js';
 import type { RestRule } from './rule-tests.js';
 
@@ -9,8 +9,9 @@ import type { RestRule } from './rule-tests.js';
 
 /** A new rule that allows everybody everything locks nobody out. */
 function allowsAll({ permission, principal, actions, filter, qos, retain }: AclRule): boolean {
-  const isForAll = permission === 'allow' && principal.kind === 'any' && filter === '#';
-  return isForAll && new Set(actions).size === 2 && new Set(qos).size % 3 === 0 && retain === 'any';
+  const thing = thingOf(actions);
+  const isForAll = permission === 'allow' && principal.kind === 'any' && filter === (thing === 'topic' ? '#' : '*');
+  return isForAll && new Set(actions).size === actionsOn(thing).length && new Set(qos).size % 3 === 0 && retain === 'any';
 }
 
 const ORDER_OF_REST = 1_000_000;
@@ -38,14 +39,21 @@ const NAMED = {
   exchange: 'exchanges',
 } as const satisfies Record<Exclude<AccessThing, 'topic'>, string>;
 
+const AMQP_CLOSED =
+  'AMQP clients without a vhost permission are denied all queues and exchanges that no rule allows. ' +
+  'To keep them open, add this rule with robust-ctl acl add --allow-rest';
+
 /** @param rule the first about its kind of thing. Empty: it changes nothing for others. */
-export function firstRuleText(rule: AclRule): string {
+export function firstRuleText(rule: AclRule, closesAmqp: boolean): string {
+  return [allowsAll(rule) ? '' : closedKindText(rule), closesAmqp ? AMQP_CLOSED : ''].filter((text) => text !== '').join('. ');
+}
+
+function closedKindText(rule: AclRule): string {
   const thing = thingOf(rule.actions);
   if (thing !== 'topic') {
     const first = `This is the first rule of tenant "${rule.tenant}" for ${NAMED[thing]}: from now on, access to them is denied unless a rule allows it`;
     return thing === 'stream' ? `${first}. MQTT clients need a rule too, for the topics of the streams that it names` : first;
   }
-  if (allowsAll(rule)) return '';
   const tenant = rule.tenant === 'default' ? '' : ` --tenant ${rule.tenant}`;
   return (
     `This is the first rule of tenant "${rule.tenant}": from now on, topics that no rule allows are denied. ` +

@@ -38,6 +38,18 @@ const impact = {
 };
 export type Impact = InferFields<typeof impact>;
 
+const restRule = openObject({
+  tenant: z.string(),
+  name: z.string(),
+  order: z.int().describe('Rules are evaluated by ascending order, then by name'),
+  permission: z.literal('allow'),
+  principal: openObject({ kind: z.literal('any'), value: z.string().describe('Empty for the kind `any`') }),
+  actions: z.array(z.enum(ACCESS_ACTION_WORDS)).describe('One or more actions, all for the same kind of resource'),
+  filter: z.string().describe('Topic filter, or pattern for the names of other resources'),
+  qos: z.array(z.int()).describe('QoS levels to which a topic rule applies; empty: all'),
+  retain: z.literal('any').describe('The rule applies to publishes with and without the retain flag'),
+});
+
 const ANSWER = openObject({
   ...impact,
   connected: z.int().describe('All connected clients of the tenant'),
@@ -46,21 +58,12 @@ const ANSWER = openObject({
   isLast: z.boolean().describe('No rule about its kind of resource would be left, so that kind would be open again'),
   rest: openObject({
     ...impact,
-    rule: openObject({
-      tenant: z.string(),
-      name: z.string(),
-      order: z.int().describe('Rules are evaluated by ascending order, then by name'),
-      permission: z.literal('allow'),
-      principal: openObject({ kind: z.literal('any'), value: z.string().describe('Empty for the kind `any`') }),
-      actions: z.array(z.enum(ACCESS_ACTION_WORDS)).describe('One or more actions, all for the same kind of resource'),
-      filter: z.string().describe('Topic filter, or pattern for the names of other resources'),
-      qos: z.array(z.int()).describe('QoS levels to which a topic rule applies; empty: all'),
-      retain: z.literal('any').describe('The rule applies to publishes with and without the retain flag'),
-    }),
-    widensAccess: z.boolean().describe('The rule also gives Kafka clients streams that topic rules keep from them now'),
+    rule: restRule,
+    amqpRules: z.array(restRule).default([]).describe('Rules that keep queues and exchanges open; save them before `rule`'),
+    widensAccess: z.boolean().describe('The rule also opens streams, queues or exchanges that rules of another kind keep closed now'),
   })
     .nullable()
-    .describe('For a first rule: a second rule that allows everything else, and the effect of both together'),
+    .describe('For a first rule, or with `allowRest`: the rules that allow everything else, and the effect of all together'),
   silent: silentField,
 });
 export type RuleTestAnswer = Infer<typeof ANSWER>;
@@ -89,6 +92,7 @@ export const RULE_PUT_TEST = defineQuestion({
       .default('')
       .describe('QoS levels, separated by commas; empty for all'),
     retain: z.enum(['any', 'retained', 'plain']).default('any').describe('Applies to retained publishes, to the others, or to both'),
+    allowRest: z.stringbool().or(z.boolean()).optional().describe('Fills `rest` even if the rule is not the first of its kind'),
   }),
   answers: ANSWER,
   http: { method: 'GET', path: '/acl-rules/{name}/put-test' },

@@ -37,7 +37,8 @@ export async function testSource(
   const { judgement } = answer;
   const grant = judgement.kind === 'account' || judgement.kind === 'allowed' ? judgement.grant : null;
   const said = { ms, isSuperuser: grant?.isSuperuser ?? null, rules: grant?.rules?.length ?? null };
-  return { ...(await outcomeOf(judgement, facts, checker)), ...said };
+  const { outcome, text } = await outcomeOf(judgement, facts, checker);
+  return { outcome, text: grant?.roles === undefined ? text : `${text}; roles: ${grant.roles.join(', ')}`, ...said };
 }
 
 async function outcomeOf(

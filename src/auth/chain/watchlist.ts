@@ -1,5 +1,6 @@
+import { rolesField } from '../../base/client-roles.js';
 import type { Clock } from '../../base/clock.js';
-import type { Identity } from '../ports.js';
+import { type Identity, withoutRoles } from '../ports.js';
 import type { Grant } from '../sources/source.js';
 import type { GuardedSource } from './guarded-source.js';
 
@@ -173,15 +174,18 @@ export class Watchlist {
     for (const one of [...kept]) this.#compare(one, now);
   }
 
-  #compare({ holder, identity, stamp }: Kept, now: Grant | null): void {
+  #compare({ holder, identity, stamp, account }: Kept, now: Grant | null): void {
     if (now === null || (now.stamp !== stamp && stamp !== '' && now.stamp !== '')) {
       this.letGo(holder);
       this.#options.tell(holder, null, '');
       return;
     }
     const { isSuperuser, rules, stamp: stampNow } = now;
-    if (isSuperuser === identity.isSuperuser && JSON.stringify(rules) === JSON.stringify(identity.rules)) return;
-    const changed: Identity = { ...identity, isSuperuser, rules };
+    const hasSameRoles = JSON.stringify(now.roles) === JSON.stringify(identity.roles);
+    // A cached login would give the old roles back to a client that reconnects.
+    if (!hasSameRoles) account.source.forget();
+    if (hasSameRoles && isSuperuser === identity.isSuperuser && JSON.stringify(rules) === JSON.stringify(identity.rules)) return;
+    const changed: Identity = { ...withoutRoles(identity), isSuperuser, rules, ...rolesField(now.roles) };
     this.#keepAgain(holder, changed, stampNow);
     this.#options.tell(holder, changed, stampNow);
   }

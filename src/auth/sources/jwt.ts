@@ -6,6 +6,7 @@ import type { ConnectFacts } from '../ports.js';
 import { isTrue } from './account-row.js';
 import { RemoteKeys } from './jwks.js';
 import { KeyFile } from './key-file.js';
+import { rolesOfClaim } from './outside-roles.js';
 import { rulesOfClaim } from './outside-rules.js';
 import { denied, type Grant, IGNORED, type Judgement, type Source } from './source.js';
 import { Template } from './templates.js';
@@ -103,12 +104,13 @@ export class Jwt implements Source {
   }
 
   #grantOf(claims: JWTPayload, user: string): Grant {
-    const { rules_claim, superuser_claim, leeway } = this.#settings;
+    const { rules_claim, roles_claim, superuser_claim, leeway } = this.#settings;
     const rules = claims[rules_claim];
     return {
       user,
       isSuperuser: superuser_claim !== '' && isTrue(claims[superuser_claim]),
       rules: rules === undefined ? null : rulesOfClaim(rules),
+      ...rolesOfClaim(claims, roles_claim),
       expiresAtMs: claims.exp === undefined ? 0 : claims.exp * MS_PER_SECOND + leeway,
       stamp: '',
     };

@@ -6,6 +6,7 @@ import { factsOf, keyParts, stampOf } from './account-source.js';
 import { Connections } from './connections.js';
 import { faultOf, LdapServer, refusalOf } from './ldap-connection.js';
 import { parseLdapPassword } from './ldap-password.js';
+import { grantedRoles } from './outside-roles.js';
 import { grantedTopics, rulesOf } from './outside-rules.js';
 import { denied, type Grant, IGNORED, type Judgement, type Recheck, type Source, SourceFault } from './source.js';
 import { isKnownLater, Template } from './templates.js';
@@ -40,9 +41,9 @@ export class Ldap implements Source {
     const server = new LdapServer(settings);
     this.#searchers = new Connections(timeout, () => server.open(bind_dn, bind_password));
     this.#binders = new Connections(timeout, () => server.open('', ''));
-    const { places } = this.#filter;
+    const { places } = this.#userDn ?? this.#filter;
     this.recheck =
-      this.#userDn === null && isKnownLater(places)
+      (this.#userDn === null || settings.group_base_dn !== '') && isKnownLater(places)
         ? {
             keyOf: (identity) => JSON.stringify(keyParts(places, factsOf(identity))),
             ask: (identity) => this.#recheck(identity),
@@ -55,13 +56,13 @@ export class Ldap implements Source {
     if (userName === null || userName === '') return IGNORED;
     if (this.#userDn !== null) {
       if (password === null || password.length === 0) return denied('no password was given');
-      const refusal = await this.#bind(this.#userDn.fill(facts, escapeDn), password);
-      const grant: Grant = { user: userName, isSuperuser: false, rules: null, expiresAtMs: 0, stamp: '' };
-      return refusal === null ? { kind: 'allowed', grant } : denied(refusal);
+      const dn = this.#userDn.fill(facts, escapeDn);
+      const refusal = await this.#bind(dn, password);
+      return refusal === null ? { kind: 'allowed', grant: await this.#grantOfDn(dn, userName) } : denied(refusal);
     }
     const entry = await this.#search(facts);
     if (entry === null) return IGNORED;
-    const grant = this.#grantOf(entry, userName);
+    const grant = await this.#grantOf(entry, userName);
     if (this.#settings.method === 'compare') return { kind: 'account', password: this.#passwordOf(entry), grant };
     if (password === null || password.length === 0) return denied('no password was given');
     const refusal = await this.#bind(entry.dn, password);
@@ -80,8 +81,9 @@ export class Ldap implements Source {
   }
 
   async #recheck(identity: Identity): Promise<Grant | null> {
+    if (this.#userDn !== null) return await this.#grantOfDn(this.#userDn.fill(factsOf(identity), escapeDn), identity.user);
     const entry = await this.#search(factsOf(identity));
-    return entry === null ? null : this.#grantOf(entry, identity.user);
+    return entry === null ? null : await this.#grantOf(entry, identity.user);
   }
 
   /** null: there is none. */
@@ -106,12 +108,30 @@ export class Ldap implements Source {
     return this.#binders.ask((client) => client.bind(dn, Buffer.from(password).toString()).then(() => null, refusalOf));
   }
 
-  #grantOf(entry: Entry, user: string): Grant {
+  /** Searches the groups of a user. With a size limit, the driver would hide that the directory has cut the list short. */
+  async #rolesOf(dn: string, user: string): Promise<Pick<Grant, 'roles'>> {
+    const { group_base_dn, group_filter, group_name_attribute } = this.#settings;
+    if (group_base_dn === '') return {};
+    const filter = group_filter.replace(/\$\{(dn|username)\}/g, (_, place) => Filter.escape(place === 'dn' ? dn : user));
+    const { searchEntries } = await this.#searchers.ask((client) =>
+      client.search(group_base_dn, { scope: 'sub', filter, attributes: [group_name_attribute] }).catch((error: unknown) => {
+        throw faultOf(error);
+      }),
+    );
+    return grantedRoles(searchEntries.flatMap((group) => valuesOf(group, group_name_attribute)));
+  }
+
+  async #grantOfDn(dn: string, user: string): Promise<Grant> {
+    return { user, isSuperuser: false, rules: null, expiresAtMs: 0, stamp: '', ...(await this.#rolesOf(dn, user)) };
+  }
+
+  async #grantOf(entry: Entry, user: string): Promise<Grant> {
     const { publish_attribute, subscribe_attribute, superuser_attribute, method } = this.#settings;
     return {
       user,
       isSuperuser: superuser_attribute !== '' && valuesOf(entry, superuser_attribute).some(isTrue),
       rules: publish_attribute === '' && subscribe_attribute === '' ? null : this.#rulesOf(entry),
+      ...(await this.#rolesOf(entry.dn, user)),
       expiresAtMs: 0,
       stamp: method === 'compare' ? stampOf(this.#passwordOf(entry)) : '',
     };

@@ -1,6 +1,7 @@
 import type { AnyQuestion } from '../../admin/questions/question.js';
 import { ACL } from './access/acl.js';
 import { BAN_VERBS } from './access/bans.js';
+import { ROLE_VERBS } from './access/roles.js';
 import { TENANT_VERBS } from './access/tenants.js';
 import { USERS } from './access/users.js';
 import { ALARMS } from './alarm-verbs.js';
@@ -102,6 +103,7 @@ const COMMANDS: CommandTable = {
   rule: () => RULE_VERBS,
   secret: () => SECRET_VERBS,
   user: () => USERS,
+  role: () => ROLE_VERBS,
   acl: () => ACL,
   ban: () => BAN_VERBS,
   tenant: () => TENANT_VERBS,

@@ -2,6 +2,7 @@ import type { Command, CommandEnvelope, CommandOutcome, RefusalCode } from '../c
 import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
 import type { ResourceKey } from '../catalogue/resources.js';
 import { isReservedSetting } from '../cluster-records.js';
+import type { CatalogueReader } from '../ports.js';
 import { invalidRequest } from './error-status.js';
 import { type Command as CommandMessage, type OffsetCommit, type Outcome, Refusal } from './generated/robustmq/v1/catalogue.js';
 import type { Key, Resource } from './generated/robustmq/v1/resources.js';
@@ -167,4 +168,12 @@ const REFUSALS = {
 export function outcomeToWire(outcome: CommandOutcome): Outcome {
   if (outcome.isOk) return { refusal: Refusal.NONE, revision: outcome.revision, id: outcome.id, detail: '' };
   return { refusal: REFUSALS[outcome.code], revision: outcome.currentRevision, id: 0, detail: outcome.detail };
+}
+
+/** A program that does not know roles must not remove them. The expected revision keeps a stale copy from restoring a revoked role. */
+export function keepingRoles(command: Command, given: Resource | undefined, reader: CatalogueReader): Command {
+  if (command.kind !== 'put-user' || given?.resource?.$case !== 'user' || given.resource.value.roles !== undefined) return command;
+  const known = reader.get('user', command.value);
+  if (known?.roles === undefined) return command;
+  return { ...command, value: { ...command.value, roles: known.roles }, expected: command.expected ?? known.revision };
 }

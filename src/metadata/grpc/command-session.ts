@@ -3,7 +3,7 @@ import type { CommandEnvelope, CommandOutcome } from '../catalogue/commands.js';
 import type { ProposeAnswer, RequestFailure } from '../requests.js';
 import { callerOf } from './call-gate.js';
 import type { Checked } from './checked-definition.js';
-import { commandFromWire, envelopeOf, outcomeToWire } from './command-conversion.js';
+import { commandFromWire, envelopeOf, keepingRoles, outcomeToWire } from './command-conversion.js';
 import { CallFailure, statusOf } from './error-status.js';
 import {
   type Command as CommandMessage,
@@ -93,7 +93,7 @@ export class CommandSession {
   #propose(batch: Batch, commands: readonly CommandMessage[], deadlineMs: number): void {
     const outcomes: (Outcome | null)[] = [];
     const envelopes: CommandEnvelope[] = [];
-    for (const command of commands) outcomes.push(tryConvert(command, envelopes));
+    for (const command of commands) outcomes.push(tryConvert(command, envelopes, this.#access));
     batch.open += 1;
     if (envelopes.length === 0) {
       this.#onOutcomes(batch, outcomes, []);
@@ -174,9 +174,10 @@ export class CommandSession {
 }
 
 /** @returns null: it was added to the envelopes. Else why not. */
-function tryConvert(command: CommandMessage, envelopes: CommandEnvelope[]): Outcome | null {
+function tryConvert(command: CommandMessage, envelopes: CommandEnvelope[], { reader }: MetadataAccess): Outcome | null {
   try {
-    envelopes.push(envelopeOf(commandFromWire(command), command.requestId));
+    const given = command.command?.$case === 'put' ? command.command.value.resource : undefined;
+    envelopes.push(envelopeOf(keepingRoles(commandFromWire(command), given, reader), command.requestId));
     return null;
   } catch (error) {
     if (!(error instanceof CallFailure)) throw error;

@@ -58,6 +58,8 @@ export abstract class Session {
   /** The user that opened it: it is nobody else's. Null: an earlier version kept it without. */
   owner: string | null = null;
   isSuperuser = false;
+  /** The roles that the owner's source gave. They are stored, because the will needs them after a restart. */
+  sourceRoles: readonly string[] | undefined = undefined;
   /** Of its connection, or its last one in this process. */
   identity: Identity | null = null;
   /** What the client may do, as of `rightsVersion`: read it by `rightsOf` (rights.ts). */

@@ -107,9 +107,10 @@ function restoreDurable(context: ShardContext, key: string, row: SessionRow, sto
   restoreDeadlines(context, session, row);
 }
 
-function takeOwner(session: Session, { owner = null, isSuperuser = false }: SessionRow): void {
+function takeOwner(session: Session, { owner = null, isSuperuser = false, roles }: SessionRow): void {
   session.owner = owner;
   session.isSuperuser = isSuperuser;
+  session.sourceRoles = roles;
 }
 
 /** If it was online when its holder died, its connection ended now. */

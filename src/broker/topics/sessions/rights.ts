@@ -1,4 +1,5 @@
 import { ANONYMOUS, type Identity } from '../../../auth/ports.js';
+import { rolesField } from '../../../base/client-roles.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../../transport/ports.js';
@@ -34,6 +35,7 @@ export function takeIdentity(context: ShardContext, connection: Connection, sess
   session.identity = identity;
   session.owner = identity.user;
   session.isSuperuser = identity.isSuperuser;
+  session.sourceRoles = identity.roles;
   session.rightsVersion = RIGHTS_STALE;
   connection.expiresAtMs = identity.expiresAtMs;
   context.authenticator.keep(connection.id, identity.loggedInAs ?? identity);
@@ -115,8 +117,18 @@ export function mayLeave(context: ShardContext, session: Session, { topic, qos, 
 }
 
 /** Of a session that was restored: what its row knows of the principal. */
-function identityOf({ tenant, owner, clientId, isSuperuser }: Session): Identity {
-  return { tenant, user: owner ?? ANONYMOUS, clientId, address: '', isSuperuser, source: '', expiresAtMs: 0, rules: null };
+function identityOf({ tenant, owner, clientId, isSuperuser, sourceRoles }: Session): Identity {
+  return {
+    tenant,
+    user: owner ?? ANONYMOUS,
+    clientId,
+    address: '',
+    isSuperuser,
+    source: '',
+    expiresAtMs: 0,
+    rules: null,
+    ...rolesField(sourceRoles),
+  };
 }
 
 /** Whether the rules keep messages of this topic from a client that is there: then a shared subscription has another member. */

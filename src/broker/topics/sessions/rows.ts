@@ -1,4 +1,5 @@
 import { pack, unpack } from 'msgpackr';
+import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
@@ -25,6 +26,8 @@ export interface SessionRow {
   /** The user that opened it; not there in rows of earlier versions. */
   readonly owner?: string | null;
   readonly isSuperuser?: boolean;
+  /** See `Session.sourceRoles`. Since format 15, and only if there are some. */
+  readonly roles?: readonly string[];
   /** That it speaks; not there: MQTT. */
   readonly protocol?: string;
   readonly claimedAtMs: number;
@@ -64,6 +67,7 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
     uid: durable.uid,
     owner: session.owner,
     isSuperuser: session.isSuperuser,
+    ...rolesField(session.sourceRoles),
     ...protocolOf(session),
     claimedAtMs: session.claimedAtMs,
     version: session.version,
@@ -81,7 +85,16 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
 export function encodeTransient(session: Session, will: Will): Uint8Array {
   const { version, owner, isSuperuser } = session;
   const nothing = { claimedAtMs: 0, expirySeconds: 0, endsAtMs: 0, subscriptions: [], willAtMs: 0 };
-  const row: SessionRow = { uid: TRANSIENT, owner, isSuperuser, ...protocolOf(session), version, will, ...nothing };
+  const row: SessionRow = {
+    uid: TRANSIENT,
+    owner,
+    isSuperuser,
+    ...rolesField(session.sourceRoles),
+    ...protocolOf(session),
+    version,
+    will,
+    ...nothing,
+  };
   return pack(row);
 }
 

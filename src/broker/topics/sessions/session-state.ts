@@ -1,4 +1,5 @@
 import { pack, Unpackr } from 'msgpackr';
+import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import type { SubscribeRequest } from '../../core/model.js';
@@ -27,6 +28,8 @@ interface SessionState {
   readonly protocol: string;
   readonly owner: string | null;
   readonly isSuperuser: boolean;
+  /** See `Session.sourceRoles`. */
+  readonly roles?: readonly string[];
   readonly claimedAtMs: number;
   readonly expirySeconds: number;
   readonly subscriptions: readonly SubscribeRequest[];
@@ -71,6 +74,7 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
     protocol: session.protocol.name,
     owner: session.owner,
     isSuperuser: session.isSuperuser,
+    ...rolesField(session.sourceRoles),
     claimedAtMs: session.claimedAtMs,
     expirySeconds: session.expirySeconds,
     subscriptions: context.broker.subscriptionsOf(session),
@@ -146,6 +150,7 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
   for (const { delivery } of state.queue) delivery.run.holders = 0;
   session.owner = state.owner;
   session.isSuperuser = state.isSuperuser;
+  session.sourceRoles = state.roles;
   session.claimedAtMs = state.claimedAtMs;
   session.expirySeconds = state.expirySeconds;
   if (state.durable !== null) session.durable = decodeDurable(state.durable);

@@ -1,14 +1,14 @@
 import { InvalidArgumentError, Option } from 'commander';
-import { ruleForTheRest } from '../../../admin/questions/first-and-last.js';
 import { ACL_RULES, type AclRule } from '../../../admin/questions/mqtt-access.js';
 import { FIRST_RULE_TEST } from '../../../admin/questions/mqtt-access-test.js';
 import { RULE_DELETE_TEST, RULE_PUT_TEST } from '../../../admin/questions/rule-tests.js';
-import { ACCESS_ACTION_WORDS, isAccessAction, thingOf } from '../../../base/access-actions.js';
+import { ACCESS_ACTION_WORDS, isAccessAction } from '../../../base/access-actions.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { confirm } from '../terminal.js';
-import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
+import { type TenantFlag, tenant, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
 import { ACL_TEST } from './acl-test.js';
+import { allowTheRest, showRestPreview } from './allow-rest.js';
 import { previewDelete, previewPut, showPreview, warningOf, warnOfRule } from './rule-preview.js';
 
 interface DryRunFlag {
@@ -19,6 +19,7 @@ const dryRun = (): Option => new Option('--dry-run', 'show which connected clien
 
 interface AddFlags extends TenantFlag, YesFlag, DryRunFlag {
   readonly user?: string;
+  readonly role?: string;
   readonly client?: string;
   readonly address?: string;
   readonly action: AclRule['actions'];
@@ -48,15 +49,16 @@ export const ACL: VerbGroup = {
     }),
     verb<AddFlags>({
       verb: 'add',
-      summary: 'Add or replace a rule for a user, a client, an address or all clients',
+      summary: 'Add or replace a rule for a user, a role, a client, an address or all clients',
       description:
-        'Add or replace a rule for a user, a client, an address or all clients. The matching rule with the lowest order decides. Once there is a rule for ' +
+        'Add or replace a rule for a user, a role, a client, an address or all clients. The matching rule with the lowest order decides. Once there is a rule for ' +
         'topics, everything that no rule allows is denied; the same goes for streams, consumer groups and transactional ids. For these three the filter ' +
         `is a name, or a prefix such as 'billing-*'. Actions: ${ACCESS_ACTION_WORDS.join(', ')}`,
       args: ['<name>', '<allow|deny>', '<filter>'],
       options: [
         tenant(),
         new Option('--user <name>', 'applies to this user only; $anonymous: to clients without a user name'),
+        new Option('--role <name>', 'applies to clients with this role only').argParser(oneRole),
         new Option('--client <id>', 'applies to this client identifier only'),
         new Option('--address <address>', 'applies to this address or network only (10.0.0.0/8)'),
         new Option('--action <words>', 'actions, separated by commas').argParser(actions).default(['publish', 'subscribe']),
@@ -65,8 +67,8 @@ export const ACL: VerbGroup = {
           .choices(['any', 'retained', 'plain'])
           .default('any'),
         new Option('--order <number>', 'priority: the matching rule with the lowest order decides').argParser(wholeNumber).default(100),
-        new Option('--allow-rest', 'also add the rule "the-rest", which allows all other topics to all clients'),
-        dryRun().conflicts('allowRest'),
+        new Option('--allow-rest', 'also add rules that allow all other resources of this kind to all clients, and keep AMQP open'),
+        dryRun(),
         new Option('-y, --yes', 'do not warn or pause before a first rule, or one that cuts off connected clients'),
       ],
       examples: [
@@ -75,11 +77,10 @@ export const ACL: VerbGroup = {
         "acl add billing-groups allow 'billing-*' --user billing --action use-group,delete-group",
       ],
       covers: [ACL_RULES.put, FIRST_RULE_TEST, RULE_PUT_TEST],
-      faultOf: ([, permission], { user, client, address, action, allowRest }) => {
-        if (allowRest === true && thingOf(action) !== 'topic') return '--allow-rest applies only to rules for MQTT topics';
+      faultOf: ([, permission], { user, role, client, address }) => {
         if (!isPermission(permission)) return 'the second argument must be allow or deny';
-        return [user, client, address].filter((given) => given !== undefined).length > 1
-          ? 'a rule can have only one of --user, --client and --address'
+        return [user, role, client, address].filter((given) => given !== undefined).length > 1
+          ? 'a rule can have only one of --user, --role, --client and --address'
           : null;
       },
       run: async (call, [name, permission, filter], flags) => {
@@ -87,8 +88,10 @@ export const ACL: VerbGroup = {
           ...{ tenant: flags.tenant, name, order: flags.order, permission: isPermission(permission) ? permission : 'deny' },
           ...{ principal: principalOf(flags), actions: flags.action, filter, qos: flags.qos, retain: flags.retain },
         };
+        if (flags.dryRun === true && flags.allowRest === true) return await showRestPreview(call, rule);
         if (flags.dryRun === true) return await showPreview(call, await previewPut(call, rule));
-        if (flags.allowRest === true || (flags.yes !== true && (await warnOfRule(call, rule)))) await allowTheRest(call, rule.tenant);
+        if (flags.allowRest === true || (flags.yes !== true && (await warnOfRule(call, rule))))
+          await allowTheRest(call, rule, flags.yes === true);
         return await tellDone(call, ACL_RULES.put, { ...rule, expected: null });
       },
     }),
@@ -110,20 +113,20 @@ export const ACL: VerbGroup = {
   ],
 };
 
-/** Written before the rule itself, so that no client is locked out in between. */
-async function allowTheRest({ node, terminal }: RunCall, ofTenant: string): Promise<void> {
-  const { text } = await node.put(ACL_RULES.put, { ...ruleForTheRest(ofTenant), expected: null });
-  terminal.err(`${text}\n`);
-}
-
 function isPermission(text: string): text is AclRule['permission'] {
   return text === 'allow' || text === 'deny';
 }
 
-function principalOf({ user, client, address }: AddFlags): AclRule['principal'] {
+function principalOf({ user, role, client, address }: AddFlags): AclRule['principal'] {
   if (user !== undefined) return { kind: 'user', value: user };
+  if (role !== undefined) return { kind: 'role', value: role };
   if (client !== undefined) return { kind: 'client', value: client };
   return address === undefined ? { kind: 'any', value: '' } : { kind: 'address', value: address };
+}
+
+function oneRole(text: string, earlier: string | undefined): string {
+  if (earlier !== undefined || text.includes(',')) throw new InvalidArgumentError('A rule names one role. Add a rule for each role.');
+  return text;
 }
 
 function actions(text: string): AclRule['actions'] {

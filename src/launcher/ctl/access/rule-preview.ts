@@ -15,9 +15,9 @@ import type { RunCall } from '../verb.js';
 
 const CLIENTS_SHOWN = 10;
 
-export function previewPut({ node }: RunCall, { principal, actions, qos, ...rule }: AclRule): Promise<RuleTestAnswer> {
+export function previewPut({ node }: RunCall, { principal, actions, qos, ...rule }: AclRule, allowRest?: boolean): Promise<RuleTestAnswer> {
   const flat = { principalKind: principal.kind, principal: principal.value, actions: actions.join(','), qos: [...new Set(qos)].join(',') };
-  return node.put(RULE_PUT_TEST, { ...rule, ...flat, limit: CLIENTS_SHOWN });
+  return node.put(RULE_PUT_TEST, { ...rule, ...flat, allowRest, limit: CLIENTS_SHOWN });
 }
 
 export function previewDelete({ node }: RunCall, name: string, tenant: string): Promise<RuleTestAnswer> {
@@ -51,24 +51,31 @@ export async function warningOf(preview: Promise<RuleTestAnswer>): Promise<strin
  */
 export async function warnOfRule(call: RunCall, rule: AclRule): Promise<boolean> {
   const { node, terminal } = call;
-  const impact = await warningOf(previewPut(call, rule));
-  const text = firstRuleText(rule);
+  const preview = previewPut(call, rule);
+  const impact = await warningOf(preview);
+  const rest = (await preview.catch(() => null))?.rest; // `warningOf` has dealt with a failure.
+  const text = firstRuleText(rule, (rest?.amqpRules.length ?? 0) > 0);
   const { isFirst, clients } = await node.put(FIRST_RULE_TEST, { tenant: rule.tenant, action: rule.actions[0] });
   const warnsOfFirst = isFirst && text !== '';
   const applies = `This applies to ${counted(clients, 'connected client')}`;
   if (!terminal.isInteractive) {
-    if (warnsOfFirst && clients > 0)
+    if (isFirst && firstRuleText(rule, false) !== '' && clients > 0)
       terminal.err(`Warning: the first rule of its kind denies everything that it does not allow. ${applies}.\n`);
     if (impact !== '') terminal.err(`Warning: ${impact}`);
     return false;
   }
   const warning = `${warnsOfFirst ? `${text}. ${applies}.\n` : ''}${impact}`.trimEnd();
-  if (warnsOfFirst && thingOf(rule.actions) === 'topic') return await offer(terminal, warning, 'Allow all other topics now?');
+  if (warnsOfFirst && thingOf(rule.actions) === 'topic')
+    return await offer(
+      terminal,
+      warning,
+      (rest?.amqpRules.length ?? 0) > 0 ? 'Allow all other topics, queues and exchanges now?' : 'Allow all other topics now?',
+    );
   if (warning !== '') await giveTimeToStop(terminal, warning);
   return false;
 }
 
-function impactText({ affected, connected, idle, byProtocol, items }: RuleTestAnswer): string {
+export function impactText({ affected, connected, idle, byProtocol, items }: RuleTestAnswer): string {
   const unknown = idle === 0 ? '' : `The effect on ${counted(idle, 'idle client')} is unknown.\n`;
   if (affected === 0) return `This change cuts off none of the ${counted(connected, 'connected client')}.\n${unknown}`;
   const protocols = Object.entries(byProtocol).map(([protocol, count]) => `${protocol} ${numberText(count)}`);
@@ -83,7 +90,7 @@ function impactText({ affected, connected, idle, byProtocol, items }: RuleTestAn
   return `This change cuts off ${numberText(affected)} of ${counted(connected, 'connected client')} (${protocols.join(', ')}):\n${table}${more}${unknown}`;
 }
 
-function queuesText({ queues: { affected, items } }: RuleTestAnswer): string {
+export function queuesText({ queues: { affected, items } }: RuleTestAnswer): string {
   if (affected === 0) return '';
   const table = tableText(items, ['queue', 'filter', ['DECLARED BY', 'users']]);
   const more = affected > items.length ? `and ${numberText(affected - items.length)} more\n` : '';

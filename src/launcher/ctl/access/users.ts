@@ -4,6 +4,7 @@ import { type PasswordFlag, passwordFile, passwordFor } from '../new-password.js
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
+import { type RolesFlag, rolesOption } from './role-option.js';
 import { USER_IMPORT } from './user-import.js';
 
 interface PasswordFlags extends TenantFlag, PasswordFlag {
@@ -12,7 +13,7 @@ interface PasswordFlags extends TenantFlag, PasswordFlag {
 
 const SECRET_KEY_HELP = 'also store the password itself, so that RocketMQ clients can use it as their secret key';
 
-interface AddFlags extends PasswordFlags {
+interface AddFlags extends PasswordFlags, RolesFlag {
   readonly superuser?: boolean;
   readonly comment: string;
 }
@@ -29,6 +30,7 @@ export const USERS: VerbGroup = {
         ['PASSWORD', ({ hasPassword, hasSecretKey }) => (hasSecretKey === true ? 'secret key' : hasPassword ? 'yes' : 'none')],
         'isSuperuser',
         'comment',
+        'roles',
       ],
     }),
     verb<AddFlags>({
@@ -40,11 +42,12 @@ export const USERS: VerbGroup = {
         passwordFile(),
         new Option('--secret-key', SECRET_KEY_HELP),
         new Option('--superuser', 'exempt the user from all access rules'),
+        rolesOption('roles of the user'),
         new Option('--comment <text>', 'free-text comment').default(''),
       ],
       examples: [
         'user add alice',
-        'user add alice --tenant acme --password-file alice.password',
+        'user add alice --tenant acme --role sensors --password-file alice.password',
         'user add root --superuser --comment "on call"',
       ],
       covers: [USER_PUT],
@@ -55,6 +58,7 @@ export const USERS: VerbGroup = {
           ...{ name, tenant: flags.tenant, password, when: 'create' },
           ...{ isSuperuser: flags.superuser === true, comment: flags.comment },
           hasSecretKey: flags.secretKey,
+          roles: flags.role,
         });
       },
     }),
@@ -113,6 +117,7 @@ interface UserWish {
   readonly isSuperuser: boolean | null;
   readonly comment: string | null;
   readonly hasSecretKey?: boolean | undefined;
+  readonly roles?: readonly string[] | undefined;
   readonly when: 'create' | 'change';
 }
 

@@ -1,4 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
+import { rolesField } from '../../../base/client-roles.js';
 import type { Grants, Records } from '../../../broker/streams/records/ports.js';
 import { declarersIn, type StoredIdentity } from '../topology/declarers.js';
 import type { QueueEntry } from '../topology/ports.js';
@@ -23,7 +24,17 @@ export class Principals {
     let text = this.#texts.get(identity);
     if (text === undefined) {
       const { tenant, user, clientId, address, isSuperuser, source, rules, account = { tenant, user } } = identity;
-      text = JSON.stringify({ tenant, user, clientId, address, isSuperuser, source, rules, account } satisfies StoredIdentity);
+      text = JSON.stringify({
+        tenant,
+        user,
+        clientId,
+        address,
+        isSuperuser,
+        source,
+        rules,
+        account,
+        ...rolesField(identity.roles),
+      } satisfies StoredIdentity);
       this.#texts.set(identity, text);
     }
     return text;

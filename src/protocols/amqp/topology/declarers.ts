@@ -32,6 +32,6 @@ export function withDeclarer(stored: string, added: string, mayEvict: boolean): 
 }
 
 /** The address and the name of a connection are left out, or every new connection would rewrite the queue. */
-function keyOf({ tenant, user, source, account, rules }: StoredIdentity): string {
-  return JSON.stringify([tenant, user, source, account, rules]);
+function keyOf({ tenant, user, source, account, rules, roles }: StoredIdentity): string {
+  return JSON.stringify([tenant, user, source, account, rules, roles]);
 }

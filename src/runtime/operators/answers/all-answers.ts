@@ -35,6 +35,7 @@ import { REMOTE_STATUS_ANSWER } from './remote-status-answers.js';
 import { REMOTE_WORK_ANSWERS } from './remote-work-answers.js';
 import { RESOURCE_ANSWERS } from './resource-answers.js';
 import { RETAINED_ANSWERS } from './retained-answers.js';
+import { ROLE_ANSWERS } from './role-answers.js';
 import { RULE_TEST_ANSWERS } from './rule-test-answers.js';
 import { SCHEMA_ANSWERS } from './schema-answers.js';
 import { SESSION_ANSWERS } from './session-answers.js';
@@ -81,6 +82,7 @@ const ANSWERS: readonly Answerer[] = [
   ...TOPIC_ANSWERS,
   ...MESSAGE_ANSWERS,
   ...USER_ANSWERS,
+  ...ROLE_ANSWERS,
   ...AMQP_ACCOUNT_ANSWERS,
   ...AMQP_PERMISSION_ANSWERS,
   ...ACCESS_ANSWERS,

@@ -101,6 +101,14 @@ export function hasRuleAbout({ catalogue }: AskedNode, tenant: string, thing: Ac
   }
 }
 
+/** The first rule about topics or streams also closes queues and exchanges that have no rules: see `isAllowedInAmqp`. */
+export function amqpKindsClosedBy(node: AskedNode, { tenant, actions }: ValueByKind['acl-rule'], except = ''): readonly AccessThing[] {
+  const closing: readonly AccessThing[] = ['topic', 'stream'];
+  const has = (thing: AccessThing): boolean => hasRuleAbout(node, tenant, thing, except);
+  if (!closing.includes(thingOf(actions)) || closing.some(has)) return [];
+  return (['queue', 'exchange'] as const).filter((thing) => !has(thing));
+}
+
 /** Sentences of one answer; empty ones are left out. */
 export function doneText(...sentences: readonly string[]): Done {
   return { text: sentences.filter((sentence) => sentence !== '').join('. ') };
@@ -141,7 +149,8 @@ export const RESOURCE_ANSWERS: readonly Answerer[] = [
     delete: (key, expected) => ({ kind: 'delete-acl-rule', key, expected }),
     name: named('rule'),
     list: listRules,
-    noteOfPut: (node, rule) => (hasRuleAbout(node, rule.tenant, thingOf(rule.actions)) ? '' : firstRuleText(rule)),
+    noteOfPut: (node, rule) =>
+      hasRuleAbout(node, rule.tenant, thingOf(rule.actions)) ? '' : firstRuleText(rule, amqpKindsClosedBy(node, rule).length > 0),
     noteOfDelete: (node, key) => {
       const gone = node.catalogue.get('acl-rule', key);
       const thing = gone === null ? null : thingOf(gone.actions);

@@ -1,22 +1,13 @@
-import { ruleForTheRest } from '../../../admin/questions/first-and-last.js';
 import type { AclRule } from '../../../admin/questions/mqtt-access.js';
 import {
   type Impact,
-  type RestRule,
   RULE_DELETE_TEST,
   RULE_PUT_TEST,
   type RuleDeleteTestAsk,
   type RulePutTestAsk,
   type RuleTestAnswer,
 } from '../../../admin/questions/rule-tests.js';
-import {
-  ACCESS_ACTION_WORDS,
-  type AccessAction,
-  type AccessThing,
-  actionsOn,
-  isAccessAction,
-  thingOf,
-} from '../../../base/access-actions.js';
+import { ACCESS_ACTION_WORDS, isAccessAction, thingOf } from '../../../base/access-actions.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { AffectedClient } from '../../../broker/operator/ports.js';
 import type { ClientCount } from '../../../broker/operator/rule-impact.js';
@@ -24,9 +15,7 @@ import { faultOfAclRule } from '../../../metadata/catalogue/apply-plain.js';
 import { faultOfCommandLevel } from '../../../metadata/feature-level.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { hasRuleAbout } from './resource-answers.js';
-
-/** Without rules of their kind, these actions are open only while the tenant has no topic rules either (broker/topics/streams/rights.ts). */
-const MANAGING: ReadonlySet<AccessAction> = new Set(['alter-stream', 'configure-stream', 'delete-stream', 'delete-group']);
+import { restRulesOf } from './rest-rules.js';
 
 type Prediction = Pick<RuleTestAnswer, keyof Impact | 'connected' | 'idle' | 'silent'>;
 
@@ -41,15 +30,14 @@ async function testPut(node: AskedNode, ask: RulePutTestAsk): Promise<RuleTestAn
   const replaced = node.catalogue.get('acl-rule', { tenant, name });
   const isFirst = !hasRuleAbout(node, tenant, thing);
   const isLast = replaced !== null && thingOf(replaced.actions) !== thing && !hasRuleAbout(node, tenant, thingOf(replaced.actions), name);
-  const rest = isFirst ? restRuleOf(node, rule) : null;
+  const rest = isFirst || ask.allowRest === true ? restRulesOf(node, rule) : null;
   const [alone, together] = await Promise.all([
     predict(node, tenant, [], [rule], limit),
-    rest === null ? null : predict(node, tenant, [], [rule, rest], limit),
+    rest === null ? null : predict(node, tenant, [], [rule, rest.rule, ...rest.amqpRules], limit),
   ]);
   if (rest === null || together === null) return { ...alone, isFirst, isLast, rest: null };
   const { affected, byProtocol, items, queues } = together;
-  const widensAccess = thing === 'stream' && hasRuleAbout(node, tenant, 'topic');
-  return { ...alone, isFirst, isLast, rest: { affected, byProtocol, items, queues, rule: rest, widensAccess } };
+  return { ...alone, isFirst, isLast, rest: { affected, byProtocol, items, queues, ...rest } };
 }
 
 async function testDelete(node: AskedNode, { tenant, name, limit }: RuleDeleteTestAsk): Promise<RuleTestAnswer> {
@@ -77,18 +65,6 @@ function ruleOf({ tenant, name, order, permission, principalKind, principal, act
   const fault = faultOfAclRule(rule);
   if (fault !== null) throw new BrokerError('RMQ-1036', `(${fault.detail})`);
   return rule;
-}
-
-/** The rule that keeps everything else of its kind open after a first rule. Its name is one that no other rule has. */
-function restRuleOf(node: AskedNode, { tenant, name: taken, actions }: AclRule): RestRule {
-  const thing: AccessThing = thingOf(actions);
-  const ofTopics = ruleForTheRest(tenant);
-  const stem = thing === 'topic' ? ofTopics.name : `${ofTopics.name}-of-${thing}s`;
-  let name = stem;
-  for (let number = 2; name === taken || node.catalogue.get('acl-rule', { tenant, name }) !== null; number += 1) name = `${stem}-${number}`;
-  if (thing === 'topic') return { ...ofTopics, name };
-  const hasTopicRules = hasRuleAbout(node, tenant, 'topic');
-  return { ...ofTopics, name, filter: '*', actions: actionsOn(thing).filter((action) => !hasTopicRules || !MANAGING.has(action)) };
 }
 
 async function predict(
