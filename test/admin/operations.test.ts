@@ -26,7 +26,7 @@ const RELEASED = {
     mqtt-explain mqtt-retained-list mqtt-retained-show mqtt-session-list mqtt-session-show mqtt-shared-list mqtt-subscription-list
     mqtt-tenant-list mqtt-topic-list mqtt-topic-rewrite-list mqtt-user-list rule-list rule-show schema-list schema-show
     sink-dead-letter-list sink-explain sink-list sink-show slow-subscriber-list source-dead-letter-list source-list source-show
-    stream-list stream-record-list stream-show tenant-usage-list topic-list topic-show transaction-list`,
+    stream-list stream-record-list stream-show tenant-usage-list topic-list topic-show transaction-list role-list role-show`,
   'operator none audited': `
     mqtt-delayed-cancel mqtt-trace-delete mqtt-trace-start mqtt-trace-stop`,
   'operator own': `
@@ -51,6 +51,7 @@ const RELEASED = {
     amqp-binding-add amqp-binding-remove amqp-exchange-declare amqp-exchange-delete amqp-policy-delete amqp-policy-put
     amqp-queue-declare amqp-queue-delete group-delete mqtt-acl-rule-delete mqtt-acl-rule-put mqtt-auto-subscription-delete
     mqtt-auto-subscription-put mqtt-topic-rewrite-delete mqtt-topic-rewrite-put mqtt-user-delete mqtt-user-put(password,passwordHash)
+    role-grant role-revoke
     rule-create rule-delete rule-update schema-bind schema-configure schema-delete schema-register(schema) schema-unbind secret-delete
     secret-set(value,url) sink-create(url,options,secrets) sink-delete(withDeadLetters) sink-discard sink-reset
     sink-propose-table(url,options,secrets)

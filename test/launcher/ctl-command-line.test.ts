@@ -179,7 +179,7 @@ test('ctl command line: what a verb that is one piece cannot do is a usage error
   const wrong: readonly (readonly [RegExp, ...string[]])[] = [
     [/expected \[client\] <action> <topic or name>; actions: .*read-stream/, 'acl', 'test', 'c', 'read', 'a'],
     [/must be allow or deny/, 'acl', 'add', 'a', 'maybe', '#'],
-    [/one of --user, --client and --address/, 'acl', 'add', 'a', 'deny', '#', '--user', 'x', '--client', 'y'],
+    [/one of --user, --role, --client and --address/, 'acl', 'add', 'a', 'deny', '#', '--user', 'x', '--client', 'y'],
     [/one or more of publish, subscribe/, 'acl', 'add', 'a', 'deny', '#', '--action', 'read'],
     [/the kind must be one of/, 'ban', 'add', 'planet', 'x'],
     [/a duration such as 10m/, 'ban', 'add', 'client', 'x', '--for', 'soon'],

@@ -9,7 +9,7 @@ export const NAME_LENGTH_MAX = 255;
 
 export const vhostAsk = z.string().min(1).max(255).default('default').describe('Tenant, or the name of its vhost');
 
-export const userAsk = z.string().max(1024).default('').describe('Act with the permissions of this user');
+export const userAsk = z.string().max(65_535).default('').describe('Act with the permissions of this user');
 
 export const matchAsk = z.string().max(255).default('').describe('Only names that match; * and ? are wildcards');
 

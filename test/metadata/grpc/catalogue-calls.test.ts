@@ -208,3 +208,13 @@ test('catalogue calls: a call ends at its deadline, and one that is cancelled fr
   access.release(); // Nobody is there any more, and nothing happens.
   await answerOf(client, catalogue.put, request);
 });
+
+test('catalogue calls: a user keeps its roles unless the request has a list of them', async (context) => {
+  const { address, access } = await startStub(context);
+  const client = openClient(context, address);
+  const put = async (roles?: readonly string[]) => {
+    await answerOf(client, catalogue.put, { resource: userOf('a', '', '', roles), expectedRevision: undefined, requestId: NO_ID });
+    return access.reader.get('user', { tenant: 'default', name: 'a' })?.roles;
+  };
+  assert.deepEqual([await put(['shop']), await put(), await put([])], [['shop'], ['shop'], undefined]);
+});

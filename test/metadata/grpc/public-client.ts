@@ -11,8 +11,8 @@ export function openClient(context: { after(end: () => void): void }, address: s
   return client;
 }
 
-export function userOf(name: string, comment = '', tenant = ''): Resource {
-  const value: User = { tenant, name, passwordHash: '', isSuperuser: false, comment, scram: [] };
+export function userOf(name: string, comment = '', tenant = '', roles?: readonly string[]): Resource {
+  const value: User = { tenant, name, passwordHash: '', isSuperuser: false, comment, scram: [], roles: roles && { names: roles } };
   return { resource: { $case: 'user', value } };
 }
 

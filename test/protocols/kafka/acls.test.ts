@@ -140,3 +140,15 @@ test('kafka acls: DescribeConfigs reads back as written, and closing rules of to
   assert.deepEqual(items.map(({ name, filter }) => `${name.slice(0, 13)} ${filter}`).sort(), ['closed-groups *', 'closed-stream gone-2']);
   root.close();
 });
+
+test('kafka acls: the principal Role:NAME is a rule for a role, and is never shown as one for all users', async () => {
+  const { operator, port } = await withUsers();
+  await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
+  const root = await loggedIn(port, 'root');
+  const ofRole = { ...acl, principal: 'Role:billing' };
+  assert.deepEqual(await create(root, ofRole, { ...ofRole, host: '10.0.0.1' }, { ...acl, principal: 'Role:*' }), [0, INVALID, INVALID]);
+  assert.deepEqual((await operator.ask(ACL_RULES.list, {})).items[0].principal, { kind: 'role', value: 'billing' });
+  await eventually('the shard has the rule', async () => (await list(root)).length > 0);
+  assert.deepEqual(await list(root), [`${TOPIC} ${LITERAL} invoices ${WRITE} ${ALLOW} Role:billing *`]);
+  root.close();
+});

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { pbkdf2Sync } from 'node:crypto';
 import { test } from 'node:test';
-import { USER_DELETE, USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
+import { USER_DELETE, USER_LIST, USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
 import { ALTER_USER_SCRAM_CREDENTIALS, DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../src/protocols/kafka/messages/access.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
@@ -18,7 +18,7 @@ function setting(name: string, password: string, mechanism = SHA256, iterations 
 }
 
 test('kafka users: superusers set passwords, by which their users log in with each protocol, and take them away again', async () => {
-  const { operator, port } = await withUsers('auth.anonymous=false');
+  const { node, operator, port } = await withUsers('auth.anonymous=false');
   await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
   const [root, alice] = [await loggedIn(port, 'root'), await loggedIn(port, 'alice')];
   const alter = async (client: KafkaClient, change: Partial<{ deletions: object[]; upsertions: object[] }>): Promise<number[]> => {
@@ -64,9 +64,13 @@ test('kafka users: superusers set passwords, by which their users log in with ea
     ['alice', 'bob', 'carol', 'root'],
   );
 
+  await operator.ask(USER_PUT, { name: 'carol', roles: ['billing'] });
+  await node.query({ verb: 'stream-list' }); // Shards get the change before this query.
+  assert.deepEqual(await alter(root, { upsertions: [setting('carol', 'first')] }), [0]);
   assert.deepEqual(await alter(root, { deletions: [{ name: 'carol', mechanism: SHA512 }] }), [91]);
   assert.deepEqual(await alter(root, { deletions: [{ name: 'carol', mechanism: SHA256 }] }), [0]);
   await eventually('no password lets carol in', async () => !(await comesIn('carol', 'first')));
+  assert.deepEqual((await operator.ask(USER_LIST, { prefix: 'carol' })).items[0].roles, ['billing']);
   await operator.ask(USER_DELETE, { name: 'carol' });
   root.close();
 });

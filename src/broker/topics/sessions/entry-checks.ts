@@ -5,6 +5,7 @@ import { CAUSE } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { storeSessionRow } from './life.js';
 import { takeIdentity } from './rights.js';
 import { endSession } from './session-end.js';
 
@@ -79,8 +80,10 @@ export function onIdentityChanged(context: ShardContext, connectionId: Connectio
   if (session === null && connection.identity === null && connection.deferred === null) return;
   if (now === null) connection.end(CAUSE.notAuthorized, 'the account was changed or deleted');
   else if (session?.identity?.loggedInAs !== undefined) takeIdentity(context, connection, session, visitorIn(session.tenant, now));
-  else if (session !== null) takeIdentity(context, connection, session, now);
-  else if (connection.deferred !== null) takeAccount(context, connection, now);
+  else if (session !== null) {
+    takeIdentity(context, connection, session, now);
+    storeSessionRow(context, session); // After a crash, the will is judged by the stored roles.
+  } else if (connection.deferred !== null) takeAccount(context, connection, now);
   else {
     connection.identity = now;
     connection.expiresAtMs = now.expiresAtMs;

@@ -21,6 +21,11 @@ export function openDurable(context: ShardContext, session: Session): void {
     session.durable = new DurableSession(uid);
     session.durable.mayHaveReceived = false;
   }
+  storeSessionRow(context, session);
+}
+
+/** Stores the row of a session that is durable or has a will. */
+export function storeSessionRow(context: ShardContext, session: Session): void {
   const will = session.connection?.will ?? null;
   if (session.durable !== null) noteRecord(context, session);
   else if (will !== null) {
