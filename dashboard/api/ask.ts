@@ -46,8 +46,8 @@ export function encodeRequest(name: Operation, fields: object): HttpRequest {
   const filled = path.replace(/\{(\w+)\}/g, (_, field: string) => {
     const text = String(rest.get(field));
     rest.delete(field);
-    if (text !== '.' && text !== '..') return encodeURIComponent(text.toWellFormed());
-    // Browsers remove these two segments from a path, so the API takes them from the query.
+    if (!['', '.', '..', '/'].includes(text)) return encodeURIComponent(text.toWellFormed());
+    // Browsers or proxies remove these segments from a path, so the API takes them from the query.
     query.set(field, text);
     return '-';
   });

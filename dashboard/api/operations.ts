@@ -10,6 +10,7 @@ import type { AnswerOf, AnyQuestion, Done, HttpPlace } from '../../src/admin/que
 
 const MODULES = await Promise.all([
   import('../../src/admin/questions/alarms.js'),
+  import('../../src/admin/questions/amqp-access.js'),
   import('../../src/admin/questions/amqp-connections.js'),
   import('../../src/admin/questions/amqp-queues.js'),
   import('../../src/admin/questions/amqp-routing.js'),

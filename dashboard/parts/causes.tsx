@@ -25,8 +25,6 @@ const PLACES: Readonly<Record<Cause, readonly [page: string, query?: Readonly<Re
   sources: ['sources'],
   bridges: ['bridges'],
   schemas: ['schemas'],
-  sinks: ['sinks'],
-  dataSources: ['data-sources'],
 };
 
 /** The pages that an operator of one tenant may open too. */

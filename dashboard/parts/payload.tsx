@@ -1,6 +1,8 @@
 import type { JSX } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import type { DecodedField } from '../../src/admin/questions/stream-records.js';
 import { t } from '../texts/texts.js';
+import { Badge } from './badge.js';
 import { ForeignText } from './foreign-text.js';
 import { Choice } from './form.js';
 import { size } from './numbers.js';
@@ -13,6 +15,7 @@ type Form = 'text' | 'json' | 'hex';
 const SHORT = 140;
 const SHOWN_MAX = 20_000;
 const HEX_BYTES_MAX = 4096;
+const INDENT_MAX = 20;
 const HEX_ROW = 16;
 
 export interface PayloadViewProps {
@@ -21,15 +24,26 @@ export interface PayloadViewProps {
   readonly bytes: number;
   /** The server sent only its beginning. */
   readonly isCut?: boolean;
+  /** The payload as its registered schema reads it. */
+  readonly decoded?: DecodedField | undefined;
 }
 
 /** One line that opens. */
 export function PayloadDetails(props: PayloadViewProps): JSX.Element {
   const [isOpen, setIsOpen] = useState(false);
-  const text = textOf(props.payload);
+  const { decoded } = props;
+  const text = decoded?.json ?? textOf(props.payload);
   return (
     <details class="payload" onToggle={(event) => setIsOpen(event.currentTarget.open)}>
       <summary>
+        {decoded && (
+          <>
+            <Badge tone={decoded.fault === null ? 'plain' : 'warning'}>
+              {t.payload.formats[decoded.format]}
+              {decoded.fault !== null && `, ${t.payload.notDecoded}`}
+            </Badge>{' '}
+          </>
+        )}
         {text === null ? <span class="quiet">{t.payload.binary(size(props.bytes))}</span> : <ForeignText of={text.slice(0, SHORT)} />}
         {text !== null && text.length > SHORT && '…'}
       </summary>
@@ -38,10 +52,10 @@ export function PayloadDetails(props: PayloadViewProps): JSX.Element {
   );
 }
 
-export function PayloadView({ payload, bytes, isCut = false }: PayloadViewProps): JSX.Element {
+export function PayloadView({ payload, bytes, isCut = false, decoded }: PayloadViewProps): JSX.Element {
   const text = textOf(payload);
-  const json = useMemo(() => jsonOf(text), [text]);
-  const [form, setForm] = useState<Form>(text === null ? 'hex' : json === null ? 'text' : 'json');
+  const json = useMemo(() => (decoded?.json ? indented(decoded.json) : jsonOf(text)), [text, decoded?.json]);
+  const [form, setForm] = useState<Form>(json !== null ? 'json' : text === null || decoded ? 'hex' : 'text');
   const forms: (readonly [Form, string])[] = [
     ...(text === null ? [] : [['text', t.payload.text] as const]),
     ...(json === null ? [] : [['json', t.payload.json] as const]),
@@ -50,6 +64,11 @@ export function PayloadView({ payload, bytes, isCut = false }: PayloadViewProps)
   return (
     <div class="payload-view">
       <Choice name="form" label={t.payload.form} value={form} options={forms} onChange={(word) => setForm(word as Form)} />
+      {decoded && (
+        <p class="quiet">
+          <ForeignText of={t.payload.schema(decoded.subject, decoded.schemaId, decoded.fault)} lengthMax={1000} />
+        </p>
+      )}
       <pre>
         {form === 'hex' ? (
           hexOf(bytesOf(payload))
@@ -73,14 +92,30 @@ function textOf(payload: Payload): string | null {
   return 'text' in payload ? payload.text : null;
 }
 
-/** @returns null if it is no object or array, or if it seems to have an integer that parsing would round. */
+/** @returns null if it is no object or array. */
 function jsonOf(text: string | null): string | null {
-  if (text === null || !/^\s*[[{]/.test(text) || /[:,[]\s*-?\d{16}/.test(text)) return null;
+  if (text === null || !/^\s*[[{]/.test(text)) return null;
   try {
-    return JSON.stringify(JSON.parse(text), null, 2);
+    JSON.parse(text);
+    return indented(text);
   } catch {
     return null; // Text that only begins so.
   }
+}
+
+/** Indents valid JSON without parsing it, which would round 64-bit integers and decimals. */
+function indented(json: string): string {
+  let depth = 0;
+  const newLine = (step: number): string => {
+    depth += step;
+    return `\n${'  '.repeat(Math.min(depth, INDENT_MAX))}`;
+  };
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') return token + newLine(1);
+    if (token === '}' || token === ']') return newLine(-1) + token;
+    if (token === ',') return token + newLine(0);
+    return token === ':' ? ': ' : token.trim();
+  });
 }
 
 function bytesOf(payload: Payload): Uint8Array<ArrayBuffer> {

@@ -1,3 +1,4 @@
+import { useEffect, useRef } from 'preact/hooks';
 import type { JSX } from 'preact';
 import { Icon } from '../parts/icon.js';
 import { t } from '../texts/texts.js';
@@ -12,8 +13,13 @@ export interface MenuProps {
 }
 
 export function Menu({ current, isOpen, activeAlarms }: MenuProps): JSX.Element {
+  const menu = useRef<HTMLElement>(null);
+  // The menu precedes the bar in the tab order, so that the bar is close to the page. Its button therefore has to pass the focus on.
+  useEffect(() => {
+    if (isOpen) menu.current?.querySelector('a')?.focus();
+  }, [isOpen]);
   return (
-    <nav class={isOpen ? 'side open' : 'side'} aria-label={t.shell.pages}>
+    <nav ref={menu} class={isOpen ? 'side open' : 'side'} aria-label={t.shell.pages}>
       {MENU_GROUPS.map((group) => {
         const pages = pagesNow().filter((page) => page.group === group);
         return (

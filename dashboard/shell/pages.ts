@@ -8,6 +8,8 @@ import { UsersPage } from '../pages/access/users.js';
 import { AlarmsPage } from '../pages/alarms/alarms.js';
 import { ExchangePage, ExchangesPage } from '../pages/amqp/exchanges.js';
 import { QueuePage } from '../pages/amqp/one-queue.js';
+import { PermissionsPage } from '../pages/amqp/permissions.js';
+import { PoliciesPage } from '../pages/amqp/policies.js';
 import { QueuesPage } from '../pages/amqp/queues.js';
 import { ClientsPage } from '../pages/clients/clients.js';
 import { ClientPage } from '../pages/clients/one-client.js';
@@ -68,6 +70,7 @@ const PAGES: readonly PageEntry[] = [
   { name: 'subscriptions', title: t.subscriptions.title, group: 'messaging', icon: 'subscription', list: SubscriptionsPage },
   { name: 'queues', title: t.queues.title, group: 'messaging', icon: 'queue', list: QueuesPage, one: QueuePage },
   { name: 'exchanges', title: t.exchanges.title, group: 'messaging', icon: 'exchange', list: ExchangesPage, one: ExchangePage },
+  { name: 'policies', title: t.policies.title, group: 'messaging', icon: 'settings', list: PoliciesPage },
   { name: 'streams', title: t.streams.title, group: 'streaming', icon: 'stream', list: StreamsPage, one: StreamPage },
   { name: 'consumers', title: t.consumers.title, group: 'streaming', icon: 'consumer', list: ConsumersPage, one: GroupPage },
   { name: 'transactions', title: t.transactions.title, group: 'streaming', icon: 'transaction', list: TransactionsPage },
@@ -78,6 +81,7 @@ const PAGES: readonly PageEntry[] = [
   { name: 'secrets', title: t.secrets.title, group: 'integration', icon: 'lock', isForAdmins: true, list: SecretsPage },
   { name: 'users', title: t.users.title, group: 'access', icon: 'user', list: UsersPage, one: UserPage },
   { name: 'rules', title: t.rules.title, group: 'access', icon: 'rule', list: RulesPage },
+  { name: 'permissions', title: t.permissions.title, group: 'access', icon: 'check', isForAll: true, list: PermissionsPage },
   { name: 'bans', title: t.bans.title, group: 'access', icon: 'ban', list: BansPage },
   { name: 'tenants', title: t.tenants.title, group: 'access', icon: 'tenant', isForAll: true, list: TenantsPage },
   { name: 'sources', title: t.authSources.title, group: 'access', icon: 'key', isForAll: true, list: AuthSourcesPage },

@@ -68,6 +68,7 @@ function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>
         {t.shell.skip}
       </button>
+      <Menu current={entry} isOpen={isOpen} activeAlarms={overview.value?.alarms ?? 0} />
       <header class="bar">
         <button type="button" class="menu" aria-label={t.shell.menu} aria-expanded={isOpen} onClick={() => setIsOpen(!isOpen)}>
           <Icon name="menu" />
@@ -81,7 +82,6 @@ function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly
         <Health overview={overview.value} isStale={overview.problem !== null} />
         <Account operator={operator} onSignOut={onSignOut} />
       </header>
-      <Menu current={entry} isOpen={isOpen} activeAlarms={overview.value?.alarms ?? 0} />
       <main id="main" tabIndex={-1}>
         {place}
       </main>

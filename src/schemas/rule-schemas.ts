@@ -41,6 +41,11 @@ export function ruleSchemasOf(reader: CatalogueReader, tenant: string): RuleSche
   };
 }
 
+/** Decodes the value of a record in a bound stream, with or without a prefix. @throws BadValue, UnusableSchema. */
+export function decodeBound(schemas: TenantSchemas, { subject, message }: SchemaBinding, payload: Uint8Array, writtenAtMs: number): Value {
+  return firstOf(readingsOf(schemas, subject, payload, message, writtenAtMs));
+}
+
 /** Any binary payload can look as if it had a prefix. If it does not decode, it has no schema. */
 function decodeUnbound(schemas: TenantSchemas, payload: Uint8Array): Value {
   const version = schemas.versionsWithId(prefixIdOf(payload)).at(0);
@@ -52,7 +57,7 @@ function decodeUnbound(schemas: TenantSchemas, payload: Uint8Array): Value {
   }
 }
 
-function decodePrefixed(schemas: TenantSchemas, version: SchemaVersion, payload: Uint8Array): Value {
+export function decodePrefixed(schemas: TenantSchemas, version: SchemaVersion, payload: Uint8Array): Value {
   if (version.type === 'json') return parseJson(withoutPrefix(payload, false).body);
   const { codec, body } = openPrefixed(schemas, version, payload, null);
   return codec.decode(body);

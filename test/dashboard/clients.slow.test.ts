@@ -90,7 +90,7 @@ test('dashboard: a rule that locks clients out is announced before it is saved o
   const producer = await startTraffic(context, node, 'invoices');
   const { page } = await openDashboard(context, node);
   const clicks = new Clicks();
-  await clicks.on(menuLink(page, 'Rules'));
+  await clicks.on(menuLink(page, 'Access rules'));
   await clicks.on(page.getByRole('button', { name: 'New rule' }));
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Name', { exact: true }).fill('no-guest');

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { Page } from 'playwright-core';
 import { SINKS, SOURCES } from '../../src/admin/questions/connectors.js';
 import { PUBLISH } from '../../src/admin/questions/mqtt-messages.js';
 import { SCHEMA_SHOW } from '../../src/admin/questions/schemas.js';
@@ -15,57 +14,11 @@ import { freePort } from '../harness/free-port.js';
 import { eventually } from '../resilience/deadline.js';
 import { askOf } from '../runtime/operators/answers/consumer-rig.js';
 import { startWebhook } from '../runtime/operators/connectors/webhook.js';
-import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
-import { intruders } from './read-back.js';
+import { NO_BROWSER, openDashboard } from './open-page.js';
+import { Visitor } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=globalThis.ran=1>';
 const LONG_INTEGER = '9007199254740993';
-
-type Texts = Readonly<Record<string, string>>;
-
-/** What an operator does on a page. */
-class Visitor {
-  readonly page: Page;
-
-  constructor(page: Page) {
-    this.page = page;
-  }
-
-  async open(...links: readonly (string | RegExp)[]): Promise<void> {
-    for (const name of links) await this.page.getByRole('link', { name, exact: true }).first().click();
-  }
-
-  press(name: string): Promise<void> {
-    return this.page.getByRole('button', { name, exact: true }).first().click();
-  }
-
-  async fill(fields: Texts): Promise<void> {
-    for (const [label, text] of Object.entries(fields)) {
-      const field = this.page.getByLabel(label, { exact: true }).and(this.page.locator('input, textarea, select')).first();
-      await ((await field.evaluate(({ localName }) => localName)) === 'select' ? field.selectOption(text) : field.fill(text));
-    }
-  }
-
-  async confirm(): Promise<void> {
-    const dialog = this.page.getByRole('dialog');
-    await dialog.locator('button[type=submit]').click();
-    await dialog.waitFor({ state: 'detached' }).catch(async () => assert.fail(`${await dialog.textContent()}`));
-  }
-
-  async submit(action: string, fields: Texts = {}): Promise<void> {
-    await this.press(action);
-    await this.fill(fields);
-    await this.confirm();
-  }
-
-  sees(text: string | RegExp): Promise<void> {
-    return this.page.locator('main').getByText(text).first().waitFor();
-  }
-
-  async checkPage(): Promise<void> {
-    assert.deepEqual([...(await intruders(this.page)), ...(await accessFaults(this.page))], []);
-  }
-}
 
 async function visit(context: TestContext, stream: string): Promise<{ readonly node: RunningNode; readonly visitor: Visitor }> {
   const node = await sharedBroker('node.id=connectors', 'http.enabled=true');
@@ -95,7 +48,10 @@ test('dashboard: a sink is tested, created, edited and deleted, and its dead let
   await visitor.checkPage();
   await visitor.confirm();
 
-  await visitor.open('Consumers', 'hook', /^Dead letters/);
+  await visitor.open('Consumers', 'hook', 'History');
+  await visitor.seesInChart('Lag', /Unread records\s*0/);
+  await visitor.checkPage();
+  await visitor.open('Alarms', 'Open the sink hook');
   await visitor.sees(`wrong-2 ${MARKUP}`);
   await visitor.sees(`refused ${MARKUP}`);
   await visitor.checkPage();

@@ -12,7 +12,7 @@ import { type DemoRecord, type DemoTopic, dialKafka, joinGroup, leaveTransaction
 
     MQTT    sensors and a gateway, a subscriber, a shared subscription, an offline session, and a device that a rule denies
     Kafka   three producers, a consumer group that keeps up, one that lags, and one that an open transaction blocks
-    AMQP    an exchange, and a queue with a message
+    AMQP    an exchange, a policy, and a queue with a message
     Others  a sink that republishes by a rule, a secret, and a schema that is bound to a stream
 */
 
@@ -109,6 +109,7 @@ export class DemoTraffic {
     await this.call('POST', '/tokens', { name: 'prometheus', role: 'viewer' });
     await this.call('PUT', '/amqp/exchanges/documents', { type: 'topic' });
     await this.call('PUT', '/amqp/queues/invoices', { arguments: { 'x-queue-type': 'quorum' } });
+    await this.call('PUT', '/amqp/policies/bounded', { pattern: '^invoices$', definition: { 'max-length': 100_000 } });
     await this.call('POST', '/amqp/bindings', { source: 'documents', destination: 'invoices', routingKey: 'invoice.#' });
     await this.call('POST', '/amqp/publish', { exchange: 'documents', routingKey: 'invoice.created', payload: '{"number":1042}' });
     await this.call('POST', '/rules', { name: 'status', sql: 'SELECT topic, payload\nFROM "plant/+/status"' });

@@ -5,7 +5,9 @@ import { CauseLinks, type CauseLinksProps } from '../../parts/causes.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { duration } from '../../parts/numbers.js';
 import { capitalized, Prose } from '../../parts/prose.js';
+import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { PAGE_OF } from '../connectors/connector-parts.js';
 
 /** Alarms that are not listed here lead to the details of the node. */
 const CAUSES: Readonly<Record<string, CauseLinksProps>> = {
@@ -20,10 +22,6 @@ const CAUSES: Readonly<Record<string, CauseLinksProps>> = {
   'connections-high': { causes: ['clients'], setting: 'mqtt.connections_max' },
   'descriptors-short': { causes: ['clients'] },
   'authentication-source-down': { causes: ['sources'] },
-  'connector-unavailable': { causes: ['sinks', 'dataSources'] },
-  'connector-misconfigured': { causes: ['sinks', 'dataSources'] },
-  'connector-dead-letters': { causes: ['sinks', 'dataSources'] },
-  'connector-gap': { causes: ['sinks', 'dataSources'] },
 };
 
 export function titleOf({ name }: AlarmRow): string {
@@ -50,7 +48,21 @@ export function ActiveAlarm({ alarm, hasAdvice = false }: { readonly alarm: Alar
           <Prose of={`${summary} ${advice}`} />
         </p>
       )}
-      <CauseLinks {...(CAUSES[name] ?? { causes: ['cluster'] })} />
+      {name.startsWith('connector-') ? <AlarmedConnector of={alarm} /> : <CauseLinks {...(CAUSES[name] ?? { causes: ['cluster'] })} />}
     </div>
+  );
+}
+
+/** The subject is `tenant/name`, where the tenant has no slash, and the message begins with the kind of the connector. */
+function AlarmedConnector({ of: alarm }: { readonly of: AlarmRow }): JSX.Element {
+  const [tenant, name = ''] = alarm.subject.split(/\/(.*)/s);
+  const kind = alarm.message.startsWith('source') ? 'source' : 'sink';
+  const query = alarm.name === 'connector-dead-letters' ? { tab: 'dead-letters' } : {};
+  return (
+    <span class="links">
+      <a href={linkTo([PAGE_OF[kind], tenant, name], query)}>
+        <ForeignText of={t.connectors.open(kind, name)} />
+      </a>
+    </span>
   );
 }

@@ -22,6 +22,14 @@ export function ExchangeLink(props: NameLinkProps): JSX.Element {
   return <NameLink {...props} name={name || t.exchanges.unnamed} link={linkTo(['exchanges', tenant, name || 'amq.default'])} />;
 }
 
+export function PolicyLink({ name }: { readonly name: string }): JSX.Element {
+  return (
+    <a href={linkTo(['policies'])}>
+      <ForeignText of={name} />
+    </a>
+  );
+}
+
 interface Featured {
   readonly isDurable: boolean;
   readonly isAutoDelete: boolean;
@@ -59,6 +67,14 @@ export function tableOf(fields: FormData, field: string): Record<string, unknown
       return [name.trim(), typed(value.trim())];
     }),
   );
+}
+
+/** The reverse of `tableOf`. A text is quoted if it would otherwise be read back as something else. */
+export function linesOf(table: Readonly<Record<string, unknown>>): string {
+  const isPlain = (value: unknown): boolean => typeof value === 'string' && /^[\w.-]+$/.test(value) && typed(value) === value;
+  return Object.entries(table)
+    .map(([name, value]) => `${name}=${isPlain(value) ? value : JSON.stringify(value)}`)
+    .join('\n');
 }
 
 function typed(text: string): unknown {

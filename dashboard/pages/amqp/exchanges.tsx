@@ -7,19 +7,33 @@ import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Choice, Field, FilterField, Form, Tick, textOf } from '../../parts/form.js';
+import { type ChartPlan, History } from '../../parts/history.js';
 import { List, useList } from '../../parts/list.js';
 import { ProblemNotice } from '../../parts/notice.js';
+import { count, rate } from '../../parts/numbers.js';
 import { Box, Page } from '../../parts/page.js';
+import { Stats } from '../../parts/stats.js';
 import type { Column } from '../../parts/table.js';
 import { isOfAll, ownTenant } from '../../shell/operator.js';
 import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { TenantField } from '../streams/streams.js';
-import { AGAIN_MS, ExchangeLink, Features, Publish, TableField, TableText, tableOf } from './amqp-parts.js';
+import { AGAIN_MS, ExchangeLink, Features, PolicyLink, Publish, TableField, TableText, tableOf } from './amqp-parts.js';
 import { Bindings } from './bindings.js';
 
 const TYPES = ['direct', 'topic', 'fanout', 'headers', 'x-consistent-hash', 'x-delayed-message'];
+
+const CHARTS: readonly ChartPlan[] = [
+  {
+    title: t.amqp.rates,
+    format: rate,
+    lines: [
+      { series: 'incoming', name: t.exchanges.incoming },
+      { series: 'unroutable', name: t.exchanges.unroutable, colour: 'bad' },
+    ],
+  },
+];
 
 const COLUMNS: readonly Column<AmqpExchange>[] = [
   {
@@ -31,7 +45,9 @@ const COLUMNS: readonly Column<AmqpExchange>[] = [
     ),
   },
   { name: t.words.type, cell: ({ type }) => type },
-  { name: t.amqp.policy, isExtra: true, cell: ({ policy }) => policy !== null && <ForeignText of={policy} /> },
+  { name: t.exchanges.incoming, isNumber: true, cell: ({ rates }) => rate(rates?.incoming) },
+  { name: t.exchanges.unroutable, isNumber: true, cell: ({ rates }) => rate(rates?.unroutable) },
+  { name: t.amqp.policy, isExtra: true, cell: ({ policy }) => policy !== null && <PolicyLink name={policy} /> },
   { name: t.amqp.arguments, isWide: true, cell: (row) => <TableText of={row.arguments} /> },
 ];
 
@@ -75,12 +91,16 @@ export function ExchangesPage({ query }: PlaceProps): JSX.Element {
 export function ExchangePage({ rest }: PlaceProps): JSX.Element {
   const [tenant, given = ''] = rest;
   const name = given === 'amq.default' ? '' : given;
-  const { value: exchange, problem } = useAnswer(name === '' ? null : 'amqp-exchange-show', { name, tenant }, { everyMs: AGAIN_MS });
+  const { value: exchange, problem } = useAnswer('amqp-exchange-show', { name, tenant }, { everyMs: AGAIN_MS });
   const parent = { title: t.exchanges.title, link: linkTo(['exchanges']) };
+  const history = exchange && <History kind="exchange" tenant={exchange.tenant} name={name} charts={CHARTS} />;
   if (name === '')
     return (
       <Page title={t.exchanges.unnamed} parent={parent} about={t.exchanges.unnamedAbout} actions={<Publish tenant={tenant} exchange="" />}>
+        <ProblemNotice problem={problem} />
+        {exchange !== null && <Figures of={exchange} />}
         <Route key={tenant} tenant={tenant} exchange="" hasHeaders={false} />
+        {history}
       </Page>
     );
   const onDelete = async (): Promise<string> => {
@@ -107,12 +127,30 @@ export function ExchangePage({ rest }: PlaceProps): JSX.Element {
       <ProblemNotice problem={problem} />
       {exchange !== null && (
         <>
+          <Figures of={exchange} />
           <Bindings title={t.bindings.title} tenant={tenant} end={{ source: name }} />
           <Route key={name} tenant={tenant} exchange={name} hasHeaders={exchange.type === 'headers'} />
           <Bindings title={t.bindings.incoming} tenant={tenant} end={{ destination: name, destinationKind: 'exchange' }} />
+          {history}
         </>
       )}
     </Page>
+  );
+}
+
+function Figures({ of: { totals, rates } }: { readonly of: AmqpExchange }): JSX.Element {
+  return (
+    <Stats
+      stats={[
+        { label: t.exchanges.incoming, value: rate(rates?.incoming), about: totals && t.exchanges.inAll(count(totals.incoming)) },
+        {
+          label: t.exchanges.unroutable,
+          value: rate(rates?.unroutable),
+          about: totals && t.exchanges.inAll(count(totals.unroutable)),
+          tone: (rates?.unroutable ?? 0) > 0 ? 'warning' : 'plain',
+        },
+      ]}
+    />
   );
 }
 

@@ -1,31 +1,48 @@
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { AmqpMessage, AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
+import type { AmqpQueue } from '../../../src/admin/questions/amqp-queues.js';
 import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
-import { Field, Form, textOf } from '../../parts/form.js';
+import { type ChartPlan, History } from '../../parts/history.js';
 import { List, useList } from '../../parts/list.js';
 import { nodeColumn } from '../../parts/node-column.js';
 import { ProblemNotice } from '../../parts/notice.js';
 import { count, rate, size } from '../../parts/numbers.js';
 import { Box, Facts, Page } from '../../parts/page.js';
-import { PayloadDetails } from '../../parts/payload.js';
 import { Stats } from '../../parts/stats.js';
-import { Table } from '../../parts/table.js';
 import { Tabs, tabOf } from '../../parts/tabs.js';
-import { mayChange } from '../../shell/operator.js';
 import { goTo, linkTo, type PlaceProps } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
-import { StreamLink } from '../streams/stream-link.js';
-import { AGAIN_MS, ExchangeLink, Features, Publish, TableText } from './amqp-parts.js';
+import { STREAM_CHARTS } from '../streams/one-stream.js';
+import { AGAIN_MS, Features, PolicyLink, Publish, TableText } from './amqp-parts.js';
 import { Bindings } from './bindings.js';
 import { MoveMessages } from './move-messages.js';
+import { Messages } from './queue-messages.js';
 
-const PAYLOAD_BYTES_MAX = 65_536;
+const CHARTS: readonly ChartPlan[] = [
+  {
+    title: t.queues.queued,
+    format: count,
+    lines: [
+      { series: 'ready', name: t.queues.ready },
+      { series: 'unacknowledged', name: t.queues.unacknowledged },
+    ],
+  },
+  {
+    title: t.amqp.rates,
+    format: rate,
+    lines: [
+      { series: 'published', name: t.queues.incoming },
+      { series: 'delivered', name: t.queues.delivered },
+      { series: 'acknowledged', name: t.queues.acknowledged },
+    ],
+  },
+  { title: t.queues.consumers, format: count, lines: [{ series: 'consumers', name: t.queues.consumers }] },
+];
 
 interface QueueProps {
   readonly of: AmqpQueue;
@@ -33,11 +50,17 @@ interface QueueProps {
 
 export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
-  const tab = tabOf(query, ['consumers', 'bindings', 'messages', 'settings']);
+  const tab = tabOf(query, ['consumers', 'bindings', 'messages', 'history', 'settings']);
   const { value: queue, problem, again } = useAnswer('amqp-queue-show', { name, tenant }, { everyMs: AGAIN_MS });
+  // The messages on display are outdated after a move or a purge.
+  const [removals, setRemovals] = useState(0);
+  const onRemoved = (): void => {
+    setRemovals((before) => before + 1);
+    again();
+  };
   const onPurge = async (): Promise<string> => {
     const { text } = await ask('amqp-queue-purge', { name, tenant });
-    again();
+    onRemoved();
     return text;
   };
   const onDelete = async (): Promise<string> => {
@@ -48,7 +71,7 @@ export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
   const actions = queue && (
     <>
       <Publish tenant={tenant} exchange="" routingKey={name} onDone={again} />
-      {queue.type !== 'stream' && <MoveMessages of={queue} onMoved={again} />}
+      {queue.type !== 'stream' && <MoveMessages of={queue} onMoved={onRemoved} />}
       {queue.type !== 'stream' && (
         <AskFirst isDanger action={t.queues.purge} about={t.queues.purgeAbout(count(queue.ready))} onDo={onPurge} />
       )}
@@ -64,6 +87,7 @@ export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
     { name: 'consumers', title: t.queues.consumers, count: queue?.consumers },
     { name: 'bindings', title: t.bindings.title },
     { name: 'messages', title: t.queues.messages },
+    { name: 'history', title: t.charts.history },
     { name: 'settings', title: t.queues.settings },
   ];
   return (
@@ -81,7 +105,13 @@ export function QueuePage({ rest, query }: PlaceProps): JSX.Element {
           {tab === 'bindings' && (
             <Bindings title={t.bindings.title} tenant={tenant} end={{ destination: name, destinationKind: 'queue' }} />
           )}
-          {tab === 'messages' && <Messages key={name} of={queue} />}
+          {tab === 'messages' && <Messages key={removals} of={queue} onMoved={again} />}
+          {tab === 'history' &&
+            (queue.type === 'stream' ? (
+              <History kind="stream" tenant={queue.tenant} name={name} charts={STREAM_CHARTS} />
+            ) : (
+              <History kind="queue" tenant={queue.tenant} name={name} charts={CHARTS} />
+            ))}
           {tab === 'settings' && <Settings of={queue} />}
         </>
       )}
@@ -130,57 +160,16 @@ function Consumers({ of: { tenant, name } }: QueueProps): JSX.Element {
   );
 }
 
-function Messages({ of: { tenant, name, type } }: QueueProps): JSX.Element {
-  const [messages, setMessages] = useState<readonly AmqpMessage[] | null>(null);
-  if (type === 'stream')
-    return (
-      <p>
-        {t.queues.types.stream} <StreamLink tenant={tenant} name={name} />
-      </p>
-    );
-  if (!mayChange()) return <p class="quiet">{t.queues.getForOperators}</p>;
-  const onSubmit = async (fields: FormData): Promise<string> => {
-    const request = { tenant, count: Number(textOf(fields, 'count')), payloadBytesMax: PAYLOAD_BYTES_MAX };
-    setMessages((await ask('amqp-take', { name, ...request })).messages);
-    return '';
-  };
-  const payloadOf = ({ payload, encoding, bytes }: AmqpMessage): JSX.Element => (
-    <PayloadDetails payload={encoding === 'text' ? payload : { base64: payload }} bytes={bytes} isCut={bytes > PAYLOAD_BYTES_MAX} />
-  );
-  return (
-    <Box title={t.queues.messages}>
-      <p class="quiet">{t.queues.getAbout}</p>
-      <Form isInline submit={t.queues.get} onSubmit={onSubmit}>
-        <Field name="count" type="number" label={t.queues.count} min={1} max={100} defaultValue={10} required />
-      </Form>
-      {messages !== null && (
-        <Table
-          caption={t.queues.messages}
-          rows={messages.map((message, place) => ({ ...message, place }))}
-          keyOf={({ place }) => String(place)}
-          empty={t.queues.empty}
-          columns={[
-            { name: t.amqp.routingKey, cell: ({ routingKey }) => <ForeignText of={routingKey} /> },
-            { name: t.exchanges.one, cell: ({ exchange }) => <ExchangeLink tenant={tenant} name={exchange} /> },
-            { name: t.queues.properties, isWide: true, cell: ({ properties }) => <TableText of={properties} /> },
-            { name: t.amqp.payload, isWide: true, cell: payloadOf },
-          ]}
-        />
-      )}
-    </Box>
-  );
-}
-
 function Settings({ of: queue }: QueueProps): JSX.Element {
-  const text = (name: string | null): JSX.Element | string => (name === null ? '–' : <ForeignText of={name} />);
+  const policy = (name: string | null): JSX.Element | string => (name === null ? '–' : <PolicyLink name={name} />);
   return (
     <Box title={t.queues.settings}>
       <Facts
         facts={[
-          [t.amqp.vhost, text(queue.vhost)],
+          [t.amqp.vhost, <ForeignText key="vhost" of={queue.vhost} />],
           [t.amqp.arguments, <TableText key="arguments" of={queue.arguments} />],
-          [t.amqp.policy, text(queue.policy)],
-          [t.queues.operatorPolicy, text(queue.operatorPolicy)],
+          [t.amqp.policy, policy(queue.policy)],
+          [t.queues.operatorPolicy, policy(queue.operatorPolicy)],
           [t.queues.effectivePolicy, <TableText key="policies" of={queue.effectivePolicy} />],
         ]}
       />

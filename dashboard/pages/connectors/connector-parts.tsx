@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import type { ConnectorRow, RecordExcerpt } from '../../../src/admin/questions/connector-forms.js';
+import type { ConnectorRow, DeadLetterRow, RecordExcerpt } from '../../../src/admin/questions/connector-forms.js';
 import { Problem } from '../../api/ask.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
@@ -53,7 +53,13 @@ export function OriginBadge({ of: { origin } }: { readonly of: Pick<ConnectorRow
 }
 
 /** Shows the topic, place and payload of a record. A sample message and a message of a source have no place. */
-export function Excerpt({ of, hasPlace }: { readonly of: RecordExcerpt; readonly hasPlace: boolean }): JSX.Element {
+export function Excerpt({
+  of,
+  hasPlace,
+}: {
+  readonly of: RecordExcerpt & Pick<DeadLetterRow, 'decodedValue'>;
+  readonly hasPlace: boolean;
+}): JSX.Element {
   const { topic, stream, partition, offset, payload, encoding, payloadBytes } = of;
   const shownBytes = encoding === 'text' ? new TextEncoder().encode(payload).length : atob(payload).length;
   return (
@@ -63,6 +69,7 @@ export function Excerpt({ of, hasPlace }: { readonly of: RecordExcerpt; readonly
       <PayloadDetails
         payload={encoding === 'text' ? payload : { base64: payload }}
         bytes={payloadBytes}
+        decoded={of.decodedValue}
         isCut={shownBytes < payloadBytes}
       />
     </>

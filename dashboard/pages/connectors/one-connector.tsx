@@ -7,8 +7,9 @@ import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { Tick, textOf } from '../../parts/form.js';
+import { type ChartPlan, History } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { count, duration, moment } from '../../parts/numbers.js';
+import { count, duration, moment, rate } from '../../parts/numbers.js';
 import { Box, Facts, type FactsProps, Page } from '../../parts/page.js';
 import { Stats } from '../../parts/stats.js';
 import { Tabs, tabOf } from '../../parts/tabs.js';
@@ -75,9 +76,10 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
       <StateBadge of={connector} /> {connector.type && <Badge>{connector.type}</Badge>} <OriginBadge of={connector} />
     </>
   );
-  const tab = tabOf(query, ['definition', 'dead-letters', 'positions']);
+  const tab = tabOf(query, ['definition', 'history', 'dead-letters', 'positions']);
   const tabs = [
     { name: 'definition', title: t.connectors.definition },
+    { name: 'history', title: t.charts.history },
     { name: 'dead-letters', title: t.deadLetters.title, count: connector?.deadLettersWaiting },
     ...(kind === 'sink' ? [{ name: 'positions', title: t.connectors.positions }] : []),
   ];
@@ -110,11 +112,26 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
           <Tabs label={t.connectors.sections} current={tab} tabs={tabs} />
           {tab === 'definition' && <Definition of={connector} />}
           {tab === 'dead-letters' && !isDeleting && <DeadLetters of={connector} onDone={onDone} />}
+          {tab === 'history' && <History kind={kind} tenant={tenant} name={name} charts={chartsOf(kind)} />}
           {tab === 'positions' && <Positions of={connector} />}
         </>
       )}
     </Page>
   );
+}
+
+function chartsOf(kind: Kind): ChartPlan[] {
+  const { throughput, read, unread, age, oldest } = t.connectors.charts;
+  const flow = [
+    { series: 'records', name: read },
+    { series: 'rows', name: t[kind].rows },
+    { series: 'deadLetters', name: t.deadLetters.title, colour: 'bad' },
+  ];
+  return [
+    { title: throughput, format: rate, lines: flow },
+    { title: t.consumers.lag, format: count, lines: [{ series: 'lag', name: unread }] },
+    { title: age, format: duration, lines: [{ series: 'lagMs', name: oldest }] },
+  ];
 }
 
 function Controls({ of, onDone }: ConnectorProps & { readonly onDone: (text: string) => void }): JSX.Element {

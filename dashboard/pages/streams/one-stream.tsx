@@ -29,7 +29,7 @@ import { StreamBadges } from './streams.js';
 const AGAIN_MS = 5000;
 const RETAINED = 'mqtt.retained';
 
-const CHARTS: readonly ChartPlan[] = [
+export const STREAM_CHARTS: readonly ChartPlan[] = [
   { title: t.streams.rate, format: rate, lines: [{ series: 'recordsIn', name: t.stream.recordsIn }] },
   { title: t.words.size, format: size, lines: [{ series: 'bytes', name: t.words.size }] },
 ];
@@ -88,7 +88,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
           {tab === 'consumers' && <Readers of={stream} sort={query.get('sort') ?? 'lag'} />}
           {tab === 'consumers' && <Sinks of={stream} />}
           {tab === 'partitions' && <Partitions of={stream} />}
-          {tab === 'history' && <History kind="stream" tenant={tenant} name={name} charts={CHARTS} />}
+          {tab === 'history' && <History kind="stream" tenant={tenant} name={name} charts={STREAM_CHARTS} />}
           {tab === 'settings' && <StreamSettings of={stream} onSaved={again} />}
         </>
       )}

@@ -94,10 +94,10 @@ export function Records({ tenant, name, partitions, query }: RecordsProps): JSX.
 }
 
 /** The key as Kafka consumers get it. The MQTT topic is added only where neither the key nor the stream's name already says it. */
-function Key({ of: { topic, key }, stream }: { readonly of: RecordRow; readonly stream: string }): JSX.Element {
+function Key({ of: { topic, key, decodedKey }, stream }: { readonly of: RecordRow; readonly stream: string }): JSX.Element {
   return (
     <span class="lines">
-      <span class="id">{key === null ? <em class="quiet">{t.records.noKey}</em> : <RecordWords of={key} />}</span>
+      <span class="id">{key === null ? <em class="quiet">{t.records.noKey}</em> : <RecordWords of={decodedKey?.json ?? key} />}</span>
       {topic !== null && topic !== key && topic !== stream && (
         <span class="quiet">
           {t.records.topic}: <ForeignText of={topic} lengthMax={80} />
@@ -107,10 +107,14 @@ function Key({ of: { topic, key }, stream }: { readonly of: RecordRow; readonly 
   );
 }
 
-function Value({ of: { payload, headers, bytes, isCut } }: { readonly of: RecordRow }): JSX.Element {
+function Value({ of: { payload, headers, bytes, isCut, decodedValue } }: { readonly of: RecordRow }): JSX.Element {
   return (
     <>
-      {payload === null ? <em class="quiet">{t.records.tombstone}</em> : <PayloadDetails {...{ payload, bytes, isCut }} />}
+      {payload === null ? (
+        <em class="quiet">{t.records.tombstone}</em>
+      ) : (
+        <PayloadDetails payload={payload} bytes={bytes} isCut={isCut} decoded={decodedValue} />
+      )}
       {headers.length > 0 && (
         <details>
           <summary class="quiet">{t.records.headers(headers.length)}</summary>

@@ -37,7 +37,8 @@ export function LatestMessages({ details }: { readonly details: TopicDetails }):
           {
             name: t.topic.payload,
             isWide: true,
-            cell: ({ payload, bytes, isCut }) => payload !== null && <PayloadDetails payload={payload} bytes={bytes} isCut={isCut} />,
+            cell: ({ payload, bytes, isCut, decodedValue }) =>
+              payload !== null && <PayloadDetails payload={payload} bytes={bytes} isCut={isCut} decoded={decodedValue} />,
           },
         ]}
       />

@@ -1,5 +1,8 @@
 /* Texts of the pages about AMQP queues and exchanges. */
 
+const POLICY_EFFECT = 'A lower limit or a shorter time can remove messages or queues at once.';
+const PATTERNS = 'Each pattern is a regular expression: .* allows everything, and an empty one nothing.';
+
 export const AMQP = {
   amqp: {
     vhost: 'Vhost',
@@ -11,6 +14,7 @@ export const AMQP = {
     autoDelete: 'Auto-delete',
     internal: 'Internal',
     routingKey: 'Routing key',
+    rates: 'Message rates',
     sections: 'Sections',
     publish: 'Publish a message',
     publishSubmit: 'Publish',
@@ -25,6 +29,7 @@ export const AMQP = {
     about: 'AMQP queues. Each message goes to one consumer, and stays until it is acknowledged.',
     none: 'There are no queues',
     noneAbout: 'Clients of RabbitMQ declare queues themselves. You can also create one here, or import the definitions of a RabbitMQ.',
+    queued: 'Queued messages',
     ready: 'Ready',
     unacknowledged: 'Unacknowledged',
     consumers: 'Consumers',
@@ -66,6 +71,9 @@ export const AMQP = {
     title: 'Exchanges',
     about: 'AMQP exchanges route each message to queues, by their bindings.',
     one: 'Exchange',
+    incoming: 'Incoming',
+    unroutable: 'Unroutable',
+    inAll: (messages: string) => `${messages} in total`,
     unnamed: '(default)',
     unnamedAbout: 'The default exchange sends each message to the queue that its routing key names. It takes no bindings.',
     create: 'New exchange',
@@ -73,6 +81,80 @@ export const AMQP = {
     deleteAbout: 'The exchange is deleted with its bindings. Clients that publish to it get an error.',
     route: 'Where does a message go?',
     explain: 'Explain',
+  },
+  deaths: {
+    title: 'Dead letter',
+    reasons: { rejected: 'Rejected', expired: 'Expired', maxlen: 'Over the length limit', delivery_limit: 'Over the delivery limit' },
+    inQueue: 'in',
+    repeated: (times: string, first: string) => `${times} times since ${first}`,
+    sentTo: 'Sent to',
+    withKey: 'with the key',
+    expiration: (ms: string) => `Its expiration was ${ms} ms`,
+    moveBack: 'Move dead letters back',
+    moveBackAbout:
+      'Each dead letter returns to the end of the queue that it last came from, with its original routing key. ' +
+      'The move stops at a message that cannot return, which stays here.',
+  },
+  policies: {
+    title: 'Policies',
+    about:
+      'A policy configures the AMQP queues and exchanges whose names match. Of several, only the one with the highest priority applies.',
+    none: 'There are no policies',
+    noneAbout: 'A policy sets limits, expiry or a dead-letter exchange without a change to the clients.',
+    pattern: 'Pattern',
+    patternHint: 'A regular expression for the names, such as ^orders',
+    applyTo: 'Applies to',
+    targets: {
+      queues: 'Queues',
+      classic_queues: 'Classic queues',
+      quorum_queues: 'Quorum queues',
+      streams: 'Streams',
+      exchanges: 'Exchanges',
+      all: 'Queues and exchanges',
+    },
+    priority: 'Priority',
+    definition: 'Definition',
+    definitionHint: 'One name=value on each line, such as max-length=1000, message-ttl=60000 or dead-letter-exchange=failed.',
+    isOperator: 'Operator policy: caps other policies and arguments',
+    create: 'New policy',
+    createAbout: `The policy also applies to existing queues. ${POLICY_EFFECT}`,
+    exists: 'A policy with this name already exists. Edit it, or choose another name.',
+    editAbout: (name: string) => `This changes the policy "${name}". ${POLICY_EFFECT}`,
+    deleteAbout: (name: string) => `The policy "${name}" is deleted. Its queues and exchanges get the next policy that matches, if any.`,
+  },
+  permissions: {
+    title: 'Permissions',
+    about: 'AMQP permissions let a user into a vhost, and limit the queues, exchanges and routing keys that it may use.',
+    inVhosts: 'Queues and exchanges',
+    none: 'No user has a permission.',
+    rights: { configure: 'Configure', write: 'Write', read: 'Read' },
+    hints: {
+      configure: 'Names that the user may declare and delete.',
+      write: 'Exchanges that the user may publish to, and queues that it may bind.',
+      read: 'Queues that the user may consume from and purge, and exchanges that it may bind to.',
+    },
+    nothing: 'Nothing',
+    implicit: 'Implicit',
+    implicitAbout: 'Implicit: no permission is stored. The user is in its own tenant, where the access rules alone decide.',
+    implicitWarning: 'A stored permission can open queues and exchanges that no access rule allows to this user today.',
+    userHint: 'Write tenant@name for a user outside the default tenant.',
+    userInVhost: (user: string, vhost: string) => `"${user}" in the vhost "${vhost}"`,
+    set: 'Set permission',
+    setAbout: `This replaces any permission that the user has in the vhost. ${PATTERNS}`,
+    editAbout: (who: string) => `This changes the permission of ${who}. ${PATTERNS}`,
+    revoke: 'Revoke',
+    revokeAbout: (who: string) => `The user ${who} loses all access to it, over every protocol and not only AMQP.`,
+  },
+  topicPermissions: {
+    title: 'Topic permissions',
+    none: 'No topic permission limits the routing keys of a user.',
+    hints: {
+      write: 'Routing keys of publishes. Both patterns may contain {username}, {vhost} and {client_id}.',
+      read: 'Routing keys of bindings.',
+    },
+    set: 'Set topic permission',
+    setAbout: `This replaces any limit that the user has for the topic exchange. ${PATTERNS}`,
+    deleteAbout: (who: string, exchange: string) => `The user ${who} is no longer limited to these routing keys in "${exchange}".`,
   },
   bindings: {
     title: 'Bindings',

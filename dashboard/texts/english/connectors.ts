@@ -26,6 +26,8 @@ export const CONNECTORS = {
     deleteAbout: 'The source and its position are deleted. The messages that it has stored stay.',
   },
   connectors: {
+    charts: { throughput: 'Throughput', read: 'Read', unread: 'Unread records', age: 'Lag in time', oldest: 'Oldest unread record' },
+    open: (kind: string, name: string) => `Open the ${kind} ${name}`,
     createAbout: 'Passwords and tokens are stored as secrets, and are never shown again.',
     editAbout: 'The position is kept. A password or token that you leave empty stays as it is.',
     url: 'URL',
@@ -118,7 +120,7 @@ export const CONNECTORS = {
   },
   sqlRules: {
     title: 'SQL rules',
-    about: 'A rule selects messages and turns them into rows. It takes effect when a sink uses it.',
+    about: 'An SQL rule (robust-ctl rule) selects messages and turns them into rows. It takes effect when a sink uses it.',
     create: 'New rule',
     createAbout: 'A test shows the rows that the rule would give, and writes nothing.',
     editAbout: 'The change applies to all sinks that use the rule, from their current positions on.',

@@ -86,8 +86,6 @@ export const OVERVIEW = {
     sources: 'Authentication sources',
     bridges: 'Bridges',
     schemas: 'Schemas',
-    sinks: 'Sinks',
-    dataSources: 'Sources',
   },
   alarms: {
     title: 'Alarms',

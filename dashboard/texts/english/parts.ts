@@ -77,6 +77,10 @@ export const PARTS = {
     hex: 'Hex',
     binary: (size: string) => `Binary, ${size}`,
     cut: 'truncated',
+    formats: { avro: 'Avro', protobuf: 'Protobuf', json: 'JSON Schema' },
+    notDecoded: 'not decoded',
+    schema: (subject: string, id: number | null, fault: string | null) =>
+      `Subject ${subject}${id === null ? '' : `, schema id ${id}`}${fault === null ? '' : `. Not decoded: ${fault}`}`,
     moreBytes: (size: string) => `… ${size} more`,
     save: 'Download',
   },

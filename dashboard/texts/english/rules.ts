@@ -7,10 +7,10 @@ const clients = (count: number): string => `${count.toLocaleString('en-GB')} con
 
 export const RULES = {
   rules: {
-    title: 'Rules',
+    title: 'Access rules',
     about: (tenant: string) =>
-      `Access rules for all clients of the tenant "${tenant}". The first matching rule decides. Once a kind of resource has a rule, ` +
-      'everything of that kind that no rule allows is denied.',
+      `The access control list (robust-ctl acl) for all clients of the tenant "${tenant}". The first matching rule decides. ` +
+      'Once a kind of resource has a rule, everything of that kind that no rule allows is denied.',
     none: 'No access rules',
     noneAbout: 'Every client of this tenant may use every topic, stream and consumer group.',
     who: 'Principal',

@@ -106,7 +106,7 @@ export interface ImportReport {
 export async function exportDefinitions(ask: Ask, vhost: string | null, version: string): Promise<JsonTable> {
   const tenant = vhost === null ? '' : patternOfTenant(tenantOfVhost(vhost));
   const policies = await readAll(ask, AMQP_POLICY_LIST, { tenant });
-  const exchanges = await readAll(ask, AMQP_EXCHANGE_LIST, { tenant });
+  const exchanges = await readAll(ask, AMQP_EXCHANGE_LIST, { tenant, hasCounts: false });
   const bindings = await readAll(ask, AMQP_BINDING_LIST, { tenant });
   const queues = (await readAll(ask, AMQP_QUEUE_LIST, { tenant, hasCounts: false })).filter(({ isExclusive }) => !isExclusive);
   const exported = new Set(queues.map((queue) => JSON.stringify([queue.vhost, queue.name])));

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { BindingFilter, BindingRow, ExchangeRow, JsonTable, QueueRow } from '../../protocols/amqp/operator/ports.js';
+import type { BindingFilter, BindingRow, JsonTable, QueueRow } from '../../protocols/amqp/operator/ports.js';
 import { AMQP_PUBLISH, AMQP_QUEUE_LIST, AMQP_QUEUE_SHOW } from '../questions/amqp-queues.js';
 import {
   AMQP_BINDING_ADD,
@@ -9,6 +9,7 @@ import {
   AMQP_EXCHANGE_DELETE,
   AMQP_EXCHANGE_LIST,
   AMQP_EXCHANGE_SHOW,
+  type AmqpExchange,
 } from '../questions/amqp-routing.js';
 import { BINDING_BODY, bindingDefinition, declarationOf, EXCHANGE_BODY, exchangeDefinition } from './forms.js';
 import { acting, bodyOf, LOOSE_TABLE, readVisible } from './requests.js';
@@ -28,8 +29,14 @@ function exchangeIn(name: string): string {
   return name === 'amq.default' ? '' : name;
 }
 
-function exchangeJson(exchange: ExchangeRow): JsonTable {
-  return { ...exchangeDefinition(exchange), ...(exchange.policy === null ? {} : { policy: exchange.policy }) };
+function exchangeJson(exchange: AmqpExchange): JsonTable {
+  return { ...exchangeDefinition(exchange), ...(exchange.policy === null ? {} : { policy: exchange.policy }), ...statsOf(exchange) };
+}
+
+/** An exchange has no statistics before its first message. */
+function statsOf({ totals, rates }: AmqpExchange): JsonTable {
+  if (totals === undefined || rates === undefined || totals.incoming === 0) return {};
+  return { message_stats: { publish_in: totals.incoming, publish_in_details: { rate: rates.incoming } } };
 }
 
 async function listExchanges(call: ManagementCall): Promise<ManagementReply> {

@@ -86,7 +86,7 @@ function sum<Row>(rows: readonly Row[], numberOf: (row: Row) => number | null | 
 async function overview(call: ManagementCall, node: ManagedNode): Promise<JsonTable> {
   const [queues, exchanges, usage, listeners] = await Promise.all([
     readVisible(call, AMQP_QUEUE_LIST),
-    readVisible(call, AMQP_EXCHANGE_LIST),
+    readVisible(call, AMQP_EXCHANGE_LIST, { hasCounts: false }),
     readVisible(call, AMQP_USAGE_LIST),
     hasTag(call.user, 'monitoring') ? listenersOf(call.ask, node) : [],
   ]);

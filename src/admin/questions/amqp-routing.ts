@@ -1,16 +1,22 @@
 import * as z from 'zod';
-import type { BindingRow, ExchangeRow } from '../../protocols/amqp/operator/ports.js';
+import type { BindingRow, PolicyRow } from '../../protocols/amqp/operator/ports.js';
+import type { Infer } from '../../settings/infer.js';
 import { DECLARED, flagAsk, inVhostFields, matchAsk, NAME_LENGTH_MAX, nameAsk, TABLE, tableAsk, userAsk, vhostAsk } from './amqp-fields.js';
 import { DONE, defineQuestion, openObject, pageAsk, pageOf, tenantPatternAsk } from './question.js';
 
 /* AMQP exchanges, bindings and policies. */
 
-export type AmqpExchange = ExchangeRow;
+export type AmqpExchange = Infer<typeof exchangeRow>;
+export type AmqpPolicy = PolicyRow;
 export type AmqpBinding = BindingRow;
 
 /** The default exchange has the empty name. */
 const anyName = z.string().max(NAME_LENGTH_MAX);
 const exchangeAsk = { tenant: vhostAsk, name: anyName.describe('Name of the exchange') };
+const exchangeCounters = openObject({
+  incoming: z.number().describe('Messages from publishers, other exchanges and MQTT topics, and dead letters'),
+  unroutable: z.number().describe('Incoming messages that reached no destination'),
+});
 const exchangeRow = openObject({
   ...inVhostFields,
   name: z.string(),
@@ -20,12 +26,14 @@ const exchangeRow = openObject({
   isInternal: z.boolean(),
   arguments: TABLE,
   policy: z.string().nullable(),
+  totals: exchangeCounters.optional().describe('Message counters of the running nodes; absent if they were not requested'),
+  rates: exchangeCounters.optional().describe('Messages per second, as the average of the last ten seconds'),
 });
 
 export const AMQP_EXCHANGE_LIST = defineQuestion({
   name: 'amqp-exchange-list',
   summary: 'Lists AMQP exchanges',
-  asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk, match: matchAsk }),
+  asks: z.strictObject({ ...pageAsk, tenant: tenantPatternAsk, match: matchAsk, hasCounts: flagAsk('Count messages', true) }),
   answers: pageOf(exchangeRow),
   http: { method: 'GET', path: '/amqp/exchanges' },
   role: 'viewer',

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import type { Infer, InferFields } from '../../settings/infer.js';
 import { nodeField, openObject, pageAsk, tenantAsk } from './question.js';
+import { DECODED_FIELD } from './stream-records.js';
 
 /* The forms that the questions about sinks, sources, rules and secrets share. No answer contains the value of a secret. */
 
@@ -161,6 +162,7 @@ export const DEAD_LETTER_ROW = openObject({
   number: z.number().describe('Offset in the dead letter stream; `stream`, `partition` and `offset` locate the original record'),
   reason: z.string(),
   refusedAtMs: z.number(),
+  decodedValue: DECODED_FIELD.optional().describe('The payload, decoded by its registered schema; absent if it has none'),
 });
 export type DeadLetterRow = Infer<typeof DEAD_LETTER_ROW>;
 

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { type AnswerOf, type AskOf, defineQuestion, openObject, tenantAsk } from './question.js';
 
-/* Recent history of one client, stream, consumer group or topic, for charts. */
+/* Recent history of one client, stream, consumer group, topic, queue, exchange or connector, for charts. */
 
-export const HISTORY_KINDS = ['client', 'stream', 'group', 'topic'] as const;
+export const HISTORY_KINDS = ['client', 'stream', 'group', 'topic', 'queue', 'exchange', 'sink', 'source'] as const;
 export type HistoryKind = (typeof HISTORY_KINDS)[number];
 
 export const HISTORY_SECONDS_MAX = 86_400;
@@ -20,11 +20,16 @@ export const SERIES = z.array(z.number().nullable());
 
 export const HISTORY_READ = defineQuestion({
   name: 'history-read',
-  summary: 'Reads the history of a client, stream, consumer group or topic. Sampling starts with the first request and lasts for 24 hours',
+  summary:
+    'Reads the history of a client, stream, consumer group, topic, queue, exchange or connector. Sampling starts with the first request and lasts for 24 hours',
   asks: z.strictObject({
     kind: z.enum(HISTORY_KINDS),
     tenant: tenantAsk,
-    name: z.string().max(65_535).default('').describe('Client ID, or name of the stream, consumer group or topic'),
+    name: z
+      .string()
+      .max(65_535)
+      .default('')
+      .describe('Client ID, or name of the stream, consumer group, topic, queue, exchange or connector'),
     seconds: secondsAsk,
   }),
   answers: openObject({

@@ -28,6 +28,24 @@ const recordText = z.union([z.string(), z.strictObject({ base64: z.string() })])
 /** Text where the bytes are UTF-8. */
 export type RecordText = Infer<typeof recordText>;
 
+/** A larger key or value is not decoded. In base64 it still fits into one request of the control socket. */
+export const DECODED_BYTES_MAX = 512 * 1024;
+
+export const DECODED_FIELD = openObject({
+  format: z.enum(['json', 'avro', 'protobuf']),
+  subject: z.string(),
+  schemaId: z.int().nullable().describe("The id in Confluent's prefix; null if the stream's bound subject was used"),
+  json: z.string().nullable().describe('The data as JSON text, which keeps 64-bit integers exact; null if it cannot be decoded'),
+  fault: z.string().nullable().describe('Why the data cannot be decoded'),
+});
+export type DecodedField = Infer<typeof DECODED_FIELD>;
+
+const decodedFields = {
+  decodedKey: DECODED_FIELD.optional().describe('The key, decoded by its registered schema; absent if it has none'),
+  decodedValue: DECODED_FIELD.optional().describe('The value, decoded by its registered schema; absent if it has none'),
+};
+export type DecodedRecord = Pick<RecordRow, keyof typeof decodedFields>;
+
 const recordRow = openObject({
   partition: z.int(),
   offset: z.int(),
@@ -41,6 +59,7 @@ const recordRow = openObject({
     .describe('Value of the record; null for a tombstone, which deletes its key in a compacted stream'),
   bytes: z.int().describe('Size of the whole payload'),
   isCut: z.boolean().describe('The payload, key or headers exceed 64 kB and were truncated'),
+  ...decodedFields,
 });
 export type RecordRow = Infer<typeof recordRow>;
 
@@ -61,6 +80,7 @@ export const STREAM_RECORDS = defineQuestion({
     limit: z.int().min(1).max(PAGE_MAX).default(PAGE_DEFAULT).describe('Maximum number of records'),
     after: place.describe('The `next` of an earlier response, to read newer records'),
     before: place.describe('The `previous` of an earlier response, to read older records'),
+    isRaw: z.boolean().default(false).describe('Do not decode keys and values by their schemas'),
   }),
   answers: openObject({
     items: z.array(recordRow).describe('Records by time. A limit on time or size may leave the page short or empty; continue with `next`'),
@@ -80,6 +100,36 @@ export const STREAM_RECORDS = defineQuestion({
 export type RecordPayload = NonNullable<RecordRow['payload']>;
 export type RecordsAsk = AskOf<typeof STREAM_RECORDS>;
 export type RecordPage = AnswerOf<typeof STREAM_RECORDS> & Silence;
+
+export const STREAM_DECODE = defineQuestion({
+  name: 'stream-record-decode',
+  summary: 'Decodes keys and values of a stream by their registered schemas, and stores nothing',
+  asks: z.strictObject({
+    name: z.string().min(1).max(249).describe('Name of the stream'),
+    tenant: tenantAsk,
+    records: secret(
+      z
+        .array(z.strictObject({ key: recordText.nullable(), value: recordText.nullable(), timestampMs: z.number() }))
+        .max(PAGE_MAX)
+        .describe('The records as they are stored'),
+    ),
+  }),
+  answers: openObject({
+    records: z
+      .array(openObject(decodedFields))
+      .describe('The results in order. At a limit on time or size they end early; send the rest again'),
+    isBound: z
+      .boolean()
+      .describe("The stream is bound to an Avro or Protobuf subject, so values without Confluent's prefix are decoded too"),
+  }),
+  http: { method: 'POST', path: '/streams/{name}/decode' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
+  streamField: 'name',
+});
+export type DecodeAsk = AskOf<typeof STREAM_DECODE>;
+export type EncodedRecord = DecodeAsk['records'][number];
 
 export const STREAM_PRODUCE = defineQuestion({
   name: 'stream-produce',

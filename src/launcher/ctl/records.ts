@@ -1,5 +1,6 @@
 import type { Field, PageRecord, PartitionPage } from '../../admin/questions/socket-responses.js';
 import { PLACES_MAX } from '../../admin/questions/socket-verbs.js';
+import type { DecodedField, DecodedRecord } from '../../admin/questions/stream-records.js';
 import { BrokerError } from '../../base/errors.js';
 import { printable, timeText } from './columns.js';
 import { type NodeClient, silenceText } from './node-client.js';
@@ -12,7 +13,7 @@ export interface WantedRecords {
   readonly search?: string;
 }
 
-export interface StreamRecord extends PageRecord {
+export interface StreamRecord extends PageRecord, DecodedRecord {
   readonly partition: number;
 }
 
@@ -78,18 +79,31 @@ export function holeText({ partition, from, to, isCorrupt }: Hole): string {
 }
 
 /** A line of JSON. */
-export function jsonLine({ partition, offset, timestampMs, key, value, headers }: StreamRecord): string {
-  return `${JSON.stringify({ partition, offset, timestamp: timeText(timestampMs), key, value, headers })}\n`;
+export function jsonLine({ partition, offset, timestampMs, key, value, headers, decodedKey, decodedValue }: StreamRecord): string {
+  const stored = JSON.stringify({ partition, offset, timestamp: timeText(timestampMs), key, value, headers });
+  return `${stored.slice(0, -1)}${decodedMember('decodedKey', decodedKey)}${decodedMember('decodedValue', decodedValue)}}\n`;
+}
+
+/** The data is inserted as text, because parsing it would round 64-bit integers. */
+function decodedMember(name: string, decoded: DecodedField | undefined): string {
+  if (decoded === undefined) return '';
+  const { json, ...schema } = decoded;
+  return `,"${name}":${JSON.stringify(schema).slice(0, -1)},"data":${json}}`;
 }
 
 /** Of a value, for eyes. */
 const SHOWN_MAX = 200;
 
 /** `3:1200  2026-05-01T12:00:00.000Z  key  value  name=value`: everything on one line. */
-export function textLine({ partition, offset, timestampMs, key, value, headers }: StreamRecord): string {
+export function textLine({ partition, offset, timestampMs, key, value, headers, decodedKey, decodedValue }: StreamRecord): string {
   const place = `${partition}:${offset}`.padEnd(10);
   const shown = headers.map((header) => `${printable(header.name)}=${fieldText(header.value)}`).join(' ');
-  return `${place}  ${timeText(timestampMs)}  ${fieldText(key)}  ${fieldText(value)}${shown === '' ? '' : `  [${shown}]`}\n`;
+  return `${place}  ${timeText(timestampMs)}  ${decodedText(key, decodedKey)}  ${decodedText(value, decodedValue)}${shown === '' ? '' : `  [${shown}]`}\n`;
+}
+
+function decodedText(stored: Field, decoded: DecodedField | undefined): string {
+  const text = fieldText(decoded?.json ?? stored);
+  return decoded?.fault ? `${text} (not decoded as ${printable(`${decoded.subject}: ${decoded.fault}`)})` : text;
 }
 
 function fieldText(field: Field): string {

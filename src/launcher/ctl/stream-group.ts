@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import type { z } from 'zod';
-import { STREAM_PRODUCE, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
+import { STREAM_DECODE, STREAM_PRODUCE, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../admin/questions/streams.js';
 import { assert } from '../../base/assert.js';
 import { tableAsMeant } from '../../settings/as-meant.js';
@@ -52,6 +52,7 @@ interface SettingFlags extends TenantFlag {
 interface TailFlags extends TenantFlag, WantedRecords {
   readonly partition?: number;
   readonly from?: TailStart;
+  readonly raw?: boolean;
   readonly follow?: boolean;
   readonly count?: number;
 }
@@ -163,15 +164,16 @@ export const STREAMS: VerbGroup = {
           tailStart,
         ),
         new Option('-f, --follow', 'also show new records, until Ctrl-C'),
+        new Option('--raw', 'do not decode keys and values by their registered schemas'),
         new Option('--key <key>', 'only records with this key'),
         new Option('--search <text>', 'only records with this text in key, headers or value'),
         new Option('-n, --count <records>', 'number of records (default: 20; all with both --from and --follow)').argParser(wholeNumber),
       ],
       examples: ['stream tail mqtt -n 5', 'stream tail orders --from 10m --follow', 'stream tail orders --search 4711 -o json'],
-      covers: [STREAM_RECORDS],
-      run: (call, [name], { tenant, partition = null, from = null, follow = false, count = null, key, search }) => {
+      covers: [STREAM_RECORDS, STREAM_DECODE],
+      run: (call, [name], { tenant, partition = null, from = null, follow = false, count = null, key, search, raw = false }) => {
         const wanted = { ...(key === undefined ? {} : { key }), ...(search === undefined ? {} : { search }) };
-        return tailStream({ ...call, action: { name, tenant, partition, from, isFollowing: follow, count, wanted } });
+        return tailStream({ ...call, action: { name, tenant, partition, from, isFollowing: follow, isRaw: raw, count, wanted } });
       },
     }),
     verb<TenantFlag & { readonly output?: string }>({

@@ -3,6 +3,7 @@ import type { PartitionRow, StreamPage } from '../../admin/questions/socket-resp
 import { BrokerError } from '../../base/errors.js';
 import { parseDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
+import { withDecoded } from './decoded-records.js';
 import { warnOfSilence } from './node-client.js';
 import { type Hole, holeText, jsonLine, readSpans, type Span, type StreamRecord, textLine, type WantedRecords } from './records.js';
 import type { NamedStream } from './stream-verbs.js';
@@ -25,6 +26,8 @@ export interface TailAction extends NamedStream {
   /** Null: 20, or with `from` and `isFollowing` all. */
   readonly count: number | null;
   readonly isFollowing: boolean;
+  /** Keys and values are not decoded by their schemas. */
+  readonly isRaw: boolean;
 }
 
 interface TailCall extends RunCall {
@@ -32,6 +35,8 @@ interface TailCall extends RunCall {
 }
 
 const COUNT_DEFAULT = 20;
+/** Records that are decoded and printed at once. */
+const PRINTED_MAX = 1000;
 /** How often who follows looks for more. */
 const FOLLOW_MS = 250;
 
@@ -153,8 +158,12 @@ class Tail {
   }
 
   async #print(records: readonly StreamRecord[]): Promise<void> {
-    const line = this.#call.form === 'json' ? jsonLine : textLine;
-    if (records.length > 0) await this.#call.terminal.out(records.map(line).join(''));
+    const { node, action, form, terminal } = this.#call;
+    for (let first = 0; first < records.length; first += PRINTED_MAX) {
+      const stored = records.slice(first, first + PRINTED_MAX);
+      const shown = action.isRaw ? stored : await withDecoded(node, action, stored);
+      await terminal.out(shown.map(form === 'json' ? jsonLine : textLine).join(''));
+    }
   }
 }
 

@@ -26,6 +26,7 @@ export function amqpSiteOf(parts: ShardParts, turns: Turns): OperatorSite {
       const stored = routing.queues.filter(({ storage }) => storage !== '');
       findFullDisk(context.peers, crosses(routing) ? context.peers.leaders : stored.map(({ storage }) => queues.groupOf(storage)), done);
     },
+    nowMs: () => clock.nowMs(),
     monotonicMs: () => clock.monotonicMs(),
     inTurn: (work) => turns.run(work),
     after: (delayMs, done) => {

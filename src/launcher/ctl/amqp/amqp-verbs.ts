@@ -109,6 +109,7 @@ const EXCHANGES: VerbGroup = {
         ['FEATURES', (row) => features({ durable: row.isDurable, 'auto-delete': row.isAutoDelete, internal: row.isInternal })],
         'policy',
         ['ARGUMENTS', (row) => tableCell(row.arguments)],
+        ['IN/S', ({ rates }) => String(rates?.incoming ?? '-')],
       ],
     }),
     questionVerb('amqp exchange show', AMQP_EXCHANGE_SHOW, { flags: IN_VHOST, text: (exchange) => factsOf(exchange, 'arguments') }),

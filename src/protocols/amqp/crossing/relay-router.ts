@@ -5,6 +5,7 @@ import type { Vhost } from '../access/ports.js';
 import { openKeysOf } from '../message/dead-letter.js';
 import type { Message } from '../message/ports.js';
 import { priorityIn, toQueueMessage } from '../message/record.js';
+import { countInAll } from '../topology/exchange-meter.js';
 import type { QueueEntry, Routing } from '../topology/ports.js';
 import { delayOf } from '../topology/routing.js';
 import { longField, type Properties, withField } from '../wire/fields.js';
@@ -94,6 +95,7 @@ export class AmqpRelayRouter implements RelayRouter {
     const properties = propertiesOfTopicMessage(from, clock.nowMs());
     const routing =
       this.#routingOf(bound, topic) ?? topology.view(bound.vhost.id).route(TOPIC_EXCHANGE, [keyOfTopic(topic)], () => properties);
+    countInAll(routing.meters, 'incoming', clock.nowMs());
     const message = messageOfTopic(topic, encodeProperties(properties), payload);
     const queues = routing.queues.filter((queue) => this.#mayReceive(queue, topic));
     this.#toQueues(queues, message, properties, to);
@@ -120,6 +122,8 @@ export class AmqpRelayRouter implements RelayRouter {
     const message = { ...delayed.message, properties: encodeProperties(properties) };
     const keys = [...openKeysOf(message, properties.headers), ...(message.blindKeys ?? [])];
     const routing = view.exchange(exchange) === undefined ? null : view.route(exchange, keys, () => properties, true);
+    // The delayed exchange itself has counted the message when it arrived.
+    countInAll(routing?.meters?.slice(1), 'incoming', clock.nowMs());
     if (routing === null || (routing.queues.length === 0 && !routing.reachesTopics)) {
       relays.drop('it was delayed, and has no route now', { vhost: vhost.name, exchange });
       return;

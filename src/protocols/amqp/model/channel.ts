@@ -1,3 +1,4 @@
+import { countInAll } from '../topology/exchange-meter.js';
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
@@ -97,6 +98,8 @@ export class ModelChannel implements Channel {
       publisher.report(receipts, sequence, 'refused', null);
       return;
     }
+    countInAll(routing.meters, 'incoming', context.parts.nowMs());
+    if (!isRouted) countInAll(routing.meters, 'unroutable', context.parts.nowMs());
     const isCrossing = crosses(routing);
     let destinations = (isCrossing ? 1 : 0) + (isInDoubt ? 1 : 0);
     for (const { type } of routing.queues) if (type !== 'stream') destinations += 1;
@@ -112,6 +115,7 @@ export class ModelChannel implements Channel {
     if (isInDoubt)
       context.parts.crossing.findHeard(access.vhost, message, (isHeard) => {
         if (!isHeard) {
+          countInAll(routing.meters, 'unroutable', context.parts.nowMs());
           pending.outcome = 'released';
           this.#countUnroutable();
           onUnrouted?.();

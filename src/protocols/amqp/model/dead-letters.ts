@@ -1,3 +1,4 @@
+import { countInAll } from '../topology/exchange-meter.js';
 import type { DeadLetter, DeadLetterRouter, DeadLetterTarget } from '../../../broker/queues/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { annotated } from '../message/annotations.js';
@@ -44,7 +45,14 @@ export function routeDeadLetter({ topology, crossing, counts }: ModelParts, lett
     }));
   const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0 || routing.isCutShort;
   if (direct.length === 0 && !crosses) counts[DROP.unroutable] += 1;
-  return { queues: direct, sendElsewhere: () => !crosses || crossing.relay(source, routing, message) };
+  const sendElsewhere = (): boolean => {
+    if (crosses && !crossing.relay(source, routing, message)) return false;
+    // A letter that waits is routed again and again, so it is counted only when it leaves.
+    countInAll(routing.meters, 'incoming', letter.nowMs);
+    if (isUnrouted) countInAll(routing.meters, 'unroutable', letter.nowMs);
+    return true;
+  };
+  return { queues: direct, sendElsewhere };
 }
 
 function refusingLimitOf(queue: QueueEntry): DeadLetterTarget['limit'] {

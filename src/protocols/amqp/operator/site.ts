@@ -50,6 +50,7 @@ export interface OperatorSite {
   connections(): Iterable<OpenConnection>;
   /** Finds out whether a message with this routing could have to wait for disk space. Call it within a turn. */
   findFullDisk(routing: Routing, done: (isFull: boolean) => void): void;
+  nowMs(): number;
   monotonicMs(): number;
   /** Runs the work as a turn of its own. */
   inTurn(work: () => void): void;

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { matchesGlob } from '../../../base/glob.js';
 import type { Vhost } from '../access/ports.js';
+import type { ExchangeTraffic } from '../topology/exchange-meter.js';
 import type { BindingSpec, ExchangeEntry, VhostView } from '../topology/ports.js';
 import { encodeTable } from '../wire/tables.js';
 import { encodeText } from '../wire/text.js';
@@ -30,6 +31,18 @@ function showExchange(site: OperatorSite, { tenant, name }: Named): ExchangeRow 
   const exchange = site.topology.view(vhost.id).exchange(name);
   if (exchange === undefined) throw missing('exchange', name, vhost);
   return exchangeRow(vhost, exchange);
+}
+
+/** Returns this shard's share of the traffic of each exchange, in the order of the request. */
+function readExchangeTraffic(
+  site: OperatorSite,
+  { exchanges }: { readonly exchanges: readonly Pick<ExchangeRow, 'vhost' | 'name'>[] },
+): (ExchangeTraffic | null)[] {
+  const nowMs = site.nowMs();
+  return exchanges.map((exchange) => {
+    const vhost = site.topology.isReady ? site.vhosts.find(exchange.vhost) : null;
+    return (vhost && site.topology.view(vhost.id).meterOf(exchange.name)?.read(nowMs)) ?? null;
+  });
 }
 
 function exchangeRow(vhost: Vhost, exchange: ExchangeEntry): ExchangeRow {
@@ -96,6 +109,7 @@ function listPolicies(site: OperatorSite, ask: ListAsk): Promise<KeyedRows<Polic
 export const TOPOLOGY_QUERIES = [
   { name: 'exchanges', on: 'all', isRepeatable: true, run: listExchanges },
   { name: 'exchange', on: 'all', isRepeatable: true, run: showExchange },
+  { name: 'exchange-traffic', on: 'all', run: readExchangeTraffic, needsTopology: false },
   { name: 'bindings', on: 'all', isRepeatable: true, run: listBindings },
   { name: 'policies', on: 'all', isRepeatable: true, run: listPolicies },
 ] as const;

@@ -1,4 +1,5 @@
 import type { FieldTable } from '../wire/fields.js';
+import { ExchangeMeter } from './exchange-meter.js';
 import { countOf, type Few, itemsOf, withItem, withoutItem } from './few.js';
 import type { Policy } from './policies.js';
 import type { BindingSpec, ExchangeEntry, QueueEntry } from './ports.js';
@@ -89,6 +90,8 @@ export class Queue {
 }
 
 export class Exchange {
+  /** A list, so that a routing through this exchange alone needs none of its own. */
+  readonly meters: readonly [ExchangeMeter] = [new ExchangeMeter()];
   readonly vhostId: number;
   id: number = NO_ROW;
   entry: ExchangeEntry;

@@ -2,6 +2,7 @@ import type { QueueName } from '../../../broker/queues/ports.js';
 import type { Vhost } from '../access/ports.js';
 import type { Refusal } from '../message/refusal.js';
 import type { FieldTable } from '../wire/fields.js';
+import type { ExchangeMeter } from './exchange-meter.js';
 
 /*
   Exchanges, queues, bindings and policies. Every shard has a copy, so lookups and routing ask no other thread. A change is answered when it
@@ -89,6 +90,8 @@ export interface Routing {
   readonly delayedBy: readonly ExchangeEntry[];
   /** The result depends on the exchange and the keys alone, and holds as long as `Topology.version` does. */
   readonly isCacheable: boolean;
+  /** The meters of the exchanges on the way. The caller counts the message when it really sends it. */
+  readonly meters?: readonly ExchangeMeter[] | undefined;
   /** Routing would have held the shard for too long, so `queues` is incomplete. A publish is refused for that. */
   readonly isCutShort?: true;
 }
@@ -104,6 +107,7 @@ export interface RoutedMessage {
 export interface VhostView {
   /** Includes the predeclared exchanges. The default exchange has the empty name. */
   exchange(name: string): ExchangeEntry | undefined;
+  meterOf(exchange: string): ExchangeMeter | undefined;
   queue(name: string): QueueEntry | undefined;
   exchanges(): Iterable<ExchangeEntry>;
   queues(): Iterable<QueueEntry>;

@@ -53,7 +53,7 @@ function routeByName(graph: Graph, keys: readonly string[]): Routing {
     const queue = graph.queues.get(key);
     if (queue !== undefined) queues.push(queue.entry);
   }
-  return { queues, reachesTopics: false, delayedBy: NO_EXCHANGES, isCacheable: true };
+  return { queues, reachesTopics: false, delayedBy: NO_EXCHANGES, isCacheable: true, meters: graph.exchanges.get('')?.meters };
 }
 
 /** The milliseconds of the header `x-delay`, which may be a number or its digits. 0: the message is not delayed. */
@@ -110,7 +110,8 @@ class Walk {
       if (next !== undefined) this.#exchanges.add(next);
     }
     const isCacheable = this.#isCacheable && !this.#isDue;
-    return { queues: [...this.#queues], reachesTopics, delayedBy: delayedBy ?? NO_EXCHANGES, isCacheable };
+    const meters = this.#exchanges.size === 1 ? first.meters : Array.from(this.#exchanges, (exchange) => exchange.meters[0]);
+    return { queues: [...this.#queues], reachesTopics, delayedBy: delayedBy ?? NO_EXCHANGES, isCacheable, meters };
   }
 
   #match(exchange: Exchange): void {

@@ -8,6 +8,9 @@ import { settingsOf } from './queue-options.js';
 import { FLAG, type Row, readApplied, readArguments, storageOf, unpackRow } from './rows.js';
 import { textIn } from './values.js';
 
+/** At this limit, the oldest vhost without rows loses the counters of its predeclared exchanges. */
+const ROWLESS_GRAPHS_MAX = 1024;
+
 const SHARED_MAX = 256;
 
 type Item = Exchange | Queue | Binding | Policy;
@@ -43,18 +46,32 @@ export class TopologyState {
   readonly items: Map<number, Item> = new Map();
   readonly counts: { exchanges: number; bindings: number } = { exchanges: 0, bindings: 0 };
   readonly #empty = new Graph(-1);
+  /** Vhosts that route messages without having any row. They cannot share `#empty`, because exchanges count their messages. */
+  readonly #rowless = new Map<number, Graph>();
   readonly #queueShapes = new Shared<QueueShape>();
   readonly #bindingArguments = new Shared<BindingArguments>();
 
   /** The result is for reading, and only until the next change. */
   graphOf(vhostId: number): Graph {
-    return this.graphs.get(vhostId) ?? this.#empty;
+    return this.graphs.get(vhostId) ?? this.#rowless.get(vhostId) ?? this.#empty;
+  }
+
+  /** Like `graphOf`, but the result belongs to this vhost alone. */
+  ownGraphOf(vhostId: number): Graph {
+    const known = this.graphOf(vhostId);
+    if (known !== this.#empty) return known;
+    const [oldest] = this.#rowless.keys();
+    if (this.#rowless.size >= ROWLESS_GRAPHS_MAX) this.#rowless.delete(oldest);
+    const graph = new Graph(vhostId);
+    this.#rowless.set(vhostId, graph);
+    return graph;
   }
 
   /** Adds a row, or replaces the row of an exchange, a queue or a policy. @throws if the row is damaged, or a binding lacks an end. */
   put(id: number, bytes: Uint8Array): void {
     const row = unpackRow(bytes);
-    const graph = this.graphs.get(row[1]) ?? new Graph(row[1]);
+    const graph = this.ownGraphOf(row[1]);
+    this.#rowless.delete(graph.vhostId);
     const item = this.#read(graph, id, row);
     if (!this.items.has(id)) graph.rowCount += 1;
     this.items.set(id, item);

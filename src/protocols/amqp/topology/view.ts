@@ -1,3 +1,4 @@
+import type { ExchangeMeter } from './exchange-meter.js';
 import { itemsOf } from './few.js';
 import type { Graph } from './graph.js';
 import type { BindingSpec, ExchangeEntry, PolicySpec, QueueEntry, RoutedMessage, Routing, VhostView } from './ports.js';
@@ -18,6 +19,10 @@ export class CopyView implements VhostView {
 
   exchange(name: string): ExchangeEntry | undefined {
     return this.#graph.exchanges.get(name)?.entry;
+  }
+
+  meterOf(exchange: string): ExchangeMeter | undefined {
+    return this.#graph.exchanges.get(exchange)?.meters[0];
   }
 
   queue(name: string): QueueEntry | undefined {
@@ -53,7 +58,7 @@ export class CopyView implements VhostView {
   }
 
   route(exchange: string, keys: readonly string[], message: () => RoutedMessage, isDue = false): Routing {
-    return route(this.#graph, exchange, keys, message, isDue, this.#parts);
+    return route(this.#copy.state.ownGraphOf(this.#vhostId), exchange, keys, message, isDue, this.#parts);
   }
 
   get #graph(): Graph {

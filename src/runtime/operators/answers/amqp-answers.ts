@@ -37,6 +37,7 @@ import type { ClientTotals, KeyedRows, Moved, OfConnection, QueueRow } from '../
 import type { Heard } from '../shard-poll.js';
 import { askAmqp, askAmqpFronts, pageOfKeyed, type RequestOf, readQueues, withKey } from './amqp-requests.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { listExchanges, showExchange } from './exchange-answers.js';
 import { pageOfAll } from './pages.js';
 
 /** Sorting by a number needs the figures of all queues. */
@@ -123,8 +124,8 @@ export const AMQP_ANSWERS: readonly Answerer[] = [
     return { isRouted, text: isRouted ? 'published' : 'no queue takes the message, so it was dropped; `robust-ctl amqp explain` says why' };
   }),
   answerer(AMQP_TAKE, async (node, ask) => ({ messages: await askAmqp(node, 'take', ask) })),
-  answerer(AMQP_EXCHANGE_LIST, async (node, ask) => pageOfKeyed([await askAmqp(node, 'exchanges', withKey(ask))], ask.limit)),
-  answerer(AMQP_EXCHANGE_SHOW, (node, ask) => askAmqp(node, 'exchange', ask)),
+  answerer(AMQP_EXCHANGE_LIST, listExchanges),
+  answerer(AMQP_EXCHANGE_SHOW, showExchange),
   answerer(AMQP_EXCHANGE_DECLARE, async (node, ask) => declared('exchange', ask.name, await askAmqp(node, 'declare-exchange', ask))),
   answerer(AMQP_EXCHANGE_DELETE, async (node, ask) => {
     await askAmqp(node, 'delete-exchange', ask);

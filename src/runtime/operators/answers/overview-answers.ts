@@ -8,7 +8,9 @@ import { isRoutingName, isSessionKey } from '../../../base/tenant-names.js';
 import type { SubjectHistory } from '../../watch/subject-history.js';
 import { gatherAlarms } from './alarm-answers.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { EXCHANGE_HISTORY, QUEUE_HISTORY } from './history-of-amqp.js';
 import { CLIENT_HISTORY } from './history-of-clients.js';
+import { connectorHistory } from './history-of-connectors.js';
 import { GROUP_HISTORY } from './history-of-groups.js';
 import { STREAM_HISTORY } from './history-of-streams.js';
 import { TOPIC_HISTORY } from './history-of-topics.js';
@@ -20,6 +22,10 @@ const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
   stream: STREAM_HISTORY,
   group: GROUP_HISTORY,
   topic: TOPIC_HISTORY,
+  queue: QUEUE_HISTORY,
+  exchange: EXCHANGE_HISTORY,
+  sink: connectorHistory('sink'),
+  source: connectorHistory('source'),
 };
 /** Listeners on TCP, with or without TLS. WebSocket listeners and Unix sockets do not match. */
 const TCP_ADDRESS = /^(?!ws)[\w+]+:\/\/(.+):(\d+)$/;

@@ -38,7 +38,7 @@ export async function findDeadLetter(
   // Dead letters that were retried or discarded stay in the stream until its retention deletes them.
   let seen = 0;
   for (let after = ''; ; ) {
-    const page = await askIfThere(node, STREAM_RECORDS, { tenant, name: stream, from: 'earliest', after, limit: PAGE_LENGTH });
+    const page = await askIfThere(node, STREAM_RECORDS, { tenant, name: stream, from: 'earliest', after, limit: PAGE_LENGTH, isRaw: true });
     if (page === null) return { kind: 'unsure' };
     const letters = page.items.filter(({ offset }) => offset < end).flatMap(factsOf);
     if (letters.some((letter) => isSame(letter, record))) return { kind: 'settled' };

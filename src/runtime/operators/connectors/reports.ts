@@ -36,12 +36,13 @@ export async function connectorRows(
   node: AskedNode,
   tenant: string,
   name = '',
-): Promise<Silent & { readonly rows: readonly ConnectorDetails[] }> {
+): Promise<Silent & { readonly rows: readonly ConnectorDetails[]; readonly unreported: ReadonlySet<ConnectorDetails> }> {
   const plans = plansOf(node.catalogue, tenant || undefined).filter((plan) => name === '' || plan.name === name);
-  if (plans.length === 0) return { rows: [], silent: [] };
+  if (plans.length === 0) return { rows: [], unreported: new Set(), silent: [] };
   const { reports, silent } = await gatherReports(node, { tenant, name });
   const byId = new Map(reports.map((report) => [`${report.tenant} ${report.id}`, report]));
-  return { rows: plans.map((plan) => rowOf(plan, byId.get(`${plan.tenant} ${plan.definition.id}`), node.clock.nowMs())), silent };
+  const rows = plans.map((plan) => rowOf(plan, byId.get(`${plan.tenant} ${plan.definition.id}`), node.clock.nowMs()));
+  return { rows, unreported: new Set(rows.filter((row) => !byId.has(`${row.tenant} ${row.id}`))), silent };
 }
 
 /** Waits a few seconds at most for a change to take effect. @returns whether the connector's report has met the condition. */

@@ -14,6 +14,7 @@ import type { ConnectorValue } from '../../../metadata/catalogue/resources.js';
 import { faultOfLevel, LEVEL_SINK_SKIP } from '../../../metadata/feature-level.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { notACursor, pageOfAll } from '../answers/pages.js';
+import { RecordDecoding } from '../answers/record-decoding.js';
 import { change } from '../answers/resource-answers.js';
 import type { Silent } from '../questions.js';
 import { shownPayload } from './excerpt.js';
@@ -66,8 +67,17 @@ async function listDeadLetters(node: AskedNode, kind: ConnectorKind, ask: Connec
   const { tenant, name } = findConnector(node.catalogue, kind, ask);
   if (!/^\d{0,15}$/.test(ask.after)) throw notACursor();
   const { letters, next } = await connectorsOf(node).deadLetters({ tenant, name }, Number(ask.after), ask.limit);
+  const decodings = new Map<string, RecordDecoding>();
+  const items: DeadLetterRow[] = [];
+  for (const letter of letters) {
+    const { stream, payload, payloadBytes: bytes, timestampMs } = letter;
+    const decoding = decodings.get(stream) ?? (await RecordDecoding.open(node, tenant, stream));
+    decodings.set(stream, decoding);
+    const value = { base64: Buffer.from(payload).toString('base64') };
+    items.push({ ...letter, ...shownPayload(letter), ...(await decoding.decode({ key: null, value, bytes, timestampMs })) });
+  }
   return {
-    items: letters.map((letter) => ({ ...letter, ...shownPayload(letter) })),
+    items,
     next: next === null ? null : String(next),
     silent: [],
   };
