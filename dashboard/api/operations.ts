@@ -16,6 +16,7 @@ const MODULES = await Promise.all([
   import('../../src/admin/questions/amqp-routing.js'),
   import('../../src/admin/questions/audit.js'),
   import('../../src/admin/questions/auth-sources.js'),
+  import('../../src/admin/questions/backups.js'),
   import('../../src/admin/questions/bridges.js'),
   import('../../src/admin/questions/client-roles.js'),
   import('../../src/admin/questions/clients.js'),

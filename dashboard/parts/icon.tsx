@@ -25,6 +25,7 @@ const PATHS = {
   key: 'M8 11a3 3 0 1 1-6 0 3 3 0 0 1 6 0M7.2 8.8L13.5 2.5M11.5 4.5l2 2',
   operator: 'M1.5 3h13v10h-13zM4.5 6l2 2-2 2M8.5 10h3',
   server: 'M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.8h.5M4.5 11.3h.5',
+  backup: 'M1.5 2.5h13V6h-13zM3 6v7.5h10V6M6.5 9h3',
   bridge: 'M1.5 11h13M4 3v11M12 3v11M1.5 8L4 4.5c2 4 6 4 8 0L14.5 8',
   trace: 'M1.5 8h3L6 3l4 10 1.5-5h3',
   settings: 'M2 4h12M2 8h12M2 12h12M5.5 2.5v3M10.5 6.5v3M7 10.5v3',

@@ -1,5 +1,5 @@
-import { useEffect, useRef } from 'preact/hooks';
 import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
 import { Icon } from '../parts/icon.js';
 import { t } from '../texts/texts.js';
 import { MENU_GROUPS, type PageEntry, pagesNow } from './pages.js';

@@ -27,6 +27,7 @@ import { SchemaPage } from '../pages/schemas/one-schema.js';
 import { SchemasPage } from '../pages/schemas/schemas.js';
 import { AuditPage } from '../pages/server/audit.js';
 import { AuthSourcesPage } from '../pages/server/auth-sources.js';
+import { BackupsPage } from '../pages/server/backups.js';
 import { BridgesPage } from '../pages/server/bridges.js';
 import { ClusterPage } from '../pages/server/cluster.js';
 import { SettingsPage } from '../pages/server/settings.js';
@@ -86,6 +87,7 @@ const PAGES: readonly PageEntry[] = [
   { name: 'tenants', title: t.tenants.title, group: 'access', icon: 'tenant', isForAll: true, list: TenantsPage },
   { name: 'sources', title: t.authSources.title, group: 'access', icon: 'key', isForAll: true, list: AuthSourcesPage },
   { name: 'cluster', title: t.cluster.title, group: 'server', icon: 'server', isForAll: true, list: ClusterPage },
+  { name: 'backups', title: t.backups.title, group: 'server', icon: 'backup', isForAll: true, list: BackupsPage },
   { name: 'bridges', title: t.bridges.title, group: 'server', icon: 'bridge', isForAll: true, list: BridgesPage },
   { name: 'traces', title: t.traces.title, group: 'server', icon: 'trace', isForAll: true, list: TracesPage, one: TracePage },
   { name: 'settings', title: t.settings.title, group: 'server', icon: 'settings', isForAll: true, list: SettingsPage },

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { BackupRow } from '../../src/admin/questions/backups.js';
 import { describeLanes } from '../../src/runtime/operators/answers/lane-answers.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { copyOf, FakeClusterViews } from '../runtime/fake-cluster-view.js';
 import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
+import { Visitor } from './visitor.js';
 
 const SETTINGS = ['http.enabled=true', 'runtime.shards=3'];
 
@@ -44,4 +46,27 @@ test('dashboard: lists name the node of each row, and the nodes that do not answ
   await page.getByRole('link', { name: 'Sessions', exact: true }).click();
   await page.getByText('This page is incomplete, because node n3, lane 2 do not answer.').waitFor();
   assert.equal(await page.locator('td[data-label="Node"]').textContent(), 'n2');
+});
+
+test('dashboard: the backups page shows progress, results and the cause of a failure', { skip: NO_BROWSER }, async (context) => {
+  const visitor = new Visitor((await openDashboard(context, await sharedBroker(...SETTINGS))).page);
+  await visitor.open('Backups');
+  await visitor.sees('No backups are recorded');
+  const running: BackupRow = {
+    id: 'c',
+    kind: 'incremental',
+    location: 's3://backups/tuesday',
+    state: 'copying',
+    startedAtMs: Date.now() - 60_000,
+    endedAtMs: null,
+    copiedBytes: 2 ** 30,
+    expectedBytes: 2 ** 32,
+    resumes: 1,
+    error: '',
+  };
+  const saved: BackupRow = { ...running, id: 'a', kind: 'full', location: '-', state: 'saved', endedAtMs: Date.now(), resumes: 0 };
+  const latest = [{ ...saved, id: 'b', state: 'failed', error: 'the disk is full' }, saved];
+  await visitor.page.route(/\/api\/v1\/backups/, (route) => route.fulfill({ json: { running, latest, silent: [] } }));
+  for (const text of ['1 GiB of about 4 GiB', 'the disk is full', 'Standard output', /^Verified$/]) await visitor.sees(text);
+  await visitor.checkPage();
 });

@@ -1,4 +1,3 @@
-import { countInAll } from '../topology/exchange-meter.js';
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
@@ -7,6 +6,7 @@ import { noteWith } from '../message/annotations.js';
 import type { Message } from '../message/ports.js';
 import { copyOfMessage, priorityIn, toQueueMessage } from '../message/record.js';
 import { Refusal } from '../message/refusal.js';
+import { countInAll } from '../topology/exchange-meter.js';
 import type { QueueEntry } from '../topology/ports.js';
 import { type FieldTable, fieldOf, integerOf } from '../wire/fields.js';
 import type { ModelContext } from './context.js';

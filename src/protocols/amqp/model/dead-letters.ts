@@ -1,9 +1,9 @@
-import { countInAll } from '../topology/exchange-meter.js';
 import type { DeadLetter, DeadLetterRouter, DeadLetterTarget } from '../../../broker/queues/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { annotated } from '../message/annotations.js';
 import { type Death, isCycle, recordDeath } from '../message/dead-letter.js';
 import { messageOf, queueMessageFor } from '../message/record.js';
+import { countInAll } from '../topology/exchange-meter.js';
 import type { QueueEntry } from '../topology/ports.js';
 import { limitsOf } from '../topology/queue-options.js';
 import { decodeProperties } from '../wire/properties.js';

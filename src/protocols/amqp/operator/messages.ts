@@ -4,6 +4,7 @@ import type { GateRequest } from '../../../broker/topics/gate/ports.js';
 import type { Message, Outcome } from '../message/ports.js';
 import { Refusal } from '../message/refusal.js';
 import type { Channel, ChannelReport, Delivery } from '../model/ports.js';
+import { countInAll } from '../topology/exchange-meter.js';
 import { decodeProperties, encodeProperties } from '../wire/properties.js';
 import { asBuffer } from '../wire/text.js';
 import { jsonOfProperties, propertiesOfJson, shortText } from './json-fields.js';
@@ -76,8 +77,11 @@ async function publish(site: OperatorSite, ask: Publishing): Promise<boolean> {
       if (prepared instanceof Refusal) return done(prepared);
       const refusal = passGate(site, { ...sender, direction: 'in', messages: 1, bytes: message.body.length + message.properties.length });
       if (refusal !== null) done(refusal);
-      else if (!prepared.isRouted) done('released');
-      else
+      else if (!prepared.isRouted) {
+        countInAll(prepared.routing.meters, 'incoming', site.nowMs());
+        countInAll(prepared.routing.meters, 'unroutable', site.nowMs());
+        done('released');
+      } else
         site.findFullDisk(prepared.routing, (isFull) => {
           // An operator cannot be blocked like a connection, and the message must not be stored long after the request has timed out.
           if (isFull) done(new Refusal('INTERNAL_ERROR', 'the message was not published, because the broker is low on disk space'));
