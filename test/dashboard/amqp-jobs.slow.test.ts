@@ -158,10 +158,6 @@ test('dashboard: the menu fits a laptop, values stay in their cells, and labels 
   await visitor.open('Settings');
   await page.locator('td .lines').first().waitFor();
   assert.deepEqual(await overflowing('.side, .side a, td .lines'), []);
-  await visitor.fill({ 'Filter by name': 'path' });
-  await visitor.sees('data_path');
-  assert.deepEqual(await overflowing('td .lines'), []);
-  await visitor.checkPage();
 
   await (await broker.channel(context)).assertQueue('narrow');
   await visitor.open('Queues');

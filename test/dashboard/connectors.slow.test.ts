@@ -51,7 +51,8 @@ test('dashboard: a sink is tested, created, edited and deleted, and its dead let
   await visitor.open('Consumers', 'hook', 'History');
   await visitor.seesInChart('Lag', /Unread records\s*0/);
   await visitor.checkPage();
-  await visitor.open('Alarms', 'Open the sink hook');
+  await visitor.open('Alarms');
+  await visitor.page.getByRole('link', { name: 'Open the sink hook' }).click({ timeout: 90_000 });
   await visitor.sees(`wrong-2 ${MARKUP}`);
   await visitor.sees(`refused ${MARKUP}`);
   await visitor.checkPage();

@@ -1,19 +1,20 @@
 import type { JSX } from 'preact';
 import type { PermissionRow, TopicPermissionRow, UserInVhost } from '../../../src/admin/questions/amqp-access.js';
-import { vhostOfTenant } from '../../../src/base/vhost-names.js';
 import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
 import { Badge } from '../../parts/badge.js';
 import { ForeignText, plainText } from '../../parts/foreign-text.js';
 import { Field, textOf } from '../../parts/form.js';
 import { List, useList } from '../../parts/list.js';
+import { ProblemNotice } from '../../parts/notice.js';
 import { Box, Page } from '../../parts/page.js';
 import type { Column } from '../../parts/table.js';
-import { isAdmin, ownTenant } from '../../shell/operator.js';
+import { isAdmin } from '../../shell/operator.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { AGAIN_MS } from './amqp-parts.js';
 
+const VHOSTS_MAX = 1000;
 const RIGHTS = ['configure', 'write', 'read'] as const;
 const TOPIC_RIGHTS = ['write', 'read'] as const;
 
@@ -30,11 +31,14 @@ const USER_COLUMNS: readonly Column<UserInVhost & { readonly isImplicit?: boolea
 ];
 
 export function PermissionsPage(): JSX.Element {
-  const vhost = vhostOfTenant(useTenant());
+  const tenant = useTenant();
+  const { value: vhosts, problem } = useList('amqp-vhost-list', {}, 0, VHOSTS_MAX);
+  const vhost = vhosts?.items.find((known) => known.tenant === tenant)?.name ?? tenant;
   return (
     <Page title={t.permissions.title} about={t.permissions.about}>
-      <VhostPermissions shownVhost={vhost} />
-      <TopicPermissions shownVhost={vhost} />
+      <ProblemNotice problem={problem} />
+      {vhosts && <VhostPermissions shownVhost={vhost} />}
+      {vhosts && <TopicPermissions shownVhost={vhost} />}
     </Page>
   );
 }
@@ -76,7 +80,7 @@ function VhostPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
   };
   const set = (
     <AskFirst isForAdmins isMain action={texts.set} submit={t.words.save} about={texts.setAbout} onDo={save}>
-      <UserFields />
+      <UserFields shownVhost={shownVhost} />
       {patternFields()}
     </AskFirst>
   );
@@ -146,7 +150,7 @@ function TopicPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
   };
   const set = (
     <AskFirst isForAdmins action={texts.set} submit={t.words.save} about={texts.setAbout} onDo={save}>
-      <UserFields />
+      <UserFields shownVhost={shownVhost} />
       <Field name="exchange" label={t.exchanges.one} defaultValue="amq.topic" required maxLength={255} />
       {patternFields()}
     </AskFirst>
@@ -169,13 +173,13 @@ function TopicPermissions({ shownVhost }: { readonly shownVhost: string }): JSX.
   );
 }
 
-function UserFields(): JSX.Element {
+function UserFields({ shownVhost }: { readonly shownVhost: string }): JSX.Element {
   const users = useList('amqp-user-list', {}).value?.items.map(({ name }) => name) ?? [];
   const vhosts = useList('amqp-vhost-list', {}).value?.items.map(({ name }) => name) ?? [];
   return (
     <>
       <Field name="user" label={t.words.user} hint={t.permissions.userHint} suggestions={users} required />
-      <Field name="vhost" label={t.amqp.vhost} defaultValue={vhostOfTenant(ownTenant())} suggestions={vhosts} required />
+      <Field name="vhost" label={t.amqp.vhost} defaultValue={shownVhost || '/'} suggestions={vhosts} required />
     </>
   );
 }

@@ -84,8 +84,10 @@ export function PoliciesPage(): JSX.Element {
   };
   const create = (
     <AskFirst isForAdmins isMain action={t.policies.create} submit={t.words.create} about={t.policies.createAbout} onDo={onCreate}>
-      <Field name="name" label={t.words.name} required maxLength={255} />
-      {isOfAll() && <TenantField />}
+      <div class="field-row">
+        <Field name="name" label={t.words.name} required maxLength={255} />
+        {isOfAll() && <TenantField />}
+      </div>
       <PolicyFields />
       <Tick name="isOperator" label={t.policies.isOperator} />
     </AskFirst>
@@ -114,8 +116,10 @@ function PolicyFields({ of: policy }: { readonly of?: AmqpPolicy }): JSX.Element
         defaultValue={pattern}
         required={policy?.pattern !== ''}
       />
-      <Choice name="applyTo" label={t.policies.applyTo} value={applyTo} options={Object.entries(t.policies.targets)} />
-      <Field name="priority" type="number" label={t.policies.priority} defaultValue={priority} required />
+      <div class="field-row">
+        <Choice name="applyTo" label={t.policies.applyTo} value={applyTo} options={Object.entries(t.policies.targets)} />
+        <Field name="priority" type="number" label={t.policies.priority} defaultValue={priority} required />
+      </div>
       <TextArea
         name="definition"
         label={t.policies.definition}

@@ -39,7 +39,7 @@ export function Messages({ of: queue, onMoved }: MoveMessagesProps): JSX.Element
   );
   const rows = (messages ?? []).map((message, place) => ({ ...message, ...splitDeaths(message.properties), place }));
   const hasDeaths = rows.some(({ deaths }) => deaths.length > 0);
-  const deathsOf = ({ deaths }: (typeof rows)[number]): JSX.Element => <Deaths of={deaths} tenant={tenant} />;
+  const deathsOf = ({ deaths }: (typeof rows)[number]): JSX.Element | false => deaths.length > 0 && <Deaths of={deaths} tenant={tenant} />;
   const onReturned = (text: string): void => {
     setOutcome(text);
     setMessages(null);

@@ -135,7 +135,7 @@ export const AMQP = {
     },
     nothing: 'Nothing',
     implicit: 'Implicit',
-    implicitAbout: 'Implicit: no permission is stored. The user is in its own tenant, where the access rules alone decide.',
+    implicitAbout: 'Implicit: no permission is stored, so the access rules alone decide.',
     implicitWarning: 'A stored permission can open queues and exchanges that no access rule allows to this user today.',
     userHint: 'Write tenant@name for a user outside the default tenant.',
     userInVhost: (user: string, vhost: string) => `"${user}" in the vhost "${vhost}"`,
