@@ -25,7 +25,7 @@ export const LOGIN_MS_MAX = 30_000;
 const IDLE_MS_MAX = 600_000;
 
 /** Connections that have no identity yet, and when they are closed. Each map is in the order of its deadlines. */
-export class LoginDeadlines<Connection extends { close(): void }> {
+export class LoginDeadlines<Connection extends { close(reason?: string): void }> {
   readonly #withLogin = new Map<Connection, number>();
   readonly #withoutLogin = new Map<Connection, number>();
 
@@ -44,7 +44,7 @@ export class LoginDeadlines<Connection extends { close(): void }> {
       for (const [connection, untilMs] of deadlines) {
         if (untilMs > nowMs) break;
         deadlines.delete(connection);
-        connection.close();
+        connection.close(deadlines === this.#withLogin ? `the client did not log in within ${LOGIN_MS_MAX / 1000} s` : undefined);
       }
   }
 }

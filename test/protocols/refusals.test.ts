@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { after, before, beforeEach, test } from 'node:test';
+import { connect as connectTls } from 'node:tls';
 import rhea from 'rhea';
 import { ERROR } from '../../src/protocols/kafka/error-codes.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/protocols/kafka/messages/connection.js';
@@ -36,6 +37,7 @@ before(async () => {
     'runtime.shards=1', // One shard: more keep-alives must expire on it than one piece of work closes.
     'mqtt.packet_bytes_max=4096',
     `auth.sources=${JSON.stringify([{ name: 'accounts', type: 'http', url }])}`,
+    'mqtt.listeners=[{"name":"small","kind":"tcp","connections_max":1}]',
     'auth.chain=accounts',
     'auth.anonymous=false',
     'auth.listeners=[{"name":"mqtt.tcp","anonymous":true}]',
@@ -125,4 +127,41 @@ test('refusals: the client and the log are told which limit an MQTT packet excee
 test('refusals: all clients are disconnected when many keep-alives expire together', async (context) => {
   const clients = await Promise.all(Array.from({ length: 60 }, () => RawClient.connect(context, broker.url, { keepalive: 1 })));
   for (const client of clients) assert.equal((await client.hear('disconnect', 30_000)).reasonCode, 0x8d);
+});
+
+test('refusals: the log says so when a client begins TLS on a plain listener of any protocol', async () => {
+  const events = {
+    'mqtt.tcp': 'mqtt.packet-refused',
+    'kafka.tcp': 'kafka.request-refused',
+    'amqp.tcp': 'amqp.connection-closed',
+    'rocketmq.broker': 'rocketmq.connection-closed',
+  };
+  for (const [listener, event] of Object.entries(events)) {
+    await once(connectTls({ host: '127.0.0.1', port: broker.portOf(listener) }), 'error');
+    await untilLogged(event, /TLS/);
+  }
+});
+
+test('refusals: the log has the causes that MQTT 3 and Kafka cannot tell a client', async (context) => {
+  (await RawClient.open(context, broker.url)).say({ cmd: 'pingreq' });
+  await untilLogged('mqtt.connection-closed', /the first packet is not CONNECT/);
+  await (await connectKafka()).ask(SASL_HANDSHAKE, 1, { mechanism: 'GSSAPI' });
+  await untilLogged('login.refused', /does not offer the SASL mechanism "GSSAPI"/);
+  const requests = {
+    '0000000a0011006300000001ffff': /version 99 of the request with API key 17/,
+    '0000000a0011000100000001ffff': /malformed/,
+  };
+  for (const [hex, cause] of Object.entries(requests)) {
+    const socket = connect(broker.portOf('kafka.tcp'), '127.0.0.1').on('error', () => {});
+    socket.resume().write(hex, 'hex');
+    await untilLogged('kafka.connection-closed', cause);
+  }
+});
+
+test('refusals: the log names the limit of a listener that refuses a connection', async (context) => {
+  for (let count = 0; count < 2; count += 1) {
+    const socket = connect(broker.portOf('small'), '127.0.0.1').on('error', () => {});
+    context.after(() => void socket.destroy());
+  }
+  await eventually('the limit is logged', () => broker.log.some(({ msg }) => /the listener's connections_max is reached/.test(msg)));
 });

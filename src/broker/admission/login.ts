@@ -9,7 +9,7 @@ import {
 } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
-import type { RateLimitedLog } from '../../base/rate-limited-log.js';
+import type { RefusalLog } from '../../base/refusal-log.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { authenticationSlot } from '../../telemetry/metrics/protocol-slots.js';
 import type { Connection } from '../topics/clients/connection.js';
@@ -37,7 +37,7 @@ export class ConnectionLogin implements Login {
   readonly #context: ShardContext;
   readonly #protocol: ProtocolName;
   readonly #connection: Connection;
-  readonly #refusalLog: RateLimitedLog;
+  readonly #refusalLog: RefusalLog;
   /** The exchange of a mechanism with several steps, such as SCRAM. */
   #exchange: AuthExchange | null = null;
   /** Why the client's token was refused. It is told with the client's next message. */
@@ -46,7 +46,7 @@ export class ConnectionLogin implements Login {
   #keptOrigin: Origin | null = null;
   #abandonCheck: (() => void) | null = null;
 
-  constructor(context: ShardContext, protocol: ProtocolName, connection: Connection, refusalLog: RateLimitedLog) {
+  constructor(context: ShardContext, protocol: ProtocolName, connection: Connection, refusalLog: RefusalLog) {
     this.#context = context;
     this.#protocol = protocol;
     this.#connection = connection;
@@ -62,6 +62,7 @@ export class ConnectionLogin implements Login {
     this.abandon();
     this.mechanism = this.mechanisms.includes(mechanism) ? mechanism : null;
     this.#tokenRefusal = null;
+    if (this.mechanism === null) this.#logRefusal('', `the listener does not offer the SASL mechanism ${JSON.stringify(mechanism)}`);
     return this.mechanism !== null;
   }
 
@@ -190,6 +191,7 @@ export class ConnectionLogin implements Login {
     const context = this.#context;
     if (context.gate.refuseIfBanned(identity) === null) return false;
     context.turnedAway.note('refused', identity, 'banned', context.nowMs);
+    this.#logRefusal(identity.user, 'the client, its user or its address is banned');
     return true;
   }
 

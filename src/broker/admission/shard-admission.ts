@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
-import { RateLimitedLog } from '../../base/rate-limited-log.js';
+import { RefusalLog } from '../../base/refusal-log.js';
 import { PROTOCOL_SLOTS } from '../../telemetry/metrics/protocol-slots.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId } from '../../transport/ports.js';
@@ -13,12 +13,12 @@ import type { Admission, Login } from './ports.js';
 export class ShardAdmission implements Admission {
   readonly #context: ShardContext;
   readonly #protocol: ProtocolName;
-  readonly #refusalLog: RateLimitedLog;
+  readonly #refusalLog: RefusalLog;
 
   constructor(context: ShardContext, protocol: ProtocolName) {
     this.#context = context;
     this.#protocol = protocol;
-    this.#refusalLog = new RateLimitedLog(context.log, context.clock);
+    this.#refusalLog = new RefusalLog(context.log, context.clock);
   }
 
   needsSasl(connection: ConnectionId): boolean {

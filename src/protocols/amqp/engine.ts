@@ -1,7 +1,9 @@
+import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
 import { TimingWheel } from '../../base/timing-wheel.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import {
+  CLOSE,
   type ConnectionId,
   type ConnectionOptions,
   EVENT,
@@ -10,6 +12,7 @@ import {
   ROW_INTS,
   ROW_KIND,
   ROW_LENGTH,
+  ROW_NUMBER,
   ROW_OFFSET,
 } from '../../transport/ports.js';
 import type { ProtocolEngine } from '../ports.js';
@@ -24,8 +27,6 @@ const TIMER_MS_MAX = 24 * 3_600_000;
 /** However little memory the shard has, two of the largest messages can be on their way in. */
 const KEPT_MESSAGES_MIN = 2.5;
 const KEPT_BYTES_MIN = 40 * MIB;
-/** Closed connections are logged at most once in this time. */
-const LOG_INTERVAL_MS = 1000;
 const SHUTDOWN = "broker forced connection closure with reason 'shutdown'";
 const OPTIONS: ConnectionOptions = {
   framing: FRAMING.raw,
@@ -52,10 +53,11 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
   /** The transport's arena as a Buffer. */
   #arena: Buffer = Buffer.alloc(0);
   #arenaSource: Uint8Array | null = null;
-  #quietUntilMs = 0;
+  readonly #closeLog: RefusalLog;
 
   constructor(host: ProtocolHost, parts: WireParts) {
     this.host = host;
+    this.#closeLog = new RefusalLog(host.log, host.clock);
     this.parts = parts;
     this.#startMs = host.clock.monotonicMs();
   }
@@ -93,8 +95,10 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
       if (kind === EVENT.frame) {
         counts[COUNT.amqpBytesReceived] += rows[at + ROW_LENGTH];
         socket.onBytes(this.#arena, rows[at + ROW_OFFSET], rows[at + ROW_OFFSET] + rows[at + ROW_LENGTH]);
-      } else if (kind === EVENT.closed) socket.onGone();
-      else if (kind === EVENT.congested || kind === EVENT.relieved) socket.onCongestion(kind === EVENT.congested);
+      } else if (kind === EVENT.closed) {
+        if (rows[at + ROW_NUMBER] === CLOSE.budget) this.logClosed(socket, READS_TOO_SLOWLY);
+        socket.onGone();
+      } else if (kind === EVENT.congested || kind === EVENT.relieved) socket.onCongestion(kind === EVENT.congested);
       else if (kind === EVENT.fault) socket.close('the transport could not read its input');
     }
     this.parts.model.flush();
@@ -131,12 +135,8 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
   }
 
   logClosed({ connection, peer }: AmqpSocket, reason: string): void {
-    const { log, clock } = this.host;
-    const nowMs = clock.monotonicMs();
-    if (nowMs < this.#quietUntilMs) return;
-    this.#quietUntilMs = nowMs + LOG_INTERVAL_MS;
     const fields = { address: peer.address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
-    log.warn('amqp.connection-closed', `an AMQP connection was closed: ${reason}`, fields);
+    this.#closeLog.warn('amqp.connection-closed', `an AMQP connection was closed: ${reason}`, fields);
   }
 
   forget({ connection }: AmqpSocket): void {

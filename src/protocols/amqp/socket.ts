@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
 import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
+import { isTlsHandshake, TLS_ON_PLAIN_PORT } from '../../base/refusal-log.js';
 import type { Connection, HostedClient, ProtocolHost } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, PeerAddress } from '../../transport/ports.js';
@@ -328,7 +329,7 @@ export class AmqpSocket implements Socket, HostedClient, OpenSocket {
       return;
     }
     this.send(choice);
-    this.close(`unsupported protocol header ${header.toString('hex')}`);
+    this.close(isTlsHandshake(header.readUInt16BE()) ? TLS_ON_PLAIN_PORT : `unsupported protocol header ${header.toString('hex')}`);
   }
 
   #afterInput(): void {

@@ -39,6 +39,7 @@ export interface FrameReader {
   serve(connection: KafkaConnection, bytes: Uint8Array, from: number, to: number): void;
   /** The socket is closed, and no request is left to serve. */
   forget(connection: KafkaConnection): void;
+  logClosed(connection: KafkaConnection, reason: string): void;
 }
 
 /** A producer that the coordinator of its transactional id has confirmed. */
@@ -184,8 +185,10 @@ export class KafkaConnection extends Connection implements Client {
     this.#update();
   }
 
-  close(): void {
+  /** @param reason goes to the log and to `explain`, because Kafka's protocol cannot tell it to the client. */
+  close(reason = ''): void {
     if (this.isClosing) return;
+    if (reason !== '') this.#reader.logClosed(this, reason);
     if (this.isGone) {
       this.#forget();
       return;
@@ -194,10 +197,8 @@ export class KafkaConnection extends Connection implements Client {
     this.#commands.close(this.id, LINGER_MS);
   }
 
-  /** Kafka cannot tell the client why, so only `explain` learns the reason. */
   override end(_cause: Cause, sentence: string): void {
-    if (this.identity !== null && !this.isClosing) this.#broker.turnedAway.note('ended', this.identity, sentence, this.#broker.nowMs);
-    this.close();
+    this.close(sentence);
   }
 
   #stop(): void {

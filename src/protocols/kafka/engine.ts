@@ -1,10 +1,12 @@
 import { LOGIN_BYTES_MAX, LoginDeadlines } from '../../base/before-login.js';
+import { isTlsHandshake, READS_TOO_SLOWLY, RefusalLog, TLS_ON_PLAIN_PORT } from '../../base/refusal-log.js';
 import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Shares } from '../../broker/queues/shares/ports.js';
 import type { Streams } from '../../broker/topics/streams/ports.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import {
+  CLOSE,
   type ConnectionId,
   type ConnectionOptions,
   EVENT,
@@ -13,6 +15,7 @@ import {
   ROW_INTS,
   ROW_KIND,
   ROW_LENGTH,
+  ROW_NUMBER,
   ROW_OFFSET,
 } from '../../transport/ports.js';
 import { WireViolation } from '../../wire/violation.js';
@@ -44,7 +47,6 @@ const MIB = 2 ** 20;
 const ELEMENT_BYTES = 256;
 /** These requests change nothing, so they are dropped when their client has gone. */
 const READING_APIS = /^(Fetch|List|Describe)/;
-const REFUSAL_LOG_MS = 1000;
 /** What a client asks before it says who it is. */
 const FIRST_KEYS: ReadonlySet<number> = new Set([API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE].map(({ definition }) => definition.key));
 const OPTIONS: ConnectionOptions = {
@@ -74,9 +76,9 @@ export class KafkaEngine implements ProtocolEngine {
   readonly #frameReader: FrameReader = {
     serve: (connection, bytes, from, to) => this.#onFrame(connection, bytes, from, to),
     forget: (connection) => this.#forget(connection),
+    logClosed: (connection, reason) => this.#logClosed(connection, reason),
   };
-  /** Refused requests are logged at most once a second. */
-  #quietUntilMs = 0;
+  readonly #closeLog: RefusalLog;
   readonly #requests: RequestCounts;
   readonly #fetchRoom = new FetchRoom();
 
@@ -89,6 +91,7 @@ export class KafkaEngine implements ProtocolEngine {
     shares: Shares,
   ) {
     this.#admission = admission;
+    this.#closeLog = new RefusalLog(broker.log, broker.clock);
     this.#context = { broker, topics, node, catalogue, shares };
     this.#requests = new RequestCounts(broker.metrics);
     this.#routes = new Routes(
@@ -111,7 +114,7 @@ export class KafkaEngine implements ProtocolEngine {
     this.#loginDeadlines.add(opened, needsLogin, broker.clock.monotonicMs());
     if (!needsLogin) this.#allowLongRequests(opened);
     this.#isUsed = true;
-    if (broker.unavailable !== null) opened.close();
+    if (broker.unavailable !== null) opened.close(broker.unavailable);
   }
 
   onTick(): void {
@@ -138,6 +141,7 @@ export class KafkaEngine implements ProtocolEngine {
       const kind = rows[at + ROW_KIND];
       const offset = rows[at + ROW_OFFSET];
       if (kind === EVENT.frame) counts[COUNT.kafkaBytesReceived] += rows[at + ROW_LENGTH];
+      if (kind === EVENT.closed && rows[at + ROW_NUMBER] === CLOSE.budget) this.#logClosed(connection, READS_TOO_SLOWLY);
       if (kind === EVENT.closed) connection.onClosed();
       else if (kind === EVENT.frame) connection.onFrame(arena, offset + LENGTH_BYTES, offset + rows[at + ROW_LENGTH]);
       else if (kind === EVENT.fault) this.#refuseLong(connection, rows[at + ROW_LENGTH] - LENGTH_BYTES);
@@ -170,11 +174,11 @@ export class KafkaEngine implements ProtocolEngine {
         if (!connection.isClosing) connection.requeue(arena, from, to);
       } else if (route !== null) this.#serve(connection, route, header);
       else if (key === API_VERSIONS.definition.key) this.#sayVersions(connection, correlationId);
-      else connection.close();
+      else connection.close(`version ${version} of the request with API key ${key} is not supported`);
     } catch (error) {
       if (!(error instanceof WireViolation)) throw error;
       if (error instanceof BudgetExceeded) this.#refuse(connection, error.message);
-      else connection.close();
+      else connection.close(`a request is malformed: ${error.message}`);
     }
   }
 
@@ -188,18 +192,23 @@ export class KafkaEngine implements ProtocolEngine {
     const { requestBytesMax } = connection;
     const limit =
       requestBytesMax === null ? `${LOGIN_BYTES_MAX.kafka} are allowed before login` : `kafka.request_bytes_max is ${requestBytesMax}`;
-    this.#refuse(connection, `its request has ${bytes} bytes, and ${limit}`);
+    const isTls = connection.identity === null && isTlsHandshake(bytes >>> 16);
+    this.#refuse(connection, isTls ? TLS_ON_PLAIN_PORT : `its request has ${bytes} bytes, and ${limit}`);
   }
 
   /** Closes the connection of a request that is over a limit. Kafka's protocol has no error for that, so the log says why. */
   #refuse(client: Client, reason: string): void {
-    const { log, nowMs } = this.#context.broker;
-    if (!client.isClosing && nowMs >= this.#quietUntilMs) {
-      this.#quietUntilMs = nowMs + REFUSAL_LOG_MS;
-      const fields = { address: client.address, tenant: client.tenantName, user: client.identity?.user ?? '' };
-      log.warn('kafka.request-refused', `a Kafka connection was closed: ${reason}`, fields);
-    }
+    if (!client.isClosing) this.#logClosed(client, reason, true);
     client.close();
+  }
+
+  #logClosed({ address, tenantName, identity }: Client, reason: string, isOverLimit = false): void {
+    const { turnedAway, nowMs } = this.#context.broker;
+    if (identity !== null) turnedAway.note('ended', identity, reason, nowMs);
+    const sentence = `a Kafka connection was closed: ${reason}`;
+    const fields = { address: identity?.address ?? address, tenant: tenantName, user: identity?.user ?? '' };
+    if (isOverLimit) this.#closeLog.warn('kafka.request-refused', sentence, fields);
+    else this.#closeLog.info('kafka.connection-closed', sentence, fields);
   }
 
   /** Logs in a client that sends a request without SASL. @returns whether it is in already; otherwise the connection is held or closed. */

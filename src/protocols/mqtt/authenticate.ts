@@ -150,6 +150,7 @@ function refusedBy(
   if (connection.stranger !== null) context.shard.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
   connection.stranger = null;
   context.log.debug('client.not-admitted', sentence, { connection: connection.id, why, tenant, client, user, address, listener });
+  connection.isEndLogged = true;
   context.loginLog.info('login.refused', `a login was refused: ${sentence}`, { listener, address, user: user ?? '' });
   return { identity: null, refusal: { reasonCode: REASON_BY_REFUSAL[why], sentence: SENTENCE_FOR_CLIENT[why] ?? sentence } };
 }

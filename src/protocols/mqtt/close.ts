@@ -5,6 +5,7 @@ import type { ProtocolViolation } from '../../wire/frame/violation.js';
 import { abandonAuthentication } from './authenticate.js';
 import { tellDisconnected } from './client-events.js';
 import type { MqttConnection } from './connection.js';
+import { REASON } from './constants.js';
 import type { MqttContext } from './context.js';
 import { encodeConnack, encodeDisconnect } from './encode.js';
 import { reasonName } from './errors.js';
@@ -24,9 +25,16 @@ export function refuseViolation(context: MqttContext, connection: MqttConnection
 /** Counts and logs a refused packet. MQTT 3 cannot tell the client why it is disconnected. */
 export function noteViolation(context: MqttContext, connection: MqttConnection, sentence: string): void {
   context.counts[COUNT.violations] += 1;
+  logEnd(context, connection, 'mqtt.packet-refused', sentence);
+}
+
+export function logEnd(context: MqttContext, connection: MqttConnection, event: string, sentence: string): void {
+  if (connection.isEndLogged) return;
+  connection.isEndLogged = true;
   const { listener, address } = context.shard.originOf(connection.id);
-  const client = connection.session?.clientId ?? '';
-  context.violationLog.info('mqtt.packet-refused', `an MQTT connection was closed: ${sentence}`, { listener, address, client });
+  const client = connection.session?.clientId ?? connection.stranger?.clientId ?? '';
+  const fields = { listener, address: connection.session?.identity?.address ?? address, client };
+  context.closeLog.info(event, `an MQTT connection was closed: ${sentence}`, fields);
 }
 
 /** Ends a connection for a reason: CONNACK or DISCONNECT with the code, then the close. What waits to be sent is sent first. */
@@ -38,6 +46,7 @@ export function endConnection(
   serverReference: string | null = null,
 ): void {
   if (connection.phase === 'closing') return;
+  if (reasonCode !== REASON.serverShuttingDown) logEnd(context, connection, 'mqtt.connection-closed', sentence);
   if (connection.phase === 'connected') {
     context.counts[endingOf(reasonCode)] += 1;
     const identity = connection.session?.identity ?? null;
@@ -75,6 +84,7 @@ export function refuseConnect(
     }),
   );
   context.counts[refusalOf(reasonCode)] += 1;
+  logEnd(context, connection, 'mqtt.connect-refused', sentence);
   if (connection.attempt !== null) storeRefusal(context, connection, connection.attempt, reasonCode);
   if (connection.stranger !== null) context.shard.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
   context.log.debug('client.refused', `${sentence} (${reasonName(reasonCode)})`, { connection: connection.id });

@@ -37,6 +37,8 @@ export class MqttConnection extends TopicConnection {
   receivedBefore = 0;
   /** Who it says it is, until it is let in or refused. */
   stranger: Stranger | null = null;
+  /** The log has been told why the connection ends. */
+  isEndLogged = false;
   /** Set until CONNACK if its tenant stores client events. */
   attempt: ConnectAttempt | null = null;
   /** Ticket of the question who it is; -1: none is open. */

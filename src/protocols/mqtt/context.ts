@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { Logger } from '../../base/logger.js';
-import { RateLimitedLog } from '../../base/rate-limited-log.js';
+import { RefusalLog } from '../../base/refusal-log.js';
 import { TimingWheel } from '../../base/timing-wheel.js';
 import type { Protocol } from '../../broker/topics/clients/protocol.js';
 import type { ShardContext } from '../../broker/topics/context.js';
@@ -32,8 +32,8 @@ export class MqttContext {
   readonly protocol: Protocol;
   readonly transport: Transport;
   readonly log: Logger;
-  readonly violationLog: RateLimitedLog;
-  readonly loginLog: RateLimitedLog;
+  readonly closeLog: RefusalLog;
+  readonly loginLog: RefusalLog;
   /** Of the shard: see there. */
   readonly counts: Float64Array;
   readonly run: RunView;
@@ -63,8 +63,8 @@ export class MqttContext {
     this.protocol = protocol;
     this.transport = shard.transport;
     this.log = shard.log;
-    this.violationLog = new RateLimitedLog(shard.log, shard.clock);
-    this.loginLog = new RateLimitedLog(shard.log, shard.clock);
+    this.closeLog = new RefusalLog(shard.log, shard.clock);
+    this.loginLog = new RefusalLog(shard.log, shard.clock);
     this.counts = shard.counts;
     this.run = shard.run;
     this.limits = parts.limits;

@@ -1,7 +1,8 @@
+import { isTlsHandshake, READS_TOO_SLOWLY, TLS_ON_PLAIN_PORT } from '../../base/refusal-log.js';
 import { CLOSE, FAULT } from '../../transport/ports.js';
 import { ProtocolViolation } from '../../wire/frame/violation.js';
 import { subscribeOfBridge } from './bridge-client.js';
-import { endConnection, forgetConnection, noteViolation, refuseConnect, refuseViolation } from './close.js';
+import { endConnection, forgetConnection, logEnd, noteViolation, refuseConnect, refuseViolation } from './close.js';
 import type { MqttConnection } from './connection.js';
 import { REASON } from './constants.js';
 import type { MqttContext } from './context.js';
@@ -52,7 +53,9 @@ export function onFrame(context: MqttContext, connection: MqttConnection, offset
 
 /** A first packet that is no proper CONNECT: answered in the form of its version, where it says one. */
 function refuseFirst(context: MqttContext, connection: MqttConnection, offset: number, length: number, violation: ProtocolViolation): void {
-  const version = connackVersionOf(context.transport.arena, offset, length);
+  const { arena } = context.transport;
+  if (isTlsHandshake((arena[offset] << 8) | arena[offset + 1])) logEnd(context, connection, 'mqtt.packet-refused', TLS_ON_PLAIN_PORT);
+  const version = connackVersionOf(arena, offset, length);
   if (version === 0) {
     refuseViolation(context, connection, violation);
     return;
@@ -135,6 +138,11 @@ export function onRelieved(connection: MqttConnection): void {
 
 /** The connection is gone, whoever ended it. */
 export function onClosed(context: MqttContext, connection: MqttConnection, cause: number): void {
+  const identity = connection.session?.identity ?? null;
+  if (cause === CLOSE.budget && identity !== null) {
+    context.shard.turnedAway.note('ended', identity, READS_TOO_SLOWLY, context.shard.nowMs);
+    logEnd(context, connection, 'mqtt.connection-closed', READS_TOO_SLOWLY);
+  }
   forgetConnection(
     context,
     connection,

@@ -1,8 +1,9 @@
 import type { Origin } from '../../auth/ports.js';
 import { LoginDeadlines } from '../../base/before-login.js';
+import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, ConnectionOptions } from '../../transport/ports.js';
-import { EVENT, FRAMING, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_OFFSET } from '../../transport/ports.js';
+import { CLOSE, EVENT, FRAMING, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_NUMBER, ROW_OFFSET } from '../../transport/ports.js';
 import type { ProtocolEngine } from '../ports.js';
 import { Http2Wire } from './grpc/http2-wire.js';
 import { Session } from './model/session.js';
@@ -16,8 +17,6 @@ import { RocketMqSocket } from './socket.js';
 const MIB = 2 ** 20;
 /** Silent clients are looked for once in this time. */
 const SWEEP_MS = 10_000;
-/** Closed connections are logged at most once in this time. */
-const LOG_INTERVAL_MS = 1000;
 
 const REMOTING_OPTIONS: ConnectionOptions = {
   framing: FRAMING.u32be,
@@ -43,10 +42,11 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   readonly #companions = new Map<ConnectionId, Session>();
   readonly #plainSends: PlainSends;
   #sweepAtMs = 0;
-  #quietUntilMs = 0;
+  readonly #closeLog: RefusalLog;
 
   constructor(model: RocketMqModel) {
     this.model = model;
+    this.#closeLog = new RefusalLog(model.host.log, model.host.clock);
     this.#plainSends = new PlainSends(model);
   }
 
@@ -81,8 +81,10 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
       } else if (kind === EVENT.frame) {
         counts[COUNT.rocketmqBytesReceived] += rows[at + ROW_LENGTH];
         socket.onInput(arena, rows[at + ROW_OFFSET], rows[at + ROW_LENGTH], nowMs);
-      } else if (kind === EVENT.closed) socket.onGone();
-      else if (kind === EVENT.congested || kind === EVENT.relieved) socket.onCongestion(kind === EVENT.congested);
+      } else if (kind === EVENT.closed) {
+        if (rows[at + ROW_NUMBER] === CLOSE.budget) this.logClosed(socket, READS_TOO_SLOWLY);
+        socket.onGone();
+      } else if (kind === EVENT.congested || kind === EVENT.relieved) socket.onCongestion(kind === EVENT.congested);
       else if (kind === EVENT.fault) socket.close('a frame is longer than 16 MiB; the client may be using TLS or gRPC on this port');
     }
   }
@@ -109,12 +111,8 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   }
 
   logClosed({ connection, peer }: RocketMqSocket, reason: string): void {
-    const { log, clock } = this.model.host;
-    const nowMs = clock.monotonicMs();
-    if (nowMs < this.#quietUntilMs) return;
-    this.#quietUntilMs = nowMs + LOG_INTERVAL_MS;
     const fields = { address: peer.address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
-    log.warn('rocketmq.connection-closed', `a RocketMQ connection was closed: ${reason}`, fields);
+    this.#closeLog.warn('rocketmq.connection-closed', `a RocketMQ connection was closed: ${reason}`, fields);
   }
 
   forget({ connection, logins }: RocketMqSocket): void {

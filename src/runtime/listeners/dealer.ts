@@ -1,3 +1,4 @@
+import type { RefusalLog } from '../../base/refusal-log.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { ringDoorbell } from '../../ring/doorbell.js';
 import { RingConsumer } from '../../ring/ring-consumer.js';
@@ -13,6 +14,7 @@ export interface DealerOptions {
   readonly rings: readonly SharedArrayBuffer[];
   readonly isServing: (shard: ShardId) => boolean;
   readonly closeDescriptor: (descriptor: number) => void;
+  readonly log: Pick<RefusalLog, 'warn'>;
 }
 
 /** Gives accepted descriptors to the shards, each to the one with the fewest connections. On the main thread. */
@@ -56,6 +58,9 @@ export class Dealer {
       const shard = this.#leastLoaded();
       if (total >= connectionsMax || !this.#hand(shard, listenerTag, descriptors[index])) {
         this.refused += 1;
+        const cause =
+          total >= connectionsMax ? `limits.connections_max (${connectionsMax}) is reached` : 'too many are waiting for a shard';
+        this.#options.log.warn('connection.refused', `a connection was refused: ${cause}`, {});
         closeDescriptor(descriptors[index]);
         continue;
       }

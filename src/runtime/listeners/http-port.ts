@@ -4,7 +4,7 @@ import type { AdminAccess } from '../../admin/ports.js';
 import { authorityOf } from '../../base/authority.js';
 import { SystemClock } from '../../base/clock.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
-import type { Logger } from '../../base/logger.js';
+import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
 import { keptToken } from '../data-directory/kept-token.js';
@@ -40,9 +40,9 @@ export class HttpPort {
   #endStreams: () => void = () => {};
 
   /** @throws BrokerError RMQ-1003. */
-  static async claim(settings: HttpSettings): Promise<HttpPort> {
+  static async claim(settings: HttpSettings, log: Logger = SILENT_LOGGER): Promise<HttpPort> {
     const { host, port } = settings;
-    const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls) : null;
+    const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls, log.child({ listener: 'http' })) : null;
     const server = tls?.server ?? createServer({ ...HTTP_DEADLINES, maxHeaderSize: HEADER_BYTES_MAX });
     limitConnections(server);
     await new Promise<void>((resolve, reject) => {
@@ -93,7 +93,7 @@ export class HttpPort {
     const isInTheWay = before !== null && before.port === settings.port && settings.port !== 0;
     if (isInTheWay) await known?.stopListening();
     try {
-      const port = await HttpPort.claim(settings);
+      const port = await HttpPort.claim(settings, served.log);
       port.serve(served);
       await known?.close();
       return port;

@@ -94,7 +94,7 @@ export class Listeners {
         if (bound !== null) listeners.#bound = [...listeners.#bound, bound];
       }
       (await listeners.management.prepare(managementOf(settings))).commit();
-      if (settings.http.enabled) listeners.http = await HttpPort.claim(settings.http);
+      if (settings.http.enabled) listeners.http = await HttpPort.claim(settings.http, log);
       listeners.secureHttp();
     } catch (error) {
       listeners.close();

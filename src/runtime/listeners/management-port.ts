@@ -86,7 +86,9 @@ export class ManagementPort {
   async #claim(settings: AmqpManagementSettings | null): Promise<Bound | null> {
     if (settings === null) return null;
     const { host, port } = settings;
-    const tls = settings.tls.enabled ? (await import('./https-server.js')).openTls(settings.tls) : null;
+    const tls = settings.tls.enabled
+      ? (await import('./https-server.js')).openTls(settings.tls, this.#log.child({ listener: 'amqp.management' }))
+      : null;
     const server = tls?.server ?? createServer(HTTP_DEADLINES);
     limitConnections(server);
     try {

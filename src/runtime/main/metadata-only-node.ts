@@ -58,7 +58,7 @@ export class MetadataOnlyNode {
     };
     cells.logLevel = levelIndexOf(log);
     const certificates = new TlsFiles(httpTlsOf(settings.http), settings.data_path, log, settings.grpc.tls);
-    const http = settings.http.enabled ? await HttpPort.claim(settings.http) : null;
+    const http = settings.http.enabled ? await HttpPort.claim(settings.http, log) : null;
     for (const material of certificates.all.values()) http?.secure(material);
     const node = new MetadataOnlyNode(settings, new MetadataLink(handOver, log), log, cells, http, certificates);
     try {

@@ -4,6 +4,7 @@ import { type Clock, SystemClock } from '../../base/clock.js';
 import { SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { SystemRandom } from '../../base/random.js';
+import { RefusalLog } from '../../base/refusal-log.js';
 import type { JournalShape } from '../../journal/placement.js';
 import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
@@ -192,6 +193,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     rings: Array.from({ length: shardCount }, (_, shard) => topology.fromMainTo(shard)),
     isServing: (shard) => supervisor.isServing(shard),
     closeDescriptor: (descriptor) => closeSync(descriptor),
+    log: new RefusalLog(log, clock),
   });
   const parts: NodeParts = {
     ...opened,

@@ -23,6 +23,7 @@ import { type UpgradeRules, upgradeRulesOf } from '../../transport/websocket/upg
 import { WebSocketListener } from '../../transport/websocket/websocket-listener.js';
 import type { ListenerCells } from '../threads/listener-cells.js';
 import { rulesOf } from '../tls/tls-files.js';
+import { AcceptLimits } from './accept-limits.js';
 import type { ListenerHandOver, ShardHandOver } from './orders.js';
 import { originOf } from './origins.js';
 import type { ShardParts } from './parts.js';
@@ -88,6 +89,7 @@ export class ShardListeners {
   /** The origins of all but plain connections. They are noted at once, because a client may be gone when its login is read. */
   readonly #knownOrigins: Map<ConnectionId, Origin> = new Map();
   #arrivals: Arrivals | null = null;
+  readonly #limits: AcceptLimits;
   #ticks = 0;
   #isClosed = false;
 
@@ -96,6 +98,7 @@ export class ShardListeners {
     this.#handOver = handOver;
     this.#cells = parts.listenerCells;
     this.#onOpen = onOpen;
+    this.#limits = new AcceptLimits(parts.listenerCells, parts.clock, parts.log);
   }
 
   /** Sockets that are no connections yet. */
@@ -222,14 +225,8 @@ export class ShardListeners {
     this.#arrivals?.close();
   }
 
-  #admits({ tag, connections_max, connections_per_second_max }: ListenerDefinition): boolean {
-    if (this.#cells.total >= this.#handOver.settings.mqtt.connections_max) return false;
-    if (connections_max === 0 && connections_per_second_max === 0) return true;
-    return this.#cells.admits(
-      tag,
-      { connectionsMax: connections_max, perSecondMax: connections_per_second_max },
-      this.#parts.clock.monotonicMs(),
-    );
+  #admits(listener: ListenerDefinition): boolean {
+    return this.#limits.admits(listener, this.#handOver.settings.mqtt.connections_max);
   }
 
   #optionsOf({ protocol, tag }: ListenerDefinition): ConnectionOptions {

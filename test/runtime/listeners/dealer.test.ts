@@ -20,6 +20,7 @@ function setUp(shards: number, connectionsMax = 1000, ringBytes = 4096) {
     rings,
     isServing: (shard) => serving.has(shard),
     closeDescriptor: (fd) => closed.push(fd),
+    log: { warn() {} },
   });
   /** What the shard takes from its ring now, as it would. */
   const take = (shard: number, memory: SharedArrayBuffer = rings[shard]): number[] => {

@@ -330,7 +330,7 @@ class Produce {
 
   #end(answer: Answer, errorCode: ErrorCode): void {
     answer.errorCode = errorCode;
-    if (this.#acks === 0 && errorCode !== ERROR.none) this.#connection.close(); // There is no other way to tell.
+    if (this.#acks === 0 && errorCode !== ERROR.none) this.#connection.close(`a Produce with acks=0 failed with error code ${errorCode}`);
     this.#settle();
   }
 

@@ -144,8 +144,8 @@ export class Session implements HostedClient {
     else this.socket.release();
   }
 
-  /** Neither protocol can tell a client why its connection ends. */
-  end(): void {
-    this.socket.close('');
+  /** Neither protocol can tell a client why its connection ends, so the log does. */
+  end(reason = ''): void {
+    this.socket.close(reason);
   }
 }
