@@ -1,4 +1,5 @@
 import { relative } from 'node:path';
+import { authorityOf } from '../base/authority.js';
 import { PROTOCOLS } from '../base/protocols.js';
 import { takesAnonymous } from '../settings/auth-chain.js';
 import { isLoopback } from '../settings/contradictions.js';
@@ -25,15 +26,15 @@ export function banner(facts: BannerFacts): string {
   const { settings } = loaded;
   const shards = `${node.shardCount} ${node.shardCount === 1 ? 'shard' : 'shards'}`;
   const dashboardUrl = node.dashboardUrl();
+  const httpUrl = publicUrl(`${settings.http.tls.enabled ? 'https' : 'http'}://${node.httpAddress}`, settings);
   const lines = [
     `RobustMQ ${version}   ${settings.node.id}   profile: ${settings.security.profile}   Node ${process.version}   ${shards}`,
-    ...addressLines(node.listeners),
-    ...(node.managementUrl ? [`            ${node.managementUrl}/api (RabbitMQ's management API)`] : []),
+    ...addressLines(node, settings),
     ...(node.grpcAddress === '' ? [] : [`  gRPC      ${node.grpcAddress}`]),
     ...(node.certificates.authorityPath === ''
       ? []
       : [`  TLS       clients that trust ${shownPath(node.certificates.authorityPath)} can verify this server`]),
-    ...(node.httpAddress === '' ? [] : [`  HTTP      ${settings.http.tls.enabled ? 'https' : 'http'}://${node.httpAddress}/metrics`]),
+    ...(node.httpAddress === '' ? [] : [`  HTTP      ${httpUrl}/metrics`]),
     ...(dashboardUrl === '' ? [] : [`  Dashboard ${dashboardUrl}`]),
     `  Data      ${shownPath(settings.data_path)}`,
     `  Config    ${loaded.files.length === 0 ? 'built-in defaults' : loaded.files.join(', ')}`,
@@ -46,12 +47,32 @@ export function banner(facts: BannerFacts): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** A line for each protocol. */
-function addressLines(listeners: readonly RunningListener[]): string[] {
-  return Object.values(PROTOCOLS).flatMap(({ title, schemes }) => {
-    const urls = listeners.map(({ url }) => url).filter((url) => Object.values(schemes).includes(url.split(':')[0]));
-    return urls.length === 0 ? [] : [`  ${title.padEnd(10)}${urls.join('   ')}`];
+/** The listeners whose scheme does not tell what they are for. */
+const ROLES: ReadonlyMap<string, string> = new Map([
+  ['rocketmq.name_server', 'name server, for remoting clients'],
+  ['rocketmq.broker', 'broker, which the name server sends them to'],
+  ['rocketmq.broker.vip', 'VIP channel of the broker'],
+  ['rocketmq.grpc', 'endpoint for gRPC clients'],
+]);
+
+/** A line for each protocol, and one for each listener with a role of its own. */
+function addressLines({ listeners, managementUrl }: RunningNode, settings: Settings): string[] {
+  return Object.entries(PROTOCOLS).flatMap(([protocol, { title, schemes }]) => {
+    const own = listeners
+      .filter(({ url }) => Object.values(schemes).includes(url.split(':')[0]))
+      .map(({ name, url }) => ({ url: publicUrl(url, settings), role: ROLES.get(name) }));
+    if (protocol === 'amqp' && managementUrl)
+      own.push({ url: `${publicUrl(managementUrl, settings)}/api`, role: "RabbitMQ's management API" });
+    const urls = own.filter(({ role }) => role === undefined).map(({ url }) => url);
+    const rows = own.filter(({ role }) => role !== undefined).map(({ url, role }) => `${url} (${role})`);
+    if (urls.length > 0) rows.unshift(urls.join('   '));
+    return rows.map((row, index) => `  ${(index === 0 ? title : '').padEnd(10)}${row}`);
   });
+}
+
+/** Puts the public host name in the place of a wildcard address, to which no client can connect. */
+function publicUrl(url: string, { node: { advertised_host: host } }: Settings): string {
+  return host === '' ? url : url.replace(/\/\/(?:0\.0\.0\.0|\[::\]):(\d+)/, (_, port: string) => `//${authorityOf(host, Number(port))}`);
 }
 
 function reachNote(listeners: readonly RunningListener[], { auth, security }: Settings): string {
@@ -67,15 +88,17 @@ function reachNote(listeners: readonly RunningListener[], { auth, security }: Se
 const SCHEMES = ['mqtt', 'ws', 'mqtts', 'wss'];
 
 /** Commands for the MQTT listener that is easiest to try: Mosquitto's clients, or MQTT.js for WebSocket. */
-function tryLines(listeners: readonly RunningListener[], { auth, security }: Settings, authorityPath: string): string[] {
+function tryLines(listeners: readonly RunningListener[], { auth, security, node }: Settings, authorityPath: string): string[] {
   const [first] = SCHEMES.flatMap((scheme) => listeners.filter(({ url }) => url.startsWith(`${scheme}://`)));
   if (first === undefined) return [];
   const [scheme] = first.url.split(':');
   const isWebSocket = scheme.startsWith('ws');
   const trust = authorityPath === '' ? 'CA_FILE' : shownPath(authorityPath);
+  const isVerified = (scheme === 'mqtts' || scheme === 'wss') && authorityPath === '' && !isLoopback(first.host);
+  const host = isVerified && node.advertised_host !== '' ? node.advertised_host : reachable(first.host);
   const at = [
     ...(isWebSocket ? [`-l ${scheme}`] : []),
-    `-h ${reachable(first.host)} -p ${first.port}`,
+    `-h ${host} -p ${first.port}`,
     ...(isWebSocket ? [`--path ${new URL(first.url).pathname}`] : []),
     ...(scheme === 'mqtts' || scheme === 'wss' ? [`${isWebSocket ? '--ca' : '--cafile'} ${trust}`] : []),
     ...(takesAnonymous(auth, security.profile, first.name) ? [] : ['-u USER -P PASSWORD']),

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
+import { PRODUCT_VERSION } from '../base/version.js';
 import { settingAt } from '../settings/changes.js';
 import { grpcExposureOf } from '../settings/grpc-access.js';
 import type { Problem } from '../settings/layers.js';
@@ -38,11 +39,21 @@ export interface CheckReport {
   readonly changes: readonly WouldChange[];
 }
 
-const CHANGES: z.ZodType<{ readonly changes: readonly WouldChange[] }> = z.object({
+/** What the running server says about the settings. */
+interface Comparison {
+  readonly changes: readonly WouldChange[];
+  readonly problems: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+const NO_DIFFERENCE: Comparison = { changes: [], problems: [], warnings: [] };
+
+const COMPARED = z.object({
   changes: z.array(z.object({ path: z.string(), before: z.unknown(), after: z.unknown(), why: z.string() })),
+  problems: z.array(z.string()).default([]),
 });
 
-const ANSWER_MS_MAX = 10_000;
+const ANSWER_MS_MAX = 40_000;
 
 /** @returns the exit code. */
 export async function checkSettings(input: SettingsInput, output: 'table' | 'json', faultsOfWorld: CheckWorld): Promise<number> {
@@ -51,7 +62,7 @@ export async function checkSettings(input: SettingsInput, output: 'table' | 'jso
   return report.isGood ? EXIT.ok : EXIT.failure;
 }
 
-async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld): Promise<CheckReport> {
+export async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld): Promise<CheckReport> {
   const examined = examine(input);
   if (typeof examined === 'string')
     return { isGood: false, problems: [{ where: '', what: examined }], warnings: [], dataPath: null, running: null, changes: [] };
@@ -59,13 +70,18 @@ async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld): Promis
   const problems = [...wrong];
   if (exposure !== null) problems.push({ where: '', what: new BrokerError('RMQ-1012', `(${exposure})`).line });
   const running = loaded === null ? null : await statusOf(loaded.settings.data_path);
-  for (const [path, what] of loaded === null ? [] : await faultsOfWorld(loaded.settings, running?.pid ?? null))
-    problems.push({ where: whereOf(path), what });
-  // The server refuses settings that are wrong as a whole: of those it takes nothing over.
-  const changes =
-    loaded === null || running === null || wrong.length > 0 || exposure !== null ? [] : await changesIn(input, running, loaded.settings);
-  const dataPath = loaded?.settings.data_path ?? null;
   const warnings = [...(loaded?.warnings ?? [])];
+  for (const [path, what, severity] of loaded === null ? [] : await faultsOfWorld(loaded.settings, running?.pid ?? null)) {
+    const isRepeated = path.endsWith('.port') && wrong.some((known) => known.what.startsWith(`${path}:`));
+    if (!isRepeated) (severity === 'warning' ? warnings : problems).push({ where: whereOf(path), what });
+  }
+  // The server refuses settings that are wrong as a whole: of those it takes nothing over.
+  const isComparable = loaded !== null && running !== null && wrong.length === 0 && exposure === null;
+  const compared = isComparable ? await compare(input, running, loaded.settings) : NO_DIFFERENCE;
+  if (problems.length === 0) problems.push(...compared.problems.map((what) => ({ where: '', what })));
+  warnings.push(...compared.warnings.map((what) => ({ where: '', what })));
+  const { changes } = compared;
+  const dataPath = loaded?.settings.data_path ?? null;
   const grpcExposure = loaded === null ? null : grpcExposureOf(loaded.settings);
   if (grpcExposure !== null) warnings.push({ where: whereOf('grpc.require_token'), what: grpcExposure });
   return { isGood: problems.length === 0, problems, warnings, dataPath, running: running?.pid ?? null, changes };
@@ -86,20 +102,25 @@ async function statusOf(dataPath: string): Promise<StatusReport | null> {
   return answer === null ? null : STATUS_REPORT.parse(answer.body);
 }
 
-async function changesIn(input: SettingsInput, running: StatusReport, settings: Settings): Promise<readonly WouldChange[]> {
+async function compare(input: SettingsInput, running: StatusReport, settings: Settings): Promise<Comparison> {
+  const isSameVersion = running.version === PRODUCT_VERSION;
+  let warnings: string[] = [];
   try {
     const answer = await askControl(dataPathOf(input), { verb: 'compare', other: otherSettings(input) }, ANSWER_MS_MAX);
-    return answer === null ? [] : CHANGES.parse(answer.body).changes;
+    if (answer === null) return NO_DIFFERENCE;
+    const { changes, problems } = COMPARED.parse(answer.body);
+    return { changes, problems: isSameVersion ? problems : [], warnings };
   } catch (error) {
-    if (!(error instanceof RemoteError && error.code === 'RMQ-1015')) throw error;
+    if (!(error instanceof RemoteError)) throw error;
+    // The running server has its own environment and user, and an older one does not know all settings.
+    if (error.code !== 'RMQ-1015') warnings = [`the running server cannot reload these settings: ${error.message}`];
   }
-  // A broker of an older version: what it says of its settings is compared here, and all of it needs the restart to this version.
-  return Object.entries(running.settings).flatMap(([path, { value: before }]): WouldChange[] => {
+  const why = isSameVersion ? 'cannot be reloaded' : 'needs the restart that upgrades the running server';
+  const changes = Object.entries(running.settings).flatMap(([path, { value: before }]): WouldChange[] => {
     const after = shownSetting(path, settingAt(settings, path));
-    return JSON.stringify(before) === JSON.stringify(after)
-      ? []
-      : [{ path, before, after, why: 'needs the restart that upgrades the running server' }];
+    return JSON.stringify(before) === JSON.stringify(after) ? [] : [{ path, before, after, why }];
   });
+  return { changes, problems: [], warnings };
 }
 
 function textOf({ problems, warnings, dataPath, running, changes }: CheckReport, configPath: string | null): string {

@@ -56,6 +56,8 @@ export interface RunningNode {
    * @param threads that have to hear of them. @throws BrokerError if something cannot be had: then all stays as it was.
    */
   takeSettings(settings: Settings, threads: ReadonlySet<SettingsThread>): Promise<void>;
+  /** Checks the connectors of the settings against the catalogue, and changes nothing. @throws BrokerError RMQ-1002. */
+  checkConnectors?(settings: Settings): Promise<void>;
   /** Who looks at the settings sees where they are from. Called once. */
   onAskOrigins(read: () => SettingOrigins): void;
   /** For the audit log: settings were read again, by whom, and what that did. Plain data. */
@@ -105,4 +107,7 @@ export interface LaneCheck {
  * What is wrong with the files, the data directory and the ports that settings name, by setting. `runtime/main/settings-check.ts` looks.
  * @param running pid of the broker that has the data directory; null: none runs.
  */
-export type CheckWorld = (settings: Settings, running: number | null) => Promise<readonly (readonly [path: string, what: string])[]>;
+export type CheckWorld = (
+  settings: Settings,
+  running: number | null,
+) => Promise<readonly (readonly [path: string, what: string, severity?: 'warning'])[]>;

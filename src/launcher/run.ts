@@ -3,7 +3,7 @@ import { BrokerError } from '../base/errors.js';
 import { PRODUCT_VERSION } from '../base/version.js';
 import { dataPathOf, examineSettings, loadSettings, type SettingsInput } from '../settings/parse.js';
 import { notRunning, startInBackground, stopRunning, tellStarter } from './background.js';
-import { checkSettings } from './check.js';
+import { checkSettings, reportOn } from './check.js';
 import { EXIT, isCommandLine, parseCommandLine } from './command-line.js';
 import { askControl } from './control-client.js';
 import type { ControlRequest } from './control-wire.js';
@@ -57,7 +57,7 @@ async function runVerb(run: Run): Promise<number> {
     case 'stop':
       return stop(input);
     case 'restart':
-      return restart(await settingsForRestart(input), run.scriptPath);
+      return restart(await settingsForRestart(input), run);
     case 'status':
       return showStatus(input, parsed.output);
     case 'health':
@@ -98,12 +98,25 @@ async function serveHere(input: SettingsInput, { startNode, sendDatagram }: Run)
   return exitCode;
 }
 
-async function restart(input: SettingsInput, scriptPath: string): Promise<number> {
-  loadSettings(input); // Invalid settings are refused while the server still runs.
+/** Everything that `check` can find is refused while the server still runs. */
+async function restart(input: SettingsInput, { scriptPath, checkWorld }: Run): Promise<number> {
+  loadSettings(input);
+  const { problems, changes, running } = await reportOn(input, checkWorld);
+  if (running !== null && problems.length > 0) {
+    const lines = problems.map(({ where, what }) => `\n  ${where === '' ? '' : `${where}: `}${what}`);
+    throw new BrokerError('RMQ-1002', `(the server was not restarted, and keeps running)${lines.join('')}`);
+  }
+  if (changes.length > 0) process.stderr.write(`The restart changes ${changes.map(({ path }) => path).join(', ')}.\n`);
   await stop(input).catch((error: unknown) => {
     if (!(error instanceof BrokerError && error.code === 'RMQ-1009')) throw error; // None ran: there is nothing to stop.
   });
-  return startBehind(input, scriptPath);
+  const exitCode = await startBehind(input, scriptPath);
+  if (exitCode !== EXIT.ok && running !== null) {
+    const file = input.configPath === null ? '' : ` ${input.configPath}`;
+    const options = input.assignments.length === 0 ? '' : ' with its --set arguments';
+    process.stderr.write(`The server is now stopped. Correct the cause, and run \`robust-server start${file}\`${options}.\n`);
+  }
+  return exitCode;
 }
 
 async function startBehind(input: SettingsInput, scriptPath: string): Promise<number> {

@@ -93,7 +93,10 @@ export class ServerProcess {
     });
     const control = await openControlServer(this.#loaded.settings.data_path, {
       status: () => this.#report(),
-      arguments: () => otherSettings({ ...this.#input, configPath: settingsFileOf(this.#input) }),
+      arguments: () => ({
+        ...otherSettings({ ...this.#input, configPath: settingsFileOf(this.#input) }),
+        isSupervised: process.pid === 1 || (process.ppid === 1 && process.send === undefined && notifySocket() !== ''),
+      }),
       reload: ({ verb, other }) => (verb === 'compare' ? this.#compare(other) : this.#reload('control socket', other)),
       stop: () => this.#beginStop('control'),
       backup: () => this.#node?.backup?.(),
@@ -220,9 +223,11 @@ export class ServerProcess {
   }
 
   /** What `reload` would do. */
-  #compare(other?: OtherSettings): object {
+  async #compare(other?: OtherSettings): Promise<object> {
     const { settings } = loadSettings(this.#inputWith(other));
-    return { changes: changesBetween(this.#loaded.settings, settings).map(shownChange) };
+    const problems: string[] = [];
+    await this.#node?.checkConnectors?.(settings).catch((error: unknown) => problems.push(describeError(error)));
+    return { changes: changesBetween(this.#loaded.settings, settings).map(shownChange), problems };
   }
 
   #inputWith(other?: OtherSettings): SettingsInput {
@@ -238,7 +243,9 @@ export class ServerProcess {
       if (this.#state === 'ready') this.#systemd.reloading();
       try {
         const done = await this.#takeSettings(other);
-        this.#node?.noteReload(by, done);
+        // Invalid certificates are refused while the other changes apply, so a reload can have both records.
+        if (done.refused.length === 0 || done.applied.length + done.needRestart.length > 0) this.#node?.noteReload(by, done);
+        if (done.refused.length > 0) this.#node?.noteReload(by, { error: done.refused.join('; ') });
         return done;
       } catch (error) {
         this.#node?.noteReload(by, { error: describeError(error) });

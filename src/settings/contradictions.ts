@@ -12,6 +12,7 @@ import type { Settings } from './schema.js';
 import { faultsOfStorage } from './storage-schema.js';
 import { faultsOfSharedTls } from './tls-schema.js';
 import { doubtsOfFilters, faultsOfFilters } from './topic-filters.js';
+import { unusedSettingsIn } from './unused-settings.js';
 
 /** What each value may be alone, but not together. */
 export function contradictionsIn(settings: Settings): (readonly [path: string, what: string])[] {
@@ -60,8 +61,18 @@ function faultsOfUnverifiedNames(settings: Settings): (readonly [path: string, w
 }
 
 /** What works, and not as its writer may think. */
-export function doubtsIn(settings: Settings): (readonly [path: string, what: string])[] {
-  return [...doubtsOfHttp(settings), ...doubtsOfFilters(settings)];
+export function doubtsIn(settings: Settings, isGiven: (path: string) => boolean): (readonly [path: string, what: string])[] {
+  return [...doubtsOfHttp(settings), ...doubtsOfPublicHost(settings), ...doubtsOfFilters(settings), ...unusedSettingsIn(settings, isGiven)];
+}
+
+function doubtsOfPublicHost({ node, kafka, rocketmq, roles }: Settings): (readonly [path: string, what: string])[] {
+  if (node.advertised_host === '' || isLoopback(node.advertised_host) || !roles.includes('broker')) return [];
+  const local = Object.entries({ 'kafka.tcp': kafka.tcp, 'kafka.tls': kafka.tls, 'rocketmq.broker': rocketmq.broker })
+    .filter(([, one]) => one.enabled !== false && isLoopback(one.host) && one.advertised_host === '' && one.advertised_port === 0)
+    .map(([name]) => name);
+  if (local.length === 0) return [];
+  const what = `sends the clients of ${local.join(' and ')} to "${node.advertised_host}", but only the loopback address is served`;
+  return [['node.advertised_host', `${what}: set host or advertised_host for each listener`]];
 }
 
 function doubtsOfHttp({ http }: Settings): (readonly [path: string, what: string])[] {

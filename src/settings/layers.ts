@@ -167,8 +167,20 @@ function shownAssignment(assignment: string, path: string, value: unknown): stri
 }
 
 function unknownKey(path: string): string {
-  const near = nearest(path, [...PATH_BY_NAME.keys(), ...TABLES]);
-  return `unknown key ${path}${near === null ? '' : `; did you mean ${near}?`}`;
+  const near = namesLike(path);
+  return `unknown key ${path}${near.length === 0 ? '' : `; did you mean ${near.join(' or ')}?`}`;
+}
+
+/** A key that lacks its table, such as `amqp.port`, comes first. A correctly spelled section is never replaced by another one. */
+function namesLike(path: string): string[] {
+  const names = [...PATH_BY_NAME.keys(), ...TABLES];
+  const table = path.slice(0, path.lastIndexOf('.') + 1);
+  const key = path.slice(table.length);
+  const deeper = names.filter((name) => name.startsWith(table) && name.slice(table.length).replace(/^\w+\./, '') === key);
+  if (table !== '' && deeper.length > 0) return deeper;
+  const [section] = path.split('.');
+  const near = nearest(path, TABLES.has(section) ? names.filter((name) => name.startsWith(`${section}.`)) : names);
+  return near === null ? [] : [near];
 }
 
 /** A list or a table out of a text. Other words are read in `as-meant.ts`, as those of files. */

@@ -187,3 +187,9 @@ export function isTlsKind(kind: ListenerKind): boolean {
 export function pathOfListener({ name }: FurtherListenerSettings, key: string): string {
   return DEFAULT_NAMES.includes(name) ? `${name}.${key}` : 'mqtt.listeners';
 }
+
+/** The table that has a listener's settings, such as `mqtt.tls` or `mqtt.listeners.2`. */
+export function tableOfListener({ listeners }: ListenersSettings, { name }: FurtherListenerSettings): string {
+  const index = listeners.findIndex((listener) => listener.name === name);
+  return index === -1 ? name : `mqtt.listeners.${index}`;
+}

@@ -158,7 +158,7 @@ export function examineSettings(input: SettingsInput): ExaminedSettings {
   for (const path of LEAF_KINDS.keys()) sources.set(path, winners.get(path)?.source ?? DEFAULT_SOURCE);
   const files = [file, override].filter((layer) => layer !== null).map((layer) => layer.shownPath);
   const exposure = sections.has('auth') || sections.has('security') ? null : exposureOf(settings);
-  for (const [path, what] of doubtsIn(settings)) warnings.push({ where: whereOf(path), what: `${path} ${what}` });
+  for (const [path, what] of doubtsIn(settings, isGiven)) warnings.push({ where: whereOf(path), what: `${path} ${what}` });
   return { loaded: { settings, sources, files, warnings }, problems, exposure, whereOf };
 }
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
-import { developmentPair } from '../../src/runtime/tls/development-authority.js';
+import { TestAuthority } from '../runtime/test-authority.js';
 import { blocksOf } from './code-blocks.js';
 import { ROOT } from './pages.js';
 
@@ -18,7 +18,7 @@ test('production settings: the checklist shows the file as it is', () => {
 test('production settings: with a certificate beside the file, robust-server check finds no problem and no warning', (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'robustmq-production-'));
   context.after(() => rmSync(folder, { recursive: true }));
-  const { cert, key } = developmentPair(join(folder, 'authority'), Date.now());
+  const { cert, key } = new TestAuthority('plant').issue('server', '/CN=broker', 'DNS:broker.example');
   writeFileSync(join(folder, 'server.pem'), cert);
   writeFileSync(join(folder, 'server.key'), key, { mode: 0o600 });
   writeFileSync(join(folder, 'broker.toml'), SETTINGS);

@@ -18,6 +18,7 @@ function bannerOf(listeners: readonly RunningListener[], shardCount = 1, ...assi
     grpcAddress: '127.0.0.1:1228',
     certificates: { authorityPath: '', reload: () => [] },
     httpAddress: '127.0.0.1:58080',
+    managementUrl: 'http://127.0.0.1:15672',
     dashboardUrl: () => 'http://127.0.0.1:58080/dashboard/',
     connections: () => 0,
     query: () => Promise.resolve({}),
@@ -76,6 +77,17 @@ test('banner: the commands for a TLS listener trust a CA, and log in where anony
   const kafka = { ...TCP, name: 'kafka.tcp', port: 9092, url: 'kafka://127.0.0.1:9092' };
   assert.match(bannerOf([kafka, tls], 1, 'auth.anonymous=false'), /mosquitto_sub -h \S+ -p 8883 --cafile \S+ -u USER -P PASSWORD -t /);
   assert.doesNotMatch(bannerOf([kafka]), /Try it/);
+});
+
+test("banner: RabbitMQ's API is listed under AMQP, and RocketMQ's ports have their roles", () => {
+  const urls = { 'amqp.tcp': 'amqp://h:5672', 'rocketmq.name_server': 'rocketmq://h:9876', 'rocketmq.grpc': 'rocketmq://h:8081' };
+  const lines = bannerOf(Object.entries(urls).map(([name, url]) => ({ ...TCP, name, url }))).split('\n');
+  assert.deepEqual(lines.slice(1, 5), [
+    '  AMQP      amqp://h:5672',
+    "            http://127.0.0.1:15672/api (RabbitMQ's management API)",
+    '  RocketMQ  rocketmq://h:9876 (name server, for remoting clients)',
+    '            rocketmq://h:8081 (endpoint for gRPC clients)',
+  ]);
 });
 
 test('banner: with WebSocket alone the commands use it', () => {

@@ -178,7 +178,7 @@ test('server: a file elsewhere names the broker beside it; check compares, reloa
 
 test('server: restart keeps the settings file and the --set arguments, and its own arguments win', async (context) => {
   const at = ['--set', 'data_path=kept'];
-  writeFileSync(join(directory, 'kept.toml'), 'security.profile = "hardened"\n');
+  writeFileSync(join(directory, 'kept.toml'), `${PORTS}security.profile = "hardened"\n`);
   await startForeground('kept', 'kept.toml', '--set', 'auth.anonymous=false', '--set', 'runtime.shards=3');
   context.after(() => run('stop', ...at));
   const restarted = await run('restart', ...at, '--set', 'runtime.shards=5');
@@ -188,6 +188,21 @@ test('server: restart keeps the settings file and the --set arguments, and its o
     ['security.profile', 'auth.anonymous', 'runtime.shards'].map((path) => settings[path].value),
     ['hardened', false, 5],
   );
+});
+
+test('server: restart with a file keeps the --set arguments, and stops nothing if check finds a problem', async (context) => {
+  const at = ['--set', 'data_path=checked'];
+  writeFileSync(join(directory, 'checked.toml'), PORTS);
+  const { child } = await startForeground('checked', 'checked.toml', '--set', 'security.profile=hardened');
+  context.after(() => run('stop', ...at));
+  writeFileSync(join(directory, 'checked.toml'), `${PORTS}tls = { cert = "none.pem", key = "none.key" }`);
+  const refused = await run('restart', ...at);
+  assert.match(refused.err, /^RMQ-1002 .*keeps running\)\n.*checked\.toml:\d+:\d+: tls\.cert = .*does not exist/);
+  assert.deepEqual([refused.code, child.exitCode], [1, null]);
+  writeFileSync(join(directory, 'next.toml'), `${PORTS}log.level = "warn"`);
+  const restarted = await run('restart', 'next.toml', ...at);
+  assert.match(restarted.out, /profile: hardened/);
+  assert.equal(restarted.err, 'The restart changes log.level.\n');
 });
 
 test('server: restart stops nothing if it would lose a setting from the environment', async (context) => {

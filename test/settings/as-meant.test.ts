@@ -70,7 +70,7 @@ test('hosts: a port, a scheme or a list in a host is refused, with the settings 
 test('hosts: names and addresses are taken, and IPv6 addresses also in brackets', () => {
   for (const path of HOSTS)
     for (const [text, meant] of Object.entries({ localhost: 'localhost', '127.0.0.2': '127.0.0.2', '::1': '::1', '[::1]': '::1' })) {
-      const { settings, problems } = read('', `${path}=${text}`);
+      const { settings, problems } = read(path === 'tls.host' ? 'tls = { cert = "a.pem", key = "a.key" }' : '', `${path}=${text}`);
       assert.deepEqual([settingAt(settings, path), problems], [meant, '']);
     }
 });

@@ -21,6 +21,8 @@ key = "a.key"
 name = "staff"
 type = "password-file"
 path = "staff.txt"
+[auth]
+chain = ["staff"]
 `;
 
 after(() => rmSync(root, { recursive: true }));

@@ -13,7 +13,7 @@ after(() => rmSync(root, { recursive: true }));
 
 const SECRET = 'a-secret-of-more-than-thirty-two-bytes';
 const PLACEHOLDER = `"\${MY_SECRET}"`;
-const SOURCE = '[[auth.sources]]\nname = "s"\ntype =';
+const SOURCE = 'auth.chain = ["s"]\n[[auth.sources]]\nname = "s"\ntype =';
 const SQL = 'database = "d"\nquery = "q"';
 
 /** A secret setting: its path, the table that it stands in, and a valid value. */

@@ -69,7 +69,7 @@ export class AuditTrail {
 
   /** Settings were read again: what that did, or why they were refused. */
   noteReload(by: string, outcome: object): void {
-    this.#record('settings.reloaded', { by, ...outcome });
+    this.#record('error' in outcome ? 'settings.refused' : 'settings.reloaded', { by, ...outcome });
   }
 
   noteBackup(event: string, fields: object): void {

@@ -158,6 +158,11 @@ export class RunningNode {
     });
   }
 
+  /** Changes nothing. @throws BrokerError RMQ-1002 if a definition is invalid. */
+  checkConnectors({ connectors }: Settings): Promise<void> {
+    return this.#connectorsOfSettings.check(connectors);
+  }
+
   /** Settings that differ from those in force in what a running node takes over. @throws BrokerError: then all is as it was. */
   async takeSettings(given: Settings, threads: ReadonlySet<SettingsThread>): Promise<void> {
     await this.#connectorsOfSettings.check(given.connectors);

@@ -1,28 +1,22 @@
 import { accessSync, constants, existsSync, readFileSync, statSync } from 'node:fs';
-import { isIP } from 'node:net';
-import { networkInterfaces } from 'node:os';
-import { dirname } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { PasswordFile } from '../../auth/sources/password-file.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
 import { textOf } from '../../base/file-text.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
 import { faultOfTemplate } from '../../broker/topics/streams/key-template.js';
-import { isLoopback } from '../../settings/contradictions.js';
-import {
-  httpTlsOf,
-  isTlsKind,
-  type ListenerDefinition,
-  listenersOf,
-  managementOf,
-  managementTlsOf,
-  pathOfListener,
-} from '../../settings/listeners.js';
+import { httpTlsOf, isTlsKind, listenersOf, managementTlsOf, tableOfListener } from '../../settings/listeners.js';
 import { namedFilesIn } from '../../settings/named-files.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
-import { isPortTaken, portOwner } from '../../transport/port-owner.js';
+import { storeOptionsOf } from '../storage/config.js';
+import { doubtsOfCertificates } from '../tls/certificate-doubts.js';
 import { TlsFiles } from '../tls/tls-files.js';
+import { refusalOfAuthSource } from './check-auth-sources.js';
+import { refusedConnectors } from './check-connectors.js';
+import { faultsOfPorts } from './check-ports.js';
+import { chooseTransport } from './transport-choice.js';
 
 /*
   What would keep a broker with these settings from starting, or from letting anybody in, beyond what the settings say themselves: files that they name,
@@ -32,17 +26,61 @@ import { TlsFiles } from '../tls/tls-files.js';
 /** This setting may also name a folder. */
 const DEFINITIONS = 'amqp.definitions';
 
-/** The setting, and a sentence that names it. */
-export type WorldFault = readonly [path: string, what: string];
+/** The setting, and a sentence that names it. A warning does not keep the server from starting. */
+export type WorldFault = readonly [path: string, what: string, severity?: 'warning'];
 
 /** @param running pid of the broker that has the data directory: its ports are its own. Null: none runs. */
 export async function faultsOfWorld(settings: Settings, running: number | null): Promise<WorldFault[]> {
-  const faults = [...faultsOfFiles(settings), ...faultsOfData(settings.data_path), ...faultsOfPorts(settings, running)];
-  faults.push(...faultsOfKeyTemplates(settings), ...faultsOfStore(settings));
+  const faults = [...faultsOfFiles(settings), ...faultsOfData(settings.data_path), ...(await faultsOfPorts(settings, running))];
+  faults.push(
+    ...faultsOfKeyTemplates(settings),
+    ...faultsOfStore(settings),
+    ...faultsOfSockets(settings, running),
+    ...faultsOfTransport(settings),
+  );
   const missing = new Set(faults.map(([path]) => path));
   for (const fault of [...faultsOfTls(settings, missing), ...(await faultsOfPasswordFiles(settings, missing))]) faults.push(fault);
   if (!missing.has(DEFINITIONS)) faults.push(...(await faultsOfDefinitions(settings)));
+  faults.push(...(await faultsOfAuthSources(settings, missing)), ...(await faultsOfConnectors(settings)));
+  for (const [path, what] of doubtsOfCertificates(settings, Date.now())) faults.push([path, what, 'warning']);
   return faults;
+}
+
+async function faultsOfConnectors(settings: Settings): Promise<WorldFault[]> {
+  const { sinks, sources, rules, secrets } = settings.connectors;
+  if (sinks.length + sources.length + rules.length + secrets.length === 0) return [];
+  return (await refusedConnectors(settings)).map(([path, error]) => [path, detailOf(error)]);
+}
+
+async function faultsOfAuthSources(settings: Settings, missing: ReadonlySet<string>): Promise<WorldFault[]> {
+  const faults: WorldFault[] = [];
+  for (const [index, source] of settings.auth.sources.entries()) {
+    const at = `auth.sources.${index}`;
+    if (source.type === 'password-file' || [...missing].some((path) => path.startsWith(`${at}.`))) continue;
+    const error = await refusalOfAuthSource(settings, source);
+    if (error !== null) faults.push([at, detailOf(error)]);
+  }
+  return faults;
+}
+
+function faultsOfTransport(settings: Settings): WorldFault[] {
+  try {
+    if (settings.runtime.transport === 'native') chooseTransport(settings, SILENT_LOGGER);
+    return [];
+  } catch (error) {
+    return [['runtime.transport', `runtime.transport = "native" is not available: ${detailOf(error)}`]];
+  }
+}
+
+/** While no server runs it is only a warning, because a service manager may create the folder at the start. */
+function faultsOfSockets({ mqtt, data_path }: Settings, running: number | null): WorldFault[] {
+  return mqtt.listeners.flatMap(({ enabled, kind, socket }, index): WorldFault[] => {
+    const at = `mqtt.listeners.${index}.socket`;
+    const isFine = !enabled || kind !== 'unix' || existsSync(dirname(socket)) || resolve(dirname(socket)) === data_path;
+    if (isFine) return [];
+    const what = `${at} = "${socket}": its folder does not exist`;
+    return [running === null ? [at, what, 'warning'] : [at, what]];
+  });
 }
 
 async function faultsOfDefinitions({ amqp }: Settings): Promise<WorldFault[]> {
@@ -61,7 +99,10 @@ function detailOf(error: unknown): string {
 }
 
 function faultsOfFiles(settings: Settings): WorldFault[] {
-  return namedFilesIn(settings).flatMap(({ at, path }): WorldFault[] => {
+  const files = namedFilesIn(settings);
+  const shared = new Set(files.filter(({ at }) => at.startsWith('tls.')).map(({ path }) => path));
+  return files.flatMap(({ at, path }): WorldFault[] => {
+    if (shared.has(path) && !at.startsWith('tls.')) return []; // A file of [tls] is reported once.
     try {
       accessSync(path, constants.R_OK);
       return statSync(path).isFile() || at === DEFINITIONS ? [] : [[at, `${at} = "${path}": not a regular file`]];
@@ -82,7 +123,13 @@ function faultsOfKeyTemplates({ streams }: Settings): WorldFault[] {
 
 function faultsOfStore({ storage: { remote } }: Settings): WorldFault[] {
   const fault = remote.url === '' ? null : faultOfStoreUrl(remote.url);
-  return fault === null ? [] : [['storage.remote.url', `storage.remote.url: ${fault}`]];
+  if (fault !== null) return [['storage.remote.url', `storage.remote.url: ${fault}`]];
+  try {
+    if (remote.url !== '' && existsSync(remote.ca_file)) storeOptionsOf(remote);
+    return [];
+  } catch (error) {
+    return [['storage.remote.ca_file', detailOf(error)]];
+  }
 }
 
 function faultsOfData(dataPath: string): WorldFault[] {
@@ -96,34 +143,9 @@ function faultsOfData(dataPath: string): WorldFault[] {
   }
 }
 
-function faultsOfPorts(settings: Settings, running: number | null): WorldFault[] {
-  const { mqtt, grpc, cluster, http } = settings;
-  const ports = listenersOf(settings)
-    .filter(({ kind, isOptional }) => kind !== 'unix' && !isOptional)
-    .map((listener) => ({ path: pathIn(mqtt, listener, 'port'), host: listener.host, port: listener.port }));
-  if (grpc.enabled) ports.push({ path: 'grpc.port', host: grpc.host, port: grpc.port });
-  if (grpc.enabled && cluster.port !== 'auto') ports.push({ path: 'cluster.port', host: grpc.host, port: cluster.port });
-  if (http.enabled) ports.push({ path: 'http.port', host: http.host, port: http.port });
-  const management = managementOf(settings);
-  if (management?.enabled === true) ports.push({ path: 'amqp.management.port', host: management.host, port: management.port });
-  return ports.flatMap(({ path, host, port }): WorldFault[] => {
-    if (!isOfThisMachine(host)) return [[path, `${path.replace(/port$/, 'host')} = "${host}" is not an address of this machine`]];
-    if (port === 0 || !isPortTaken(host, port)) return [];
-    const owner = portOwner(port);
-    if (running !== null && (owner === running || owner === null)) return []; // Whose it is cannot be seen: most likely its own.
-    return [[path, `${path} = ${port}: ${host}:${port} is in use${owner === null ? '' : ` by pid ${owner}`}`]];
-  });
-}
-
-/** Names are not looked up in DNS. */
-function isOfThisMachine(host: string): boolean {
-  if (isIP(host) === 0 || host === '0.0.0.0' || host === '::' || isLoopback(host)) return true;
-  return Object.values(networkInterfaces()).some((addresses = []) => addresses.some(({ address }) => address === host));
-}
-
 /** Certificates, keys, lists of revoked ones and pre-shared keys, as a start reads them. */
 function faultsOfTls(settings: Settings, missing: ReadonlySet<string>): WorldFault[] {
-  const { mqtt, grpc, http, data_path } = settings;
+  const { tls, mqtt, grpc, http, data_path } = settings;
   const faults: WorldFault[] = [];
   const tryAt = (table: string, read: () => unknown): void => {
     if ([...missing].some((path) => path.startsWith(`${table}.`) && !path.endsWith('.port'))) return; // Said already.
@@ -134,9 +156,14 @@ function faultsOfTls(settings: Settings, missing: ReadonlySet<string>): WorldFau
       faults.push([`${table}.cert`, detail.startsWith(table) ? detail : `${table}: ${detail}`]);
     }
   };
+  if (tls.cert !== '' && tls.key !== '') {
+    const [port] = httpTlsOf({ ...http, enabled: true, tls: { ...tls, enabled: true } });
+    tryAt('tls', () => new TlsFiles([{ ...port, ...tls, name: 'tls' }], data_path, SILENT_LOGGER));
+    // Every listener would repeat a fault of [tls].
+    if (faults.length > 0 || [...missing].some((path) => path.startsWith('tls.'))) return faults;
+  }
   for (const listener of listenersOf(settings))
-    if (isTlsKind(listener.kind))
-      tryAt(pathIn(mqtt, listener, 'cert').slice(0, -'.cert'.length), () => new TlsFiles([listener], data_path, SILENT_LOGGER));
+    if (isTlsKind(listener.kind)) tryAt(tableOfListener(mqtt, listener), () => new TlsFiles([listener], data_path, SILENT_LOGGER));
   if (http.tls.enabled) tryAt('http.tls', () => new TlsFiles(httpTlsOf(http), data_path, SILENT_LOGGER));
   tryAt('amqp.management.tls', () => new TlsFiles(managementTlsOf(settings), data_path, SILENT_LOGGER));
   const pairs = [['grpc.tls', grpc.tls] as const, ...mqtt.bridges.map((bridge, index) => [`mqtt.bridges.${index}`, bridge] as const)];
@@ -147,12 +174,6 @@ function faultsOfTls(settings: Settings, missing: ReadonlySet<string>): WorldFau
 
 function read(path: string): string | undefined {
   return path === '' ? undefined : textOf(readFileSync(path));
-}
-
-/** `mqtt.tls.port`, `mqtt.listeners.2.port`. */
-function pathIn({ listeners }: Settings['mqtt'], listener: ListenerDefinition, key: string): string {
-  const index = listeners.findIndex(({ name }) => name === listener.name);
-  return index === -1 ? pathOfListener(listener, key) : `mqtt.listeners.${index}.${key}`;
 }
 
 async function faultsOfPasswordFiles({ auth }: Settings, missing: ReadonlySet<string>): Promise<WorldFault[]> {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -7,7 +8,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { FREE_PORTS } from '../../../bench/robust-bench/free-ports.js';
 import { faultsOfWorld } from '../../../src/runtime/main/settings-check.js';
+import { doubtsOfCertificates } from '../../../src/runtime/tls/certificate-doubts.js';
 import { loadSettings } from '../../../src/settings/parse.js';
+import { TestAuthority } from '../test-authority.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-check-'));
 after(() => rmSync(folder, { recursive: true }));
@@ -68,4 +71,66 @@ test('settings check: files that are missing, no files, or not what they should 
 test('settings check: a data directory that cannot be made is named with what is in its way', async () => {
   writeFileSync(join(folder, 'file'), '');
   assert.match((await faultsOf([`data_path=${join(folder, 'file', 'data')}`])).data_path, /file is not a directory|no permission to write/);
+});
+
+test('settings check: a host name to listen on must resolve to this machine', async (context) => {
+  const addresses: Record<string, string> = { own: '127.0.0.1', router: '192.0.2.7' };
+  context.mock.method(dns, 'lookup', async (name: string) => [{ address: addresses[name] ?? assert.fail('not found') }]);
+  assert.deepEqual(await faultsOf(['http.host=own']), {});
+  assert.match((await faultsOf(['kafka.tcp.host=own', 'auth.anonymous=false']))['kafka.tcp.port'], /must be an IP address/);
+  for (const name of ['router', 'unknown'])
+    assert.match((await faultsOf([`http.host=${name}`]))['http.port'], /not an address of this machine/);
+});
+
+test('settings check: two listeners on one port are named, also across protocols and addresses', async () => {
+  const faults = await faultsOf(['mqtt.tcp.port=1883', 'http.port=1883', 'http.host=0.0.0.0']);
+  assert.match(faults['http.port'], /is the same as mqtt\.tcp\.port/);
+});
+
+test('settings check: a fault of the certificate in [tls] is reported once', async () => {
+  const authority = new TestAuthority('plant');
+  authority.issue('server', '/CN=broker', 'DNS:*.plant.example');
+  const shared = [`tls.cert=${authority.path('server.pem')}`, `tls.key=${authority.path('server.key')}`];
+  const open = [...shared, 'tls.host=0.0.0.0', 'security.profile=hardened'];
+  assert.deepEqual(await faultsOf([...open, 'node.advertised_host=mq.plant.example']), {});
+  const misnamed = await faultsOf([...open, 'node.advertised_host=mq.example']);
+  assert.match(misnamed['node.advertised_host'], /"mq\.example" is not a name in the certificate of tls\.cert \(DNS:\*\.plant\.example\)/);
+  assert.match((await faultsOf(open))['tls.cert'], /^node\.advertised_host is not set/);
+  for (const file of ['none.pem', 'ca.pem'])
+    assert.deepEqual(Object.keys(await faultsOf([...shared, `tls.cert=${authority.path(file)}`])), ['tls.cert']);
+  const { settings } = loadSettings({ configPath: null, assignments: shared, environment: {} });
+  const nextYearMs = Date.now() + 365 * 86_400_000;
+  assert.match(doubtsOfCertificates(settings, nextYearMs).join('\n'), /^tls\.cert,tls\.cert: a certificate expired at .*$/);
+});
+
+test('settings check: every invalid rule, connector and authentication source is named', async () => {
+  const url = 'postgres://localhost/plant';
+  const sink = { url, filters: ['a/#'], options: { table: 'readings' } };
+  const sinks = [
+    { ...sink, name: 'good' },
+    { ...sink, name: 'stored-secret', secrets: { password: 'in-the-catalogue' } },
+    { ...sink, name: 'scheme', url: 'postgress://localhost/plant' },
+    { ...sink, name: 'option', options: { table: 'readings', tabel: 'x' } },
+    { ...sink, name: 'sql', filters: [], sql: 'SELECT FROM' },
+  ];
+  const rules = [
+    { name: 'good', sql: 'SELECT * FROM "a/#"' },
+    { name: 'warm', sql: 'SELEC x' },
+  ];
+  writeFileSync(join(folder, 'no-key.pem'), 'nonsense');
+  const sources = [
+    { name: 'good', type: 'jwt', algorithms: ['HS256'], secret: 'x'.repeat(32) },
+    { name: 'tokens', type: 'jwt', algorithms: ['RS256'], public_key: join(folder, 'no-key.pem') },
+  ];
+  const tables = { 'connectors.sinks': sinks, 'connectors.rules': rules, 'auth.sources': sources };
+  const faults = await faultsOf(Object.entries(tables).map(([path, list]) => `${path}=${JSON.stringify(list)}`));
+  assert.deepEqual(Object.keys(faults), [
+    'auth.sources.1',
+    'connectors.rules.1.sql',
+    'connectors.sinks.2',
+    'connectors.sinks.3',
+    'connectors.sinks.4',
+  ]);
+  assert.match(faults['auth.sources.1'], /has no public key/);
+  assert.match(faults['connectors.sinks.3'], /sink "option": unknown option tabel/);
 });

@@ -54,7 +54,7 @@ function entriesOf({ sinks, sources, rules, secrets }: ConnectorDefinitions): Co
   return [...sinks, ...sources, ...rules, ...secrets];
 }
 
-async function prepareTenant(ground: ConnectorGround, draft: Draft, wanted: ConnectorDefinitions): Promise<Prepared> {
+export async function prepareTenant(ground: ConnectorGround, draft: Draft, wanted: ConnectorDefinitions): Promise<Prepared> {
   const connectors = [...wanted.sinks, ...wanted.sources];
   release(draft, new Set(connectors.map(({ name }) => name)));
   // The file gives these secrets again each time, so they follow its connectors to another server.
