@@ -28,9 +28,6 @@ const recordText = z.union([z.string(), z.strictObject({ base64: z.string() })])
 /** Text where the bytes are UTF-8. */
 export type RecordText = Infer<typeof recordText>;
 
-/** A larger key or value is not decoded. In base64 it still fits into one request of the control socket. */
-export const DECODED_BYTES_MAX = 512 * 1024;
-
 export const DECODED_FIELD = openObject({
   format: z.enum(['json', 'avro', 'protobuf']),
   subject: z.string(),
@@ -88,6 +85,10 @@ export const STREAM_RECORDS = defineQuestion({
     previous: z.string().nullable().describe('The `before` value for older records; null if there are none'),
     scanned: z.int().describe('Number of records that were examined'),
     isEnd: z.boolean().describe('There are no newer records at present'),
+    decodesAll: z
+      .boolean()
+      .optional()
+      .describe('The stream is bound to an Avro or Protobuf subject, so values need no prefix to be decoded'),
     damaged: z.array(z.int()).describe('Partitions in which unreadable records were skipped'),
     silent: silentField,
   }),
@@ -100,36 +101,6 @@ export const STREAM_RECORDS = defineQuestion({
 export type RecordPayload = NonNullable<RecordRow['payload']>;
 export type RecordsAsk = AskOf<typeof STREAM_RECORDS>;
 export type RecordPage = AnswerOf<typeof STREAM_RECORDS> & Silence;
-
-export const STREAM_DECODE = defineQuestion({
-  name: 'stream-record-decode',
-  summary: 'Decodes keys and values of a stream by their registered schemas, and stores nothing',
-  asks: z.strictObject({
-    name: z.string().min(1).max(249).describe('Name of the stream'),
-    tenant: tenantAsk,
-    records: secret(
-      z
-        .array(z.strictObject({ key: recordText.nullable(), value: recordText.nullable(), timestampMs: z.number() }))
-        .max(PAGE_MAX)
-        .describe('The records as they are stored'),
-    ),
-  }),
-  answers: openObject({
-    records: z
-      .array(openObject(decodedFields))
-      .describe('The results in order. At a limit on time or size they end early; send the rest again'),
-    isBound: z
-      .boolean()
-      .describe("The stream is bound to an Avro or Protobuf subject, so values without Confluent's prefix are decoded too"),
-  }),
-  http: { method: 'POST', path: '/streams/{name}/decode' },
-  role: 'viewer',
-  tenantScope: 'own',
-  isAudited: false,
-  streamField: 'name',
-});
-export type DecodeAsk = AskOf<typeof STREAM_DECODE>;
-export type EncodedRecord = DecodeAsk['records'][number];
 
 export const STREAM_PRODUCE = defineQuestion({
   name: 'stream-produce',

@@ -1,30 +1,33 @@
-import { PAGE_MAX } from '../../admin/questions/question.js';
 import type { Field } from '../../admin/questions/socket-responses.js';
-import { DECODED_BYTES_MAX, type DecodedRecord, type EncodedRecord, STREAM_DECODE } from '../../admin/questions/stream-records.js';
+import { type DecodedRecord, type RecordsAsk, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
 import type { NodeClient } from './node-client.js';
-import type { StreamRecord } from './records.js';
+import type { StreamRecord, WantedRecords } from './records.js';
 import type { NamedStream } from './stream-verbs.js';
 
-/** The keys and values of one request, in base64. The control socket takes 1 MiB. */
-const REQUEST_LENGTH_MAX = 900_000;
-const KEY_BYTES_MAX = 65_536;
+const PAGE_LENGTH_MAX = 200;
 
-/** Lets the broker decode the records that may have a schema. With a broker that is too old for this, they stay as they are. */
+/**
+ * The verb `stream-read` returns only stored bytes, so records that may have a schema are read again through the operation that decodes
+ * them. With a broker that is too old for this, they stay as they are. The list must not be empty.
+ */
 export async function withDecoded(
   node: NodeClient,
-  { name, tenant }: NamedStream,
+  { name, tenant, wanted }: NamedStream & { readonly wanted: WantedRecords },
   records: readonly StreamRecord[],
 ): Promise<readonly StreamRecord[]> {
-  const stream = await node.putIfPossible(STREAM_DECODE, { name, tenant, records: [] });
-  if (stream === null) return records;
-  const wanted = records.filter(({ key, value }) => stream.isBound || mayHavePrefix(key) || mayHavePrefix(value));
-  const results = new Map<StreamRecord, DecodedRecord>();
-  while (results.size < wanted.length) {
-    const rest = wanted.slice(results.size, results.size + PAGE_MAX);
-    const answer = await node.put(STREAM_DECODE, { name, tenant, records: firstBatch(rest) });
-    for (const [at, decoded] of answer.records.entries()) results.set(rest[at], decoded);
+  const askAt = ({ partition, offset }: StreamRecord): RecordsAsk =>
+    STREAM_RECORDS.asks.parse({ name, tenant, partition, from: String(offset), limit: 1 });
+  const probe = await node.putIfPossible(STREAM_RECORDS, { ...askAt(records[0]), ...wanted });
+  if (probe === null) return records;
+  const encoded = records.filter(({ key, value }) => probe.decodesAll || mayHavePrefix(key) || mayHavePrefix(value));
+  const results = new Map<string, DecodedRecord>();
+  for (const record of encoded.sort((left, right) => left.offset - right.offset)) {
+    if (results.has(placeOf(record))) continue;
+    const limit = Math.min(PAGE_LENGTH_MAX, records.filter(({ partition }) => partition === record.partition).length);
+    const { items } = await node.put(STREAM_RECORDS, { ...askAt(record), ...wanted, limit });
+    for (const row of items) results.set(placeOf(row), { decodedKey: row.decodedKey, decodedValue: row.decodedValue });
   }
-  return records.map((record) => ({ ...record, ...results.get(record) }));
+  return records.map((record) => ({ ...record, ...results.get(placeOf(record)) }));
 }
 
 /** Confluent's prefix begins with a zero byte. */
@@ -32,23 +35,6 @@ function mayHavePrefix(field: Field): boolean {
   return typeof field === 'string' ? field.startsWith('\0') : field?.base64.startsWith('A') === true;
 }
 
-/** One record always fits. A value above the limit is sent with one byte too many, so that the broker reports its size as the fault. */
-function firstBatch(records: readonly StreamRecord[]): EncodedRecord[] {
-  const batch: EncodedRecord[] = [];
-  let length = 0;
-  for (const record of records) {
-    const keyBytes = bytesOf(record.key);
-    const key = keyBytes && keyBytes.length <= KEY_BYTES_MAX ? { base64: keyBytes.toString('base64') } : null;
-    const valueBytes = bytesOf(record.value);
-    const value = valueBytes && { base64: valueBytes.toString('base64', 0, DECODED_BYTES_MAX + 1) };
-    length += (key?.base64.length ?? 0) + (value?.base64.length ?? 0);
-    if (length > REQUEST_LENGTH_MAX) break;
-    batch.push({ key, value, timestampMs: record.timestampMs });
-  }
-  return batch;
-}
-
-function bytesOf(field: Field): Buffer | null {
-  if (field === null) return null;
-  return typeof field === 'string' ? Buffer.from(field) : Buffer.from(field.base64, 'base64');
+function placeOf({ partition, offset }: Pick<StreamRecord, 'partition' | 'offset'>): string {
+  return `${partition}:${offset}`;
 }

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import type { z } from 'zod';
-import { STREAM_DECODE, STREAM_PRODUCE, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
+import { STREAM_PRODUCE, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../admin/questions/streams.js';
 import { assert } from '../../base/assert.js';
 import { tableAsMeant } from '../../settings/as-meant.js';
@@ -170,7 +170,7 @@ export const STREAMS: VerbGroup = {
         new Option('-n, --count <records>', 'number of records (default: 20; all with both --from and --follow)').argParser(wholeNumber),
       ],
       examples: ['stream tail mqtt -n 5', 'stream tail orders --from 10m --follow', 'stream tail orders --search 4711 -o json'],
-      covers: [STREAM_RECORDS, STREAM_DECODE],
+      covers: [STREAM_RECORDS],
       run: (call, [name], { tenant, partition = null, from = null, follow = false, count = null, key, search, raw = false }) => {
         const wanted = { ...(key === undefined ? {} : { key }), ...(search === undefined ? {} : { search }) };
         return tailStream({ ...call, action: { name, tenant, partition, from, isFollowing: follow, isRaw: raw, count, wanted } });

@@ -1,13 +1,8 @@
-import type { AnswerOf } from '../../../admin/questions/question.js';
 import {
-  DECODED_BYTES_MAX,
-  type DecodeAsk,
-  type DecodedRecord,
   type RecordPage,
   type RecordPayload,
   type RecordRow,
   type RecordsAsk,
-  STREAM_DECODE,
   STREAM_RECORDS,
 } from '../../../admin/questions/stream-records.js';
 import { BrokerError } from '../../../base/errors.js';
@@ -16,7 +11,7 @@ import type { FieldText, RecordLook } from '../../shard/questions.js';
 import { HEADERS_OF_BROKER } from '../../shard/record-sieve.js';
 import type { PartitionRow, StreamExtent } from '../questions.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
-import { RecordDecoding } from './record-decoding.js';
+import { DECODED_BYTES_MAX, RecordDecoding } from './record-decoding.js';
 import { type Given, Lane, type LaneReader, readBackwards, readForwards } from './record-lanes.js';
 import { placesOf, placesText, startOf } from './record-places.js';
 import { RecordTopics } from './record-topics.js';
@@ -52,6 +47,7 @@ async function listRecords(node: AskedNode, ask: RecordsAsk): Promise<RecordPage
     previous: older.some(([, offset], at) => offset > lanes[at].start) ? placesText(stream.id, older) : null,
     scanned: reader.scanned,
     isEnd: newer.every(([, offset], at) => offset >= lanes[at].end),
+    ...(decoding?.isBound && { decodesAll: true }),
     damaged: [...reader.damaged],
     silent: [...new Set([...extent.silent, ...reader.silent])],
   };
@@ -61,16 +57,6 @@ async function readWholeValue(node: AskedNode, stream: number, { partition, reco
   const look = { key: '', search: '', fieldBytesMax: DECODED_BYTES_MAX, recordsMax: 1 };
   const { partitions } = await node.streams.read(stream, [[partition, offset, offset + 1]], look);
   return partitions.at(0)?.records.find((record) => record.offset === offset)?.value ?? null;
-}
-
-async function decodeRecords(node: AskedNode, ask: DecodeAsk): Promise<AnswerOf<typeof STREAM_DECODE>> {
-  const decoding = await RecordDecoding.open(node, ask.tenant, ask.name);
-  const records: DecodedRecord[] = [];
-  for (const record of ask.records) {
-    records.push(await decoding.decode(record));
-    if (decoding.isAtLimit) break;
-  }
-  return { records, isBound: decoding.isBound };
 }
 
 const lowOf = ({ records, place }: Lane): Offset => (records.length === 0 ? place : records[records.length - 1].offset + 1);
@@ -140,4 +126,4 @@ function payloadOf(value: FieldText): RecordPayload | null {
   return typeof value === 'string' ? { text: value } : value;
 }
 
-export const RECORD_ANSWERS: readonly Answerer[] = [answerer(STREAM_RECORDS, listRecords), answerer(STREAM_DECODE, decodeRecords)];
+export const RECORD_ANSWERS: readonly Answerer[] = [answerer(STREAM_RECORDS, listRecords)];
