@@ -77,6 +77,11 @@ export function environmentOfCtl(): Record<string, string | undefined> {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => /^(ROBUST_MQ_|HOME$|XDG_CONFIG_HOME$)/.test(name)));
 }
 
+/** The value of a variable that a state file names as the place of a secret. */
+export function secretVariable(name: string): string | undefined {
+  return Object.hasOwn(process.env, name) ? process.env[name] : undefined;
+}
+
 /** The variables from which the engines of the remote store take credentials. */
 export function environmentOfStore(): Record<string, string> {
   const isForStore = (name: string): boolean => name.startsWith('AWS_') || name === 'HOME' || name === 'UV_THREADPOOL_SIZE';

@@ -52,7 +52,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/cli.md'],
   ['docs/connectors.md'],
   ['docs/moving.md'],
-  ['docs/rules.md'],
+  ['docs/rules.md', 'docs/state-file.md'],
   ['docs/cluster.md'],
   ['docs/storage.md'],
 ];

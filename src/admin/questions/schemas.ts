@@ -70,7 +70,10 @@ export type SchemaDetails = AnswerOf<typeof SCHEMA_SHOW>;
 export const SCHEMA_REGISTER = defineQuestion({
   name: 'schema-register',
   summary: 'Registers a schema as the next version of a subject',
-  asks: schemaAsk,
+  asks: schemaAsk.extend({
+    version: version.describe('Number of the new version, instead of the next one'),
+    isHistory: z.boolean().optional().describe('Skip the compatibility check, because the version is copied from another registry'),
+  }),
   answers: openObject({ text: z.string(), id: z.int(), version: z.int() }),
   http: { method: 'POST', path: '/schemas/{subject}' },
   role: 'admin',

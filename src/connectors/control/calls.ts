@@ -52,7 +52,7 @@ export function connectorCalls(site: ConnectorSite, plans: () => readonly Connec
       ...[...SINK_TYPES, REPUBLISH].map((type) => describe('sink', type, [type.options, deliveryForm(type.batch)])),
       ...SOURCE_TYPES.map((type) => describe('source', type, [type.options])),
     ],
-    inspect: (plan, shouldConnect) => inspect(site, plan, plans(), shouldConnect),
+    inspect: (plan, shouldConnect, others = plans()) => inspect(site, plan, others, shouldConnect),
     proposeTable: (plan) => proposalFor(site, plan),
     dryRun: (request) => dryRun(site, request),
     deadLetters: async (connector, from, countMax) => await deadLetters(site, planOf(connector), from, countMax),

@@ -206,7 +206,8 @@ export interface DeadLetterPage {
 /** These work on any broker node, wherever the connector runs. The first call starts a thread. They reject with a BrokerError. */
 export interface ConnectorCalls {
   types(): Promise<readonly TypeDescription[]>;
-  inspect(plan: ConnectorPlan, shouldConnect: boolean): Promise<Inspection>;
+  /** @param others the connectors among which it looks for a loop; by default the stored ones. */
+  inspect(plan: ConnectorPlan, shouldConnect: boolean, others?: readonly ConnectorPlan[]): Promise<Inspection>;
   proposeTable(plan: ConnectorPlan): Promise<TableProposal>;
   dryRun(request: DryRunRequest): Promise<DryRun>;
   /** Lists the dead letters that wait. */

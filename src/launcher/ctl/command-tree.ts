@@ -41,6 +41,7 @@ import { derivedVerb } from './question-verb.js';
 import { CONTEXT_VERBS } from './remote/context-verbs.js';
 import { SCHEMA_VERBS } from './schema-verbs.js';
 import { SESSIONS } from './session-verbs.js';
+import { STATE } from './state/state-verbs.js';
 import { STORAGE } from './storage-verbs.js';
 import { STREAMS } from './stream-group.js';
 import type { Verb, VerbGroup } from './verb.js';
@@ -107,6 +108,7 @@ const COMMANDS: CommandTable = {
   acl: () => ACL,
   ban: () => BAN_VERBS,
   tenant: () => TENANT_VERBS,
+  state: () => STATE,
   import: () => IMPORT,
   alarm: () => ALARMS,
   node: () => NODE,

@@ -76,8 +76,8 @@ export class ConnectorThreads implements NodeConnectors {
     return this.#call('types');
   }
 
-  inspect(plan: ConnectorPlan, shouldConnect: boolean): Promise<Inspection> {
-    return this.#call('inspect', plan, shouldConnect);
+  inspect(plan: ConnectorPlan, shouldConnect: boolean, others?: readonly ConnectorPlan[]): Promise<Inspection> {
+    return this.#call('inspect', plan, shouldConnect, others);
   }
 
   proposeTable(plan: ConnectorPlan): Promise<TableProposal> {

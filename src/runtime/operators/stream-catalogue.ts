@@ -31,14 +31,14 @@ export type Propose = (commands: readonly Command[]) => Promise<readonly Command
 
 /** Streams as settings and operators want them, made commands of the catalogue. On the main thread. */
 export class StreamCatalogue {
-  readonly #catalogue: ThreadCatalogue;
+  readonly #catalogue: Pick<ThreadCatalogue, 'reader' | 'streams'>;
   readonly #propose: Propose;
   readonly #limits: () => StreamLimits;
   readonly #remoteUrl: () => string;
   #lastChange: Promise<unknown> = Promise.resolve();
 
   constructor(
-    catalogue: ThreadCatalogue,
+    catalogue: Pick<ThreadCatalogue, 'reader' | 'streams'>,
     propose: Propose,
     limits: () => StreamLimits = () => STREAM_LIMITS_DEFAULT,
     remoteUrl: () => string = () => '',

@@ -26,6 +26,12 @@ export function registryOf(node: AskedNode, tenant: string): Registry {
   return registry;
 }
 
+/** Lets the registries of a copy of a node parse on that node's thread, instead of starting another one. */
+export function shareSchemaThread(node: AskedNode, copy: AskedNode): void {
+  const own = OF_NODES.get(node) ?? { thread: new SchemaThread(), tenants: new Map<string, Registry>() };
+  OF_NODES.set(node, own).set(copy, { thread: own.thread, tenants: new Map() });
+}
+
 async function propose(node: AskedNode, command: CatalogueCommand): Promise<CatalogueOutcome> {
   const fault = faultOfCommandLevel(node.catalogue, command);
   if (fault !== null) throw new RegistryError('notPermitted', fault);

@@ -16,14 +16,14 @@ const knownTotals = new WeakMap<readonly StreamDefinition[], Totals>();
  * already is never refused: a node above a limit starts and serves, but does not grow.
  */
 export class StreamAllowance {
-  readonly #catalogue: ThreadCatalogue;
+  readonly #catalogue: Pick<ThreadCatalogue, 'reader' | 'streams'>;
   readonly #streams: readonly StreamDefinition[];
   readonly #limits: StreamLimits;
   readonly #addedStreams = new Map<string, number>();
   #addedStreamsOfNode = 0;
   #addedPartitions = 0;
 
-  constructor(catalogue: ThreadCatalogue, limits: StreamLimits) {
+  constructor(catalogue: Pick<ThreadCatalogue, 'reader' | 'streams'>, limits: StreamLimits) {
     this.#catalogue = catalogue;
     this.#streams = catalogue.streams;
     this.#limits = limits;

@@ -26,6 +26,10 @@ export interface Candidate extends SchemaText {
   /** An import chooses them. */
   readonly id?: number | undefined;
   readonly version?: number | undefined;
+  /** `version` may leave a gap outside the import mode too. */
+  readonly maySkipVersions?: boolean;
+  /** The version is copied from another registry, whose compatibility level may have been lower at the time. */
+  readonly isHistory?: boolean | undefined;
   /** A Protobuf text is stored in its normal form, unless that would drop custom options. */
   readonly isNormalized?: boolean;
 }
@@ -93,7 +97,11 @@ export class Registry {
       if (obstacle !== null && bindings.length > 0)
         throw invalid(schema, `stream "${bindings[0].stream}" is bound to the subject, and ${obstacle}`);
       const { revision: expected = 0, versionLast = 0 } = this.#ground.reader.get('schema-subject', { tenant, name: subject }) ?? {};
-      await this.#admit(subject, source, id, version !== 0 && version !== versionLast + 1);
+      const taken = given.maySkipVersions ? (this.schemas.versionsOf(subject, true).at(-1)?.version ?? 0) : 0;
+      if (version !== 0 && version <= taken)
+        throw new RegistryError('notPermitted', `Subject '${subject}' has had a version ${taken}, so a new one needs a higher number`);
+      if (given.isHistory) this.#checkWritable(subject);
+      else await this.#admit(subject, source, id, version !== 0 && version !== versionLast + 1 && !given.maySkipVersions);
       const { type, text, references } = schema;
       const wish = { tenant, name: subject, type, text: given.isNormalized ? normalText : text };
       const outcome = await this.#ground.propose({

@@ -29,7 +29,7 @@ const NO_SETTINGS: QueueEntry['settings'] = {
 };
 
 /** The stream of a queue has the queue's name, unless Kafka forbids that name. This function is part of the data format. */
-export function streamNameOf(records: Records, queue: string): string {
+export function streamNameOf(records: Pick<Records, 'isStreamName'>, queue: string): string {
   if (records.isStreamName(queue)) return queue;
   const hash = createHash('sha256').update(encodeText(queue)).digest('hex').slice(0, HASH_DIGITS);
   return `${queue.replace(/[^\w.-]/g, '-').slice(0, READABLE_LENGTH_MAX)}-${hash}`;

@@ -6,6 +6,7 @@ import { CONNECTOR_DEFINITION_ANSWERS } from '../connectors/definition-answers.j
 import { SQL_RULE_ANSWERS } from '../connectors/rule-answers.js';
 import { SECRET_ANSWERS } from '../connectors/secret-answers.js';
 import { CONNECTOR_STATE_ANSWERS } from '../connectors/state-answers.js';
+import { stateAnswers } from '../state/state-answers.js';
 import { ABOUT_ANSWERS } from './about-answers.js';
 import { ACCESS_ANSWERS } from './access-answer.js';
 import { AMQP_ACCOUNT_ANSWERS } from './amqp-account-answers.js';
@@ -94,6 +95,7 @@ const ANSWERS: readonly Answerer[] = [
   ...STREAM_ANSWERS,
   ...RECORD_ANSWERS,
   ...SCHEMA_ANSWERS,
+  ...stateAnswers(answerQuestion),
   REMOTE_STATUS_ANSWER,
   ...REMOTE_WORK_ANSWERS,
   ...OPERATOR_ANSWERS,

@@ -71,8 +71,9 @@ export const SCHEMA_ANSWERS: readonly Answerer[] = [
     const row = rowOf(registry.schemas, found, registry.schemas.bindings());
     return { ...row, references: found.references, schema: await registry.textOf(found) };
   }),
-  registryAnswerer(SCHEMA_REGISTER, async (registry, { subject, type, schema: text, references }) => {
-    const registered = await registry.register(subject, { type, text, references });
+  registryAnswerer(SCHEMA_REGISTER, async (registry, { subject, type, schema: text, references, ...choices }) => {
+    const candidate = { type, text, references, version: choices.version, maySkipVersions: true, isHistory: choices.isHistory };
+    const registered = await registry.register(subject, candidate);
     const { id, version } = registered;
     const warning = await registry.layoutWarning(registered);
     const done = `the schema is version ${version} of subject "${subject}", with id ${id}`;

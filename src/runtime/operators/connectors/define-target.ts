@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { ConnectorAsk } from '../../../admin/questions/connectors.js';
 import { isOwnUrl, serverOf } from '../../../base/connector-url.js';
 import { faultOfDecryption } from '../../../base/encrypted-text.js';
+import { isSecretOption } from '../../../base/secret-options.js';
 import type { ConnectorDefinition, TypeDescription } from '../../../connectors/control/ports.js';
 import type { SecretValue } from '../../../metadata/catalogue/secret-resource.js';
 import { endpointOf } from '../../connectors/endpoint.js';
@@ -100,13 +101,6 @@ function entriesOf(table: ConnectorAsk['options'] = {}): [string, string | null]
   const entries = Object.entries(table);
   if (entries.every(([key]) => OPTION_NAME.test(key))) return entries;
   throw invalid('the name of an option must have only letters, digits, dots, underscores and hyphens');
-}
-
-function isSecretOption({ secretOptions }: TypeDescription, key: string): boolean {
-  const name = key.toLowerCase();
-  return (
-    name === 'password' || secretOptions.some((option) => (option.endsWith('*') ? name.startsWith(option.slice(0, -1)) : name === option))
-  );
 }
 
 /** An unknown name is not repeated, because it may be the secret itself. */

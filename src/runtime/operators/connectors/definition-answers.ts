@@ -54,7 +54,7 @@ async function proposeTable(node: AskedNode, ask: ConnectorAsk): Promise<TablePr
   return await connectorsOf(node).proposeTable(plan);
 }
 
-async function save(node: AskedNode, kind: ConnectorKind, ask: SaveAsk, verb: string): Promise<ConnectorSaved> {
+export async function saveConnector(node: AskedNode, kind: ConnectorKind, ask: SaveAsk, verb: string): Promise<ConnectorSaved> {
   const draft = new Draft(node, ask.tenant);
   const inspection = await inspect(node, draft, kind, ask);
   if (inspection.mistake !== null) throw invalid(inspection.mistake.message);
@@ -67,7 +67,7 @@ async function save(node: AskedNode, kind: ConnectorKind, ask: SaveAsk, verb: st
 async function create(node: AskedNode, kind: ConnectorKind, ask: SaveAsk): Promise<ConnectorSaved> {
   if (node.catalogue.get('connector', ask)?.type === kind)
     throw refused(`the ${kind} "${ask.name}" already exists`, `Choose another name, or use \`robust-ctl ${kind} update\``);
-  const saved = await save(node, kind, ask, 'created');
+  const saved = await saveConnector(node, kind, ask, 'created');
   // Once it has started, its first offsets are fixed, so it also gets later records that carry an old timestamp.
   await untilReported(node, ask, ({ state }) => state !== 'starting');
   return saved;
@@ -75,7 +75,7 @@ async function create(node: AskedNode, kind: ConnectorKind, ask: SaveAsk): Promi
 
 async function update(node: AskedNode, kind: ConnectorKind, ask: SaveAsk): Promise<ConnectorSaved> {
   if (isFromSettings(findConnector(node.catalogue, kind, ask))) throw ownedBySettings(kind, ask.name);
-  return await save(node, kind, ask, 'updated');
+  return await saveConnector(node, kind, ask, 'updated');
 }
 
 async function remove(node: AskedNode, kind: ConnectorKind, { withDeadLetters = false, ...key }: DeleteAsk): Promise<Done> {

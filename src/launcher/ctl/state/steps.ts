@@ -1,0 +1,130 @@
+import { ACL_RULES } from '../../../admin/questions/mqtt-access.js';
+import { STATE_REHEARSE, STATE_RULES, STEPS_PER_REQUEST_MAX } from '../../../admin/questions/state.js';
+import type { StateEntry } from '../../../admin/questions/state-forms.js';
+import { RemoteError } from '../../control-client.js';
+import type { RunCall } from '../verb.js';
+import type { Change, Entries } from './changes.js';
+import { keyOf, keyOfName } from './entries.js';
+import { deleteRequest, PHASES, type Request, writeRequests } from './operations.js';
+import { BATCH_BYTES_MAX, batchFrom, bytesOf, stopIfInterrupted } from './requests.js';
+import type { StateFile } from './state-file.js';
+
+/* Orders the operations of all changes, and sends them to the broker: first as a rehearsal, and then for real. */
+
+export interface Step extends Request {
+  readonly change: Change;
+}
+
+export function stepsOf(changes: readonly Change[], current: Entries): Step[] {
+  const writes = inReferenceOrder(changes.filter(({ action }) => action !== 'delete'));
+  const deletions = inReferenceOrder(changes.filter(({ action }) => action === 'delete')).reverse();
+  const deleted = new Set(deletions.map(({ entry }) => keyOf(entry)));
+  const subjects = new Set([...current.values()].filter(({ kind }) => kind === 'versions').map(subjectOf));
+  const closing = writes.filter(({ entry }) => entry.kind === 'permissions' && entry.value.anonymous && !entry.value.granted);
+  const closed = new Set(closing.map(({ entry }) => entry.tenant));
+  const surroundings = {
+    isClosedTenant: (tenant: string) => closed.has(tenant),
+    isNewSubject: (entry: StateEntry) => !subjects.has(subjectOf(entry)),
+  };
+  return [
+    ...writes.flatMap((change) => writeRequests(change, surroundings).map((request) => ({ ...request, change }))),
+    ...deletions.filter(({ entry }) => !goesWithOwner(entry, deleted)).map((change) => ({ ...deleteRequest(change.entry), change })),
+  ].sort((left, right) => PHASES.indexOf(left.phase) - PHASES.indexOf(right.phase) || rankOf(left) - rankOf(right));
+}
+
+/** If the access rules need several requests, the ones that restrict go first. */
+function rankOf({ change: { action, entry } }: Step): number {
+  return Number(entry.kind === 'access_rules' && (entry.value.permission === 'allow') !== (action === 'delete'));
+}
+
+/** Deleting rules and permissions before their tenant or user would widen access for a moment. */
+export function goesWithOwner({ kind, tenant, value }: StateEntry, deleted: ReadonlySet<string>): boolean {
+  if (kind !== 'tenants' && deleted.has(keyOfName({ kind: 'tenants', tenant, name: tenant }))) return true;
+  return kind === 'permissions' && deleted.has(keyOfName({ kind: 'users', tenant: value.user_tenant || tenant, name: value.user }));
+}
+
+function subjectOf({ tenant, name }: StateEntry): string {
+  return keyOfName({ kind: 'schemas', tenant, name });
+}
+
+/** Moves each schema version behind its predecessor and the versions that it refers to. The broker refuses a cycle. */
+function inReferenceOrder(changes: readonly Change[]): Change[] {
+  const indexes = new Map(changes.map(({ entry }, index) => [keyOf(entry), index]));
+  const seen = new Set<number>();
+  const ordered: Change[] = [];
+  const add = (index: number | undefined): void => {
+    if (index === undefined || seen.has(index)) return;
+    seen.add(index);
+    const { entry } = changes[index];
+    if (entry.kind === 'versions') {
+      if (index > 0 && subjectOf(changes[index - 1].entry) === subjectOf(entry)) add(index - 1);
+      for (const { subject, version } of entry.value.references) add(indexes.get(keyOfName({ ...entry, name: subject, version })));
+    }
+    ordered.push(changes[index]);
+  };
+  for (const index of changes.keys()) add(index);
+  return ordered;
+}
+
+/** Reports the first refusal of each change to the file. */
+export async function rehearse(call: RunCall, file: StateFile, all: readonly Step[]): Promise<void> {
+  const refused = new Set<Change>();
+  const steps: Step[] = [];
+  for (const step of all)
+    if (bytesOf(step) <= BATCH_BYTES_MAX) steps.push(step);
+    else file.report(step.change.entry, [], `it is larger than ${BATCH_BYTES_MAX} bytes`);
+  for (let at = 0, id = ''; at < steps.length; ) {
+    stopIfInterrupted(call);
+    const batch = batchFrom(steps, at, STEPS_PER_REQUEST_MAX);
+    const sent = batch.map(({ question, fields }) => ({ operation: question.name, fields }));
+    const answer = await call.node.put(STATE_REHEARSE, { id, steps: sent, hasMore: at + batch.length < steps.length });
+    for (const [index, fault] of answer.faults.entries()) {
+      const { change } = batch[index];
+      if (fault === null || refused.has(change)) continue;
+      refused.add(change);
+      const cause = fault.replace(/^RMQ-\d+ [^("]*(?:\((.*)\)$|"[^"]*": )/s, (_all, detail = '') => detail);
+      file.report(change.entry, fieldNamedIn(cause, change), change.action === 'delete' ? `--prune cannot delete it: ${cause}` : cause);
+    }
+    id = answer.id;
+    at += answer.faults.length;
+  }
+}
+
+/** A refusal is a sentence. If it mentions a changed field or one of its keys, that line is more useful than the entry's. */
+function fieldNamedIn(cause: string, { entry, fields }: Change): string[] {
+  const words = new Set(cause.match(/[\w-]+(?:\.[\w-]+)*/g));
+  for (const [field, value] of Object.entries(entry.value)) {
+    const key = typeof value === 'object' && !Array.isArray(value) ? Object.keys(value).find((one) => words.has(one)) : undefined;
+    if (key !== undefined) return [field, key];
+  }
+  if (fields.includes('sql') && words.has('column')) return ['sql'];
+  return fields.filter((field) => words.has(field) || fields.length === 1).slice(0, 1);
+}
+
+export interface Failure {
+  readonly error: unknown;
+  /** The steps before this index were applied, and those from `unsent` on were never sent. */
+  readonly failed: number;
+  readonly unsent: number;
+}
+
+/** Stops at the first step that fails. @returns null if all steps were applied. */
+export async function runSteps(call: Pick<RunCall, 'node' | 'terminal'>, steps: readonly Step[]): Promise<Failure | null> {
+  for (let at = 0, unsent = 0; at < steps.length; at = unsent) {
+    const { phase, question, fields } = steps[at];
+    const isRule = phase === 'access-rules';
+    const batch = batchFrom(steps, at, isRule ? STEPS_PER_REQUEST_MAX : 1).filter((step) => step.phase === phase);
+    const fieldsOf = (name: string): Step['fields'][] => batch.filter((step) => step.question.name === name).map((step) => step.fields);
+    try {
+      stopIfInterrupted(call);
+      unsent = at + batch.length;
+      if (isRule) await call.node.put(STATE_RULES, { put: fieldsOf(ACL_RULES.put.name), delete: fieldsOf(ACL_RULES.delete.name) });
+      else await call.node.put(question, fields);
+    } catch (error) {
+      // An auto-delete exchange goes with its last binding, and a stream with its stream queue.
+      const isGone = phase === 'deletions' && error instanceof RemoteError && error.code === 'RMQ-1023';
+      if (!isGone) return { error, failed: at, unsent };
+    }
+  }
+  return null;
+}

@@ -1,0 +1,97 @@
+import { CATCH_ALL, type StreamDefinition } from '../../../broker/topics/streams/definition.js';
+import type { NodeConnectors } from '../../../connectors/control/ports.js';
+import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
+import { Edit } from '../../../metadata/catalogue/edit.js';
+import { RESOURCE_KINDS } from '../../../metadata/catalogue/record-forms.js';
+import { ResourceTables } from '../../../metadata/catalogue/resource-tables.js';
+import { MEMORY_STREAMS_FROM, type ResourceRecord, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
+import { applyCommand } from '../../../metadata/catalogue/rules.js';
+import type { CatalogueReader } from '../../../metadata/ports.js';
+import { plansOf } from '../../connectors/plans.js';
+import { definitionOf } from '../../threads/thread-catalogue.js';
+import type { AskedNode } from '../answers/answerer.js';
+import { connectorsOf, recordsOf } from '../connectors/ground.js';
+import { StreamCatalogue } from '../stream-catalogue.js';
+
+/** A private copy of the catalogue, which takes commands by the rules of the real one. Records are immutable, so the two share them. */
+class ScratchCatalogue {
+  readonly reader = new ResourceTables();
+  readonly #edit = new Edit(this.reader);
+  readonly #definitions = new WeakMap<ResourceRecord<'stream'>, StreamDefinition>();
+
+  constructor(original: CatalogueReader) {
+    const { reader } = this;
+    const { counters } = this.#edit;
+    for (const kind of RESOURCE_KINDS) for (const record of recordsOf(original, kind, '')) reader.put(kind, record);
+    reader.revision = original.revision;
+    for (const { id } of [...reader.capture('stream'), ...reader.capture('deleted-stream')]) {
+      const counter = id < MEMORY_STREAMS_FROM ? 'streamIdNext' : 'memoryStreamIdNext';
+      counters[counter] = Math.max(counters[counter], id + 1);
+    }
+  }
+
+  get streams(): readonly StreamDefinition[] {
+    return this.reader.capture('stream').map((record) => {
+      const definition = this.#definitions.get(record) ?? definitionOf(record);
+      this.#definitions.set(record, definition);
+      return definition;
+    });
+  }
+
+  apply(command: Command): CommandOutcome {
+    const outcome = applyCommand(this.#edit, command.kind, command);
+    const catchAll = this.reader.get('stream', { tenant: TENANT_DEFAULT, name: CATCH_ALL });
+    // `TenantStreams` does this for the real catalogue.
+    if (command.kind === 'put-tenant' && catchAll !== null)
+      this.apply({ kind: 'create-stream', stream: { ...catchAll, tenant: command.value.name, filters: [] } });
+    return outcome;
+  }
+}
+
+/** Returns a node whose changes of the catalogue go to a copy. Its shards are the real ones, so an answer that changes them must not get it. */
+export function scratchNodeOf(node: AskedNode): AskedNode {
+  const catalogue = new ScratchCatalogue(node.catalogue);
+  const { journal, storage } = node.about().settings;
+  const propose: AskedNode['propose'] = async (commands) => commands.map((command) => catalogue.apply(command));
+  const streams = new StreamCatalogue(
+    catalogue,
+    propose,
+    () => journal,
+    () => storage.remote.url,
+  );
+  return {
+    ...node,
+    catalogue: catalogue.reader,
+    propose,
+    ordersDone: async () => {},
+    answer: forbidden,
+    askCluster: forbidden,
+    connectors: inspectorOf(connectorsOf(node), catalogue.reader),
+    streams: {
+      ...node.streams,
+      get all() {
+        return streams.all;
+      },
+      create: async (stream, tenant) => ({ definition: await streams.create(stream, tenant), silent: [] }),
+      change: async (name, changes, tenant) => ({ definition: await streams.alter(name, changes, tenant), silent: [] }),
+      delete: async (name, tenant) => ({ definition: await streams.delete(name, tenant), silent: [] }),
+    },
+  };
+}
+
+/** It never connects to a target, and looks for loops among the connectors of the copy. */
+function inspectorOf(connectors: NodeConnectors, reader: CatalogueReader): NodeConnectors {
+  return {
+    reports: [],
+    types: () => connectors.types(),
+    inspect: (plan) => connectors.inspect(plan, false, plansOf(reader, plan.tenant)),
+    dryRun: (request) => connectors.dryRun(request),
+    deadLetters: (connector, from, countMax) => connectors.deadLetters(connector, from, countMax),
+    proposeTable: forbidden,
+    push: forbidden,
+  };
+}
+
+async function forbidden(): Promise<never> {
+  throw new Error('a rehearsal must not reach the real node');
+}
