@@ -67,6 +67,7 @@ describe('docs', { concurrency: true }, () => {
 
   test('docs: every example of settings is accepted', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'robustmq-docs-'));
+    for (const name of ['client.password', 'operator.password']) writeFileSync(join(folder, name), 'a-password\n');
     for (const { page, line, text } of userPages()
       .flatMap(blocksOf)
       .filter(({ language }) => language === 'toml')) {

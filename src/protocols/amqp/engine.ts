@@ -135,7 +135,8 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
   }
 
   logClosed({ connection, peer }: AmqpSocket, reason: string): void {
-    const fields = { address: peer.address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
+    const address = connection.identity?.address ?? peer.address; // A closed socket no longer has one.
+    const fields = { address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
     this.#closeLog.warn('amqp.connection-closed', `an AMQP connection was closed: ${reason}`, fields);
   }
 

@@ -111,7 +111,8 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   }
 
   logClosed({ connection, peer }: RocketMqSocket, reason: string): void {
-    const fields = { address: peer.address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
+    const address = connection.identity?.address ?? peer.address; // A closed socket no longer has one.
+    const fields = { address, tenant: connection.identity?.tenant ?? '', user: connection.identity?.user ?? '' };
     this.#closeLog.warn('rocketmq.connection-closed', `a RocketMQ connection was closed: ${reason}`, fields);
   }
 
