@@ -1,5 +1,10 @@
+import type { RestoredContacts } from './restore-report.js';
+
 /** What `robust-ctl backup` and `robust-server restore FILE` report about a backup. */
 export interface BackupReport {
+  readonly id: string;
+  /** The name of the backup that it builds on; null for a full backup. */
+  readonly base: string | null;
   /** The version of the broker that made it. */
   readonly version: string;
   readonly clusterId: string;
@@ -9,7 +14,15 @@ export interface BackupReport {
   readonly lanes: number;
   /** Objects of tiered and direct streams. */
   readonly objects: number;
+  /** How often it went on after an interruption. */
+  readonly resumes: number;
   readonly warnings: readonly string[];
+}
+
+/** `bytes` is the size of all links. */
+export interface BackupRestoreReport extends BackupReport, RestoredContacts {
+  /** The backups that were read, oldest first. */
+  readonly links: readonly string[];
 }
 
 /** Called after each piece of a backup. The work waits for the result, and ends if that rejects. */
@@ -19,13 +32,22 @@ export interface SaveRequest {
   /** A path, the URL of a folder in an object store, or `-` for standard output. */
   readonly location: string;
   readonly overwrites: boolean;
-  /** The backup as the broker sends it. */
-  readonly source: AsyncIterable<Uint8Array>;
+  /** The location of the backup to build on; null for a full backup. */
+  readonly base: string | null;
+  /** How long to try to go on after each interruption. */
+  readonly retryForMs: number;
+  /** Sends an order of runtime/backup/backup-order.ts to the broker, and yields the bytes of its response. */
+  readonly connect: (order: object | null) => AsyncIterable<Uint8Array>;
+  /** Waits before the next attempt. The backup ends if it rejects. */
+  readonly onInterrupted: (why: string, waitMs: number) => Promise<void>;
   readonly onProgress: BackupProgress;
 }
 
 export interface BackupRestoreRequest {
   /** A path, the URL of a folder in an object store, or `-` for standard input. */
   readonly location: string;
+  /** Earlier links that are not where their increments expect them. */
+  readonly bases: readonly string[];
   readonly isDryRun: boolean;
+  readonly isPaused: boolean;
 }

@@ -30,7 +30,7 @@ export interface RestoredStream {
   readonly partitions: readonly RestoredPartition[];
 }
 
-export interface RestoreReport {
+export interface RestoreReport extends RestoredContacts {
   readonly isDryRun: boolean;
   readonly url: string;
   readonly dataPath: string;
@@ -50,4 +50,19 @@ export interface RestoreReport {
   readonly movedOffsets: number;
   /** Sentences about whatever was not as it should be. */
   readonly warnings: readonly string[];
+}
+
+/** A connector or bridge of a restored broker. */
+export interface Contact {
+  readonly kind: 'sink' | 'source' | 'bridge';
+  readonly tenant: string;
+  readonly name: string;
+  /** The other system, without credentials. */
+  readonly target: string;
+}
+
+export interface RestoredContacts {
+  /** Whether the contacts wait for `robust-ctl node resume`. Otherwise they begin when the broker starts. */
+  readonly isPaused: boolean;
+  readonly contacts: readonly Contact[];
 }

@@ -247,12 +247,14 @@ export const ERROR_TABLE = {
   },
   'RMQ-1043': {
     title: 'the backup failed',
-    cause: 'The destination cannot be written, another backup is running, or a lane lost its leader meanwhile. No backup was kept.',
+    cause:
+      'The destination cannot be written, another backup is running, the base does not fit, or a lane stayed without a leader. No backup was kept.',
     cure: 'Correct what the message names, and run the backup again',
   },
   'RMQ-1044': {
     title: 'the backup cannot be read',
-    cause: 'The backup is damaged or incomplete, or a newer version made it. The message names the place. Nothing was restored.',
+    cause:
+      'The backup or a link of its chain is damaged, missing or wrong, or a newer version made it. The message names the place. Nothing was restored.',
     cure: 'Use another copy of the backup, or an earlier one',
   },
   'RMQ-1045': {

@@ -42,6 +42,8 @@ interface VerbOptions extends SettingsFlags {
   readonly output?: 'table' | 'json';
   readonly fromStore?: boolean;
   readonly dryRun?: boolean;
+  readonly paused?: boolean;
+  readonly base?: readonly string[];
   readonly before?: number;
   readonly skipMissing?: boolean;
 }
@@ -207,19 +209,29 @@ function addRestore(program: Command, take: (line: CommandLine) => void): void {
     .argument('[backup]', 'a file, a folder of an object store, or - for standard input; left out with --from-store')
     .argument('[config]', CONFIG_HELP)
     .option('--dry-run', 'only check and report what would come back')
+    .option('--paused', 'keep connectors and bridges paused until `robust-ctl node resume`, as a trial needs')
+    .option(
+      '--base <backup>',
+      'an earlier link of the chain that was moved or renamed; may be repeated',
+      (name, names: readonly string[] = []) => [...names, name],
+    )
     .option('--from-store', 'restore from the store that storage.remote.url names')
     .option('--before <time>', 'with --from-store: ignore checkpoints from after this time (2026-05-01T12:00:00Z, or now)', timeOf)
     .option('--skip-missing', 'with --from-store: give up the records of missing objects and unreadable checkpoints')
     .addOption(outputOption())
     .addHelpText('after', examplesText(examples))
     .action((first: string | undefined, second: string | undefined, options: VerbOptions, command: Command) => {
-      const { fromStore = false, dryRun = false, before, skipMissing, output = 'table' } = options;
+      const { fromStore = false, dryRun = false, before, skipMissing, paused = false, base = [], output = 'table' } = options;
       const line = { verb: 'restore', isForeground: false, output } as const;
+      if (fromStore && (paused || base.length > 0))
+        command.error(
+          'error: --paused and --base need a backup; --from-store takes the store away from its cluster, so try it with --dry-run',
+        );
       if (fromStore && second === undefined) return take({ ...line, ...settingsOf(command, first), restore: restoreRequestOf(options) });
       if (fromStore || first === undefined || first.endsWith('.toml'))
         command.error('error: name either a backup or --from-store, and then the settings file');
       if (before !== undefined || skipMissing) command.error('error: --before and --skip-missing need --from-store');
-      take({ ...line, ...settingsOf(command, second), restore: { location: first, isDryRun: dryRun } });
+      take({ ...line, ...settingsOf(command, second), restore: { location: first, bases: base, isDryRun: dryRun, isPaused: paused } });
     });
 }
 

@@ -4,6 +4,7 @@ import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
 import { askControl } from './control-client.js';
 import {
+  BACKUP_ORDER_BYTES_MAX,
   BACKUP_SILENCE_MS_MAX,
   type ControlAnswer,
   type ControlRequest,
@@ -25,7 +26,7 @@ export interface ControlVerbs {
   /** Begins to stop. */
   stop(): void;
   /** The bytes of a backup; undefined if this node cannot make one now. */
-  backup?(): AsyncIterable<Uint8Array> | undefined;
+  backup?(order: string | null): AsyncIterable<Uint8Array> | undefined;
   ask(question: NodeQuestion): Promise<unknown>;
 }
 
@@ -90,12 +91,27 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
         throw new BrokerError('RMQ-1015', '(the request has an unexpected format)', {
           cure: 'Use the robust-ctl that has the same version as the server',
         });
-      if (request.verb === 'backup') return streamBackup(socket, verbs.backup?.());
+      if (request.verb === 'backup') return streamBackup(socket, verbs.backup?.(request.hasOrder ? await readOrder(socket) : null));
       answer(socket, { ok: true, body: (await bodyOf(request, verbs)) ?? null });
     } catch (error) {
       refuse(socket, error);
     }
   });
+}
+
+function readOrder(socket: Socket): Promise<string> {
+  const buffer = new LineBuffer(BACKUP_ORDER_BYTES_MAX);
+  socket.write('\n');
+  return new Promise<string>((resolve, reject) => {
+    socket.on('data', (chunk) => {
+      try {
+        const line = buffer.push(String(chunk));
+        if (line !== null) resolve(line);
+      } catch (error) {
+        reject(error);
+      }
+    });
+  }).finally(() => socket.removeAllListeners('data'));
 }
 
 /** The socket's back-pressure sets the speed. When the client goes away, the source ends and logs that. */

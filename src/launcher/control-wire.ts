@@ -6,7 +6,8 @@ import { BrokerError } from '../base/errors.js';
 /*
   The control channel: a socket in the data directory that only the owner of the directory may open. One request, one answer, each
   one line of JSON; then the client closes. A `stop` is answered when it has begun. What is long comes in pages: a request each, that says
-  where to go on. Only the answer to `backup` has more: the bytes of the backup follow its line.
+  where to go on. Only the answer to `backup` has more: the bytes of the backup follow its line. With `hasOrder`, the server first
+  answers with an empty line, and the client then sends a second line, which may be long.
 
     {"verb":"status"}                                            ->   {"ok":true,"body":{...}}
     {"verb":"reload"}                                            ->   {"ok":false,"code":"RMQ-1002","error":"RMQ-1002 settings are ..."}
@@ -17,6 +18,8 @@ import { BrokerError } from '../base/errors.js';
 export const REQUEST_BYTES_MAX = 1_048_576;
 /** A page is about 500 kB, but holds one record at least: as base64 that of the longest MQTT packet has 342 MiB. */
 export const ANSWER_BYTES_MAX: number = 384 * 2 ** 20;
+/** The order of a backup lists what it already has, with about 70 bytes for a remote object or a log group of a segment. */
+export const BACKUP_ORDER_BYTES_MAX: number = 256 * 2 ** 20;
 /** Each side gives a backup up after this time without progress. The largest object takes 17 minutes at the lowest speed limit. */
 export const BACKUP_SILENCE_MS_MAX: number = 20 * 60_000;
 
@@ -25,7 +28,7 @@ const SOCKET_PATH_BYTES_MAX = 107;
 
 export type ControlRequest =
   | { readonly verb: 'status' | 'arguments' | 'stop' }
-  | { readonly verb: 'backup' }
+  | { readonly verb: 'backup'; readonly hasOrder?: true | undefined }
   | ReloadRequest
   | NodeQuestion;
 
@@ -44,7 +47,8 @@ export interface ReloadRequest {
 }
 
 const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
-  z.strictObject({ verb: z.enum(['status', 'arguments', 'stop', 'backup']) }),
+  z.strictObject({ verb: z.enum(['status', 'arguments', 'stop']) }),
+  z.strictObject({ verb: z.literal('backup'), hasOrder: z.literal(true).optional() }),
   z.strictObject({
     verb: z.enum(['reload', 'compare']),
     other: z.strictObject({ config: z.string().nullable(), set: z.array(z.string()) }).optional(),

@@ -1,4 +1,4 @@
-import type { BackupProgress, BackupReport, BackupRestoreRequest, SaveRequest } from '../admin/backup-report.js';
+import type { BackupProgress, BackupReport, BackupRestoreReport, BackupRestoreRequest, SaveRequest } from '../admin/backup-report.js';
 import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import type { RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import type { BrokerError } from '../base/errors.js';
@@ -50,7 +50,7 @@ export interface RunningNode {
   /** Plain data; see control-wire.ts. Rejects with BrokerError. */
   query(question: NodeQuestion): Promise<object>;
   /** The bytes of a backup. A node that has only the role meta cannot make one. */
-  backup?(): AsyncIterable<Uint8Array>;
+  backup?(order: string | null): AsyncIterable<Uint8Array>;
   /**
    * Takes over settings that differ from those in force in what a running node can take over alone.
    * @param threads that have to hear of them. @throws BrokerError if something cannot be had: then all stays as it was.
@@ -79,7 +79,7 @@ export type StartNode = (settings: Settings, log: Logger) => Promise<RunningNode
 export type RestoreFromStore = (settings: Settings, request: RestoreRequest) => Promise<RestoreReport>;
 
 /** Fills an empty data directory from a backup. `runtime/restore/restore-backup.ts` does it. It rejects with a BrokerError. */
-export type RestoreBackup = (settings: Settings, request: BackupRestoreRequest, onProgress: BackupProgress) => Promise<BackupReport>;
+export type RestoreBackup = (settings: Settings, request: BackupRestoreRequest, onProgress: BackupProgress) => Promise<BackupRestoreReport>;
 
 /** Stores and verifies a backup. `runtime/backup/save-backup.ts` does it. It needs the settings only for an object store. */
 export type SaveBackup = (settings: () => Settings, request: SaveRequest) => Promise<BackupReport>;

@@ -1,5 +1,5 @@
 import type { BackupRestoreRequest } from '../admin/backup-report.js';
-import type { RestoredStream, RestoreReport, RestoreRequest } from '../admin/restore-report.js';
+import type { RestoredContacts, RestoredStream, RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import { loadSettings, type SettingsInput } from '../settings/parse.js';
 import { EXIT } from './command-line.js';
@@ -12,6 +12,7 @@ import type { RestoreBackup, RestoreFromStore } from './ports.js';
 const NEVER_RESTORED =
   'Not restored: records that were uploaded after their checkpoint or not at all, records of streams that are not tiered, retained and\n' +
   'delayed messages, MQTT sessions, shared subscriptions, and the state of Kafka producers. Open transactions are aborted.\n';
+const PAUSE_ADVICE = 'For a trial, restore with --paused instead, so that the copy leaves these systems alone.\n';
 
 /** `robust-server restore`. @returns the exit code. @throws BrokerError. */
 export async function runRestore(
@@ -29,7 +30,8 @@ export async function runRestore(
       const end = request.isDryRun
         ? 'The backup is intact. Nothing was changed.'
         : `Restored into ${settings.data_path}. Start it with \`robust-server start\`.`;
-      process.stdout.write(output === 'json' ? json(report) : backupText(report, end));
+      const paragraphs = [linksText(report.links), contactsText(report, PAUSE_ADVICE), end].filter((text) => text !== '');
+      process.stdout.write(output === 'json' ? json(report) : backupText(report, paragraphs.join('\n')));
       return EXIT.ok;
     }
     const report = await restoreFromStore(settings, request);
@@ -38,6 +40,17 @@ export async function runRestore(
   } finally {
     lock?.release();
   }
+}
+
+function linksText(links: readonly string[]): string {
+  return links.length === 1 ? '' : `The chain has ${links.length} links:\n${links.map((link) => `  ${printable(link)}\n`).join('')}`;
+}
+
+function contactsText({ isPaused, contacts }: RestoredContacts, advice: string): string {
+  const rows = contacts.map((contact) => [contact.kind, nameOf(contact), contact.target]);
+  const table = rows.length === 0 ? '' : columns(['KIND', 'NAME', 'CONNECTS TO'], rows);
+  if (isPaused) return `Connectors and bridges stay paused until you run \`robust-ctl node resume\`.\n${table}`;
+  return table === '' ? '' : `warning: These connectors and bridges run as soon as the restored broker starts:\n${table}${advice}`;
 }
 
 function restoreText(report: RestoreReport): string {
@@ -52,7 +65,9 @@ function restoreText(report: RestoreReport): string {
   const end = isDryRun
     ? `Dry run: nothing was changed. A restore takes the store away from cluster ${oldClusterId}, even if that still runs.\n`
     : `Restored into ${dataPath} as cluster ${clusterId}, which now owns the store. Start it with \`robust-server start\`.\n`;
-  return [summary, streamsText(streams), partitionsText(streams), warnings, NEVER_RESTORED, end].filter((text) => text !== '').join('\n');
+  return [summary, streamsText(streams), partitionsText(streams), warnings, NEVER_RESTORED, contactsText(report, ''), end]
+    .filter((text) => text !== '')
+    .join('\n');
 }
 
 function streamsText(streams: readonly RestoredStream[]): string {
@@ -73,6 +88,6 @@ function partitionsText(streams: readonly RestoredStream[]): string {
   return rows.length === 0 ? '' : columns(['STREAM', '>PARTITION', 'OFFSETS', '>KNOWN TO BE LOST', 'CHECKPOINT'], rows);
 }
 
-function nameOf({ tenant, name }: RestoredStream): string {
+function nameOf({ tenant, name }: Pick<RestoredStream, 'tenant' | 'name'>): string {
   return tenant === DEFAULT_TENANT ? name : `${name} (tenant ${tenant})`;
 }

@@ -99,7 +99,7 @@ export class ServerProcess {
       }),
       reload: ({ verb, other }) => (verb === 'compare' ? this.#compare(other) : this.#reload('control socket', other)),
       stop: () => this.#beginStop('control'),
-      backup: () => this.#node?.backup?.(),
+      backup: (order) => this.#node?.backup?.(order),
       ask: (question) => {
         if (this.#node === null) throw new BrokerError('RMQ-1024', '(the server is still starting)');
         return this.#node.query(question);

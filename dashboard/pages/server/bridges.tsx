@@ -17,7 +17,7 @@ url = "mqtts://mqtt.example:8883"
 [[mqtt.bridges.topics]]
 direction = "out"
 filter = "sensors/#"`;
-const TONES: Readonly<Record<string, Tone>> = { running: 'good', connecting: 'warning', waiting: 'warning' };
+const TONES: Readonly<Record<string, Tone>> = { running: 'good', connecting: 'warning', waiting: 'warning', paused: 'warning' };
 
 /** Connections to other brokers, and what holds them up. */
 export function BridgesPage(): JSX.Element {

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { Infer } from '../../settings/infer.js';
-import { defineQuestion, nodeField, openObject, silenceFields } from './question.js';
+import { DONE, defineQuestion, nodeField, openObject, silenceFields } from './question.js';
 
 /** The number of results that a node keeps, and that `backup-status` returns. */
 export const BACKUP_RESULTS_MAX = 20;
@@ -36,4 +36,15 @@ export const BACKUP_STATUS = defineQuestion({
   role: 'viewer',
   tenantScope: 'none',
   isAudited: false,
+});
+
+export const NODE_RESUME = defineQuestion({
+  name: 'node-resume',
+  summary: 'Starts the connectors and bridges that `robust-server restore --paused` has paused, on all nodes',
+  asks: z.strictObject({}),
+  answers: DONE,
+  http: { method: 'POST', path: '/node/resume' },
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: true,
 });

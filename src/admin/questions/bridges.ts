@@ -6,7 +6,9 @@ const bridgeRow = openObject({
   name: z.string(),
   url: z.string().describe('URL of the remote broker'),
   tenant: z.string(),
-  state: z.string().describe('`waiting`, `connecting`, `running`, `closed`, or `unknown` if its shard does not answer'),
+  state: z
+    .string()
+    .describe('`waiting`, `connecting`, `running`, `closed`, `paused` after a restore, or `unknown` if its shard does not answer'),
   sinceMs: z.number().nullable(),
   shard: z.int().nullable(),
   node: nodeField,

@@ -43,6 +43,8 @@ export interface ConnectorDefinition {
   readonly forceBelow?: number | undefined;
   /** Raising this number makes a sink give up the record at which it is stuck. */
   readonly skips?: number | undefined;
+  /** A restore has paused it, and no operator has paused or resumed it since. `robust-ctl node resume` resumes it. */
+  readonly isPausedByRestore?: boolean | undefined;
 }
 
 /** A connector with everything that its definition refers to. */

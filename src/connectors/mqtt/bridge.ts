@@ -25,6 +25,8 @@ export interface BridgeOptions {
   /** Opens the way to the other broker, or to this one; what comes back goes to the client. Errors are told by `onGone`. */
   readonly openRemote: (client: WireClient) => Carrier;
   readonly openLocal: (client: WireClient) => Carrier;
+  /** While this is true the bridge does not connect to the other broker, and its messages wait. */
+  readonly isPaused?: () => boolean;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -33,7 +35,7 @@ export interface BridgeOptions {
 /** For operators. */
 export interface BridgeReport {
   readonly name: string;
-  readonly state: BridgeState;
+  readonly state: BridgeState | 'paused';
   /** Milliseconds since the epoch. */
   readonly sinceMs: number;
   readonly sent: number;
@@ -137,7 +139,7 @@ export class Bridge {
   report(): BridgeReport {
     return {
       name: this.#options.name,
-      state: this.#state,
+      state: this.#state === 'waiting' && this.#isPaused ? 'paused' : this.#state,
       sinceMs: this.#sinceMs,
       sent: this.#sent,
       received: this.#received,
@@ -156,7 +158,7 @@ export class Bridge {
     if (this.#state === 'waiting' && nowMs >= this.#nextMs) {
       if (this.#local === null) this.#connectHere();
       else if (nowMs - this.#localSinceMs > RECOUNT_MS) this.#leaveHere();
-      else if (this.#isLocalReady) this.#connectThere();
+      else if (this.#isLocalReady && !this.#isPaused) this.#connectThere();
     } else if (this.#state === 'connecting' && nowMs - this.#nextMs > CONNECT_MS_MAX)
       this.#breakOff({ why: 'the remote broker: the request timed out', byPeer: false });
     this.#remote?.onTick(nowMs);
@@ -173,6 +175,10 @@ export class Bridge {
     this.#local?.leave();
     this.#remote = null;
     this.#local = null;
+  }
+
+  get #isPaused(): boolean {
+    return this.#options.isPaused?.() === true;
   }
 
   get #nowMs(): number {

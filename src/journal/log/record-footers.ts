@@ -40,6 +40,11 @@ function prefixOf(group: GroupId, page: number, length: number): Uint8Array {
   return key;
 }
 
+/** The prefix of the footers that summarise each partition of the log group. */
+export function partsPrefix(group: GroupId): Uint8Array {
+  return prefixOf(group, PAGE.parts, PREFIX_BYTES);
+}
+
 function batchesKey(group: GroupId, key: PartitionKey, offset: Offset): Uint8Array {
   const bytes = prefixOf(group, PAGE.batches, PREFIX_BYTES + 14);
   writeU32(bytes, PREFIX_BYTES, streamOf(key));
@@ -98,7 +103,7 @@ export function partFooters(group: GroupId, parts: readonly (readonly [Partition
 
 /** @throws StoreError, WireViolation. */
 export function readParts(footers: Footers, group: GroupId, visit: (key: PartitionKey, part: Omit<SealedPart, 'segment'>) => void): void {
-  footers.scanFooters(prefixOf(group, PAGE.parts, PREFIX_BYTES), (_key, value) => {
+  footers.scanFooters(partsPrefix(group), (_key, value) => {
     reader.reset(value, 0, value.length, 0);
     while (!reader.isAtEnd) {
       const stream = reader.readInteger();

@@ -6,16 +6,30 @@ import type { Lane } from '../log/lane.js';
 import type { CommitNumber } from '../ports.js';
 import { encodeOperation } from '../replication/operation.js';
 import type { ShardJournal } from '../shard-journal.js';
+import type { HeldSegment } from './held-segment.js';
 import { LaneSnapshot } from './lane-snapshot.js';
 
 export type SnapshotItem =
   /** An encoded operation. The segment is 0 for the lane's table. */
   | { readonly kind: 'part'; readonly lane: number; readonly segment: SegmentId; readonly part: Uint8Array }
+  /** The backup holds this segment or its beginning, and any parts that follow continue it. */
+  | { readonly kind: 'kept'; readonly lane: number; readonly segment: SegmentId }
   | ({ readonly kind: 'object' } & StoredObject)
   | ({ readonly kind: 'direct' } & DirectObjects);
 
+/** A portion of what the backup already has. It crosses between nodes. */
+export interface HeldPortion {
+  readonly segments: readonly HeldSegment[];
+  /** The last name in each folder of tiered objects. Names rise with time, so these suffice to estimate what is new. */
+  readonly newestObjects: readonly string[];
+}
+
+export function folderOfObject(name: string): string {
+  return name.slice(0, name.lastIndexOf('/'));
+}
+
 export interface SnapshotExtent {
-  /** The size of the segments on the disk, and of the tiered objects. */
+  /** The size of the segments on the disk, and of the tiered objects, without what the backup holds. */
   readonly bytes: number;
   readonly quarantined: number;
   readonly usesStore: boolean;
@@ -27,6 +41,8 @@ export class JournalSnapshot {
   readonly #lanes: readonly Lane[];
   readonly #laneNumbers: readonly number[];
   readonly #wasWritable: boolean;
+  readonly #heldSegments: HeldSegment[] = [];
+  readonly #newestObjects = new Map<string, string>();
   /** The first commit that is not in the snapshot. */
   #endCommit: CommitNumber = 0;
   #items: AsyncGenerator<SnapshotItem> | null = null;
@@ -60,18 +76,28 @@ export class JournalSnapshot {
     if (!hasReserve || (this.#wasWritable && state === 'full')) throw new StoreError('disk-full', 'the disk of the broker is full');
   }
 
+  /** Call it before `pause`. */
+  noteHeld({ segments, newestObjects }: HeldPortion): void {
+    this.#heldSegments.push(...segments);
+    for (const name of newestObjects) this.#newestObjects.set(folderOfObject(name), name);
+  }
+
   /** Takes the snapshot, and sends no later commit until `resume`. Another call replaces the snapshot. Never call it within a turn. */
   pause(): SnapshotExtent {
     const journal = this.#journal;
     assert(this.isPinned, 'the table does not change after the snapshot');
     journal.flushAndPause();
     this.#endCommit = journal.openCommit;
-    const lanes = this.#lanes.map((lane) => new LaneSnapshot(lane));
+    const lanes = this.#lanes.map((lane, at) => {
+      const held = this.#heldSegments.filter((segment) => segment.lane === this.#laneNumbers[at]);
+      return new LaneSnapshot(lane, held, journal.shape.groups);
+    });
     const objects = journal.groups.flatMap(({ manifest }) => [...manifest.objects.values()]);
     const direct = journal.tiering.directObjects();
     this.#items = this.#list(lanes, objects, direct);
+    const newObjects = objects.filter(({ name }) => name > (this.#newestObjects.get(folderOfObject(name)) ?? ''));
     return {
-      bytes: [...lanes.flatMap(({ segments }) => segments), ...objects].reduce((sum, { bytes }) => sum + bytes, 0),
+      bytes: lanes.reduce((sum, { newBytes }) => sum + newBytes, 0) + newObjects.reduce((sum, { bytes }) => sum + bytes, 0),
       quarantined: lanes.reduce((sum, { quarantined }) => sum + quarantined, 0),
       usesStore: objects.length + direct.length > 0,
     };
@@ -103,7 +129,8 @@ export class JournalSnapshot {
   ): AsyncGenerator<SnapshotItem> {
     for (const [at, lane] of this.#laneNumbers.entries())
       for await (const operation of lanes[at].operations(() => this.ensureOpen()))
-        yield { kind: 'part', lane, segment: operation.kind === 'table' ? 0 : operation.segment, part: encodeOperation(operation) };
+        if (operation.kind === 'keep') yield { kind: 'kept', lane, segment: operation.segment };
+        else yield { kind: 'part', lane, segment: operation.kind === 'table' ? 0 : operation.segment, part: encodeOperation(operation) };
     for (const { name, bytes, checksum } of objects) yield { kind: 'object', name, bytes, checksum };
     for (const folder of direct) yield { kind: 'direct', ...folder };
   }

@@ -5,10 +5,13 @@ import type { ProgressLine } from './progress-line.js';
 const PROGRESS_MS = 200;
 
 /** @param end the last sentence, which says what was done. */
-export function backupText({ takenAtMs, version, clusterId, bytes, lanes, objects, warnings }: BackupReport, end: string): string {
+export function backupText(report: BackupReport, end: string): string {
+  const { takenAtMs, version, clusterId, base, bytes, lanes, objects, resumes, warnings } = report;
+  const kind = base === null ? 'full' : `incremental, on top of ${base === '-' ? 'a backup from a pipe' : printable(base)}`;
   const summary = facts([
     ['Taken', `${secondText(takenAtMs)}, by version ${version}`],
     ['Cluster', printable(clusterId)],
+    ['Kind', resumes === 0 ? kind : `${kind}; it went on after ${counted(resumes, 'interruption')}`],
     ['Size', `${bytesText(bytes)}, from ${counted(lanes, 'lane')}${objects === 0 ? '' : ` and ${counted(objects, 'remote object')}`}`],
   ]);
   return `${summary}${warnings.map((warning) => `warning: ${printable(warning)}\n`).join('')}\n${end}\n`;
@@ -19,6 +22,7 @@ export function progressOn(line: ProgressLine): BackupProgress {
   return (phase, bytes, expectedBytes) => {
     if (performance.now() - shownMs < PROGRESS_MS) return;
     shownMs = performance.now();
-    line.show(`${phase}: ${bytesText(bytes)} of about ${bytesText(Math.max(bytes, expectedBytes))}`);
+    const total = Math.max(1, bytes, expectedBytes);
+    line.show(`${phase}: ${bytesText(bytes)} of about ${bytesText(total)} (${Math.floor((100 * bytes) / total)}%)`);
   };
 }

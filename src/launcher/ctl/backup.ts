@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from 'commander';
-import type { BackupProgress } from '../../admin/backup-report.js';
+import type { BackupProgress, SaveRequest } from '../../admin/backup-report.js';
 import { BrokerError } from '../../base/errors.js';
 import { loadSettings } from '../../settings/parse.js';
 import { EXIT } from '../command-line.js';
@@ -8,15 +8,18 @@ import { json, printable } from './columns.js';
 import { ProgressLine } from './progress-line.js';
 import { receiveBackup } from './receive-backup.js';
 import { pause } from './terminal.js';
-import { amountLike, type RunCall, type Verb, verb } from './verb.js';
+import { amountLike, type RunCall, type Verb, verb, wholeSeconds } from './verb.js';
 
 const RATE_DEFAULT = 32 * 2 ** 20;
+const RETRY_SECONDS_DEFAULT = 120;
 const RATE_MIN = 64 * 1024;
 /** After a stall the backup catches up by at most this much, so that it does not run at full speed for long. */
 const CATCH_UP_MS_MAX = 20;
 
 interface BackupFlags {
   readonly rate: number;
+  readonly base?: string;
+  readonly retryFor: number;
   readonly overwrite?: boolean;
 }
 
@@ -28,13 +31,17 @@ export const BACKUP_VERB: Verb = verb<BackupFlags>({
     'A store is reached with the settings of storage.remote. `robust-server restore` restores the backup',
   args: ['<file>'],
   options: [
+    new Option('--base <backup>', 'make an incremental backup: store only what is new since this earlier one'),
+    new Option('--retry-for <time>', 'how long to try to go on after a leader has moved or a node has stopped')
+      .argParser(wholeSeconds)
+      .default(RETRY_SECONDS_DEFAULT, '2m'),
     new Option('--rate <size>', 'speed limit, in bytes per second; 0 for none').argParser(rateOf).default(RATE_DEFAULT, '32MiB'),
     new Option('--overwrite', 'replace an existing file once the new backup is verified'),
   ],
   examples: [
     'backup monday.backup',
     'backup s3://backups/robustmq/monday --config server.toml',
-    'backup latest.backup --overwrite --rate 200MiB',
+    'backup tuesday.backup --base monday.backup --rate 200MiB',
   ],
   run: (call, [location], flags) => backUp(call, location, flags),
 });
@@ -47,6 +54,7 @@ function rateOf(text: string): number {
 
 async function backUp({ node, form, terminal, input, saveBackup }: RunCall, location: string, flags: BackupFlags): Promise<number> {
   const { signal } = terminal;
+  const { dataPath } = node;
   const line = new ProgressLine(terminal);
   const [show, limit] = [progressOn(line), speedLimit(flags.rate, signal)];
   const onProgress: BackupProgress = async (...progress) => {
@@ -54,7 +62,22 @@ async function backUp({ node, form, terminal, input, saveBackup }: RunCall, loca
     await limit(...progress);
     signal.throwIfAborted();
   };
-  const request = { location, overwrites: flags.overwrite === true, source: receiveBackup(node.dataPath, signal), onProgress };
+  let lastReason = '';
+  const request: SaveRequest = {
+    location,
+    overwrites: flags.overwrite === true,
+    base: flags.base ?? null,
+    retryForMs: flags.retryFor * 1000,
+    connect: (order) => receiveBackup(dataPath, signal, order),
+    onProgress,
+    onInterrupted: async (why, waitMs) => {
+      signal.throwIfAborted();
+      line.clear();
+      if (why !== lastReason) terminal.err(`Interrupted (${printable(why)}). Trying to go on.\n`);
+      lastReason = why;
+      await pause(waitMs, signal);
+    },
+  };
   const report = await saveBackup(() => loadSettings(input).settings, request)
     .catch((error: unknown) => {
       throw signal.aborted ? new BrokerError('RMQ-1043', '(it was interrupted)', { cure: 'Run it again' }) : error;

@@ -1,5 +1,6 @@
 import { Option } from 'commander';
 import { AUTH_SOURCE_LIST, AUTH_SOURCE_TEST } from '../../admin/questions/auth-sources.js';
+import { NODE_RESUME } from '../../admin/questions/backups.js';
 import { BRIDGE_LIST } from '../../admin/questions/bridges.js';
 import { NODE_SHOW, type NodePage, SETTING_LIST } from '../../admin/questions/node.js';
 import { bytesText, columns, facts, numberText, timeText } from './columns.js';
@@ -42,6 +43,10 @@ export const NODE: VerbGroup = {
     questionVerb('node bridges', BRIDGE_LIST, {
       examples: ['node bridges', 'node bridges -o json', 'node bridges --data-path ./data'],
       columns: ['name', 'state', 'backlog', 'sent', 'received', ['LAST ERROR', faultText]],
+    }),
+    questionVerb('node resume', NODE_RESUME, {
+      examples: ['node resume', 'node resume --yes', 'node resume --yes -o json'],
+      confirm: () => 'Let the paused connectors and bridges read from and write to their real systems?',
     }),
     questionVerb('node sources', AUTH_SOURCE_LIST, {
       examples: ['node sources', 'node sources -o json', 'node sources --data-path ./data'],

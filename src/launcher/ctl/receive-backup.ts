@@ -5,16 +5,21 @@ import { bodyOf, RemoteError, socketFailure } from '../control-client.js';
 import { BACKUP_SILENCE_MS_MAX, controlPathOf, LineBuffer, REQUEST_BYTES_MAX } from '../control-wire.js';
 
 /** Asks the server for a backup, and yields its bytes. @throws BrokerError RMQ-1009 or RMQ-1015, or a RemoteError. */
-export async function* receiveBackup(dataPath: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+export async function* receiveBackup(dataPath: string, signal: AbortSignal, order: object | null = null): AsyncGenerator<Uint8Array> {
   const path = controlPathOf(dataPath);
-  const socket = connect({ path, signal }, () => socket.write(`${JSON.stringify({ verb: 'backup' })}\n`));
+  const request = order === null ? { verb: 'backup' } : { verb: 'backup', hasOrder: true };
+  let isOrderDue = order !== null;
+  const socket = connect({ path, signal }, () => socket.write(`${JSON.stringify(request)}\n`));
   socket.setTimeout(BACKUP_SILENCE_MS_MAX, () => socket.destroy(new BrokerError('RMQ-1015', `at ${path}: the backup has stalled`)));
   const buffer = new LineBuffer(REQUEST_BYTES_MAX);
   let line: string | null = null;
   try {
     for await (const chunk of socket as AsyncIterable<Buffer>) {
       if (line !== null) yield chunk;
-      else {
+      else if (isOrderDue && chunk.toString() === '\n') {
+        isOrderDue = false;
+        socket.write(`${JSON.stringify(order)}\n`);
+      } else {
         line = buffer.push(chunk.toString());
         if (line === null) continue;
         bodyOf(line, path);

@@ -5,6 +5,8 @@ import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import { readJsonFile, writeJsonFile } from '../data-directory/json-file.js';
 
+export const CLIENT_GONE = 'the client went away';
+
 /** The latest backups that were taken through this node. Only operators read them, so a fault of the file fails no backup. */
 export class BackupHistory {
   readonly #path: string;
@@ -45,7 +47,8 @@ export class BackupHistory {
 
   end(id: string, state: Exclude<BackupRow['state'], 'copying'>, error = ''): void {
     const row = this.#rows.get(id);
-    if (row === undefined) return;
+    // Both the node and robust-ctl report a failure, and the first has its cause.
+    if (row === undefined || (row.state === 'failed' && row.error !== CLIENT_GONE)) return;
     const expectedBytes = state === 'sent' ? row.copiedBytes : row.expectedBytes;
     this.#rows.set(id, { ...row, state, error, expectedBytes, endedAtMs: Math.floor(this.#clock.nowMs()) });
     this.#save();

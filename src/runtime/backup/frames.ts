@@ -4,7 +4,7 @@ import { checksumOf } from '../../journal/checkpoints/checkpoint-object.js';
 import { checksum } from '../../storage/checksum.js';
 
 /*
-  A backup is the line `RobustMQ backup 1` and then frames. Numbers are big-endian.
+  A backup is the line `RobustMQ backup 2` and then frames. Numbers are big-endian.
 
     0   kind u8
     1   lane u16
@@ -20,22 +20,34 @@ import { checksum } from '../../storage/checksum.js';
     catalogue   a chunk of metadata/catalogue/full-state.ts
     part        an operation of journal/replication/operation.ts; segment 0 is the lane's table
     object      name | line feed | an object of the remote store
-    end         empty
-    failure     why the broker gave up, as text; it is sent but never stored
+    manifest    see manifest.ts
+    end         length of the manifest's body u32, so that a reader finds the manifest from the end
+
+    backup  =>  pass+ | manifest | end
+    pass    =>  header | catalogue* | (part | object)*        only the last pass is complete
+
+  Format 1 has one pass, no manifest and an empty end. The broker sends each pass in that format, with frames that are never stored:
+
+    failure       why the broker gave up, as text
+    interruption  the same, if another pass may succeed
+    kept          the snapshot has a segment that the backup holds; with a body, it is the name of such an object
 */
 const PREFIX = 'RobustMQ backup ';
 export const SIGNATURE: Buffer = Buffer.from(`${PREFIX}1\n`);
-const KINDS: readonly FrameKind[] = ['header', 'catalogue', 'part', 'object', 'end', 'failure'];
+export const STORED_SIGNATURE: Buffer = Buffer.from(`${PREFIX}2\n`);
+const KINDS: readonly FrameKind[] = ['header', 'catalogue', 'part', 'object', 'end', 'failure', 'manifest', 'interruption', 'kept'];
 const HEAD_BYTES = 21;
+const END_BYTES = HEAD_BYTES + 4;
 const CHAIN_AT = 17;
 const BODY_BYTES_MAX = 2 ** 30;
 const COMPRESSORS: Readonly<Record<string, string>> = { '1f8b': 'gzip', '28b5': 'zstd', fd37: 'xz', '425a': 'bzip2' };
 
-export type FrameKind = 'header' | 'catalogue' | 'part' | 'object' | 'end' | 'failure';
+export type FrameKind = 'header' | 'catalogue' | 'part' | 'object' | 'end' | 'failure' | 'manifest' | 'interruption' | 'kept';
 
 export interface Frame {
   readonly kind: FrameKind;
   readonly lane: number;
+  readonly segment: number;
   readonly head: Buffer;
   readonly body: Buffer;
   /** Where the frame is in the backup, and what it belongs to. */
@@ -76,12 +88,13 @@ export async function* readFrames(source: AsyncIterable<Uint8Array>): AsyncGener
       const [kind, lane, length] = [KINDS.at(head[0]), head.readUInt16BE(1), head.readUInt32BE(9)];
       if (chain !== head.readUInt32BE(CHAIN_AT) || kind === undefined || length > BODY_BYTES_MAX)
         throw damaged(`bytes ${at} to ${input.position - 1}, after ${subject}, do not match their checksum`);
-      subject = subjectOf(kind, lane, head.readUIntBE(3, 6));
+      const segment = head.readUIntBE(3, 6);
+      subject = subjectOf(kind, lane, segment);
       const body = await input.take(length);
       if (body.length < length) throw damaged(`it is cut off at byte ${input.position}, in ${subject}`);
       const place = `bytes ${at} to ${input.position - 1}, in ${subject}`;
       if (checksum(body, 0, length) !== head.readUInt32BE(13)) throw damaged(`${place}, do not match their checksum`);
-      yield { kind, lane, head, body, place };
+      yield { kind, lane, segment, head, body, place };
       if (kind === 'end') break;
     }
     if ((await input.take(1)).length > 0) throw damaged(`other data follows its end at byte ${input.position - 1}`);
@@ -90,21 +103,39 @@ export async function* readFrames(source: AsyncIterable<Uint8Array>): AsyncGener
   }
 }
 
+export function endBody(manifest: Uint8Array): Buffer {
+  const body = Buffer.alloc(END_BYTES - HEAD_BYTES);
+  body.writeUInt32BE(manifest.length);
+  return body;
+}
+
+/** @returns null unless the backup ends with an intact manifest. */
+export async function readManifestBody(readTail: (length: number) => Promise<Buffer | null>): Promise<Buffer | null> {
+  const bodyOf = (frame: Buffer | undefined, kind: FrameKind): Buffer | null =>
+    frame?.[0] === KINDS.indexOf(kind) && frame.readUInt32BE(13) === checksum(frame, HEAD_BYTES, frame.length)
+      ? frame.subarray(HEAD_BYTES)
+      : null;
+  const length = bodyOf((await readTail(END_BYTES)) ?? undefined, 'end')?.readUInt32BE();
+  if (length === undefined || length > BODY_BYTES_MAX) return null;
+  return bodyOf((await readTail(HEAD_BYTES + length + END_BYTES))?.subarray(0, -END_BYTES), 'manifest');
+}
+
 function subjectOf(kind: FrameKind, lane: number, segment: number): string {
   if (kind === 'part') return `${segment === 0 ? 'the table' : `segment ${segment}`} of lane ${lane}`;
   return kind === 'object' ? 'an object of a tiered stream' : `the ${kind}`;
 }
 
 function checkSignature(start: Buffer): void {
-  if (start.equals(SIGNATURE)) return;
-  if (SIGNATURE.subarray(0, start.length).equals(start)) throw damaged(`it is cut off at byte ${start.length}`);
+  if (start.equals(SIGNATURE) || start.equals(STORED_SIGNATURE)) return;
+  if ([SIGNATURE, STORED_SIGNATURE].some((whole) => whole.subarray(0, start.length).equals(start)))
+    throw damaged(`it is cut off at byte ${start.length}`);
   const text = start.toString('latin1');
   const compressor = COMPRESSORS[start.toString('hex', 0, 2)];
   if (compressor !== undefined)
     throw damaged(`it is compressed with ${compressor}`, `Run \`${compressor} -dc FILE | robust-server restore -\``);
-  if (text === `${PREFIX}1\r` || text.startsWith('\xff\xfeR\0'))
+  if ((text.startsWith(PREFIX) && text.endsWith('\r')) || text.startsWith('\xff\xfeR\0'))
     throw damaged('a terminal or a shell has converted it as text', 'Make the backup again, and transfer it as binary data');
-  if (text.startsWith(PREFIX) && /[2-9]\n$/.test(text)) throw damaged('a newer version made it', 'Restore it with that version');
+  if (text.startsWith(PREFIX) && /[3-9]\n$/.test(text)) throw damaged('a newer version made it', 'Restore it with that version');
   throw damaged(`bytes 0 to ${SIGNATURE.length - 1} are not the signature of a backup`, 'Name a file that `robust-ctl backup` made');
 }
 

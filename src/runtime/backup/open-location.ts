@@ -10,6 +10,8 @@ import { storeLocation } from './store-location.js';
 
 const STANDARD_STREAMS: BackupLocation = {
   read: () => process.stdin,
+  exists: async () => false,
+  readTail: async () => null,
   create: async () => {
     if (process.stdout.isTTY)
       throw new BrokerError('RMQ-1043', '(standard output is a terminal)', { cure: 'Redirect it, and run docker or kubectl without -t' });
@@ -28,22 +30,26 @@ const STANDARD_STREAMS: BackupLocation = {
  * Works with the backup at a path, at the URL of a folder in an object store, or with `-` on the standard streams.
  * @param settings have the endpoint and the credentials for a URL. @param code reports the errors of disks and stores.
  */
-export async function withLocation<Result>(
+export function withLocation<Result>(
   name: string,
   settings: () => Settings,
   code: 'RMQ-1042' | 'RMQ-1043',
   use: (location: BackupLocation) => Promise<Result>,
 ): Promise<Result> {
-  let location: BackupLocation | null = null;
+  return withSystemErrors(code, async () => {
+    const location = await openLocation(name, settings);
+    return await use(location).finally(() => location.close());
+  });
+}
+
+/** Reports the errors of disks and stores with this code. */
+export async function withSystemErrors<Result>(code: 'RMQ-1042' | 'RMQ-1043', work: () => Promise<Result>): Promise<Result> {
   try {
-    location = await openLocation(name, settings);
-    return await use(location);
+    return await work();
   } catch (error) {
     if (error instanceof ObjectError || error instanceof StoreError || (error instanceof Error && 'syscall' in error))
       throw new BrokerError(code, `(${error.message})`, { cause: error });
     throw error;
-  } finally {
-    location?.close();
   }
 }
 

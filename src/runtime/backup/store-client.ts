@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from '../../base/logger.js';
 import { SystemRandom } from '../../base/random.js';
 import type { RemoteSettings } from '../../settings/storage-schema.js';
 import { openObjectStore } from '../../storage/objects/open-store.js';
-import type { ObjectStore } from '../../storage/objects/ports.js';
+import type { ByteRange, ObjectStore } from '../../storage/objects/ports.js';
 import { ObjectError } from '../../storage/objects/ports.js';
 import { storeOptionsOf } from '../storage/config.js';
 import { readWholeObject } from '../storage/guarded-storage.js';
@@ -45,6 +45,14 @@ export class StoreClient {
   /** @returns null if the object does not exist. */
   get(name: string): Promise<Uint8Array | null> {
     return this.request((store, signal) => readWholeObject(store, name, signal));
+  }
+
+  getRange(name: string, range: ByteRange): Promise<Uint8Array> {
+    return this.request(async (store, signal) => {
+      const pieces: Uint8Array[] = [];
+      await store.get(name, range, (piece) => pieces.push(Buffer.from(piece)), signal);
+      return Buffer.concat(pieces);
+    });
   }
 
   close(): void {

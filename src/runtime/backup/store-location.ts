@@ -1,5 +1,6 @@
 import { lengthOf } from '../../base/byte-pieces.js';
 import { BrokerError } from '../../base/errors.js';
+import type { ObjectPage } from '../../storage/objects/ports.js';
 import { damaged } from './frames.js';
 import type { BackupDraft, BackupLocation } from './ports.js';
 import type { StoreClient } from './store-client.js';
@@ -13,6 +14,8 @@ const OBJECT_BYTES = 8 * 2 ** 20;
 export function storeLocation(client: StoreClient): BackupLocation {
   return {
     read: () => readObjects(client, null),
+    exists: async () => (await client.request((store, signal) => store.head(nameOf(1), signal))) !== null,
+    readTail: (length) => readTail(client, length),
     create: async () => {
       const { objects } = await client.request((store, signal) => store.list('', null, signal));
       if (objects.length === 0) return new StoreDraft(client);
@@ -24,6 +27,28 @@ export function storeLocation(client: StoreClient): BackupLocation {
 
 function nameOf(number: number): string {
   return `backup-${String(number).padStart(8, '0')}`;
+}
+
+async function readTail(client: StoreClient, length: number): Promise<Buffer | null> {
+  const sizes = new Map<string, number>();
+  let next: string | null = null;
+  do {
+    const after: string | null = next;
+    const page: ObjectPage = await client.request((store, signal) => store.list('', after, signal));
+    for (const { name, bytes } of page.objects) sizes.set(name, bytes);
+    next = page.next;
+  } while (next !== null);
+  let number = 1;
+  while (sizes.get(nameOf(number)) === OBJECT_BYTES) number += 1;
+  const pieces: Uint8Array[] = [];
+  for (let missing = length; missing > 0; number -= 1) {
+    const size = sizes.get(nameOf(number));
+    if (size === undefined) return null;
+    const taken = Math.min(size, missing);
+    if (taken > 0) pieces.unshift(await client.getRange(nameOf(number), { offset: size - taken, length: taken }));
+    missing -= taken;
+  }
+  return Buffer.concat(pieces, length);
 }
 
 /** @param first the first object, if it is not uploaded yet. */

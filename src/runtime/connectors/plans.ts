@@ -36,6 +36,7 @@ const DEFINITION: z.ZodType<ConnectorDefinition> = z.object({
   discardBelow: WHOLE,
   forceBelow: WHOLE.optional(),
   skips: WHOLE.optional(),
+  isPausedByRestore: z.boolean().optional(),
 });
 
 /** The sinks and sources of all tenants, or of one. The plan of an unreadable record has a fault and an empty `definition.id`. */

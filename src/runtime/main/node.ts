@@ -2,9 +2,11 @@ import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
+import { isPausedByRestore } from '../../metadata/restore-pause.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
+import type { BackedUpNode } from '../backup/send-backup.js';
 import { hasLanes, migrateJournal, openShape, readShape, shapeOfSettings } from '../data-directory/journal-shape.js';
 import { readLegacyStreams, setLegacyStreamsAside } from '../data-directory/legacy-streams.js';
 import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
@@ -60,6 +62,8 @@ export class RunningNode {
       await node.#startThreads();
       await node.#connectorsOfSettings.check(given.connectors);
       await node.#connectorsOfSettings.apply();
+      if (isPausedByRestore(node.#parts.metadata.catalogue.reader))
+        log.warn('restore.paused', 'connectors and bridges are paused since the restore; `robust-ctl node resume` starts them');
       setLegacyStreamsAside(dataPath);
       setImmediate(() => listeners.certificates.provideDevelopment(Date.now())); // Behind the start: clients that come before it is there wait.
       await definitions?.apply(node.#facts);
@@ -140,22 +144,24 @@ export class RunningNode {
   }
 
   /** The bytes of a backup of the whole broker. */
-  async *backup(): AsyncGenerator<Uint8Array> {
+  async *backup(order: string | null): AsyncGenerator<Uint8Array> {
     const { cells, shards, enquiries, metadata, storage, audit, log } = this.#parts;
     const { sendBackup } = await import('../backup/send-backup.js');
-    yield* sendBackup({
+    const node: BackedUpNode = {
       shards: new BrokerShards(cells.shardCount, () => shards.shape, shards.cluster),
       enquiries,
       catalogue: () => metadata.snapshot(true),
       reader: metadata.catalogue.reader,
       remote: storage?.remote ?? null,
       clock: new SystemClock(),
+      storeUrl: this.#parts.storageConfig?.store.url ?? '',
       history: await this.#parts.backups(),
       note: (event, fields) => {
         log[event === 'failed' ? 'warn' : 'info'](`backup.${event}`, `backup ${event}`, fields);
         audit.noteBackup(`backup.${event}`, fields);
       },
-    });
+    };
+    yield* sendBackup(node, order);
   }
 
   /** Changes nothing. @throws BrokerError RMQ-1002 if a definition is invalid. */

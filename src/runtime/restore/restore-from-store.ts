@@ -13,6 +13,7 @@ import { storageConfigOf } from '../storage/config.js';
 import { GuardedStorage } from '../storage/guarded-storage.js';
 import { claimIdentity, readIdentity } from '../storage/identity.js';
 import type { StorageConfig } from '../storage/orders.js';
+import { contactsOf } from './contacts.js';
 import { expectEmpty, expectSingleNode, fillDirectory, STAGE } from './fill-directory.js';
 import { refusal } from './find-checkpoints.js';
 import { planRestore } from './plan-restore.js';
@@ -68,5 +69,13 @@ async function restore(settings: Settings, config: StorageConfig, store: ObjectS
     remote.ownership.clusterId = id;
     await fillDirectory(settings, plan, await writeFirstCheckpoints(remote, plan, random));
   }
-  return { isDryRun, url: config.store.url, dataPath: settings.data_path, clusterId: isDryRun ? null : id, ...plan.report, warnings };
+  return {
+    isDryRun,
+    url: config.store.url,
+    dataPath: settings.data_path,
+    clusterId: isDryRun ? null : id,
+    ...plan.report,
+    ...contactsOf(plan.catalogue, settings),
+    warnings,
+  };
 }

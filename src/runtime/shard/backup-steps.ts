@@ -1,6 +1,6 @@
 import { lanesOf } from '../../journal/placement.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import { JournalSnapshot, type SnapshotExtent, type SnapshotItem } from '../../journal/snapshot/journal-snapshot.js';
+import { type HeldPortion, JournalSnapshot, type SnapshotExtent, type SnapshotItem } from '../../journal/snapshot/journal-snapshot.js';
 import { StoreError } from '../../storage/ports.js';
 import { BufferGarbage } from '../threads/buffer-garbage.js';
 
@@ -8,6 +8,10 @@ import { BufferGarbage } from '../threads/buffer-garbage.js';
 const PAUSE_MS_MAX = 500;
 /** A backup that has not been heard of for this long is given up. */
 const LEASE_MS = 30_000;
+/** One read takes further items until it reaches one of these limits. */
+const READ_ITEMS_MAX = 256;
+const READ_BYTES = 64 * 1024;
+const READ_MS_MAX = 2;
 
 /** The result of each step. `pin` and `committed` are repeated until they are true. */
 export interface BackupSteps {
@@ -16,13 +20,30 @@ export interface BackupSteps {
   /** False if the pause had ended before, so that the snapshots of the shards may not agree. */
   readonly resume: boolean;
   readonly committed: boolean;
-  readonly read: SnapshotItem | null;
+  /** Null after the last item. */
+  readonly read: SnapshotItem[] | SnapshotItem | null;
   readonly renew: null;
   readonly release: null;
 }
 
 export type BackupStep = keyof BackupSteps;
-export type BackupAnswer = { readonly result: BackupSteps[BackupStep] } | { readonly refusal: string };
+export type BackupAnswer = { readonly result: BackupSteps[BackupStep] } | BackupRefusal;
+
+export interface BackupRefusal {
+  readonly refusal: string;
+  /** Another snapshot would fail in the same way. Older nodes do not say. */
+  readonly isFinal?: boolean;
+}
+
+export interface BackupAsk {
+  /** `BACKUP/ATTEMPT`. Older nodes send no attempt. */
+  readonly id: string;
+  readonly step: BackupStep;
+  /** It comes with `renew`. An older node ignores it, and sends everything. */
+  readonly held?: HeldPortion;
+  /** `read` may return several items. Older nodes neither ask for that nor do it. */
+  readonly takesMany?: boolean;
+}
 
 interface BackedUpShard {
   readonly shard: number;
@@ -34,21 +55,27 @@ interface BackedUpShard {
 const running = new WeakMap<ShardJournal, ShardBackup>();
 
 /** Takes one step of the backup with this id. A shard serves one backup at a time. */
-export async function takeBackupStep(
-  shard: BackedUpShard,
-  { id, step }: { readonly id: string; readonly step: BackupStep },
-): Promise<BackupAnswer> {
+export async function takeBackupStep(shard: BackedUpShard, ask: BackupAsk): Promise<BackupAnswer> {
+  const { id, step } = ask;
+  const other = running.get(shard.journal);
+  if (step === 'pin' && other !== undefined && isLaterAttempt(id, other.id)) other.release();
   if (step === 'pin' && !running.has(shard.journal)) running.set(shard.journal, new ShardBackup(shard, id));
   const backup = running.get(shard.journal);
   if (backup?.id !== id)
     return { refusal: step === 'pin' ? 'another backup is running' : 'it was restarted or got another leader during the backup' };
   try {
-    return { result: await backup.take(step) };
+    return { result: await backup.take(ask) };
   } catch (error) {
     if (!(error instanceof StoreError)) throw error;
     backup.release();
-    return { refusal: error.message };
+    return { refusal: error.message, isFinal: error.fault === 'corrupt' || error.fault === 'disk-full' };
   }
+}
+
+/** A node that has stopped could not release its attempt, and the next one need not wait for the lease. */
+function isLaterAttempt(id: string, runningId: string): boolean {
+  const [[backup, attempt], [runningBackup, runningAttempt]] = [id.split('/'), runningId.split('/')];
+  return backup === runningBackup && Number(attempt) > Number(runningAttempt);
 }
 
 /** A snapshot with the deadlines that protect the shard from a backup that hangs. */
@@ -67,7 +94,7 @@ class ShardBackup {
   }
 
   /** @throws StoreError. */
-  async take(step: BackupStep): Promise<BackupSteps[BackupStep]> {
+  async take({ step, held, takesMany = false }: BackupAsk): Promise<BackupSteps[BackupStep]> {
     const snapshot = this.#snapshot;
     this.#lease.refresh();
     snapshot.ensureOpen();
@@ -82,8 +109,9 @@ class ShardBackup {
       case 'committed':
         return snapshot.isCommitted;
       case 'read':
-        return await this.#read();
+        return await (takesMany ? this.#readMany() : this.#read());
       case 'renew':
+        if (held !== undefined) snapshot.noteHeld(held);
         return null;
       case 'release':
         this.release();
@@ -97,6 +125,20 @@ class ShardBackup {
     clearTimeout(this.#lease);
     this.#snapshot.release();
     this.#resume();
+  }
+
+  /** Most items of an increment are small, and a request for each would wait for a turn of a busy shard. */
+  async #readMany(): Promise<SnapshotItem[] | null> {
+    const items: SnapshotItem[] = [];
+    const endMs = performance.now() + READ_MS_MAX;
+    let bytes = 0;
+    do {
+      const item = await this.#read();
+      if (item === null) break;
+      items.push(item);
+      if (item.kind === 'part') bytes += item.part.length;
+    } while (items.length < READ_ITEMS_MAX && bytes < READ_BYTES && performance.now() < endMs);
+    return items.length === 0 ? null : items;
   }
 
   async #read(): Promise<SnapshotItem | null> {

@@ -6,8 +6,10 @@ import { threadOfFront } from '../../base/shard-numbers.js';
 import { homeOf } from '../../broker/core/leadership/ports.js';
 import { Bridge, type BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { TopicRule } from '../../connectors/mqtt/topic-rules.js';
+import { isPausedByRestore } from '../../metadata/restore-pause.js';
 import type { BridgeSettings, BridgeTopicSettings } from '../../settings/bridge-schema.js';
 import type { Settings } from '../../settings/schema.js';
+import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { LocalCarrier, openSocket } from './bridge-carriers.js';
 import { bridgeHostOf } from './bridge-host.js';
 import type { ShardHandOver } from './orders.js';
@@ -26,6 +28,7 @@ const CLUSTER_ID_LENGTH = 8;
 export class ShardBridges {
   readonly #parts: ShardParts;
   readonly #handOver: ShardHandOver;
+  readonly #isPaused: () => boolean;
   /** Bridges that run, by name. */
   readonly #bridges: Map<string, Bridge> = new Map();
   /** Tags, by name, also of bridges that were stopped. */
@@ -33,7 +36,8 @@ export class ShardBridges {
   /** Messages that had crossed when somebody last asked for reports. */
   #crossedBefore = 0;
 
-  constructor(parts: ShardParts, handOver: ShardHandOver) {
+  constructor(parts: ShardParts, handOver: ShardHandOver, catalogue: ThreadCatalogue) {
+    this.#isPaused = () => isPausedByRestore(catalogue.reader);
     this.#parts = parts;
     this.#handOver = handOver;
     for (const bridge of handOver.settings.mqtt.bridges) if (this.isHere(bridge.name)) this.start(bridge);
@@ -64,7 +68,7 @@ export class ShardBridges {
     this.#tags.set(name, tag);
     const internal = identityOf(settings);
     this.#parts.origins.listen(tag, () => ({ ...INTERNAL_ORIGIN, listener: `bridge ${name}`, tenant, internal }));
-    this.#bridges.set(name, bridgeOf(this.#parts, this.#handOver, settings, tag));
+    this.#bridges.set(name, bridgeOf(this.#parts, this.#handOver, settings, tag, this.#isPaused));
   }
 
   /** Both brokers keep its sessions: one of the same name goes on where it was. */
@@ -116,7 +120,13 @@ function identityOf({ name, tenant, local_user: user, queue_messages_max, queue_
   return { ...who, expiresAtMs: 0, rules: null, queueLimits };
 }
 
-function bridgeOf(parts: ShardParts, { settings, brokerId }: ShardHandOver, bridge: BridgeSettings, tag: number): Bridge {
+function bridgeOf(
+  parts: ShardParts,
+  { settings, brokerId }: ShardHandOver,
+  bridge: BridgeSettings,
+  tag: number,
+  isPaused: () => boolean,
+): Bridge {
   const { transport, engines, origins, connections, clock, log } = parts;
   const clusterId = parts.directory?.plan.clusterId;
   const owner = clusterId?.slice(0, CLUSTER_ID_LENGTH) ?? settings.node.id;
@@ -133,6 +143,7 @@ function bridgeOf(parts: ShardParts, { settings, brokerId }: ShardHandOver, brid
     reconnectMsMax: bridge.reconnect_max,
     out: rulesOf(bridge.topics, 'out'),
     in: rulesOf(bridge.topics, 'in'),
+    isPaused,
     openRemote: (client) => openSocket(bridge, client, clock),
     openLocal: (client) => {
       const carrier = new LocalCarrier(transport, engines.mqtt.connectionOptions, client, clock);

@@ -106,7 +106,7 @@ export class Shard {
     };
     this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
     this.#damageWatch = new DamageWatch(parts, handOver, member);
-    this.#bridges = new ShardBridges(parts, handOver);
+    this.#bridges = new ShardBridges(parts, handOver, catalogue);
     this.#listeners = this.#openListeners();
   }
 

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
 import mqtt from 'mqtt';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { closeQuietly, connectTo } from '../../protocols/amqp/connections.js';
@@ -60,8 +61,11 @@ const STEPS: readonly ((clients: Clients, body: string, chain: number, partition
 export class Chains {
   readonly #portOf: PortOf;
   readonly #acknowledged = CHAINS.map(() => 0);
+  readonly #paceMs: number;
 
-  constructor(portOf: PortOf) {
+  /** @param paceMs the pause after each message of a chain; 0 sends at full speed. */
+  constructor(portOf: PortOf, paceMs = 0) {
+    this.#paceMs = paceMs;
     this.#portOf = portOf;
   }
 
@@ -83,21 +87,23 @@ export class Chains {
     await Promise.all([session.endAsync(), close()]);
   }
 
-  /** Sends at full speed around the work. @returns the length of each chain when the work began. */
+  /** Sends around the work. @returns the length of each chain when the work began. */
   async during(work: () => Promise<unknown>): Promise<number[]> {
     const clients = await Promise.all(CHAINS.map(() => connectAll(this.#portOf)));
     const counts = this.#acknowledged;
     const before = [...counts];
+    const growth = this.#paceMs === 0 ? 20 : STEPS.length;
     let isOver = false;
     const send = async (chain: number): Promise<void> => {
       for (; !isOver; counts[chain] += 1) {
         const number = counts[chain];
         await STEPS[number % STEPS.length](clients[chain], `${chain} ${number}`, chain, number % PARTITIONS);
         if (chain === 0) await produce(clients[chain], 'filler', number % PARTITIONS, FILLER);
+        if (this.#paceMs > 0) await delay(this.#paceMs);
       }
     };
     const watch = async (): Promise<number[]> => {
-      await eventually('every chain grows', () => isOver || CHAINS.every((chain) => counts[chain] > before[chain] + 20), WAIT_MS);
+      await eventually('every chain grows', () => isOver || CHAINS.every((chain) => counts[chain] > before[chain] + growth), WAIT_MS);
       const owed = [...counts];
       await work();
       isOver = true;

@@ -100,7 +100,7 @@ test('backup: one runs at a time, and one that is cut off leaves nothing behind'
   await eventually('both have ended', () => broker.log.filter(({ event }) => event === 'backup.failed').length === 2, WAIT_MS);
   const { bytes } = await read(broker, 'backup', file);
 
-  const slow = run(broker, 'backup', file, '--overwrite', '--rate', '256KiB');
+  const slow = run(broker, 'backup', file, '--overwrite', '--rate', '256KiB', '--retry-for', '1s');
   await eventually(
     'it writes',
     () => readdirSync(folder).some((name) => name !== 'backup' && statSync(join(folder, name)).size > 0),
@@ -112,7 +112,7 @@ test('backup: one runs at a time, and one that is cut off leaves nothing behind'
   assert.deepEqual([readdirSync(folder), statSync(file).size], [['backup'], bytes]);
 });
 
-test('backup: goes to S3 and comes back', { skip: skip || NO_S3 }, async (context) => {
+test('backup: goes to S3 with an increment, and comes back', { skip: skip || NO_S3 }, async (context) => {
   const { url, endpoint, accessKeyId, secretAccessKey, freshUrl, stop } = await startS3();
   context.after(stop);
   const access = [`endpoint=${endpoint}`, `access_key_id=${accessKeyId}`, `secret_access_key=${secretAccessKey}`].map(
@@ -123,7 +123,12 @@ test('backup: goes to S3 and comes back', { skip: skip || NO_S3 }, async (contex
   await said(broker, 'backup', url, ...flags);
   assert.match((await run(broker, 'backup', url, ...flags)).err, /the folder is not empty/);
   assert.match((await runServer(access, 'restore', freshUrl(), '--dry-run')).err, /the object backup-00000001 is missing/);
-  await withRestored(url, { settings: [...ALL_PROTOCOLS, ...access] }, expectHistory);
+  await publish(broker, COUNT, COUNT + 10);
+  const increment = freshUrl();
+  assert.ok((await read(broker, 'backup', increment, '--base', url, ...flags)).bytes < 200_000);
+  await withRestored(increment, { settings: [...ALL_PROTOCOLS, ...access] }, async (restored) => {
+    assert.deepEqual(await fetchAll(restored), numbersBelow(COUNT + 10));
+  });
 });
 
 test('backup: has the objects of tiered and direct streams, even if they are deleted while it runs', { skip }, async (context) => {

@@ -7,6 +7,7 @@ import { AT, ATTRIBUTE, CODEC, readI16, writeI16, writeI64 } from '../../../src/
 import { recodeBatch } from '../../../src/journal/batch/recode.js';
 import { sealBatch } from '../../../src/journal/batch/seal.js';
 import type { GroupLog } from '../../../src/journal/ports.js';
+import type { BackupContent } from '../../../src/runtime/backup/archive.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { copyByBackup } from './backup-copy.js';
 import { type FoundRecord, PartitionModel, type Transaction } from './log-model.js';
@@ -48,6 +49,7 @@ class History {
     new PartitionModel('transactional'),
   ];
   readonly #rows = new Map<string, { readonly step: number; readonly value: string | null }[]>();
+  readonly #backups: BackupContent[] = [];
   #nowMs = 1_700_000_000_000;
   #step = 0;
   /** Somebody began to wait in a group at this step. */
@@ -84,7 +86,8 @@ class History {
     const onSnapshot = (): void => {
       step = stepOf(this.#rig.journal.groups[0]);
     };
-    if (!(await copyByBackup({ journal: this.#rig.journal, work: () => this.#next(), onSnapshot }, disk))) return null;
+    const busy = { journal: this.#rig.journal, work: () => this.#next(), onSnapshot };
+    if (!(await copyByBackup({ ...busy, chain: this.#backups, interruptAfter: this.#random.below(4) }, disk))) return null;
     this.#disk = disk;
     return step;
   }

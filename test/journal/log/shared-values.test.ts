@@ -103,7 +103,7 @@ class World {
   async restoreBackup(): Promise<void> {
     const { journal } = this.rig;
     this.disk = new MemoryDisk();
-    assert.ok(await copyByBackup({ journal, work: () => this.work(1), onSnapshot: () => {} }, this.disk));
+    assert.ok(await copyByBackup({ journal, work: () => this.work(1), onSnapshot: () => {}, interruptAfter: 1 }, this.disk));
     await journal.close();
     this.start();
   }

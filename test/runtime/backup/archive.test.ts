@@ -60,7 +60,7 @@ test('backup archive: compressed, converted, newer and forged files are refused 
   assert.match(await verdictOn(gzipSync(WHOLE)), /compressed with gzip/);
   assert.match(await verdictOn(Buffer.from(text.replaceAll('\n', '\r\n'), 'latin1')), /converted it as text/);
   assert.match(await verdictOn(Buffer.from(`\ufeff${text}`, 'utf16le')), /converted it as text/);
-  assert.match(await verdictOn(Buffer.from('RobustMQ backup 2\n')), /a newer version/);
+  assert.match(await verdictOn(Buffer.from('RobustMQ backup 3\n')), /a newer version/);
   assert.match(await verdictOn(...framesOf({ format: 999 })), /format 999/);
   assert.match(await verdictOn(...framesOf({ lane: 2 })), /no such lane/);
   assert.match(await verdictOn(...framesOf({ object: '../outside' })), /no valid name/);

@@ -6,7 +6,7 @@ import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { pageOfAll } from './pages.js';
 
 /** A bridge runs on one node of a cluster. If several nodes report on it, the report with the earliest of these states is shown. */
-const STATES: readonly string[] = ['running', 'connecting', 'waiting', 'closed'];
+const STATES: readonly string[] = ['running', 'connecting', 'waiting', 'paused', 'closed'];
 
 const UNHEARD = {
   state: 'unknown',

@@ -2,6 +2,7 @@ import { faultOfDecryption } from '../../../base/encrypted-text.js';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
 import type { ConnectorName, ConnectorPlan, InputFindings } from '../../../connectors/control/ports.js';
+import { isPausedByRestore } from '../../../metadata/restore-pause.js';
 import type { ConnectorDefinitions, SinkSettings, SourceSettings } from '../../../settings/connectors-schema.js';
 import { endpointOf } from '../../connectors/endpoint.js';
 import { definitionOf } from '../../connectors/plans.js';
@@ -72,8 +73,11 @@ export async function prepareTenant(ground: ConnectorGround, draft: Draft, wante
   }
   for (const rule of wanted.rules) draft.put('rule', ruleValue(rule, 'settings'));
   const plans: ConnectorPlan[] = [];
-  for (const wish of connectors.map((connector) => wishOf(draft, connector)))
+  for (const wish of connectors.map((connector) => wishOf(draft, connector))) {
+    const stored = draft.reader.get('connector', wish);
     plans.push(await about(`${wish.kind} "${wish.name}"`, () => defineConnector(ground, draft, wish)));
+    if (isPausedByRestore(ground.catalogue) && (stored === null || !isFromSettings(stored))) pauseForRestore(draft, wish);
+  }
   await about(`tenant "${draft.tenant}"`, () => draft.checkLimits());
 
   const findings: [string, InputFindings][] = [];
@@ -101,7 +105,13 @@ function release(draft: Draft, connectorNames: ReadonlySet<string>): void {
   for (const rule of recordsOf(reader, 'rule', '').filter(isFromSettings)) draft.put('rule', ruleValue(rule, 'command'));
   for (const record of recordsOf(reader, 'connector', '').filter(isFromSettings))
     if (!connectorNames.has(record.name) && typeof definitionOf(record) !== 'string')
-      draft.put('connector', { ...withDefinition(record, { origin: 'command' }), isEnabled: false });
+      draft.put('connector', { ...withDefinition(record, { origin: 'command', isPausedByRestore: undefined }), isEnabled: false });
+}
+
+/** The restore could pause only the connectors of its backup. Those that the settings add must wait too. */
+function pauseForRestore(draft: Draft, name: ConnectorName): void {
+  const record = draft.reader.get('connector', name);
+  if (record !== null) draft.put('connector', { ...withDefinition(record, { isPausedByRestore: true }), isEnabled: false });
 }
 
 function wishOf(draft: Draft, settings: SinkSettings | SourceSettings): ConnectorWish {

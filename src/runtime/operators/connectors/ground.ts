@@ -43,6 +43,13 @@ export function withDefinition(record: ConnectorValue, change: Partial<Connector
   return { ...record, settings: JSON.stringify({ ...storedDefinition(record), ...change }) };
 }
 
+/** Pauses or resumes a connector. That replaces the pause of a restore. */
+export function withEnabled(record: ConnectorValue, isEnabled: boolean): ConnectorValue {
+  const definition = definitionOf(record);
+  const isMarked = typeof definition !== 'string' && definition.isPausedByRestore === true;
+  return { ...(isMarked ? withDefinition(record, { isPausedByRestore: undefined }) : record), isEnabled };
+}
+
 /** @throws BrokerError RMQ-1023. */
 export function checkTenant(reader: CatalogueReader, name: string): void {
   if (reader.get('tenant', { name }) === null) throw notFound('tenant', name);

@@ -19,7 +19,16 @@ import { change } from '../answers/resource-answers.js';
 import type { Silent } from '../questions.js';
 import { shownPayload } from './excerpt.js';
 import { periodOf } from './given-times.js';
-import { connectorsOf, findConnector, notFound, ownedBySettings, refused, storedDefinition, withDefinition } from './ground.js';
+import {
+  connectorsOf,
+  findConnector,
+  notFound,
+  ownedBySettings,
+  refused,
+  storedDefinition,
+  withDefinition,
+  withEnabled,
+} from './ground.js';
 import { connectorRows, reportOf, untilReported } from './reports.js';
 
 /* Shows and steers running sinks and sources, and their dead letters. */
@@ -44,7 +53,8 @@ function store(node: AskedNode, value: ConnectorValue, expected: number): Promis
 
 async function setEnabled(node: AskedNode, kind: ConnectorKind, key: ConnectorName, isEnabled: boolean): Promise<Done> {
   const record = findConnector(node.catalogue, kind, key);
-  if (record.isEnabled !== isEnabled) await store(node, { ...record, isEnabled }, record.revision);
+  const value = withEnabled(record, isEnabled);
+  if (record.isEnabled !== isEnabled || record.settings !== value.settings) await store(node, value, record.revision);
   if (isEnabled) return { text: `resumed ${kind} "${key.name}"` };
   // Operators pause a connector before they work on its target, so the answer waits for it.
   const hasStopped = await untilReported(node, key, ({ state }) => state === 'paused');
