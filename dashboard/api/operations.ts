@@ -73,13 +73,22 @@ export interface Operator {
   readonly tenant: string | null;
   /** Signed in by name and password, not by a token or link. */
   readonly hasPassword: boolean;
+  /** Signed in at the identity provider. */
+  readonly isSso: boolean;
   readonly endsAtMs: number;
+}
+
+export interface SsoProvider {
+  readonly label: string;
+  readonly dashboardUrl: string;
 }
 
 /** Routes that the HTTP port serves itself (admin/http), because they need the cookie or stream their response. */
 interface PortOperations {
   'signed-in': { request: { quiet: boolean }; response: Operator | { role?: undefined } };
-  'sign-in': { request: { name: string; password: string } | { token: string } | { key: string }; response: Operator };
+  'sign-in': { request: { name: string; password: string } | { token: string } | { key: string } | { oidc: string }; response: Operator };
+  'sso-provider': { request: object; response: SsoProvider | { label?: undefined } };
+  'sso-begin': { request: object; response: { url: string } };
   'sign-out': { request: object; response: object };
   'own-password': { request: { current: string; password: string }; response: Done };
   'event-stream': { request: z.input<typeof EVENTS_READ.asks>; response: never };
@@ -88,6 +97,8 @@ interface PortOperations {
 const PORT_ROUTES: Record<keyof PortOperations, HttpPlace> = {
   'signed-in': { method: 'GET', path: '/session' },
   'sign-in': { method: 'POST', path: '/session' },
+  'sso-provider': { method: 'GET', path: '/session/oidc' },
+  'sso-begin': { method: 'POST', path: '/session/oidc' },
   'sign-out': { method: 'DELETE', path: '/session' },
   'own-password': { method: 'PUT', path: '/session/password' },
   'event-stream': { method: 'GET', path: '/events' },

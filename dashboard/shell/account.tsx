@@ -28,6 +28,7 @@ export function Account({ operator, onSignOut }: AccountProps): JSX.Element {
         <p>
           <span class="quiet">{t.shell.signedIn}</span> <bdi>{operator.name}</bdi> <Badge>{t.shell.roles[operator.role]}</Badge>
         </p>
+        {operator.isSso && <p class="quiet">{t.signIn.ssoAccount}</p>}
         <Choice
           name="theme"
           label={t.shell.theme}

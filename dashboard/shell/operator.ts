@@ -1,6 +1,7 @@
 import { ask } from '../api/ask.js';
 import type { FieldsOf } from '../api/fields.js';
 import type { Operator } from '../api/operations.js';
+import { takeArrival } from './single-sign-on.js';
 
 /* Who is signed in. The server judges each request; what somebody may not do anyway is not offered. */
 
@@ -12,6 +13,7 @@ let operator: Operator | null = null;
 export async function findOperator(): Promise<Operator | null> {
   const answer = await ask('signed-in', { quiet: true }); // With `quiet`, a missing session is not an error in the console.
   operator = answer.role === undefined ? null : answer;
+  if (operator !== null) takeArrival(); // There is no need to sign in, and it must not happen after signing out.
   return operator;
 }
 

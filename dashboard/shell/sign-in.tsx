@@ -1,7 +1,7 @@
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { Problem } from '../api/ask.js';
-import type { Operator } from '../api/operations.js';
+import { ask, Problem } from '../api/ask.js';
+import type { Operator, SsoProvider } from '../api/operations.js';
 import { Command } from '../parts/command.js';
 import { Field, Form, textOf } from '../parts/form.js';
 import { Mark } from '../parts/icon.js';
@@ -9,6 +9,7 @@ import { ProblemNotice } from '../parts/notice.js';
 import { t } from '../texts/texts.js';
 import { signIn } from './operator.js';
 import { routeOf } from './route.js';
+import { goToProvider, takeArrival } from './single-sign-on.js';
 
 export interface SignInProps {
   readonly onSignedIn: (operator: Operator) => void;
@@ -19,6 +20,18 @@ export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
   const [isByToken, setIsByToken] = useState(false);
   const [problem, setProblem] = useState<Problem | null>(null);
   const [key, setKey] = useState(() => keyOf(location.hash));
+  const [arrival, setArrival] = useState(takeArrival);
+  const [provider, setProvider] = useState<SsoProvider | null>(null);
+
+  useEffect(() => {
+    ask('sso-provider', {}).then(
+      (answer) => setProvider(answer.label === undefined ? null : answer),
+      () => {}, // Local accounts work without it.
+    );
+    if (arrival === null) return;
+    const step = arrival.step === 'begin' ? goToProvider() : signIn({ oidc: arrival.query }).then(onSignedIn);
+    void step.catch((error) => setProblem(error instanceof Problem ? error : null)).then(() => setArrival(null));
+  }, []);
 
   useEffect(() => {
     document.title = `${t.signIn.title} · RobustMQ`;
@@ -37,17 +50,30 @@ export function SignIn({ onSignedIn }: SignInProps): JSX.Element {
     onSignedIn(await signIn(by));
     return '';
   };
+  const onSso = async (): Promise<string> => {
+    setProblem(null);
+    await goToProvider(provider?.dashboardUrl);
+    return '';
+  };
   return (
     <main class="sign-in">
       <h1 class="brand">
         <Mark />
         RobustMQ
       </h1>
-      {key !== '' ? (
+      {key !== '' || arrival !== null ? (
         <p role="status">{t.signIn.byLink}</p>
       ) : (
         <>
           <ProblemNotice problem={problem} />
+          {provider !== null && (
+            <>
+              <Form submit={t.signIn.bySso(provider.label)} onSubmit={onSso}>
+                {null}
+              </Form>
+              <p class="quiet divider">{t.signIn.orLocal}</p>
+            </>
+          )}
           <Form key={String(isByToken)} submit={t.signIn.submit} onSubmit={onSubmit}>
             {isByToken ? (
               <Field name="token" label={t.signIn.token} type="password" required />

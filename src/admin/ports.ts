@@ -47,6 +47,20 @@ export interface Accounts {
   signIn(name: string, password: string, address: string): Promise<Grant>;
 }
 
+/** The dashboard's sessions of the whole cluster, by the hash of their cookie. Reads use this node's copy of the catalogue. */
+export interface SessionTable {
+  hasOtherNodes(): boolean;
+  get(hash: string): { readonly value: unknown; readonly revision: number } | null;
+  hashes(limit: number): readonly string[];
+  /**
+   * Writes nothing unless the record still has this revision; 0 means that there is none. Resolves when the nodes that can be reached
+   * have the change. @throws BrokerError, after which the change may still be applied.
+   */
+  put(hash: string, value: object, revision: number): Promise<void>;
+  /** @throws BrokerError. */
+  delete(hashes: readonly string[]): Promise<void>;
+}
+
 export interface EventListener {
   /** Whether it may hear of it. */
   isMeant(event: NodeEvent): boolean;
@@ -108,6 +122,8 @@ export interface ControlAccess {
 
 export interface AdminAccess {
   readonly version: string;
+  /** The setting node.advertised_host. */
+  readonly publicHost?: string;
   /** The node serves; false again as soon as it is told to stop. */
   readonly isServing: boolean;
   checks(): readonly HealthCheck[];
@@ -120,6 +136,8 @@ export interface AdminAccess {
   /** Samples that the shards are asked for, such as those of consumer groups and streams. A shard that hangs delays them only briefly. */
   groupSamples(): Promise<readonly NodeSample[]>;
   readonly accounts: Accounts;
+  /** It is absent on a node that has only the role meta. */
+  readonly sessions?: SessionTable;
   /** For the audit log. @param error why it was refused, in words; null: signed in. */
   noteSignIn(by: string, error: string | null): void;
   /** Whether somebody may sign in with this key, of a link that the node made. Only once. */

@@ -293,6 +293,11 @@ export const ERROR_TABLE = {
     cause: 'The context, URL or token of robust-ctl is missing, ambiguous or unsafe, or the command works only on the host of the broker.',
     cure: '`robust-ctl context list` shows the contexts',
   },
+  'RMQ-1060': {
+    title: 'the identity provider cannot be used',
+    cause: 'The provider of single sign-on is unreachable or too slow, its certificate is not trusted, or it names another issuer.',
+    cure: 'Try again, or sign in with a local account; an admin can check the provider, http.oidc.issuer and http.oidc.ca',
+  },
 } as const;
 
 export type ErrorCode = keyof typeof ERROR_TABLE;

@@ -11,6 +11,7 @@ import type { CatalogueReader } from './ports.js';
                       formation.union      the nodes are one broker
                       formation.placement  where the lanes are; see runtime/formation/placement-record.ts
                       formation.census     `cluster unite` asks what the nodes have stored
+                      formation.session.*  the dashboard's sessions; see runtime/operators/session-table.ts
     of a node         formation.profile    what the node says of itself
                       formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more
@@ -22,6 +23,7 @@ import type { CatalogueReader } from './ports.js';
 */
 
 const PREFIX = 'formation.';
+export const SESSION_PREFIX: string = `${PREFIX}session.`;
 export const LEVEL_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}level` };
 export const CENSUS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}census` };
 export const PLACEMENT_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}placement` };

@@ -8,6 +8,7 @@ import { faultsOfStream } from './journal-schema.js';
 import { faultsOfListeners } from './listener-schema.js';
 import { listenerNamesOf, listenersOf } from './listeners.js';
 import { faultsOfMetadata } from './metadata-schema.js';
+import { faultsOfOidc } from './oidc-schema.js';
 import type { Settings } from './schema.js';
 import { faultsOfStorage } from './storage-schema.js';
 import { faultsOfSharedTls } from './tls-schema.js';
@@ -38,6 +39,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
   faults.push(...faultsOfMetadata(node.id, metadata, grpc, isLoopback(grpc.host)));
   faults.push(...faultsOfAuth(settings.auth, listenerNamesOf(settings)));
   faults.push(...faultsOfBootstrap(settings.bootstrap));
+  faults.push(...faultsOfOidc(http.oidc, http.behind_proxy && node.advertised_host === ''));
   faults.push(...faultsOfUnverifiedNames(settings));
   faults.push(...faultsOfBridges(mqtt.bridges));
   faults.push(...faultsOfConnectors(settings.connectors));

@@ -3,6 +3,7 @@ import { count, secretFile } from './forms.js';
 import { host } from './hosts.js';
 import type { Infer } from './infer.js';
 import { TLS_FIELDS } from './listener-schema.js';
+import { OIDC_SCHEMA } from './oidc-schema.js';
 
 /* Settings of the HTTP port, by which monitoring and operators' programs reach the node. */
 
@@ -38,5 +39,6 @@ export const HTTP_SCHEMA = z.strictObject({
     .default(false)
     .describe('A reverse proxy in front terminates TLS: operators may sign in through it, and its X-Forwarded headers are trusted'),
   tls: HTTP_TLS_SCHEMA.prefault({}),
+  oidc: OIDC_SCHEMA.prefault({}),
 });
 export type HttpSettings = Infer<typeof HTTP_SCHEMA>;

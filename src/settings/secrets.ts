@@ -7,6 +7,7 @@ const SECRET_PATHS: readonly string[] = [
   'encryption.key',
   'metadata.token',
   'http.token',
+  'http.oidc.client_secret',
   'storage.remote.proxy',
   'storage.remote.secret_access_key',
   'storage.remote.token',
@@ -15,7 +16,7 @@ const SECRET_PATHS: readonly string[] = [
 ];
 
 /** URLs that must have no secret. One that has is refused, and the error must not repeat it. */
-const PLAIN_URL_PATHS: readonly string[] = ['storage.remote.url', 'storage.remote.endpoint'];
+const PLAIN_URL_PATHS: readonly string[] = ['storage.remote.url', 'storage.remote.endpoint', 'http.oidc.issuer'];
 
 const HIDDEN = '(secret)';
 

@@ -50,6 +50,23 @@ export interface OpenedPage {
   forgive(): void;
 }
 
+async function newContext(options: BrowserContextOptions): Promise<BrowserContext> {
+  // Tests run as root, where Chromium has no sandbox.
+  browser ??= chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+  const opened = await (await browser).newContext({ viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce', ...options });
+  opened.setDefaultTimeout(DEADLINE_MS);
+  return opened;
+}
+
+/** An empty page for a test that expects refusals and other hosts. Only an exception in the page fails the test. */
+export async function openPlainPage(context: TestContext): Promise<Page> {
+  const opened = await newContext({});
+  opened.setDefaultTimeout(FIRST_PAGE_DEADLINE_MS);
+  const faults: string[] = [];
+  openPages.set(context, [...(openPages.get(context) ?? []), { opened, faults }]);
+  return (await opened.newPage()).on('pageerror', (error) => faults.push(`page: ${error.stack}`));
+}
+
 /** Signs in with a link that works once, or else as `operator`. */
 export async function openDashboard(
   context: TestContext,
@@ -57,10 +74,7 @@ export async function openDashboard(
   options: BrowserContextOptions = {},
   operator: { readonly name: string; readonly password: string } | null = null,
 ): Promise<OpenedPage> {
-  // Tests run as root, where Chromium has no sandbox.
-  browser ??= chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-  const opened = await (await browser).newContext({ viewport: { width: 1280, height: 900 }, reducedMotion: 'reduce', ...options });
-  opened.setDefaultTimeout(DEADLINE_MS);
+  const opened = await newContext(options);
   const page = await opened.newPage();
   const origin = `http://${broker.httpAddress}`;
   const faults: string[] = [];

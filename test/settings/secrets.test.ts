@@ -19,6 +19,7 @@ const SQL = 'database = "d"\nquery = "q"';
 /** A secret setting: its path, the table that it stands in, and a valid value. */
 const SECRETS: readonly (readonly [path: string, table: string, value?: string])[] = [
   ['http.token', '[http]'],
+  ['http.oidc.client_secret', '[http.oidc]'],
   ['bootstrap.password', '[bootstrap]'],
   ['bootstrap.operator_password', '[bootstrap]'],
   ['bootstrap.users.0.password', '[[bootstrap.users]]\nname = "u"'],
@@ -44,7 +45,7 @@ function load(toml: string, environment: Record<string, string> = {}, ...assignm
 
 /** `password` and `password_file`; `headers.authorization` and `headers_file.authorization`. */
 function keysOf(path: string): readonly [key: string, fileKey: string] {
-  const key = path.replace(/^.*\.0\.|^storage\.remote\.|^\w+\./, '');
+  const key = path.replace(/^.*\.0\.|^storage\.remote\.|^http\.oidc\.|^\w+\./, '');
   return [key, key.replace(/^\w+/, '$&_file')];
 }
 

@@ -4,6 +4,7 @@ import { faultOfParsing, parseBoundedJson } from '../../base/bounded-json.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { EXPOSITION_TYPE } from '../../telemetry/metrics/exposition.js';
+import type { SingleSignOn } from '../oidc/single-sign-on.js';
 import type { AdminAccess } from '../ports.js';
 import type { Need } from '../questions/question.js';
 import type { AccessToken } from './access-token.js';
@@ -70,6 +71,7 @@ export interface AdminAppOptions {
   readonly metrics: 'loopback' | 'anybody' | 'nobody';
   readonly isBehindProxy: boolean;
   readonly sessions: Sessions;
+  readonly sso?: SingleSignOn | null;
   readonly log: Logger;
   /** Who has the port. Null: requests come from `inject`, in tests. */
   readonly server: Server | null;
@@ -85,6 +87,7 @@ export async function openAdminApp({
   metrics,
   isBehindProxy,
   sessions,
+  sso = null,
   log,
   server,
   onRequests,
@@ -122,7 +125,7 @@ export async function openAdminApp({
       .type(PROBLEM_TYPE)
       .send(problem(404, 'not found', 'no such route; /api/openapi.json lists all routes')),
   );
-  const callers = new Callers({ token, accounts: access.accounts, sessions, isBehindProxy });
+  const callers = new Callers({ token, accounts: access.accounts, sessions, sso, isBehindProxy });
   app.decorateRequest('caller', null);
   app.addHook('onRequest', async (request, reply) => {
     reply.header('x-content-type-options', 'nosniff');
@@ -144,7 +147,7 @@ export async function openAdminApp({
   addDashboard(app);
   addRegistry(app, { access, callers, isBehindProxy, log });
   addIngestRoute(app, access);
-  addSessionRoutes(app, { access, token, callers, sessions });
+  addSessionRoutes(app, { access, token, callers, sessions, sso });
   const isOpenTo = (request: FastifyRequest): boolean => metrics === 'anybody' || (metrics === 'loopback' && isLoopback(request.ip));
   app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>
     reply.type(EXPOSITION_TYPE).send(await metricsPage(access)),

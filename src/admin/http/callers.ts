@@ -1,10 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { BrokerError } from '../../base/errors.js';
+import { mappingFor, type Person } from '../oidc/claims.js';
+import type { SingleSignOn } from '../oidc/single-sign-on.js';
 import type { Accounts, Grant } from '../ports.js';
 import type { AccessToken } from './access-token.js';
-import { type Cookie, cookieOf, valueIn } from './cookie.js';
-import type { Session, Sessions } from './sessions.js';
+import { type Cookie, cookieOf, sessionIdsIn } from './cookie.js';
+import type { Session } from './session-record.js';
+import type { Sessions } from './sessions.js';
 
 /** Who makes a request. */
 export interface Caller extends Grant {
@@ -20,6 +23,7 @@ export interface CallersOptions {
   readonly token: AccessToken;
   readonly accounts: Accounts;
   readonly sessions: Sessions;
+  readonly sso: SingleSignOn | null;
   /** Whether a proxy has the TLS connections of browsers. */
   readonly isBehindProxy: boolean;
 }
@@ -35,26 +39,35 @@ export class Callers {
     this.#options = options;
   }
 
-  cookieOf(request: IncomingMessage): Cookie {
-    return cookieOf(request, this.#options.isBehindProxy);
+  cookieOf(request: IncomingMessage, suffix?: string): Cookie {
+    return cookieOf(request, this.#options.isBehindProxy, suffix);
+  }
+
+  /** The open sessions whose cookies the request has. */
+  sessionsOf(request: IncomingMessage): Session[] {
+    return sessionIdsIn(request.headers.cookie, this.cookieOf(request)).flatMap((id) => this.#options.sessions.find(id) ?? []);
   }
 
   /** Nobody on the way can read a password: it comes over TLS, or from this machine. @throws BrokerError RMQ-1040 if it is not so. */
-  checkSecretsSafe({ socket }: IncomingMessage): void {
+  checkSecretsSafe({ socket }: IncomingMessage, secret = 'password'): void {
     if (socket instanceof TLSSocket || this.#options.isBehindProxy || isLoopback(socket.remoteAddress)) return;
-    throw new BrokerError('RMQ-1040', '(the password would be sent over the network unencrypted)', {
+    throw new BrokerError('RMQ-1040', `(the ${secret} would be sent over the network unencrypted)`, {
       cure: 'Enable http.tls, set http.behind_proxy if a reverse proxy terminates TLS, or sign in from the host of the broker',
     });
   }
 
   /** As they are now: answers that go on for long ask again. @param address of the caller. @returns null if it is nobody who may ask. */
   of(request: IncomingMessage, address: string): Caller | null {
-    const { authorization, cookie } = request.headers;
+    const { authorization } = request.headers;
     // A proxy that asks for a password itself forwards the browser's `Authorization: Basic`, which is not meant for the broker.
     if (authorization !== undefined && /^bearer\b/i.test(authorization)) return this.ofToken(authorization, address);
-    const id = cookie === undefined ? null : valueIn(cookie, this.cookieOf(request));
-    const session = id === null ? null : this.#options.sessions.find(id);
-    return session === null ? null : this.ofSession(session, address);
+    for (const session of this.sessionsOf(request)) {
+      const caller = this.ofSession(session, address);
+      if (caller === null) continue;
+      this.#options.sessions.touch(session);
+      return caller;
+    }
+    return null;
   }
 
   /** Who made a request that is answered still; null: they may not ask any more. It is no new request, so a session can end by it. */
@@ -69,11 +82,13 @@ export class Callers {
     const { token, accounts, sessions } = this.#options;
     const { by, name, proof } = session;
     if (by === 'link') return { ...OWNER, name: 'link', by: `http ${address} by a link`, session };
-    if (by === 'token' && name === '' && proof === token.proof) return { ...OWNER, name: 'token', by: `http ${address}`, session };
+    // These two depend on settings, which may differ between nodes. So a node that refuses such a session does not end it.
+    if (by === 'sso') return this.#ofPerson(session, address);
+    if (by === 'token' && name === '') return proof === token.proof ? { ...OWNER, name: 'token', by: `http ${address}`, session } : null;
     const grant = by === 'operator' ? accounts.operator(name) : accounts.token(name);
     if (grant !== null && (grant.proof === proof || sessions.mayTakeOver(session, grant.proof)))
       return { ...grant, by: byText(address, by, name), session };
-    sessions.end(session);
+    void sessions.end(session);
     return null;
   }
 
@@ -85,6 +100,20 @@ export class Callers {
     const grant = accounts.tokenOf(given);
     return grant === null ? null : { ...grant, by: byText(address, 'token', grant.name), session: null };
   }
+
+  /** The role follows from the settings in force. A local operator of the same name plays no part. */
+  #ofPerson(session: Session, address: string): Caller | null {
+    const { sso } = this.#options;
+    const { name, proof, memberships } = session;
+    const mapping = sso?.proof === proof ? mappingFor(memberships, sso.settings.roles) : null;
+    if (mapping === null) return null;
+    return { name, role: mapping.role, tenant: mapping.tenant || null, proof, by: byPersonText(address, session), session };
+  }
+}
+
+/** Names a person of the identity provider in the audit log. @param person is null until the ID token has been verified. */
+export function byPersonText(address: string, person: Person | null): string {
+  return `http ${address} by sso${person === null ? '' : ` ${person.name} (subject ${person.subject})`}`;
 }
 
 export function isLoopback(address: string | undefined): boolean {

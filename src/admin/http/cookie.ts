@@ -7,6 +7,8 @@ import { TLSSocket } from 'node:tls';
 
     __Host-robustmq-58080    over TLS: no other host, path or plain page can set or read it
     robustmq-58080           over plain HTTP, which is for this machine alone: browsers refuse the prefix there
+
+  The nodes of one cluster may have different ports, so a node also looks for its sessions in the cookies of other ports.
 */
 
 export interface Cookie {
@@ -15,12 +17,13 @@ export interface Cookie {
 }
 
 const SHARED_ATTRIBUTES = 'Path=/; HttpOnly; SameSite=Strict';
+const SESSION_COOKIES_MAX = 64;
 
-/** @param isBehindProxy what the proxy says of the browser's connection is to be believed. */
-export function cookieOf(request: IncomingMessage, isBehindProxy: boolean): Cookie {
+/** @param isBehindProxy what the proxy says of the browser's connection is to be believed. @param suffix replaces the port. */
+export function cookieOf(request: IncomingMessage, isBehindProxy: boolean, suffix?: string): Cookie {
   const { socket, headers } = request;
   const isSecure = socket instanceof TLSSocket || (isBehindProxy && /^https\b/i.test(textOf(headers['x-forwarded-proto'])));
-  const name = `robustmq-${socket.localPort ?? 0}`;
+  const name = `robustmq-${suffix ?? socket.localPort ?? 0}`;
   return isSecure ? { name: `__Host-${name}`, attributes: `${SHARED_ATTRIBUTES}; Secure` } : { name, attributes: SHARED_ATTRIBUTES };
 }
 
@@ -31,6 +34,16 @@ export function valueIn(header: string | undefined, { name }: Cookie): string | 
     if (pair.slice(0, at).trim() === name) return pair.slice(at + 1).trim();
   }
   return null;
+}
+
+/** The values of the session cookies of all ports, in the browser's order, so that every node chooses the same one. */
+export function sessionIdsIn(header: string | undefined, { name }: Cookie): string[] {
+  const ids: string[] = [];
+  for (const pair of (header ?? '').split(';')) {
+    const match = /^((?:__Host-)?robustmq-)\d+=([\w-]+)$/.exec(pair.trim());
+    if (match !== null && name.startsWith(match[1])) ids.push(match[2]);
+  }
+  return ids.slice(-SESSION_COOKIES_MAX);
 }
 
 /** The header that sets it. @param value empty: it goes. */

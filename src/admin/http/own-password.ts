@@ -51,8 +51,10 @@ export function addOwnPassword(app: FastifyInstance, { access, callers, sessions
     const { current, password } = ask.data;
     const { proof } = await verify(name, current, request.ip, by);
     if (access.accounts.operator(name)?.proof !== proof) throw new BrokerError('RMQ-1030', '(the password was changed concurrently)');
-    await sessions.outlive(session, () => access.ask(OPERATOR_CHANGE.name, { name, password }, by));
-    callers.stillOf(request.raw, request.ip, caller); // It goes on with the new one from now on, and ends with the next.
+    await sessions.outlive(session, async () => {
+      await access.ask(OPERATOR_CHANGE.name, { name, password }, by);
+      callers.stillOf(request.raw, request.ip, caller); // It goes on with the new one from now on, and ends with the next.
+    });
     return { text: 'changed your password, and ended your other sessions' };
   });
 }

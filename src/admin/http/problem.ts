@@ -32,6 +32,7 @@ const STATUS_BY_CODE: Partial<Record<ErrorCode, number>> = {
   'RMQ-1040': 403,
   'RMQ-1047': 400,
   'RMQ-1048': 422,
+  'RMQ-1060': 503,
 };
 
 export function problemOf(error: unknown): Problem {

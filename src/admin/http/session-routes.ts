@@ -1,15 +1,16 @@
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { LOGIN_BYTES_MAX } from '../../base/before-login.js';
 import { BrokerError, describeError } from '../../base/errors.js';
-import type { AdminAccess } from '../ports.js';
 import type { AccessToken } from './access-token.js';
-import type { Caller, Callers } from './callers.js';
+import type { Caller } from './callers.js';
 import { settingOf } from './cookie.js';
+import { addOidcRoutes, type OidcRouteOptions, signInByOidc } from './oidc-routes.js';
 import { addOwnPassword } from './own-password.js';
 import { API_PREFIX } from './question-routes.js';
 import { isCrossOrigin } from './same-origin.js';
-import { SESSION_MS_MAX, type Sessions, type SignedIn } from './sessions.js';
+import { endOf, type SignedIn } from './session-record.js';
+import type { Sessions } from './sessions.js';
 
 /*
   Signing in and out.
@@ -18,6 +19,7 @@ import { SESSION_MS_MAX, type Sessions, type SignedIn } from './sessions.js';
     GET    /api/v1/session   who is signed in; else 401, and with ?quiet 204, which browsers do not report as a fault
     DELETE /api/v1/session   signs out
     PUT    /api/v1/session/password   own-password.ts
+           /api/v1/session/oidc       oidc-routes.ts
 */
 
 const WORDS = z.union([
@@ -26,15 +28,15 @@ const WORDS = z.union([
   z.strictObject({ key: z.string().max(1024) }),
 ]);
 type Words = z.infer<typeof WORDS>;
+const SIGN_IN = z.union([WORDS, z.strictObject({ oidc: z.string() })]);
 
-export interface SignInOptions {
-  readonly access: AdminAccess;
+export interface SignInOptions extends OidcRouteOptions {
   readonly token: AccessToken;
-  readonly callers: Callers;
   readonly sessions: Sessions;
 }
 
-export function addSessionRoutes(app: FastifyInstance, { access, token, callers, sessions }: SignInOptions): void {
+export function addSessionRoutes(app: FastifyInstance, options: SignInOptions): void {
+  const { access, token, callers, sessions } = options;
   const url = `${API_PREFIX}/session`;
   const config = { isOpenTo: () => true };
 
@@ -64,15 +66,23 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
     }
   };
 
+  /** @returns whether the other nodes have been told. */
+  const endSessionsOf = async ({ raw, ip }: FastifyRequest): Promise<boolean> => {
+    const validHere = callers.sessionsOf(raw).filter((session) => callers.ofSession(session, ip) !== null);
+    return (await Promise.all(validHere.map((session) => sessions.end(session)))).every(Boolean);
+  };
+
   app.post(url, { config, bodyLimit: LOGIN_BYTES_MAX.http }, async (request, reply) => {
     if (isCrossOrigin(request.headers)) throw new BrokerError('RMQ-1040', '(cross-origin request)');
     callers.checkSecretsSafe(request.raw);
-    const words = WORDS.safeParse(request.body);
+    const words = SIGN_IN.safeParse(request.body);
     if (!words.success) throw new BrokerError('RMQ-1036', '(expected { name, password }, { token }, or the { key } of a sign-in link)');
-    const { id, session } = sessions.begin(await noted(words.data, request.ip));
+    const who = 'oidc' in words.data ? await signInByOidc(options, request, words.data.oidc) : await noted(words.data, request.ip);
+    // An earlier session in the cookie of another node's port would otherwise win over the new one.
+    const [{ id, session }] = await Promise.all([sessions.begin(who), endSessionsOf(request)]);
     const caller = callers.ofSession(session, request.ip);
     if (caller !== null) access.noteSignIn(caller.by, null);
-    reply.header('set-cookie', settingOf(callers.cookieOf(request.raw), id, SESSION_MS_MAX / 1000));
+    reply.header('set-cookie', settingOf(callers.cookieOf(request.raw), id, Math.ceil(session.lifetimeMs / 1000)));
     return shown(caller);
   });
 
@@ -83,12 +93,12 @@ export function addSessionRoutes(app: FastifyInstance, { access, token, callers,
   });
 
   app.delete(url, { config: { needs: { role: 'viewer', tenantScope: 'any' } } }, async (request, reply) => {
-    const session = request.caller?.session ?? null;
-    if (session !== null) sessions.end(session);
+    const isEverywhere = await endSessionsOf(request);
     reply.header('set-cookie', settingOf(callers.cookieOf(request.raw), '', 0));
-    return { text: 'signed out' };
+    return { text: isEverywhere ? 'signed out' : 'signed out on this node; the others follow when it reaches a metadata leader' };
   });
 
+  addOidcRoutes(app, options);
   addOwnPassword(app, { access, callers, sessions });
 }
 
@@ -97,5 +107,5 @@ function shown(caller: Caller | null): object {
   if (caller === null) throw new BrokerError('RMQ-1032', '(not signed in)', { cure: 'Sign in at /dashboard/' });
   const { name, role, tenant, session } = caller;
   const hasPassword = session?.by === 'operator';
-  return { name, role, tenant, hasPassword, endsAtMs: session === null ? null : session.beganAtMs + SESSION_MS_MAX };
+  return { name, role, tenant, hasPassword, isSso: session?.by === 'sso', endsAtMs: session === null ? null : endOf(session) };
 }

@@ -1,43 +1,19 @@
 import { createHash, randomBytes } from 'node:crypto';
-import * as z from 'zod';
 import type { Clock } from '../../base/clock.js';
+import type { SessionTable } from '../ports.js';
+import { endOf, isOpen, merge, SESSION, SESSIONS_MAX, type Session, type SignedIn } from './session-record.js';
+import { SharedSessions } from './shared-sessions.js';
 
 /*
-  Who is signed in at this node. A session ends 12 h after it began, or 30 min after its last request; `callers.ts` ends it when the password changed, or
-  what it stands on is gone. Only hashes of the identifiers are kept, so that sessions outlive a restart and the file opens nothing.
+  The sessions of the dashboard. A change goes to this node's own copy first, and from there to the cluster. So operators can sign in and
+  out while the cluster has no metadata leader, which is when they need the dashboard most. A read combines both copies.
 */
 
-export const SESSION_MS_MAX: number = 12 * 3600 * 1000;
-export const IDLE_MS_MAX: number = 30 * 60 * 1000;
-/** The one that is idle for longest makes room. */
-const SESSIONS_MAX = 10_000;
 /** A request writes the file if the last write is older. */
 const WRITE_MS = 60_000;
 /** Longer than the cluster takes to change a password, and a node that follows to hear of it. */
 const CHANGE_MS_MAX = 30_000;
 const ID_BYTES = 24;
-
-/** What somebody signed in with. */
-export interface SignedIn {
-  readonly by: 'operator' | 'token' | 'link';
-  /** Of the operator or the token; empty: the token of the settings, or a link. */
-  readonly name: string;
-  /** Of the password or token that was given: with another one the session ends. */
-  readonly proof: string;
-}
-
-export interface Session extends SignedIn {
-  readonly hash: string;
-  readonly beganAtMs: number;
-  readonly seenAtMs: number;
-}
-
-const STORED: z.ZodType<readonly Session[]> = z.array(
-  z.strictObject({
-    ...{ hash: z.string(), by: z.enum(['operator', 'token', 'link']), name: z.string(), proof: z.string() },
-    ...{ beganAtMs: z.number(), seenAtMs: z.number() },
-  }),
-);
 
 /** Where sessions outlive the process. */
 export interface SessionStore {
@@ -49,97 +25,112 @@ export interface SessionStore {
 export class Sessions {
   readonly #clock: Clock;
   readonly #store: SessionStore;
-  readonly #sessions = new Map<string, Session>();
-  /** Until when the next password does not end a session, by its hash: its operator is changing it. */
-  readonly #changing = new Map<string, number>();
+  readonly #shared: SharedSessions | null;
+  /** This node's copies by hash. The first one has been idle for longest. */
+  readonly #own = new Map<string, Session>();
   #writtenAtMs = 0;
 
-  constructor(clock: Clock, store: SessionStore) {
+  /** @param table is absent on a node without a copy of the catalogue. */
+  constructor(clock: Clock, store: SessionStore, table?: SessionTable) {
     this.#clock = clock;
     this.#store = store;
-    for (const session of STORED.safeParse(store.read()).data ?? []) if (this.#isOpen(session)) this.#sessions.set(session.hash, session);
+    this.#shared = table === undefined ? null : new SharedSessions(table, clock, (hash) => this.#own.get(hash));
+    for (const session of SESSION.array().safeParse(store.read()).data ?? []) {
+      if (!this.#isWorthKeeping(session)) continue;
+      this.#own.set(session.hash, session);
+      this.#shared?.publishLater(session.hash);
+    }
   }
 
-  /** @returns the identifier: who has it is signed in. */
-  begin(who: SignedIn): { readonly id: string; readonly session: Session } {
+  /** Resolves when the nodes that can be reached know the session. @returns the identifier for the cookie. */
+  async begin(who: SignedIn): Promise<{ readonly id: string; readonly session: Session }> {
     const id = randomBytes(ID_BYTES).toString('base64url');
-    const now = this.#clock.nowMs();
-    const session = { ...who, hash: hashOf(id), beganAtMs: now, seenAtMs: now };
-    this.#makeRoom();
-    this.#sessions.set(session.hash, session);
-    this.#write();
+    const nowMs = this.#clock.nowMs();
+    const session = SESSION.parse({ ...who, hash: hashOf(id), beganAtMs: nowMs, seenAtMs: nowMs });
+    await this.#change(session);
     return { id, session };
   }
 
-  /** Counts as a request of it. @returns null if there is none, or it has ended. */
+  /** @returns null if there is none, or it has ended. */
   find(id: string): Session | null {
-    const known = this.#sessions.get(hashOf(id));
-    if (known === undefined) return null;
-    if (!this.#isOpen(known)) {
-      this.end(known);
-      return null;
-    }
-    const session = { ...known, seenAtMs: this.#clock.nowMs() };
-    this.#sessions.delete(known.hash); // Last in the order: the first one is idle for longest.
-    this.#sessions.set(session.hash, session);
-    if (session.seenAtMs - this.#writtenAtMs >= WRITE_MS) this.#write();
-    return session;
+    return this.latest({ hash: hashOf(id) });
   }
 
-  /** As it is now; to ask is no request of it. @returns null if it has ended. */
-  latest({ hash }: Session): Session | null {
-    const known = this.#sessions.get(hash);
-    return known !== undefined && this.#isOpen(known) ? known : null;
+  /** The session as it is now. @returns null if it has ended. */
+  latest({ hash }: Pick<Session, 'hash'>): Session | null {
+    const own = this.#own.get(hash);
+    const shared = this.#shared?.read(hash) ?? null;
+    const session = own === undefined ? shared : merge(own, shared);
+    return session !== null && isOpen(session, this.#clock.nowMs()) ? session : null;
   }
 
-  /** @param change gives the operator another password, which ends all other sessions of his. */
-  async outlive<R>({ hash, proof }: Session, change: () => Promise<R>): Promise<R> {
-    this.#changing.set(hash, this.#clock.nowMs() + CHANGE_MS_MAX);
+  /** Counts a request, which keeps the session from ending as idle. */
+  touch(session: Session): void {
+    const latest = this.latest(session);
+    if (latest === null) return;
+    const seenAtMs = this.#clock.nowMs();
+    this.#keep({ ...latest, seenAtMs });
+    if (seenAtMs - this.#writtenAtMs >= WRITE_MS) this.#write();
+    this.#shared?.publishLater(session.hash);
+  }
+
+  /** @param change gives the operator another password, which ends the operator's other sessions. */
+  async outlive(session: Session, change: () => Promise<void>): Promise<void> {
+    await this.#setProof(session, session.proof, this.#clock.nowMs() + CHANGE_MS_MAX);
     try {
-      return await change();
+      await change();
     } catch (error) {
-      this.#changing.delete(hash);
-      this.#stand(hash, proof); // Should somebody else have changed it meanwhile, it ends.
+      void this.#setProof(session, session.proof, 0); // If an admin has changed the password meanwhile, the session ends.
       throw error;
     }
+    await this.#shared?.publish(session.hash);
   }
 
-  /** Whether it goes on with another password: this node may hear of that later than the one that wrote it. */
-  mayTakeOver({ hash }: Session, proof: string): boolean {
-    const untilMs = this.#changing.get(hash) ?? 0;
-    this.#changing.delete(hash);
-    if (untilMs <= this.#clock.nowMs()) return false;
-    this.#stand(hash, proof);
+  /** Whether the session goes on with another password. Any node may be the first to see the new one. */
+  mayTakeOver(session: Session, proof: string): boolean {
+    if (session.changingUntilMs <= this.#clock.nowMs()) return false;
+    void this.#setProof(session, proof, 0);
     return true;
   }
 
-  end({ hash }: Session): void {
-    this.#changing.delete(hash);
-    if (this.#sessions.delete(hash)) this.#write();
+  /** Ends the session on this node at once. @returns false if the other nodes can only be told later. */
+  end(session: Session): Promise<boolean> {
+    return this.#change({ ...session, seenAtMs: this.#clock.nowMs(), isEnded: true });
   }
 
-  #stand(hash: string, proof: string): void {
-    const known = this.#sessions.get(hash);
-    if (known === undefined) return;
-    this.#sessions.set(hash, { ...known, proof });
+  close(): void {
+    this.#shared?.close();
+  }
+
+  async #setProof(session: Session, proof: string, changingUntilMs: number): Promise<void> {
+    const latest = this.latest(session);
+    if (latest !== null) await this.#change({ ...latest, proof, changingUntilMs, proofVersion: latest.proofVersion + 1 });
+  }
+
+  async #change(session: Session): Promise<boolean> {
+    this.#keep(session);
     this.#write();
+    return (await this.#shared?.publish(session.hash)) ?? true;
   }
 
-  #isOpen({ beganAtMs, seenAtMs }: Session): boolean {
-    const now = this.#clock.nowMs();
-    return now < beganAtMs + SESSION_MS_MAX && now < seenAtMs + IDLE_MS_MAX;
-  }
-
-  #makeRoom(): void {
-    for (const session of this.#sessions.values()) {
-      if (this.#sessions.size < SESSIONS_MAX && this.#isOpen(session)) return;
-      this.#sessions.delete(session.hash);
+  #keep(session: Session): void {
+    this.#own.delete(session.hash);
+    for (const oldest of this.#own.values()) {
+      if (this.#own.size < SESSIONS_MAX && this.#isWorthKeeping(oldest)) break;
+      this.#own.delete(oldest.hash);
     }
+    this.#own.set(session.hash, session);
+  }
+
+  /** An ended session is kept for its whole lifetime, because the cluster may not have heard of its end. */
+  #isWorthKeeping(session: Session): boolean {
+    const nowMs = this.#clock.nowMs();
+    return session.isEnded ? nowMs < endOf(session) : isOpen(session, nowMs);
   }
 
   #write(): void {
     this.#writtenAtMs = this.#clock.nowMs();
-    this.#store.write([...this.#sessions.values()]);
+    this.#store.write([...this.#own.values()].filter((session) => this.#isWorthKeeping(session)));
   }
 }
 

@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
+import type { Sessions } from '../../admin/http/sessions.js';
 import type { AdminAccess } from '../../admin/ports.js';
 import { authorityOf } from '../../base/authority.js';
 import { SystemClock } from '../../base/clock.js';
@@ -8,6 +9,7 @@ import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
 import { keptToken } from '../data-directory/kept-token.js';
+import { browserOriginOf } from './browser-origin.js';
 import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 
 /** While the node starts: alive, and not more. */
@@ -35,6 +37,8 @@ export class HttpPort {
   /** Null: the node does not serve yet. */
   #load: (() => Promise<void>) | null = null;
   #loaded: Promise<void> | null = null;
+  /** They outlast a reload of the settings. */
+  #sessions: Promise<Sessions> | null = null;
   #closeApp: () => Promise<void> = async () => {};
   /** Whoever listens to events connects again. */
   #endStreams: () => void = () => {};
@@ -106,19 +110,23 @@ export class HttpPort {
   /** From now on it answers for the node. @throws BrokerError RMQ-1005 if the token cannot be kept. */
   serve(served: Served): void {
     const { access, dataPath, log } = served;
-    const { metrics, token: given, behind_proxy: isBehindProxy } = this.#settings;
+    const { metrics, token: given, behind_proxy: isBehindProxy, oidc } = this.#settings;
     const token = given === '' ? keptToken(dataPath, 'http-token') : given;
     this.#endStreams();
     this.#listener = null;
     this.#loaded = null;
+    // The file may have a sign-out that the other nodes have not heard of, which must not wait for a request.
+    if (access.sessions?.hasOtherNodes() === true) void this.#openSessions(served);
     this.#load = async () => {
-      const [{ openAdminApp }, { AccessToken }, { Sessions }, { SessionFile }] = await Promise.all([
+      const [{ openAdminApp }, { AccessToken }, sessions, { SingleSignOn }] = await Promise.all([
         import('../../admin/http/app.js'),
         import('../../admin/http/access-token.js'),
-        import('../../admin/http/sessions.js'),
-        import('./session-file.js'),
+        this.#openSessions(served),
+        import('../../admin/oidc/single-sign-on.js'),
       ]);
-      const sessions = new Sessions(new SystemClock(), new SessionFile(dataPath, log));
+      // A node that has only the role meta has no operators and no audit log.
+      const hasSso = oidc.issuer !== '' && access.sessions !== undefined;
+      const origin = (): string => browserOriginOf(this.#settings, access.publicHost ?? '', this.port) ?? this.url;
       const onRequests = (listener: RequestListener): void => {
         this.#listener = listener;
       };
@@ -131,6 +139,7 @@ export class HttpPort {
         metrics,
         isBehindProxy,
         sessions,
+        sso: hasSso ? new SingleSignOn(oidc, origin, new SystemClock()) : null,
         log,
         server: this.#server,
         onRequests,
@@ -158,7 +167,16 @@ export class HttpPort {
     this.#endStreams();
     this.#server.close();
     this.#server.closeAllConnections();
+    (await this.#sessions)?.close();
     await this.#closeApp();
+  }
+
+  #openSessions({ access, dataPath, log }: Served): Promise<Sessions> {
+    this.#sessions ??= Promise.all([import('../../admin/http/sessions.js'), import('./session-file.js')]).then(
+      ([{ Sessions: NodeSessions }, { SessionFile }]) =>
+        new NodeSessions(new SystemClock(), new SessionFile(dataPath, log), access.sessions),
+    );
+    return this.#sessions;
   }
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {

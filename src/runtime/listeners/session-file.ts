@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Session, SessionStore } from '../../admin/http/sessions.js';
+import type { Session } from '../../admin/http/session-record.js';
+import type { SessionStore } from '../../admin/http/sessions.js';
 import { makeDurableDirectory, renameDurably } from '../../base/durable-file.js';
 import type { Logger } from '../../base/logger.js';
 

@@ -12,6 +12,7 @@ import type { Listeners } from '../listeners/listeners.js';
 import type { NodeAnswers } from '../operators/node-answers.js';
 import type { OperatorAccounts } from '../operators/operator-accounts.js';
 import { PolledSamples } from '../operators/polled-samples.js';
+import { sessionTable } from '../operators/session-table.js';
 import type { SignInLinks } from '../operators/sign-in-links.js';
 import type { NodeStorage } from '../storage/storage-supervisor.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
@@ -73,6 +74,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
   ];
   return {
     version: PRODUCT_VERSION,
+    publicHost: node.settings.inForce.node.advertised_host,
     get isServing() {
       return node.isServing();
     },
@@ -83,6 +85,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     nodeSamples: () => samplesOf(node),
     groupSamples: async () => (await Promise.all(polled.map((source) => source.samples()))).flat(),
     accounts: node.accounts,
+    sessions: sessionTable(node.answers.asked, () => leaderCheck(node.metadata.status).isWell),
     noteSignIn: (by, error) => node.audit.noteSignIn(by, error),
     httpSource: async (tenant, name) =>
       (await import('../connectors/http-sources.js')).httpSourceOf(node.metadata.catalogue.reader, node.connectors, tenant, name),

@@ -8,7 +8,8 @@ import fastify, { type FastifyInstance, type LightMyRequestResponse } from 'fast
 import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import { addDashboard } from '../../../src/admin/http/dashboard-files.js';
-import { IDLE_MS_MAX, SESSION_MS_MAX, type Session, Sessions } from '../../../src/admin/http/sessions.js';
+import { IDLE_MS_MAX, SESSION_MS_MAX, type Session } from '../../../src/admin/http/session-record.js';
+import { Sessions } from '../../../src/admin/http/sessions.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { BrokerError } from '../../../src/base/errors.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
