@@ -20,6 +20,12 @@ const limit = z.int().min(-1).default(-1);
 const table = z.record(z.string(), z.json() as z.ZodType<unknown>).default({});
 const compatibility = z.enum([...COMPATIBILITY_LEVELS, 'inherit']).default('inherit');
 const mode = z.enum([...REGISTRY_MODES, 'inherit']).default('inherit');
+/** It also takes a space before the time, no seconds, and an offset without a colon. */
+const time = z
+  .string()
+  .transform((given) => given.replace(/[T ](\d\d:\d\d)(:[\d.]+)?/, (_all, clock, seconds = ':00') => `T${clock}${seconds}`))
+  .transform((given) => given.replace(/([+-]\d\d)(\d\d)$/, '$1:$2'))
+  .pipe(z.iso.datetime({ offset: true, error: 'must be a time with a zone, such as 2026-03-01T12:00Z' }));
 
 export const TEXT_TABLE = z.record(z.string(), z.string()).default({});
 
@@ -137,7 +143,7 @@ export const STATE_FORMS = {
     sql: text,
     rule: text,
     from: z.string().default('now'),
-    until: z.iso.datetime({ offset: true, error: 'must be a time such as 2026-03-01T12:00:00Z' }).optional(),
+    until: time.optional(),
   }),
   sources: source,
 };

@@ -13,11 +13,19 @@ const PROBLEMS_SHOWN_MAX = 50;
 const SYNTAX_TEXTS: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'the line is indented with a tab; YAML needs spaces',
   MULTIPLE_DOCS: 'a second document begins here; a state file has only one',
+  MULTILINE_IMPLICIT_KEY: 'expected "name: value", with a space after the colon',
   BAD_ALIAS: 'a value that begins with * or & needs quotes',
   TAG_RESOLVE_FAILED: 'a value that begins with ! needs quotes',
   UNEXPECTED_TOKEN: 'unexpected text; check the indentation, quotes and brackets',
   BLOCK_AS_IMPLICIT_KEY: 'check the indentation of this line and the next, and quote a value that contains ": "',
 };
+
+/** Causes of a syntax error that come with text from a web page or another language. */
+const PASTED_TEXTS: readonly (readonly [sign: RegExp, text: string])[] = [
+  [/^\s*`{3}/, 'remove the Markdown fence around the content'],
+  [/^\s*\/[/*]/, 'a comment must begin with #'],
+  [/\u00a0/, 'the line has a no-break space; use plain spaces'],
+];
 
 export type Path = readonly PropertyKey[];
 
@@ -42,8 +50,11 @@ export class SourceFile {
     const options = { lineCounter: this.#lines, prettyErrors: false, merge: true, stringKeys: true, uniqueKeys: false };
     this.#document = parseDocument(text, options);
     // Later syntax errors mostly follow from the first.
-    for (const { pos, code, message } of [...this.#document.errors, ...this.#document.warnings].slice(0, 1))
-      this.report(this.#lines.linePos(pos[0]).line, SYNTAX_TEXTS[code] ?? message);
+    for (const { pos, code, message } of [...this.#document.errors, ...this.#document.warnings].slice(0, 1)) {
+      const { line } = this.#lines.linePos(pos[0]);
+      const lineText = text.split('\n', line)[line - 1] ?? '';
+      this.report(line, PASTED_TEXTS.find(([sign]) => sign.test(lineText))?.[1] ?? SYNTAX_TEXTS[code] ?? message);
+    }
     this.stopIfInvalid();
     this.#checkNodes(isUtf8(bytes));
     this.stopIfInvalid();

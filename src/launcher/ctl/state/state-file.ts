@@ -26,7 +26,7 @@ const FORMS: Readonly<Record<StateKind, z.ZodObject>> = {
 const TYPE_TEXTS: Readonly<Record<string, string>> = {
   string: 'a text',
   boolean: 'true or false',
-  number: 'a number',
+  number: 'a number without quotes',
   int: 'a whole number',
   array: 'a list such as [a, b]',
 };
@@ -153,7 +153,7 @@ function unknownText(key: string, known: readonly string[]): string {
 
 function issueText(issue: z.core.$ZodIssue, value: unknown): string {
   if (value === undefined) return 'is missing';
-  if (value === null) return 'has no value; a text that begins with # needs quotes';
+  if (value === null) return 'has no value; leave it out for its default, and note that a text that begins with # needs quotes';
   if (issue.message.startsWith('must ')) return issue.message;
   if (issue.code === 'invalid_type') return `must be ${TYPE_TEXTS[issue.expected] ?? 'a mapping'}`;
   return issue.code === 'invalid_value' ? `must be one of ${issue.values.join(', ')}` : `is invalid: ${issue.message}`;

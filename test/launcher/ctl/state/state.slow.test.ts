@@ -104,6 +104,7 @@ test('state: the file means the same however it was saved', async () => {
     latin1Comment: Buffer.concat([Buffer.from('# Grüße\n', 'latin1'), Buffer.from(EVERYTHING)]),
     jsonWithTabs: JSON.stringify(await read(first, 'state', 'export'), null, '\t'),
     typed: edited(['"007"', '007'], ['"2048"', '2048'], ['30d', '720h'], ['device, reader', 'reader, device'], ['["C"]', '[ "C" ]']),
+    time: edited(['2021-01-01T00:00:00.000Z', '2021-01-01 01:00+0100']),
     merged: edited(['history:\n        partitions: 1', 'history: &one\n        partitions: 1'], ['partitions: 4', '<<: *one\n        $&']),
   };
   for (const [name, content] of Object.entries(variants))
@@ -112,6 +113,8 @@ test('state: the file means the same however it was saved', async () => {
     [Buffer.from(EVERYTHING, 'latin1'), /state.yaml:4: .*Latin-1/],
     [Buffer.from(EVERYTHING, 'utf16le'), /UTF-16 without a byte order mark/],
     [EVERYTHING.replaceAll('  ', '\t'), /state.yaml:3: .*with a tab/],
+    [`\`\`\`yaml\n${EVERYTHING}`, /state.yaml:1: .*Markdown fence/],
+    [EVERYTHING.replace(' ', '\u00a0'), /state.yaml:1: .*no-break space/],
     ['', /the file is empty/],
     ['version: 1\ntenants:\n', /state.yaml:2: tenants is missing or empty/],
   ] as const;
