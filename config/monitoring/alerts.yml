@@ -75,9 +75,9 @@ groups:
           summary: "Shard {{ $labels.shard }} of {{ $labels.instance }} is {{ $value | humanizePercentage }} busy"
           description: "Find the busiest clients in the dashboard, or add cores."
 
-      # A message without subscribers, an expired one, and one for a session that has ended are normal in MQTT.
+      # A message without subscribers, an expired one, and one for a session that has ended are normal, and so is a rejected one.
       - alert: RobustMQMessagesDropped
-        expr: sum by (instance, reason) (rate(robustmq_messages_dropped_total{reason!~"no-subscriber|expired|session-ended"}[5m])) > 1
+        expr: sum by (instance, reason) (rate(robustmq_messages_dropped_total{reason!~"no-subscriber|expired|session-ended|rejected"}[5m])) > 1
         for: 10m
         labels:
           severity: warning
@@ -93,6 +93,35 @@ groups:
         annotations:
           summary: "Consumer group {{ $labels.group }} is {{ $value | humanize }} records behind on {{ $labels.topic }}"
           description: "Run robust-ctl group show. The group may have no members, too few, or wait for an open transaction."
+
+      # This covers the consumers of all protocols. It leaves out the instance, because every node of a cluster reports all of them.
+      - alert: RobustMQConsumerStuck
+        expr: max by (job, tenant, protocol, kind, consumer) (robustmq_consumer_lag_seconds and robustmq_consumer_members > 0) > 900
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.protocol }} {{ $labels.kind }} {{ $labels.consumer }} is {{ $value | humanizeDuration }} behind"
+          description: "Its clients are connected, but are too slow or do not acknowledge. Run robust-ctl consumer list --sort lagMs."
+
+      - alert: RobustMQQueueBacklog
+        expr: max by (job, tenant, queue) (robustmq_amqp_queue_messages_ready and robustmq_amqp_queue_published_total) > 10000
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value | humanize }} messages wait in the queue {{ $labels.queue }} of tenant {{ $labels.tenant }}"
+          description: "Run robust-ctl amqp queue show. The queue may need more consumers, or a higher prefetch count."
+
+      # Only queues that are no streams have the series published_total. A stream keeps its messages after they are read.
+      - alert: RobustMQQueueWithoutConsumers
+        expr: max by (job, tenant, queue) (robustmq_amqp_queue_messages_ready and robustmq_amqp_queue_published_total and robustmq_amqp_queue_consumers == 0) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The queue {{ $labels.queue }} of tenant {{ $labels.tenant }} has messages, but no consumer"
+          description: "Start its workers. Exclude queues that are meant to wait, such as those for dead letters, from this rule."
 
       - alert: RobustMQTransactionOpenTooLong
         expr: robustmq_kafka_oldest_transaction_seconds > 300

@@ -9,7 +9,7 @@ import { chosenTenant, ownTenant } from './operator.js';
 import { pagesNow } from './pages.js';
 import { goTo, linkTo } from './route.js';
 
-/* One field that finds clients, consumer groups, streams, topics, users and pages. `/` leads to it from anywhere. */
+/* One field that finds pages, and clients and resources of all protocols by name. `/` leads to it from anywhere. */
 
 interface Found {
   readonly kind: string;
@@ -20,6 +20,8 @@ interface Found {
 
 const OF_EACH = 5;
 const PAUSE_MS = 200;
+/** Lists that the server cannot filter by a part of a name are read up to this length. */
+const UNFILTERED_MAX = 1000;
 
 export function Search(): JSX.Element {
   const id = useId();
@@ -132,14 +134,25 @@ function alwaysThere(text: string): Found[] {
 async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
   const match = `*${text}*`;
   const scope = { tenant: chosenTenant(), limit: OF_EACH };
-  const [clients, sessions, groups, streams, topics, users] = await Promise.allSettled([
-    ask('client-list', { ...scope, match }, signal),
-    ask('mqtt-session-list', { ...scope, match }, signal),
-    ask('group-list', { ...scope, match }, signal),
-    ask('stream-list', { ...scope, match }, signal),
-    ask('topic-list', { ...scope, tenant: ownTenant(), match }, signal),
-    ask('mqtt-user-list', { ...scope, prefix: text }, signal),
-  ]);
+  const unfiltered = { ...scope, limit: UNFILTERED_MAX };
+  const named = <Row extends { readonly name: string }>(rows: readonly Row[]): Row[] =>
+    rows.filter(({ name }) => name.includes(text)).slice(0, OF_EACH);
+  const [clients, sessions, groups, streams, topics, users, queues, exchanges, shared, sinks, sources, rules, schemas] =
+    await Promise.allSettled([
+      ask('client-list', { ...scope, match }, signal),
+      ask('mqtt-session-list', { ...scope, match }, signal),
+      ask('group-list', { ...scope, match }, signal),
+      ask('stream-list', { ...scope, match }, signal),
+      ask('topic-list', { ...scope, tenant: ownTenant(), match }, signal),
+      ask('mqtt-user-list', { ...scope, prefix: text }, signal),
+      ask('consumer-list', { ...scope, match, kind: 'queue', sort: 'name' }, signal),
+      ask('amqp-exchange-list', { ...scope, match }, signal),
+      ask('consumer-list', { ...scope, match, kind: 'shared-subscription', sort: 'name' }, signal),
+      ask('sink-list', unfiltered, signal),
+      ask('source-list', unfiltered, signal),
+      ask('rule-list', unfiltered, signal),
+      ask('schema-list', { ...scope, prefix: text }, signal),
+    ]);
   const found = [
     ...rowsOf(clients).map(({ clientId, tenant, protocol }) =>
       foundOf(t.search.client, ['clients', tenant, clientId], protocolName(protocol), { protocol }),
@@ -151,8 +164,20 @@ async function findAll(text: string, signal: AbortSignal): Promise<Found[]> {
     ...rowsOf(streams).map(({ name, tenant }) => foundOf(t.search.stream, ['streams', tenant, name], '')),
     ...rowsOf(topics).map(({ topic, messagesRate }) => foundOf(t.search.topic, ['topics', ownTenant(), topic], rate(messagesRate))),
     ...rowsOf(users).map(({ name, tenant }) => foundOf(t.search.user, ['users', tenant, name], '')),
+    ...rowsOf(queues).map(({ name, tenant }) => foundOf(t.search.queue, ['queues', tenant, name], '')),
+    ...rowsOf(exchanges).map(({ name, tenant, type }) => foundOf(t.search.exchange, ['exchanges', tenant, name || 'amq.default'], type)),
+    ...rowsOf(shared).map(({ name, tenant, state }) => ({
+      ...foundOf(t.search.shared, ['subscriptions', tenant, name], state),
+      link: linkTo(['subscriptions'], { tab: 'shared', match: name }),
+    })),
+    ...named(rowsOf(sinks)).map(({ name, tenant, state }) => foundOf(t.search.sink, ['sinks', tenant, name], state)),
+    ...named(rowsOf(sources)).map(({ name, tenant, state }) => foundOf(t.search.source, ['data-sources', tenant, name], state)),
+    ...named(rowsOf(rules)).map(({ name, tenant }) => foundOf(t.search.sqlRule, ['sql-rules', tenant, name], '')),
+    ...rowsOf(schemas).map(({ subject, tenant }) => foundOf(t.search.schema, ['schemas', tenant, subject], '')),
   ];
-  return found.sort((left, right) => Number(right.text === text) - Number(left.text === text));
+  return [...new Map(found.map((row) => [row.link, row])).values()].sort(
+    (left, right) => Number(right.text === text) - Number(left.text === text),
+  );
 }
 
 function foundOf(kind: string, path: readonly [page: string, tenant: string, name: string], about: string, query = {}): Found {

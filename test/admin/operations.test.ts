@@ -26,7 +26,7 @@ const RELEASED = {
     mqtt-explain mqtt-retained-list mqtt-retained-show mqtt-session-list mqtt-session-show mqtt-shared-list mqtt-subscription-list
     mqtt-tenant-list mqtt-topic-list mqtt-topic-rewrite-list mqtt-user-list rule-list rule-show schema-list schema-show
     sink-dead-letter-list sink-explain sink-list sink-show slow-subscriber-list source-dead-letter-list source-list source-show
-    stream-list stream-record-list stream-show tenant-usage-list topic-list topic-show transaction-list role-list role-show`,
+    stream-list stream-record-list stream-show tenant-usage-list topic-delayed-list topic-list topic-show transaction-list role-list role-show`,
   'operator none audited': `
     mqtt-delayed-cancel mqtt-trace-delete mqtt-trace-start mqtt-trace-stop`,
   'operator own': `

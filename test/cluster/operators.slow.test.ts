@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import mqtt, { type MqttClient } from 'mqtt';
 import { ALARM_LIST } from '../../src/admin/questions/alarms.js';
 import { CLIENT_DETAILS, CLIENTS, DISCONNECT } from '../../src/admin/questions/clients.js';
+import { CLUSTER_SHOW } from '../../src/admin/questions/cluster.js';
 import { EVENTS_READ } from '../../src/admin/questions/events.js';
 import { GROUP_LIST } from '../../src/admin/questions/groups.js';
 import { EXPLAIN } from '../../src/admin/questions/mqtt-explain.js';
@@ -125,6 +126,26 @@ async function expectOwnStatistics(node: ClusterNode): Promise<void> {
   }
 }
 
+/** While a node is away, a lane does not know all subscribers, and passes each stored record on to look for them. */
+async function expectNoFalseDrops(node: ClusterNode): Promise<void> {
+  let marks = 0;
+  // A refused publish marks the moment up to which the overview has counted.
+  const unheard = async (): Promise<number> => {
+    const client = await mqtt.connectAsync(node.mqttUrl, { reconnectPeriod: 0 });
+    await client.publishAsync('$SYS/mark', '');
+    await client.endAsync();
+    marks += 1;
+    const totalOf = async (name: string): Promise<number> =>
+      (await ask(node, OVERVIEW)).dropReasons.find(({ reason }) => reason === name)?.total ?? 0;
+    await eventually('the overview has the mark', async () => (await totalOf('reserved-topic')) === marks);
+    return await totalOf('no-subscriber');
+  };
+  const before = await unheard();
+  for (const partition of PARTITIONS) await ask(node, STREAM_PRODUCE, { name: 'orders', partition, payload: 'stored' });
+  await unheard();
+  assert.equal(await unheard(), before);
+}
+
 test('operators: any of three real nodes shows the whole broker, and names a node that has stopped', (context) =>
   Cluster.use('loopback', async (cluster) => {
     process.env.ROBUST_MQ_SERVER_MQTT_SYS_INTERVAL = '1s';
@@ -155,4 +176,10 @@ test('operators: any of three real nodes shows the whole broker, and names a nod
     await assert.rejects(first.execCtl('session', 'list'), { code: 1, stdout: /^away .* n[12]$/m, stderr: /node n3 does not answer/ });
     const { nodes, lanes } = await second.lanes();
     assert.deepEqual([nodes[2].isLinked, nodes[2].leads, [...new Set(lanes.map(({ state }) => state))]], [false, 0, ['under-replicated']]);
+    for (const node of [first, second])
+      await eventually(
+        'the stopped node is shown as not reached',
+        async () => (await ask(node, CLUSTER_SHOW)).members.find(({ name }) => name === 'n3')?.isReachable === false,
+      );
+    await expectNoFalseDrops(first);
   }));

@@ -8,6 +8,7 @@ const HEAD = `# Dropped messages
 
 Every message that does not arrive is counted in \`robustmq_messages_dropped_total\` with one of these reasons. The overview of the
 [dashboard](dashboard.md) shows them, and [\`explain\`](monitoring.md#why-did-a-message-not-arrive) finds the reason for one client.
+A refused message counts each time that its client sends it. Sinks count their [dead letters](connectors/delivery.md) separately.
 
 | Reason | What happened | Affects | Settings |
 | --- | --- | --- | --- |

@@ -52,7 +52,7 @@ before(async () => {
   await askOf(node, AMQP_QUEUE_DECLARE, { name: 'jobs' });
   // A scrape does not wait long for the shards, so a first one on a busy machine may lack their samples.
   const awaited = ['robustmq_kafka_group_lag', 'robustmq_stream_bytes', 'robustmq_tenant_usage', 'robustmq_kafka_open_transactions'];
-  awaited.push('robustmq_amqp_queue_consumers');
+  awaited.push('robustmq_amqp_queue_consumers', 'robustmq_consumer_lag_messages');
   awaited.push('robustmq_raft_has_leader'); // It comes with the first report of the metadata thread.
   await eventually('the shards have answered and the alarm is raised', async () => {
     samples = await scrape();

@@ -1,17 +1,20 @@
 import type { JSX } from 'preact';
-import type { ClientDetails, GroupAssignment } from '../../../src/admin/questions/clients.js';
+import type { ClientDetails, ConsumedQueue, GroupAssignment } from '../../../src/admin/questions/clients.js';
 import { ForeignText } from '../../parts/foreign-text.js';
 import { count, duration } from '../../parts/numbers.js';
 import { Box, Facts } from '../../parts/page.js';
 import { Table } from '../../parts/table.js';
 import { linkTo } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
+import { QueueLink } from '../amqp/amqp-parts.js';
+import { StreamLink } from '../streams/stream-link.js';
 import { TopicLink } from '../topics/topic-link.js';
 import { waitingText } from './client-session.js';
 
-/** The parts of a client's backlog: the stages of a session, or the lag in each consumer group. */
+/** The parts of a client's backlog: the stages of a session, its queues, or the lag in each consumer group. */
 export function ClientBacklog({ details }: { readonly details: ClientDetails }): JSX.Element | null {
-  const { session, backlog, assignments, tenant } = details;
+  const { session, backlog, assignments, tenant, queues = [] } = details;
+  if (queues.length > 0) return <Queues tenant={tenant} queues={queues} />;
   if (session === null) return assignments.length === 0 ? null : <Assignments tenant={tenant} assignments={assignments} />;
   const { backlogParts } = t.client;
   return (
@@ -33,6 +36,31 @@ function expiryText({ expirySeconds, endsAtMs }: NonNullable<ClientDetails['sess
   if (endsAtMs !== null) return t.client.expiresIn(duration(endsAtMs - Date.now()));
   if (expirySeconds === null) return t.client.expiresNever;
   return expirySeconds === 0 ? t.client.expiresOnDisconnect : t.client.expiresAfter(duration(expirySeconds * 1000));
+}
+
+function Queues({ tenant, queues }: { readonly tenant: string; readonly queues: readonly ConsumedQueue[] }): JSX.Element {
+  return (
+    <Box title={t.client.queues}>
+      <Table
+        caption={t.client.queues}
+        rows={queues}
+        keyOf={({ isStream, name }) => `${isStream} ${name}`}
+        columns={[
+          {
+            name: t.words.name,
+            cell: ({ name, isStream }) =>
+              isStream ? <StreamLink tenant={tenant} name={name} /> : <QueueLink tenant={tenant} name={name} />,
+          },
+          { name: t.client.ready, isNumber: true, cell: ({ ready }) => count(ready) },
+          {
+            name: t.client.unacknowledged,
+            isNumber: true,
+            cell: ({ unacknowledged, isStream }) => count(isStream ? null : unacknowledged),
+          },
+        ]}
+      />
+    </Box>
+  );
 }
 
 function Assignments({ tenant, assignments }: { readonly tenant: string; readonly assignments: readonly GroupAssignment[] }): JSX.Element {

@@ -20,10 +20,12 @@ export interface ExplainProps {
   readonly topic: string;
   /** The topics among these are suggested. */
   readonly uses: ClientDetails['uses'];
+  /** Its protocol has queues and exchanges instead of topics. */
+  readonly hasQueues: boolean;
 }
 
 /** Explains why the client does or does not receive the messages of a topic. */
-export function Explain({ explained, topic, uses }: ExplainProps): JSX.Element {
+export function Explain({ explained, topic, uses, hasQueues }: ExplainProps): JSX.Element {
   const onSubmit = async (fields: FormData): Promise<string> => {
     replaceQuery({ topic: textOf(fields, 'topic') });
     return '';
@@ -33,9 +35,15 @@ export function Explain({ explained, topic, uses }: ExplainProps): JSX.Element {
   return (
     <Box title={t.client.why}>
       <Form submit={t.client.explain} isInline onSubmit={onSubmit}>
-        <Field name="topic" label={t.client.topic} required defaultValue={topic} suggestions={[...new Set(topics)]} />
+        <Field
+          name="topic"
+          label={hasQueues ? t.client.queueOrExchange : t.client.topic}
+          required
+          defaultValue={topic}
+          suggestions={[...new Set(topics)]}
+        />
       </Form>
-      {topic === '' && <p class="quiet">{t.client.explainAbout}</p>}
+      {topic === '' && <p class="quiet">{hasQueues ? t.client.explainQueueAbout : t.client.explainAbout}</p>}
       {explained !== null && (
         <div class="verdict" role="status">
           <Verdict verdict={explained.verdict} text={t.client.verdicts[explained.verdict]} sentences={explained.sentences} />

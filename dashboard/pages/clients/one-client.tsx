@@ -77,6 +77,7 @@ export function ClientPage({ rest, query }: PlaceProps): JSX.Element {
           explained={explained.isAsking || explained.problem !== null || topic === '' ? null : explained.value}
           topic={topic}
           uses={details?.uses ?? []}
+          hasQueues={details?.protocol === 'amqp'}
         />
         {isKnown && <ClientBacklog details={details} />}
       </div>
@@ -107,13 +108,14 @@ function About({ details: { tenant, clientId, state, client, otherProtocols } }:
   );
 }
 
-function statsOf({ client, backlog, session, assignments }: ClientDetails): Stat[] {
-  const isMeasured = session !== null || assignments.some(({ lag }) => lag !== null);
+function statsOf({ client, backlog, session, assignments, queues = [] }: ClientDetails): Stat[] {
+  const isMeasured = session !== null || queues.length > 0 || assignments.some(({ lag }) => lag !== null);
   const oldest = backlog.oldestMs === null ? '' : t.client.oldest(duration(backlog.oldestMs));
+  const ofGroups = isMeasured ? t.client.lagAbout : assignments.length > 0 ? t.client.noGroup : t.client.noConsumer;
   const backlogStat: Stat = {
     label: t.client.backlog,
     value: isMeasured ? waitingText({ waiting: backlog.total, waitsMore: backlog.isMore }) : count(null),
-    about: session !== null ? oldest : isMeasured ? t.client.lagAbout : t.client.noGroup,
+    about: session !== null ? oldest : queues.length > 0 ? t.client.queuesAbout : ofGroups,
   };
   if (client === null) return [backlogStat];
   return [

@@ -28,7 +28,8 @@ const TONES: Readonly<Record<string, Tone>> = {
 export function ConsumerLink({ of: { kind, protocol, tenant, name } }: { readonly of: ConsumerRow }): JSX.Element {
   if (kind === 'consumer-group') return <GroupLink tenant={tenant} name={name} showsTenant />;
   if (kind === 'sink') return <NameLink tenant={tenant} name={name} showsTenant link={linkTo(['sinks', tenant, name])} />;
-  if (kind === 'session') return <ClientLink of={{ tenant, clientId: name, protocol }} />;
+  if (kind === 'queue') return <NameLink tenant={tenant} name={name} showsTenant link={linkTo(['queues', tenant, name])} />;
+  if (kind === 'session' || kind === 'reader') return <ClientLink of={{ tenant, clientId: name, protocol }} />;
   return <NameLink tenant={tenant} name={name} showsTenant link={linkTo(['subscriptions'], { tab: 'shared', match: name })} />;
 }
 
@@ -89,6 +90,6 @@ export const LAG_COLUMNS: readonly Column<ConsumerRow>[] = [
   },
 ];
 
-export function keyOfConsumer({ kind, tenant, name, filter }: ConsumerRow): string {
-  return JSON.stringify([kind, tenant, name, filter]);
+export function keyOfConsumer({ kind, protocol, tenant, name, filter }: ConsumerRow): string {
+  return JSON.stringify([kind, protocol, tenant, name, filter]);
 }

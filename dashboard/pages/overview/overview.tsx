@@ -63,7 +63,7 @@ export function OverviewPage(): JSX.Element {
 
 function aboutText({ node, nodes, nowMs }: NodeNow): string {
   const own = t.overview.about(node.name, node.version, duration(nowMs - node.startedAtMs));
-  return nodes === undefined ? own : t.overview.aboutCluster(nodes.length, own);
+  return nodes === undefined ? own : t.overview.aboutCluster(nodes.filter(({ totals }) => totals !== null).length, nodes.length, own);
 }
 
 function statsOf(now: NodeNow | null, consumers: ConsumerPage | null): Stat[] {

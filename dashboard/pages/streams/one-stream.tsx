@@ -18,7 +18,7 @@ import { Table } from '../../parts/table.js';
 import { Tabs, tabOf } from '../../parts/tabs.js';
 import { goTo, linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { t } from '../../texts/texts.js';
-import { keyOfConsumer, LAG_COLUMNS, lagText, NAME_COLUMN } from '../consumers/consumer-cells.js';
+import { KIND_COLUMNS, keyOfConsumer, LAG_COLUMNS, lagText, NAME_COLUMN } from '../consumers/consumer-cells.js';
 import { TransactionNotices } from '../consumers/transactions.js';
 import { ProduceRecord } from './produce-record.js';
 import { Records } from './records.js';
@@ -27,6 +27,7 @@ import { retentionOf, StreamSettings } from './stream-settings.js';
 import { StreamBadges } from './streams.js';
 
 const AGAIN_MS = 5000;
+const READERS_SHOWN = 10;
 const RETAINED = 'mqtt.retained';
 
 export const STREAM_CHARTS: readonly ChartPlan[] = [
@@ -38,7 +39,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
   const [tenant, name = ''] = rest;
   const tab = tabOf(query, ['records', 'consumers', 'partitions', 'history', 'settings']);
   const { value: stream, problem, again } = useAnswer('stream-show', { name, tenant }, { everyMs: AGAIN_MS });
-  const { value: readers } = useAnswer('consumer-list', { tenant, stream: name, limit: 1 }, { everyMs: AGAIN_MS });
+  const { value: readers } = useAnswer('consumer-list', { tenant, stream: name, limit: READERS_SHOWN }, { everyMs: AGAIN_MS });
   const [produced, setProduced] = useState(0);
   const onProduced = (): void => {
     setProduced(produced + 1);
@@ -53,7 +54,9 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
     <>
       {name !== RETAINED && <ProduceRecord of={stream} onDone={onProduced} />}
       {stream.origin === 'command' && (
-        <AskFirst isForAdmins isDanger action={t.words.delete} about={t.stream.deleteAbout(count(stream.records))} onDo={onDelete} />
+        <AskFirst isForAdmins isDanger action={t.words.delete} about={t.stream.deleteAbout(count(stream.records))} onDo={onDelete}>
+          <AffectedReaders of={readers} />
+        </AskFirst>
       )}
     </>
   );
@@ -86,7 +89,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
           />
           {tab === 'records' && <Records key={produced} tenant={tenant} name={name} query={query} partitions={stream.partitions} />}
           {tab === 'consumers' && <Readers of={stream} sort={query.get('sort') ?? 'lag'} />}
-          {tab === 'consumers' && <Sinks of={stream} />}
+          {tab === 'consumers' && !!readers?.total && <p class="quiet">{t.stream.wholeBacklog}</p>}
           {tab === 'partitions' && <Partitions of={stream} />}
           {tab === 'history' && <History kind="stream" tenant={tenant} name={name} charts={STREAM_CHARTS} />}
           {tab === 'settings' && <StreamSettings of={stream} onSaved={again} />}
@@ -120,7 +123,7 @@ function Figures({ of: { tenant, name, records, bytes, settings }, readers }: Fi
         { label: t.streams.retention, value: limit, about: otherLimits.join(', ') },
         {
           label: t.streams.readers,
-          value: readers === null ? count(null) : t.stream.groupCount(readers.total),
+          value: readers === null ? count(null) : t.stream.readerCount(readers.total),
           about:
             readers !== null &&
             readers.total > 0 &&
@@ -138,20 +141,34 @@ function Readers({ of: { tenant, name }, sort }: { readonly of: Stream; readonly
     <List
       list={list}
       caption={t.stream.consumers}
-      empty={<Empty title={t.stream.noGroups} about={t.stream.noGroupsAbout} examples={['kafka-consume']} topic={name} />}
+      empty={<Empty title={t.stream.noReaders} about={t.stream.noReadersAbout} examples={['kafka-consume']} topic={name} />}
       sort={sort}
       onSort={(chosen) => replaceQuery({ sort: chosen })}
       keyOf={keyOfConsumer}
-      columns={[NAME_COLUMN, ...LAG_COLUMNS]}
+      columns={[NAME_COLUMN, KIND_COLUMNS[0], ...LAG_COLUMNS]}
     />
   );
 }
 
-function Sinks({ of: { tenant, name } }: { readonly of: Stream }): JSX.Element | null {
-  const list = useList('consumer-list', { tenant, stream: name, kind: 'sink' }, AGAIN_MS);
-  if (!list.value?.total) return null;
-  const columns = [{ ...NAME_COLUMN, name: t.consumers.kinds.sink }, ...LAG_COLUMNS];
-  return <List list={list} caption={t.sink.title} keyOf={keyOfConsumer} columns={columns} />;
+function AffectedReaders({ of }: { readonly of: ConsumerPage | null }): JSX.Element {
+  return (
+    <>
+      {of !== null && of.total > 0 && (
+        <>
+          <p>{t.stream.deleteReaders}</p>
+          <ul>
+            {of.items.map((row) => (
+              <li key={keyOfConsumer(row)}>
+                {t.consumers.kinds[row.kind]} <ForeignText of={row.name} lengthMax={60} />, {t.streams.lagOf(lagText(row))}
+              </li>
+            ))}
+            {of.total > of.items.length && <li>{t.streams.more(of.total - of.items.length)}</li>}
+          </ul>
+        </>
+      )}
+      {(of === null || of.isPartial || of.silent.length > 0) && <p class="notice warning">{t.stream.readersUnknown}</p>}
+    </>
+  );
 }
 
 function Partitions({ of: { tenant, name, partitionRows } }: { readonly of: Stream }): JSX.Element {

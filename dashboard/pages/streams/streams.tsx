@@ -13,7 +13,7 @@ import { Page } from '../../parts/page.js';
 import { Stats } from '../../parts/stats.js';
 import type { Column } from '../../parts/table.js';
 import { isOfAll, ownTenant } from '../../shell/operator.js';
-import { type PlaceProps, replaceQuery } from '../../shell/route.js';
+import { linkTo, type PlaceProps, replaceQuery } from '../../shell/route.js';
 import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { RemoteStorage } from './remote-storage.js';
@@ -80,9 +80,9 @@ export function StreamBadges({ of: { storage, settings } }: { readonly of: Strea
   );
 }
 
-function readersOf({ tenant, activity }: StreamListRow): JSX.Element | null {
-  if (activity === null || activity.groupCount === 0) return null;
-  const { groups, groupCount } = activity;
+function readersOf({ tenant, name, activity }: StreamListRow): JSX.Element | null {
+  const { groups = [], readerCount = 0 } = activity ?? {};
+  if (readerCount === 0) return null;
   return (
     <span class="lines">
       {groups.map(({ group, lag }) => (
@@ -90,7 +90,11 @@ function readersOf({ tenant, activity }: StreamListRow): JSX.Element | null {
           <GroupLink tenant={tenant} name={group} /> <span class="quiet">{t.streams.lagOf(count(lag))}</span>
         </span>
       ))}
-      {groupCount > groups.length && <span class="quiet">{t.streams.more(groupCount - groups.length)}</span>}
+      {readerCount > groups.length && (
+        <a href={linkTo(['streams', tenant, name], { tab: 'consumers' })}>
+          {groups.length === 0 ? t.stream.readerCount(readerCount) : t.streams.more(readerCount - groups.length)}
+        </a>
+      )}
     </span>
   );
 }

@@ -1,9 +1,12 @@
 import type { JSX } from 'preact';
 import { ask } from '../../api/ask.js';
 import { AskFirst } from '../../parts/ask-first.js';
+import { ProtocolBadge } from '../../parts/badge.js';
 import { Empty } from '../../parts/empty.js';
+import { ForeignText } from '../../parts/foreign-text.js';
 import { List, useList } from '../../parts/list.js';
-import { duration, moment, size } from '../../parts/numbers.js';
+import { count, duration, moment, size } from '../../parts/numbers.js';
+import { Box } from '../../parts/page.js';
 import { isOfAll } from '../../shell/operator.js';
 import { t } from '../../texts/texts.js';
 import { ClientLink } from '../clients/client-link.js';
@@ -58,7 +61,46 @@ export function DeleteRetained({ tenant, topic, onDone }: DeleteRetainedProps): 
   return <AskFirst action={t.words.delete} about={t.topic.deleteRetainedAbout} isDanger onDo={onDelete} />;
 }
 
-export function DelayedMessages({ tenant, query }: TopicsTabProps): JSX.Element {
+export function DelayedMessages(props: TopicsTabProps): JSX.Element {
+  return (
+    <>
+      <DelayedCounts tenant={props.tenant} />
+      <DelayedOfMqtt {...props} />
+    </>
+  );
+}
+
+/** It is left out while the list of single MQTT messages says everything. */
+function DelayedCounts({ tenant }: { readonly tenant: string }): JSX.Element | null {
+  const list = useList('topic-delayed-list', { tenant }, AGAIN_MS);
+  const { value, problem } = list;
+  const words = t.topics;
+  const isCut = value !== null && 'isCut' in value && value.isCut === true;
+  const hasOthers = value !== null && value.items.filter(({ protocol }) => protocol === 'mqtt').length !== value.total;
+  if (!hasOthers && !isCut && problem === null) return null;
+  return (
+    <Box title={words.allDelayed}>
+      {isCut && <p class="notice warning">{words.delayedCut}</p>}
+      <List
+        list={list}
+        caption={words.allDelayed}
+        keyOf={({ protocol, destination }) => `${protocol} ${destination}`}
+        columns={[
+          { name: words.destination, cell: ({ destination }) => <ForeignText of={destination} lengthMax={80} /> },
+          { name: t.words.protocol, cell: ({ protocol }) => <ProtocolBadge protocol={protocol} /> },
+          {
+            name: words.waiting,
+            isNumber: true,
+            cell: ({ messages, isLowerBound }) => (isLowerBound ? t.consumers.atLeast(count(messages)) : count(messages)),
+          },
+          { name: words.firstDue, isNumber: true, cell: ({ dueAtMs }) => words.dueIn(duration(Math.max(0, dueAtMs - Date.now()))) },
+        ]}
+      />
+    </Box>
+  );
+}
+
+function DelayedOfMqtt({ tenant, query }: TopicsTabProps): JSX.Element {
   const filter = query.get('filter') ?? '';
   const list = useList('mqtt-delayed-list', { tenant, filter }, AGAIN_MS);
   const words = t.topics;

@@ -45,7 +45,7 @@ export function TopicClients({ details: { tenant, writers, readers } }: TopicPro
 
 /** The consumer groups of the topic's stream. Their lag is that of the whole stream. */
 export function TopicGroups({ details: { tenant, stream, isStream } }: TopicProps): JSX.Element | null {
-  const list = useList(stream === null ? null : 'consumer-list', { tenant, stream: stream ?? '' }, AGAIN_MS, ROWS);
+  const list = useList(stream === null ? null : 'consumer-list', { tenant, kind: 'consumer-group', stream: stream ?? '' }, AGAIN_MS, ROWS);
   if (stream === null) return null;
   const title = isStream ? t.topic.groups : t.topic.groupsOf(stream);
   return (

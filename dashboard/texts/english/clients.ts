@@ -5,7 +5,7 @@ import { plural } from './plural.js';
 export const CLIENTS = {
   search: {
     label: 'Search',
-    placeholder: 'Search clients, topics, groups …',
+    placeholder: 'Search clients, topics, queues …',
     results: 'Search results',
     page: 'Page',
     client: 'Client',
@@ -13,6 +13,13 @@ export const CLIENTS = {
     topic: 'Topic',
     stream: 'Stream',
     group: 'Group',
+    queue: 'Queue',
+    exchange: 'Exchange',
+    sink: 'Sink',
+    source: 'Source',
+    sqlRule: 'SQL rule',
+    schema: 'Schema',
+    shared: 'Shared',
     offline: 'Offline',
     unknownClient: 'Troubleshoot this client ID',
     openTopic: 'Open this topic',
@@ -64,6 +71,11 @@ export const CLIENTS = {
     backlogTotal: 'Total',
     lagAbout: 'Lag of its partitions',
     noGroup: 'No assigned partition has an offset',
+    noConsumer: 'No queue or consumer group',
+    queuesAbout: 'Ready or unacknowledged',
+    queues: 'Consumed queues',
+    ready: 'Ready',
+    unacknowledged: 'Held by this client',
     assignments: 'Consumer groups',
     group: 'Group',
     stream: 'Stream',
@@ -92,6 +104,8 @@ export const CLIENTS = {
     topic: 'Topic',
     explain: 'Explain',
     explainAbout: 'Enter an MQTT or Kafka topic to check subscriptions, assigned partitions, access rules and lag.',
+    explainQueueAbout: 'Enter a queue or an exchange to check consumers, prefetch, permissions and backlog.',
+    queueOrExchange: 'Queue or exchange',
     /** Verdicts in the words of `robust-ctl explain`. */
     verdicts: {
       yes: 'The client gets messages of this topic.',

@@ -4,7 +4,8 @@ export const OVERVIEW = {
   overview: {
     title: 'Overview',
     about: (name: string, version: string, up: string) => `${name} · version ${version} · up for ${up}`,
-    aboutCluster: (count: number, name: string) => `Totals of ${count} nodes · disk and shards of ${name}`,
+    aboutCluster: (answering: number, all: number, name: string) =>
+      `Totals of ${answering === all ? all : `${answering} of ${all}`} nodes · disk and shards of ${name}`,
     nodes: 'Nodes',
     freeDisk: 'Free disk',
     wholeNode: 'Rates, drops and disk cover all tenants.',

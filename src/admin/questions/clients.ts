@@ -128,13 +128,21 @@ const groupAssignment = openObject({
 /** A client's part in a consumer group, for one stream. */
 export type GroupAssignment = Infer<typeof groupAssignment>;
 
+const consumedQueue = openObject({
+  name: z.string(),
+  isStream: z.boolean(),
+  ready: z.int().nullable().describe('Messages that wait for delivery, which other consumers of a queue may get instead; null if unknown'),
+  unacknowledged: z.int().describe('Messages of a queue that this client holds'),
+});
+export type ConsumedQueue = Infer<typeof consumedQueue>;
+
 const clientBacklog = openObject({
   total: z.int().describe('Sum of `stored`, `queued`, `inFlight` and `lag`'),
   isMore: z.boolean().describe('Counting stopped at a limit, so the true total is larger'),
   stored: z.int().describe('Messages stored in streams for the session and not yet loaded'),
   queued: z.int().describe('Messages loaded into memory and not yet sent'),
   inFlight: z.int().describe('Messages sent and not yet acknowledged'),
-  lag: z.int().describe('Lag of the partitions that consumer groups have assigned to the client'),
+  lag: z.int().describe('Lag of the partitions that consumer groups have assigned to the client, and ready messages of its queues'),
   oldestMs: z.number().nullable().describe('The age of the oldest message that waits for its session; null if none waits'),
 });
 /** The messages that a client has yet to process. The four parts add up to `total`. */
@@ -159,6 +167,7 @@ export const CLIENT_DETAILS = defineQuestion({
     uses: z.array(USE),
     hasMoreUses: z.boolean().describe('The client uses more topics or streams than `uses` lists'),
     assignments: z.array(groupAssignment),
+    queues: z.array(consumedQueue).optional().describe('The queues and streams that an AMQP client consumes'),
     backlog: clientBacklog,
     session: openObject({ expirySeconds: z.number().nullable(), endsAtMs: z.number().nullable() })
       .nullable()

@@ -30,7 +30,10 @@ const clusterMember = openObject({
   state: z.string(),
   membership: z.string(),
   isLeader: z.boolean(),
-  lag: z.number().nullable().describe('Entries by which the member is behind; null unless the leader responds'),
+  lag: z
+    .number()
+    .nullable()
+    .describe('Entries by which the member is behind. Another node reports false if it has no link to it, or else null'),
   isReachable: z.boolean().nullable().describe('Whether the leader can reach the member; null unless the leader responds'),
 });
 

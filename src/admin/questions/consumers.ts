@@ -5,16 +5,16 @@ import { type AnswerOf, type AskOf, defineQuestion, nextField, openObject, pageA
 
 /* Consumers of all protocols in one list, with their lag. */
 
-const KINDS: readonly ConsumerKind[] = ['consumer-group', 'session', 'shared-subscription', 'sink'];
+const KINDS: readonly ConsumerKind[] = ['consumer-group', 'session', 'shared-subscription', 'sink', 'queue', 'reader'];
 const SORTS: readonly ConsumerSort[] = ['lag', 'lagMs', 'name'];
 
 const ROW = openObject({
-  kind: z.enum(KINDS),
+  kind: z.enum(KINDS).describe('A `reader` is a client that reads a stream outside a consumer group'),
   protocol: z.string(),
   tenant: z.string(),
-  name: z.string().describe('The group id, the client id of a session, the share name of a shared subscription, or the name of a sink'),
+  name: z.string().describe('The client id of a session or reader, or the name of a consumer group, shared subscription, queue or sink'),
   filter: z.string().describe('The topic filter of a shared subscription; empty for other kinds'),
-  streams: z.array(z.string()).describe('The first streams that a consumer group or a sink reads, by name; empty for other kinds'),
+  streams: z.array(z.string()).describe('The first streams that a consumer group, sink or reader reads, by name'),
   state: z.string().describe("Kafka's state of a consumer group, or the state of a sink; Online or Offline for other kinds"),
   members: z.int().describe('Clients that are connected and take messages'),
   lag: z.number().describe('Records that are not committed, or messages that are not acknowledged'),
@@ -26,7 +26,7 @@ export type ConsumerRow = Infer<typeof ROW>;
 
 export const CONSUMER_LIST = defineQuestion({
   name: 'consumer-list',
-  summary: 'Lists consumer groups, persistent sessions, shared subscriptions and sinks with their lag',
+  summary: 'Lists consumer groups, persistent sessions, shared subscriptions, queues, stream readers and sinks with their lag',
   asks: z.strictObject({
     ...pageAsk,
     match: z.string().max(65_535).default('').describe('Filter by name; * and ? are wildcards'),
@@ -39,7 +39,7 @@ export const CONSUMER_LIST = defineQuestion({
       .string()
       .max(249)
       .default('')
-      .describe('Only consumer groups that read this stream, with their lag in it; or sinks, if that is the kind'),
+      .describe('Only the readers of this stream, with their lag in it; subscribers and queues have their whole backlog'),
     sort: z.enum(SORTS).default('lag').describe('lag: most records first; lagMs: oldest unread record first; name: by tenant and name'),
   }),
   answers: openObject({

@@ -61,6 +61,7 @@ const activity = openObject({
     .array(openObject({ group: z.string(), lag: z.int() }))
     .describe('The three consumer groups with the highest lag in this stream'),
   groupCount: z.int(),
+  readerCount: z.int().optional().describe('Readers of all kinds, consumer groups included; `consumer-list` names them'),
 });
 export type StreamActivity = Infer<typeof activity>;
 

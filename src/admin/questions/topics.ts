@@ -76,3 +76,28 @@ export const TOPIC_DETAILS = defineQuestion({
 });
 export type TopicAsk = AskOf<typeof TOPIC_DETAILS>;
 export type TopicDetails = AnswerOf<typeof TOPIC_DETAILS>;
+
+export const DELAYED_TOPICS = defineQuestion({
+  name: 'topic-delayed-list',
+  summary: 'Counts the delayed messages of all protocols, by the topic or exchange that they wait for',
+  asks: z.strictObject({ ...pageAsk, tenant: tenantAsk }),
+  answers: openObject({
+    items: z.array(
+      openObject({
+        destination: z.string().describe('The MQTT topic, the AMQP exchange, or the stream of the RocketMQ topic'),
+        protocol: z.string(),
+        messages: z.int(),
+        isLowerBound: z.boolean().describe('Counting stopped at a limit, so more messages may wait'),
+        dueAtMs: z.number().describe('When the first of the counted messages is due'),
+      }),
+    ),
+    next: nextField,
+    total: z.int(),
+    isCut: z.boolean().describe('Counting stopped at a limit, so destinations may be missing'),
+    silent: silentField,
+  }),
+  http: { method: 'GET', path: '/delayed' },
+  role: 'viewer',
+  tenantScope: 'own',
+  isAudited: false,
+});

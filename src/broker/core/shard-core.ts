@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { GroupLog, JournalView } from '../../journal/ports.js';
 import type { Leadership } from './leadership/leadership.js';
+import type { Observed } from './observed.js';
 import type { Outboxes } from './outbox/outboxes.js';
 import type { Peers } from './peers/peers.js';
 import type { Call } from './peers/ports.js';
@@ -29,6 +30,7 @@ export interface ShardCore {
   readonly counts: Float64Array;
   readonly buffers: BufferPool;
   readonly extensions: Extension[];
+  readonly observed: Observed;
   /** Runs a short piece of work soon, in a later turn. */
   later(run: () => void): void;
   /**

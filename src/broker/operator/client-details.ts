@@ -1,4 +1,5 @@
 import { keepAliveMsOf } from '../topics/clients/keep-alive.js';
+import type { StreamPosition } from '../topics/clients/ports.js';
 import { TopicConnection } from '../topics/clients/topic-connection.js';
 import type { ShardContext } from '../topics/context.js';
 import type { HeldTopics } from '../topics/streams/held-topics.js';
@@ -13,6 +14,7 @@ import type { ClientSummary, ClientUse, ConnectionFacts } from './ports.js';
 /** Connections, and uses, that one shard describes for one client. */
 const CONNECTIONS_MAX = 100;
 const USES_MAX = 500;
+const POSITIONS_MAX = 10_000;
 
 export interface ClientDetailsAsk extends ClientName {
   /** A stream for which the client's rights are wanted, or null. */
@@ -36,6 +38,9 @@ export interface ClientPart {
   /** The rights on the stream that was asked about, once for each distinct answer: the connections may belong to several users. */
   readonly mayRead: Permission[];
   readonly mayWrite: Permission[];
+  /** Its open consumers. A shard of an earlier version sends neither. */
+  queues?: (readonly [queue: string, unacknowledged: number])[];
+  positions?: StreamPosition[];
 }
 
 /** A part as a shard sends it. */
@@ -60,7 +65,17 @@ async function describeClient(context: ShardContext, ask: ClientDetailsAsk): Pro
 }
 
 function emptyPart(summary: ClientSummary): ClientPart {
-  return { summary, connections: [], uses: new Map(), hasMoreUses: false, memberNames: new Set(), mayRead: [], mayWrite: [] };
+  return {
+    summary,
+    connections: [],
+    uses: new Map(),
+    hasMoreUses: false,
+    memberNames: new Set(),
+    mayRead: [],
+    mayWrite: [],
+    queues: [],
+    positions: [],
+  };
 }
 
 function addConnection(context: ShardContext, part: ClientPart, client: ClientConnection): void {
@@ -69,6 +84,12 @@ function addConnection(context: ShardContext, part: ClientPart, client: ClientCo
   if (part.connections.length < CONNECTIONS_MAX) part.connections.push(factsOf(context, client));
   if (activity !== null && activity.usesOf('use-group').size > 0) part.memberNames.add(activity.memberName);
   part.hasMoreUses ||= activity?.isCut === true || published?.isCut === true;
+  const held = new Map(part.queues);
+  for (const consumer of activity?.consumers ?? []) {
+    if (consumer.queue !== null) held.set(consumer.queue, (held.get(consumer.queue) ?? 0) + consumer.unacknowledged());
+    else if (part.positions !== undefined && part.positions.length < POSITIONS_MAX) part.positions.push(...consumer.positions());
+  }
+  part.queues = [...held].slice(0, USES_MAX);
   const rights = context.rights.compile(identity);
   for (const use of usesOf(context, connection)) {
     if (part.uses.size >= USES_MAX) {

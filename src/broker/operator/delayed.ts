@@ -1,6 +1,7 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import type { RecordBatch } from '../../journal/ports.js';
 import { unlessBusy } from '../../storage/ports.js';
+import type { DelayedEntry } from '../core/observed.js';
 import { readLater } from '../core/read-later.js';
 import type { ShardContext } from '../topics/context.js';
 import { delayedBytesOf } from '../topics/messages/append-record.js';
@@ -11,6 +12,9 @@ import type { DelayedFacts } from './ports.js';
 
 /** Records that one turn reads. */
 const PIECE_RECORDS = 200;
+/** A count of all delayed messages spends at most this time on each store, and names this many destinations of it. */
+const COUNT_MS_MAX = 500;
+const DESTINATIONS_MAX = 1000;
 
 export interface DelayedMatch {
   readonly tenant: string;
@@ -34,6 +38,46 @@ async function listDelayed(
     return delayed.length <= limit;
   });
   return { delayed: delayed.slice(0, limit), isCut: delayed.length > limit };
+}
+
+/** The delayed messages for one destination. `dueAtMs` is the time of the earliest. */
+export type DelayedSum = DelayedEntry & { readonly messages: number };
+
+export function addDelayed(sums: Map<string, DelayedSum>, part: DelayedSum): void {
+  const key = `${part.protocol} ${part.destination}`;
+  const { messages = 0, dueAtMs = part.dueAtMs } = sums.get(key) ?? {};
+  sums.set(key, { ...part, messages: messages + part.messages, dueAtMs: Math.min(dueAtMs, part.dueAtMs) });
+}
+
+/** Counts the delayed messages of all protocols. They are only on the disk, so this reads them. */
+async function sumDelayed(
+  context: ShardContext,
+  { tenant }: { readonly tenant: string },
+): Promise<{ readonly sums: readonly DelayedSum[]; readonly isCut: boolean }> {
+  const sums = new Map<string, DelayedSum>();
+  let isCut = false;
+  const openCount = (): ((page: readonly DelayedEntry[] | null) => boolean) => {
+    const endMs = context.clock.monotonicMs() + COUNT_MS_MAX;
+    const sizeMax = sums.size + DESTINATIONS_MAX;
+    return (page) => {
+      for (const entry of page ?? []) if (entry.tenant === tenant) addDelayed(sums, { ...entry, messages: 1 });
+      const mayGoOn = context.clock.monotonicMs() < endMs && sums.size < sizeMax;
+      isCut ||= page === null || !mayGoOn;
+      return mayGoOn;
+    };
+  };
+  const countTopics = openCount();
+  await forEachPiece(context, { tenant, filter: '#' }, '', (found) =>
+    countTopics(found.map(({ topic, dueAtMs }) => ({ protocol: 'mqtt', tenant, destination: topic, dueAtMs }))),
+  );
+  for (const list of context.observed.delayed) {
+    const count = openCount();
+    for (const page of list()) {
+      if (!count(page)) break;
+      await new Promise<void>((resolve) => context.later(resolve));
+    }
+  }
+  return { sums: [...sums.values()], isCut };
 }
 
 /** @returns whether it was waiting here; it is gone for good. */
@@ -126,6 +170,7 @@ function factsOf(context: ShardContext, match: DelayedMatch, id: string, dueAtMs
 
 export const DELAYED_QUERIES = [
   { name: 'delayed', on: 'lanes', isRepeatable: true, run: listDelayed },
+  { name: 'delayed-sums', on: 'lanes', isRepeatable: true, run: sumDelayed },
   { name: 'cancel-delayed', on: 'lanes', run: cancelDelayed },
   { name: 'clear-delayed', on: 'lanes', run: clearDelayed },
 ] as const;

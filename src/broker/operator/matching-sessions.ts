@@ -6,6 +6,9 @@ import type { ShardContext } from '../topics/context.js';
 
 /** Of one turn. */
 const SESSIONS_STEP = 5000;
+/** Costly visits end a turn after this time. The clock is read once for every `CLOCK_STEP` sessions. */
+const STEP_MS = 4;
+const CLOCK_STEP = 64;
 const ONE_NAME = /^[^*?]+$/;
 
 export interface SessionPatterns {
@@ -21,9 +24,13 @@ export async function forEachSession(
   visit: (session: Session) => void,
 ): Promise<void> {
   let looks = 0;
+  let untilMs = context.clock.monotonicMs() + STEP_MS;
   for (const session of candidatesOf(context, match, tenant)) {
     looks += 1;
-    if (looks % SESSIONS_STEP === 0) await new Promise<void>((resolve) => context.later(resolve));
+    if (looks % SESSIONS_STEP === 0 || (looks % CLOCK_STEP === 0 && context.clock.monotonicMs() > untilMs)) {
+      await new Promise<void>((resolve) => context.later(resolve));
+      untilMs = context.clock.monotonicMs() + STEP_MS;
+    }
     if ((match === '' || matchesGlob(match, session.clientId)) && matchesTenant(tenant, session.tenant)) visit(session);
   }
 }

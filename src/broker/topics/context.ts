@@ -13,6 +13,7 @@ import type { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../../transport/ports.js';
 import { Leadership } from '../core/leadership/leadership.js';
 import type { LogTarget } from '../core/model.js';
+import type { Observed } from '../core/observed.js';
 import { Outboxes } from '../core/outbox/outboxes.js';
 import { Peers } from '../core/peers/peers.js';
 import type { Call } from '../core/peers/ports.js';
@@ -181,6 +182,7 @@ export class ShardContext implements ShardCore {
   /** Origins, stored events and bound schemas. The engine sets it before the shard starts. */
   intake: Intake | null = null;
   readonly extensions: Extension[] = [];
+  readonly observed: Observed = { queues: [], delayed: [] };
   readonly survey: BacklogSurvey = new BacklogSurvey();
   /** What `$SYS` says now. */
   currentValues: CurrentValues = new Map();

@@ -69,7 +69,7 @@ export const TOPIC_VERBS: VerbGroup = {
   ],
 };
 
-function clientText({ clientId, tenant, protocol, state, client, backlog, ...details }: ClientDetails): string {
+function clientText({ clientId, tenant, protocol, state, client, backlog, queues = [], ...details }: ClientDetails): string {
   const parts = [
     [backlog.stored, 'stored'],
     [backlog.queued, 'queued'],
@@ -91,6 +91,7 @@ function clientText({ clientId, tenant, protocol, state, client, backlog, ...det
     details.uses.length > 0 && tableText(details.uses, ['action', 'name', 'qos', ['>MESSAGES/S', 'messagesRate'], 'access']),
     details.hasMoreUses && 'The client uses more topics or streams than are listed.\n',
     details.assignments.length > 0 && tableText(details.assignments, ['group', 'stream', 'partitions', 'lag']),
+    queues.length > 0 && tableText(queues, [['QUEUE', 'name'], 'ready', 'unacknowledged']),
     details.connections.length > 0 &&
       tableText(details.connections, [
         'address',

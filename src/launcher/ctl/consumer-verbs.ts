@@ -1,4 +1,4 @@
-import { CONSUMER_LIST } from '../../admin/questions/consumers.js';
+import { CONSUMER_LIST, type ConsumerPage, type ConsumerRow } from '../../admin/questions/consumers.js';
 import { TRANSACTION_LIST, type TransactionRow } from '../../admin/questions/transactions.js';
 import { type Column, tableText } from './answer-text.js';
 import { numberText } from './columns.js';
@@ -6,6 +6,8 @@ import { questionVerb } from './question-verb.js';
 import type { VerbGroup } from './verb.js';
 
 /* Layouts of the commands that show which consumers are behind, and what holds them back. */
+
+const LAG_COLUMN: Column<ConsumerRow> = ['>LAG', ({ lag, isLowerBound }) => `${numberText(lag)}${isLowerBound ? '+' : ''}`];
 
 export const CONSUMER_VERBS: VerbGroup = {
   topic: 'consumer',
@@ -20,7 +22,7 @@ export const CONSUMER_VERBS: VerbGroup = {
         'tenant',
         'state',
         'members',
-        ['>LAG', ({ lag, isLowerBound }) => `${numberText(lag)}${isLowerBound ? '+' : ''}`],
+        LAG_COLUMN,
         ['>TIME LAG', 'lagMs'],
         ['>BLOCKED', 'blockedMs'],
         ['READS', ({ filter, streams }) => filter || streams.join(',') || '-'],
@@ -66,6 +68,16 @@ export const TRANSACTION_VERBS: VerbGroup = {
 export function transactionsText(rows: readonly TransactionRow[]): string {
   if (rows.length === 0) return '';
   return `Open transactions hold back records from read_committed consumers:\n${tableText(rows, TRANSACTION_COLUMNS)}`;
+}
+
+/** The section of `stream describe` and `stream delete`; empty if the stream certainly has no readers. */
+export function readersText(page: ConsumerPage | null): string {
+  if (page === null) return 'The readers of the stream could not be listed.\n';
+  const { items, total, silent, isPartial } = page;
+  const doubt = silent.length > 0 || isPartial ? 'Not all readers of the stream could be listed.\n' : '';
+  if (total === 0) return doubt;
+  const more = total > items.length ? `and ${numberText(total - items.length)} more; see \`consumer list --stream\`\n` : '';
+  return `The stream is read by:\n${tableText(items, ['name', 'kind', 'protocol', 'state', LAG_COLUMN])}${more}${doubt}`;
 }
 
 function namesText(names: readonly string[], total: number): string {

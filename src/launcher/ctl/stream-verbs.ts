@@ -1,3 +1,4 @@
+import { CONSUMER_LIST, type ConsumerPage } from '../../admin/questions/consumers.js';
 import { TENANTS } from '../../admin/questions/mqtt-rules.js';
 import type { StreamDefinition, StreamPage } from '../../admin/questions/socket-responses.js';
 import { TRANSACTION_LIST } from '../../admin/questions/transactions.js';
@@ -8,12 +9,13 @@ import { EXIT } from '../command-line.js';
 import { RemoteError } from '../control-client.js';
 import { sections } from './answer-text.js';
 import { bytesText, columns, counted, facts, json, numberText, printable } from './columns.js';
-import { transactionsText } from './consumer-verbs.js';
+import { readersText, transactionsText } from './consumer-verbs.js';
 import { type NodeClient, warnOfSilence } from './node-client.js';
 import { confirm } from './terminal.js';
 import type { RunCall } from './verb.js';
 
 const TRANSACTIONS_SHOWN = 10;
+const READERS_SHOWN = 20;
 
 export type StreamOrder = 'name' | 'bytes' | 'records';
 
@@ -72,10 +74,17 @@ export async function describeStream({ node, form, terminal }: RunCall, stream: 
     group: '',
   });
   const transactions = open?.items ?? null;
+  const readers = await readersOf(node, stream);
   await terminal.out(
-    form === 'json' ? json({ ...answer, transactions }) : sections(pageText(answer), transactionsText(transactions ?? [])),
+    form === 'json'
+      ? json({ ...answer, transactions, consumers: readers?.items ?? null })
+      : sections(pageText(answer), readersText(readers), transactionsText(transactions ?? [])),
   );
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;
+}
+
+function readersOf(node: NodeClient, { name, tenant }: NamedStream): Promise<ConsumerPage | null> {
+  return node.putIfPossible(CONSUMER_LIST, { after: '', limit: READERS_SHOWN, match: '', tenant, kind: '', stream: name, sort: 'lag' });
 }
 
 export async function createStream(
@@ -132,6 +141,8 @@ export async function deleteStream(
   const { partitions } = known;
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   const ofTenant = tenant === DEFAULT_TENANT ? '' : ` of tenant "${tenant}"`;
+  const readers = readersText(await readersOf(node, { name, tenant }));
+  if (readers !== '') terminal.err(readers);
   await confirm(terminal, isConfirmed, `Permanently delete stream "${name}"${ofTenant} and its ${counted(records, 'record')}?`);
   const answer = await node.send({ verb: 'stream-delete', name, tenant });
   await terminal.out(form === 'json' ? json(answer.definition) : `deleted stream "${name}" and its ${counted(records, 'record')}\n`);

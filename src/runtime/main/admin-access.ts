@@ -32,8 +32,8 @@ import type { MetadataLink } from './metadata-link.js';
 import type { SettingsInForce } from './settings-in-force.js';
 import type { Supervisor } from './supervisor.js';
 
-/** The usage of tenants takes a scan of all connections and sessions, which frequent scrapes must not repeat. */
-const TENANT_SAMPLES_FRESH_MS = 5000;
+/** The usage of tenants and the lag take a scan of all connections and sessions, which frequent scrapes must not repeat. */
+const SCANNED_SAMPLES_FRESH_MS = 5000;
 
 /** What main knows of the node without asking anybody. */
 export interface NodeFacts {
@@ -70,7 +70,8 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     new PolledSamples(async () => (hasAmqp() ? await node.answers.samples('queues') : []), clock),
     new PolledSamples(() => rabbitMqSamples(node), clock),
     new PolledSamples(() => node.answers.samples('streams'), clock),
-    new PolledSamples(() => node.answers.samples('tenants'), clock, TENANT_SAMPLES_FRESH_MS),
+    new PolledSamples(() => node.answers.samples('tenants'), clock, SCANNED_SAMPLES_FRESH_MS),
+    new PolledSamples(() => node.answers.samples('consumers'), clock, SCANNED_SAMPLES_FRESH_MS),
   ];
   return {
     version: PRODUCT_VERSION,

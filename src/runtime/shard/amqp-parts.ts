@@ -1,5 +1,6 @@
 import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Login } from '../../broker/admission/ports.js';
+import type { ObservedQueue } from '../../broker/core/observed.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Connection } from '../../broker/topics/clients/connection.js';
 import { allowsLevel, LEVEL_AMQP, LEVEL_QUEUE_ADMIN } from '../../metadata/feature-level.js';
@@ -73,6 +74,7 @@ export class AmqpParts implements WireParts {
     });
     queues.routeDeadLetter = this.model.routeDeadLetter;
     queues.admin.reader = messageReaderOf(topology);
+    context.observed.queues.push(() => this.#ledQueues());
   }
 
   settings(): AmqpSettings {
@@ -105,6 +107,20 @@ export class AmqpParts implements WireParts {
     this.topology.onTick();
     this.#crossing.onTick();
     this.model.onTick();
+  }
+
+  *#ledQueues(): Iterable<ObservedQueue | null> {
+    for (const [storage, detailsOf] of this.#ground.broker.queues.admin.led()) {
+      if (!this.topology.isReady) return yield null;
+      const entry = this.topology.queueByStorage(storage);
+      const vhost = entry === undefined ? null : this.access.vhosts.findById(entry.vhostId);
+      if (entry === undefined || vhost === null) continue; // It is being declared or deleted.
+      const measure: ObservedQueue['measure'] = () => {
+        const { consumers, ready, held, oldestAtMs = null } = detailsOf(true);
+        return { consumers, backlog: ready + held, oldestAtMs: ready + held === 0 ? null : oldestAtMs };
+      };
+      yield { protocol: 'amqp', tenant: vhost.tenant, name: entry.name, measure };
+    }
   }
 }
 

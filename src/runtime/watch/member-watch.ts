@@ -5,6 +5,7 @@ import { ClusterAlarms } from './cluster-alarms.js';
 import { ClusterSamples } from './cluster-samples.js';
 import type { Events } from './events.js';
 import { PeerFeeds } from './peer-feeds.js';
+import { PeerHistories } from './peer-histories.js';
 import { PeerWatchers } from './peer-watchers.js';
 import type { Traces } from './traces.js';
 
@@ -26,6 +27,7 @@ export class MemberWatch {
   readonly feeds: PeerFeeds;
   readonly watchers: PeerWatchers;
   readonly metrics: ClusterSamples;
+  readonly histories: PeerHistories;
   readonly #host: MemberWatchHost;
   readonly #alarms: ClusterAlarms;
   #lookedMs = Number.NEGATIVE_INFINITY;
@@ -36,6 +38,7 @@ export class MemberWatch {
     this.feeds = new PeerFeeds(cluster, clock, traces, events);
     this.watchers = new PeerWatchers(cluster, clock, events.forOtherNodes(), () => host.onSpecs());
     this.metrics = new ClusterSamples(cluster);
+    this.histories = new PeerHistories(cluster, clock);
     this.#alarms = new ClusterAlarms(alarms, cluster);
   }
 
@@ -46,6 +49,7 @@ export class MemberWatch {
     this.#lookedMs = clock.monotonicMs();
     this.watchers.tick();
     this.metrics.look();
+    this.histories.tick();
     if (this.#host.areAlarmsEnabled()) this.#alarms.look(clock.nowMs());
   }
 }

@@ -62,6 +62,11 @@ export class NodeNumbers {
     };
   }
 
+  /** The second of the monotonic clock at which the history ends. */
+  get lastSecond(): number {
+    return Math.floor(this.#lookedAtMs / SECOND_MS);
+  }
+
   get dropReasons(): DropRow[] {
     return this.#drops.rows;
   }

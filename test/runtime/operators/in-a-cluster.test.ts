@@ -137,6 +137,21 @@ test('cluster answers: the overview and its charts add up the nodes that answer'
   );
 });
 
+test('cluster answers: the charts keep the past of a node that has stopped', async (context) => {
+  const { views, members, pass } = await fakeMembers(context);
+  for (const [at, { counters }] of members.entries()) counters.metrics[0].counts[COUNT.connections] = 10 ** at;
+  const chart = async () => (await members[0].ask(RATES, { seconds: 12 })).series.connections;
+  for (let second = 0; second < 20; second += 1) {
+    pass(1);
+    await chart();
+  }
+  views.down.add(3);
+  pass(2);
+  const points = await chart();
+  // The last seconds before the stop may not have been copied.
+  assert.deepEqual([points.slice(0, 5), points.slice(-2)], [Array(5).fill(111), [11, 11]]);
+});
+
 test('cluster answers: a bridge is shown once, with the report of the node that runs it', async (context) => {
   const { views, members } = await fakeMembers(
     context,

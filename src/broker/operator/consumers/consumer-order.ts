@@ -6,8 +6,12 @@ import type { ConsumerFacts, ConsumerSort } from './ports.js';
 const TIME_MS_MAX = 8.64e15;
 
 /** Orders consumers with equal ranks: by tenant, then by name. */
-export function orderKeyOf({ tenant, name, kind, filter }: Pick<ConsumerFacts, 'tenant' | 'name' | 'kind' | 'filter'>): string {
-  return `${tenant}\0${name}\0${kind}\0${filter}`;
+export function orderKeyOf({ tenant, name, kind, filter, protocol }: ConsumerFacts): string {
+  return `${tenant}\0${name}\0${kind}\0${kind === 'reader' ? protocol : filter}`;
+}
+
+export function streamKeyOf(tenant: string, name: string): string {
+  return `${tenant}\0${name}`;
 }
 
 /** The highest rank comes first. Times are ranked rather than ages, which would grow from one page to the next. */

@@ -1,15 +1,32 @@
 /*
   Consumers of all protocols, as operators see them: everything that reads messages and can fall behind. Each kind of consumer has a
-  ConsumerSource (list-consumers.ts). A protocol that uses sessions, shared subscriptions or consumer groups is listed by that alone; one
-  with another kind of consumer, such as a queue, adds a source. The dashboard compiles these types, so this file imports nothing.
+  ConsumerSource (list-consumers.ts). A protocol that uses sessions, shared subscriptions or consumer groups is listed by that alone; one with queues registers them in core/observed.ts. The dashboard compiles these types, so this file imports nothing.
 */
 
-export type ConsumerKind = 'consumer-group' | 'session' | 'shared-subscription' | 'sink';
+export type ConsumerKind = 'consumer-group' | 'session' | 'shared-subscription' | 'sink' | 'queue' | 'reader';
 
 /** Patterns with * and ?; an empty one matches everything. */
 export interface ConsumerPatterns {
   readonly match: string;
   readonly tenant: string;
+}
+
+export interface StreamName {
+  readonly tenant: string;
+  readonly name: string;
+}
+
+/** The streams whose readers are wanted. */
+export interface WantedStreams {
+  readonly tenants: readonly string[];
+  has(tenant: string, name: string): boolean;
+  /** Returns the names of those that store a topic which one of the MQTT filters matches. */
+  readBy(tenant: string, filters: readonly string[]): string[];
+}
+
+export interface ConsumerSearch extends ConsumerPatterns {
+  /** Null for the list of all consumers. Otherwise a source names the wanted streams of each consumer, in `streams` or `positions`. */
+  readonly wanted: WantedStreams | null;
 }
 
 /** A partition that a consumer reads by offset. */
@@ -46,6 +63,8 @@ export interface ConsumerFacts {
   readonly positions: readonly ReadPosition[];
   /** The streams that it reads, if `positions` does not name them. */
   readonly streams?: readonly string[];
+  /** A connection of this reader takes part in a consumer group, which is listed in its place. */
+  readonly isInGroup?: boolean;
 }
 
 /** `lag`: the most messages first. `lagMs`: the oldest unread message first. */
@@ -57,5 +76,5 @@ export interface ConsumerSource<Shard> {
   /** True if this shard alone knows a consumer's whole lag, so that it can sort them and send only one page. */
   readonly knowsWholeLag: boolean;
   /** Visits each matching consumer, in several turns if there are many. @returns false if it stopped at a limit. */
-  visit(shard: Shard, patterns: ConsumerPatterns, visit: (facts: ConsumerFacts) => void): Promise<boolean>;
+  visit(shard: Shard, search: ConsumerSearch, visit: (facts: ConsumerFacts) => void): Promise<boolean>;
 }

@@ -1,20 +1,28 @@
+import { plainFilter } from '../../../base/tenant-names.js';
 import type { Session } from '../../topics/clients/session.js';
 import type { ShardContext } from '../../topics/context.js';
 import { behindOf } from '../inspection.js';
 import { forEachSession } from '../matching-sessions.js';
-import type { ConsumerFacts, ConsumerPatterns, ConsumerSource } from './ports.js';
+import type { ConsumerFacts, ConsumerSearch, ConsumerSource } from './ports.js';
 
 /** Filters of one session that are compared with each other. Beyond that, all are taken to overlap. */
 const COMPARED_FILTERS_MAX = 100;
 
-/** Persistent sessions with a subscription of their own, and any other session for which messages are queued. */
+/** Persistent sessions with a subscription of their own, and others with queued messages. A stream's readers include all subscribers. */
 export const SESSION_CONSUMERS: ConsumerSource<ShardContext> = {
   kind: 'session',
   knowsWholeLag: true,
-  async visit(context: ShardContext, patterns: ConsumerPatterns, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
+  async visit(context: ShardContext, { wanted, ...patterns }: ConsumerSearch, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
     await context.survey.known(context);
     await forEachSession(context, patterns, (session) => {
-      if ((session.durable?.filters.size ?? 0) > 0 || (session.queue?.length ?? 0) > 0) visit(factsOf(context, session));
+      if (wanted !== null) {
+        const filters = context.broker.subscriptionsOf(session).map(({ filter }) => plainFilter(filter));
+        const streams = wanted.readBy(
+          session.tenant,
+          filters.filter((filter) => !filter.startsWith('$share/')),
+        );
+        if (streams.length > 0) visit({ ...factsOf(context, session), streams });
+      } else if ((session.durable?.filters.size ?? 0) > 0 || (session.queue?.length ?? 0) > 0) visit(factsOf(context, session));
     });
     return true;
   },

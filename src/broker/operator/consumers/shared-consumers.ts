@@ -1,7 +1,7 @@
 import type { ShardContext } from '../../topics/context.js';
 import type { SharedGroupFacts } from '../ports.js';
 import { listSharedGroups } from '../shared-groups.js';
-import type { ConsumerFacts, ConsumerPatterns, ConsumerSource } from './ports.js';
+import type { ConsumerFacts, ConsumerSearch, ConsumerSource } from './ports.js';
 
 /** Shared subscriptions that are read in one turn, and the turns of one answer. */
 const STEP = 500;
@@ -11,11 +11,11 @@ const STEPS_MAX = 20;
 export const SHARED_CONSUMERS: ConsumerSource<ShardContext> = {
   kind: 'shared-subscription',
   knowsWholeLag: false,
-  async visit(context: ShardContext, { match, tenant }: ConsumerPatterns, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
+  async visit(context: ShardContext, { match, tenant, wanted }: ConsumerSearch, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
     let afterKey = '';
     for (let step = 0; step < STEPS_MAX; step += 1) {
       const { groups, isCut } = listSharedGroups(context, { afterKey, limit: STEP, group: match, filter: '', tenant });
-      for (const group of groups) visit(factsOf(group));
+      for (const group of groups) visit({ ...factsOf(group), streams: wanted?.readBy(group.tenant, [group.filter]) ?? [] });
       const last = groups.at(-1);
       if (!isCut || last === undefined) return true;
       afterKey = last.key;

@@ -15,6 +15,8 @@ export interface QueueDetails extends QueueState {
   readonly utilisation: number;
   /** The protocol's timestamp of the oldest message that is not settled. */
   readonly headTimestamp: number | null;
+  /** When that message entered the queue. A leader of an earlier version does not send it. */
+  readonly oldestAtMs?: number | null;
 }
 
 export interface Move {

@@ -16,6 +16,12 @@ const INSPECT: RequestKind<{ readonly queue: QueueName }, QueueDetails | 'no-que
   failsWhenDown: true,
 };
 
+interface Head {
+  readonly offset: Offset;
+  readonly timestamp: number | null;
+  readonly enqueuedAtMs: number | null;
+}
+
 /** Sends and serves the requests of operators about queues. */
 export class ShardQueueAdmin implements QueueAdmin {
   /** The protocol sets it before the shard starts. */
@@ -24,7 +30,7 @@ export class ShardQueueAdmin implements QueueAdmin {
   readonly #queues: Queues;
   readonly #groups: ReadonlyMap<GroupId, GroupQueues>;
   /** The oldest message of each priority, so that it is read only once. */
-  readonly #heads = new WeakMap<Level, { readonly offset: Offset; readonly timestamp: number | null }>();
+  readonly #heads = new WeakMap<Level, Head>();
 
   constructor(context: ShardCore, queues: Queues, groups: ReadonlyMap<GroupId, GroupQueues>) {
     this.#context = context;
@@ -67,7 +73,9 @@ export class ShardQueueAdmin implements QueueAdmin {
     const { nowMs } = this.#context;
     const bytes = levels.reduce((sum, level) => sum + level.unsettledBytes, 0);
     const letterBytes = levels.reduce((sum, level) => sum + (level.waitingLetters?.bytes ?? 0), 0);
-    const timestamps = readsHead ? levels.flatMap((level) => this.#headTimestampOf(level) ?? []) : [];
+    const heads = readsHead ? levels.flatMap((level) => this.#headOf(level) ?? []) : [];
+    const timestamps = heads.flatMap(({ timestamp }) => timestamp ?? []);
+    const arrivals = heads.flatMap(({ enqueuedAtMs }) => enqueuedAtMs ?? []);
     return {
       ...state,
       waitingLetters,
@@ -77,18 +85,20 @@ export class ShardQueueAdmin implements QueueAdmin {
       rates: meter.rates(nowMs),
       utilisation: state.consumers === 0 ? 0 : meter.utilisation(nowMs),
       headTimestamp: timestamps.length === 0 ? null : Math.min(...timestamps),
+      oldestAtMs: arrivals.length === 0 ? null : Math.min(...arrivals),
     };
   }
 
-  #headTimestampOf(level: Level): number | null {
+  #headOf(level: Level): Head | null {
     const offset = level.cursor.floor;
     if (offset >= level.partition.log.highWatermark) return null;
     const known = this.#heads.get(level);
-    if (known?.offset === offset) return known.timestamp;
+    if (known?.offset === offset) return known;
     const record = level.page.at(offset);
     const timestamp = typeof record === 'string' ? null : this.reader.timestampOf(record);
+    const head = { offset, timestamp, enqueuedAtMs: typeof record === 'string' ? null : record.enqueuedAtMs };
     level.page.clear();
-    if (record !== 'later') this.#heads.set(level, { offset, timestamp });
-    return timestamp;
+    if (record !== 'later') this.#heads.set(level, head);
+    return head;
   }
 }

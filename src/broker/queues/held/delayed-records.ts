@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { pack, unpack } from 'msgpackr';
 import type { GroupLog, StateTable, StreamId } from '../../../journal/ports.js';
 import type { GroupRole } from '../../core/leadership/ports.js';
+import type { DelayedEntry } from '../../core/observed.js';
 import type { PartitionDirectory } from '../../streams/partitions/partition-directory.js';
 import { OpenBatches } from '../../streams/records/open-batches.js';
 import type { NewRecord } from '../../streams/records/ports.js';
@@ -77,6 +78,14 @@ export class DelayedRecords implements GroupRole {
     return 'recalled';
   }
 
+  list(): Iterable<readonly DelayedEntry[] | null> {
+    return this.#wheel.list((bytes) => {
+      const [name, record] = unpack(bytes) as WheelEntry;
+      if (record === null || this.#isRecalled(name) || this.#directory.isDeleted(name.address)) return null;
+      return { protocol: 'rocketmq', tenant: name.address.tenant, destination: name.address.stream };
+    });
+  }
+
   onTick(): void {
     this.#owners.onTick();
     if (this.#wheel.isEmpty) return;
@@ -86,6 +95,10 @@ export class DelayedRecords implements GroupRole {
 
   end(): void {
     this.#hasEnded = true;
+  }
+
+  #isRecalled(name: DelayedName): boolean {
+    return this.#recalls.size > 0 && this.#recalls.get(recallKeyOf(name)) !== undefined;
   }
 
   #arrangeStep(): void {
@@ -124,7 +137,7 @@ export class DelayedRecords implements GroupRole {
 
   /** Skips a record that was recalled, or whose stream was deleted. @returns false if its stream is not known yet. */
   #append(name: DelayedName, record: NewRecord): boolean {
-    if (this.#recalls.size > 0 && this.#recalls.get(recallKeyOf(name)) !== undefined) return true;
+    if (this.#isRecalled(name)) return true;
     const place = this.#directory.placeOf(name.address);
     if (place === null) return this.#directory.isDeleted(name.address);
     this.#batches.add(place, record, this.#directory.context.nowMs, null);

@@ -1,6 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import type { GroupId, Offset } from '../../../journal/ports.js';
 import { answerWhenCommitted } from '../../core/leadership/ports.js';
+import { pagesOfRoles } from '../../core/observed.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import { PacedQueue } from '../../core/turn-budget.js';
 import type { Writer, Writes } from '../../core/writes/ports.js';
@@ -52,7 +53,7 @@ export class ShardHeld implements HeldRecords {
   constructor(directory: PartitionDirectory, topics: TopicsPort, checker: OutcomeChecker, writes: Writes) {
     this.#writes = writes;
     this.#directory = directory;
-    const { leadership, journal, extensions } = directory.context;
+    const { leadership, journal, extensions, observed } = directory.context;
     const delayed = leadership.add((log) => new DelayedRecords(directory, topics, log), 'on-disk');
     const prepared = leadership.add((log) => new PreparedRecords(directory, topics, log, checker), 'on-disk');
     this.#delays = this.#openWrites<DelayedRecords, DelayRequest, never>(
@@ -70,6 +71,7 @@ export class ShardHeld implements HeldRecords {
     this.#serve(PREPARE, prepared, (role, request) => (journal.state === 'writable' ? role.add(...request) : 'no-room'));
     this.#serve(FIND, prepared, (role, request) => role.find(...request));
     this.#serve(RESOLVE, prepared, (role, request) => role.resolve(...request));
+    observed.delayed.push(() => pagesOfRoles(delayed, (role) => role.list()));
     extensions.push({
       onTick: () => {
         for (const role of delayed.values()) role.onTick();

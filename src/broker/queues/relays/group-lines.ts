@@ -1,4 +1,5 @@
 import type { GroupLog, Offset, StateTable, StreamId } from '../../../journal/ports.js';
+import type { DelayedEntry } from '../../core/observed.js';
 import type { ShardCore } from '../../core/shard-core.js';
 import { Line, LinePartitions, RELAY_STREAM } from './line.js';
 
@@ -115,7 +116,7 @@ export class GroupLines {
     // Until the slot is empty, new messages for its span of time join it, and so they stay behind the earlier ones.
     this.#clock = time - 1;
     const isRead = this.#take(first, (entry) => {
-      const due = Buffer.from(entry.buffer, entry.byteOffset, DUE_BYTES).readUIntBE(0, DUE_BYTES);
+      const due = dueOf(entry);
       const bytes = entry.subarray(DUE_BYTES);
       if (due <= time) use(bytes);
       else if (!this.isUnwanted(bytes)) this.#insert(due, time, entry);
@@ -136,6 +137,23 @@ export class GroupLines {
       line.log.discard(0, line.log.logStart);
       yield* line.sweep((entry) => isUnwanted(entry.subarray(DUE_BYTES)));
     }
+  }
+
+  /**
+   * Lists the wheel's messages for operators, the earliest slots first. One that changes its slot meanwhile may be missed.
+   * @param describe returns null for an entry that is no waiting message.
+   */
+  *list(describe: (bytes: Uint8Array) => Omit<DelayedEntry, 'dueAtMs'> | null): Generator<readonly DelayedEntry[] | null> {
+    const entriesOf = (entry: Uint8Array): DelayedEntry[] => {
+      try {
+        const described = describe(entry.subarray(DUE_BYTES));
+        return described === null ? [] : [{ ...described, dueAtMs: dueOf(entry) * STEP_MS }];
+      } catch {
+        return []; // An unreadable message is reported when it is due.
+      }
+    };
+    for (const { line } of [...this.#slots.values()].sort((left, right) => left.time - right.time))
+      for (const page of line.pages()) yield page?.flatMap(entriesOf) ?? null;
   }
 
   /** Frees the memory of entries that the log has by now. */
@@ -202,4 +220,8 @@ export class GroupLines {
       else this.#slots.set(number, slot);
     }
   }
+}
+
+function dueOf(entry: Uint8Array): number {
+  return Buffer.from(entry.buffer, entry.byteOffset, DUE_BYTES).readUIntBE(0, DUE_BYTES);
 }

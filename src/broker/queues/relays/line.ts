@@ -117,6 +117,18 @@ export class Line {
     }
   }
 
+  /** Lists the committed entries page by page, and takes none. It ends with null if the rest cannot be read now. */
+  *pages(): Generator<readonly Uint8Array[] | null> {
+    const { log } = this;
+    const end = log.highWatermark;
+    for (let from = Math.max(this.head, log.logStart); from < end; from = Math.max(from, this.head, log.logStart)) {
+      const page: Entry[] = [];
+      const status = unlessBusy(() => this.#read(from, page), 'busy');
+      from = (page.at(-1)?.offset ?? end) + 1;
+      yield page.length === 0 && (status === 'busy' || status === 'corrupt') ? null : page.map(({ bytes }) => bytes);
+    }
+  }
+
   #read(from: Offset, page: Entry[]): string {
     let bytes = 0;
     return this.log.read(from, PAGE_BYTES, (batch) => {

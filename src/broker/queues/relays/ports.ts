@@ -1,3 +1,4 @@
+import type { DelayedEntry } from '../../core/observed.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import type { TopicMessage } from '../../topics/messages/ports.js';
 import type { QueueSubscription } from '../../topics/publish/ports.js';
@@ -35,6 +36,8 @@ export interface RelayRouter {
   onDue(bytes: Uint8Array, to: Forwarder): void;
   /** The number of the tenant that a held message belongs to. It is also called while the router is not ready. */
   tenantNumberOf(bytes: Uint8Array): number;
+  /** Returns null if the tenant of the held message is unknown. It is also called while the router is not ready. */
+  describeHeld(bytes: Uint8Array): Omit<DelayedEntry, 'dueAtMs'> | null;
   /** Whether the tenant with this number is gone for good. It is also called while the router is not ready. */
   isTenantDeleted(number: number): boolean;
 }

@@ -5,6 +5,7 @@ import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import { homeOf } from '../../core/leadership/ports.js';
+import { pagesOfRoles } from '../../core/observed.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { ShardCore } from '../../core/shard-core.js';
 import { PacedQueue } from '../../core/turn-budget.js';
@@ -137,6 +138,7 @@ export class ShardRelays implements Relays, TopicFeed {
       else answerDurably(call.log, () => call.answer(true));
     });
     peers.fences.beforeLifting((done) => askAll([...this.#unarmed], (group, settle) => this.#armGroup(group, settle), done));
+    context.observed.delayed.push(() => pagesOfRoles(this.#groups, ({ lines }) => lines.list((bytes) => router.describeHeld(bytes))));
     context.extensions.push({
       onTick: () => {
         this.onBindingsChanged();

@@ -139,6 +139,12 @@ export class AmqpRelayRouter implements RelayRouter {
     return vhostIdOfDelayed(bytes);
   }
 
+  describeHeld(bytes: Uint8Array): ReturnType<RelayRouter['describeHeld']> {
+    const { vhostId, exchange } = decodeDelayed(bytes);
+    const vhost = this.#parts.vhosts.findById(vhostId);
+    return vhost === null ? null : { protocol: 'amqp', tenant: vhost.tenant, destination: exchange };
+  }
+
   isTenantDeleted(number: number): boolean {
     return this.#parts.vhosts.isDeleted(number);
   }

@@ -322,6 +322,7 @@ class Produce {
       }
       // The transaction that the connection remembers has ended without a new epoch. The retry adds the partition again.
       if (stored.refusal === 'no-transaction') this.#connection.transactionalProducer?.added.clear();
+      if (stored.refusal === undefined && stored.outcome === APPENDED.full) kafka.broker.counts[DROP.notStored] += recordCount;
       this.#end(answer, outcomeOf(stored, version));
     };
     const request = { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain };

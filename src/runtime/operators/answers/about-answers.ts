@@ -10,7 +10,16 @@ import { pageOfAll } from './pages.js';
 
 async function showCluster(node: AskedNode): Promise<ClusterPage> {
   const [status, members] = await Promise.all([node.askCluster({ verb: 'cluster-status' }), node.askCluster({ verb: 'cluster-members' })]);
-  return { ...CLUSTER_STATUS.parse(status), ...CLUSTER_MEMBERS.parse(members) };
+  const page = { ...CLUSTER_STATUS.parse(status), ...CLUSTER_MEMBERS.parse(members) };
+  // Only the leader knows whom it reaches, but every node knows its own links.
+  const { plan } = node.shards;
+  const unlinked = (plan?.nodes ?? []).filter(({ id }) => id !== plan?.self && node.cluster?.isLinked(id) === false).map(({ id }) => id);
+  return {
+    ...page,
+    members: page.members.map((member) =>
+      member.isReachable === null && unlinked.includes(member.id) ? { ...member, isReachable: false } : member,
+    ),
+  };
 }
 
 async function listSettings({ about }: AskedNode, { match, isChanged, ...page }: SettingListAsk): Promise<Page<SettingRow>> {

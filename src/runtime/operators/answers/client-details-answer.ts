@@ -1,9 +1,15 @@
-import { CLIENT_DETAILS, type ClientBacklog, type ClientDetails, type OneClientAsk } from '../../../admin/questions/clients.js';
+import {
+  CLIENT_DETAILS,
+  type ClientBacklog,
+  type ClientDetails,
+  type ConsumedQueue,
+  type OneClientAsk,
+} from '../../../admin/questions/clients.js';
 import { SESSION_SHOW, type SessionPage } from '../../../admin/questions/mqtt-sessions.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { ClientUse } from '../../../broker/operator/ports.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
-import { askIfThere, assignmentsOf, findClients, readGroupsOf } from './client-parts.js';
+import { askIfThere, assignmentsOf, findClients, readGroupsOf, readQueuesOf } from './client-parts.js';
 
 /** The protocol of sessions whose clients are offline. */
 const SESSION_PROTOCOL = 'mqtt';
@@ -29,6 +35,7 @@ export async function readClient(node: AskedNode, { tenant, clientId, protocol }
   const session =
     mayHaveSession && isWorthAsking ? await readSession(node, tenant, clientId, found === undefined && silent.length > 0) : null;
   const groups = found === undefined ? [] : await readGroupsOf(node, found, '');
+  const queues = found === undefined ? [] : await readQueuesOf(node, found);
   const assignments = groups.flatMap(assignmentsOf);
   const lag = assignments.reduce((sum, assignment) => sum + (assignment.lag ?? 0), 0);
   const uses = found === undefined ? subscriptionsOf(session) : [...found.uses.values()];
@@ -45,8 +52,10 @@ export async function readClient(node: AskedNode, { tenant, clientId, protocol }
     uses: uses.sort(byActionAndName).slice(0, USES_MAX),
     hasMoreUses: found?.hasMoreUses === true || uses.length > USES_MAX,
     assignments,
+    queues,
     backlog: backlogOf(
       session,
+      queues,
       lag,
       groups.some(({ isCut }) => isCut),
     ),
@@ -82,11 +91,13 @@ function byActionAndName(left: ClientUse, right: ClientUse): number {
   return USE_ORDER.indexOf(left.action) - USE_ORDER.indexOf(right.action) || (left.name < right.name ? -1 : 1);
 }
 
-function backlogOf(session: SessionPage | null, lag: number, isLagCut: boolean): ClientBacklog {
-  const { waiting = 0, queued = 0, inFlight = 0, waitsMore = false, behindMs = null } = session ?? {};
+function backlogOf(session: SessionPage | null, queues: readonly ConsumedQueue[], groupLag: number, isLagCut: boolean): ClientBacklog {
+  const { waiting = 0, queued = 0, waitsMore = false, behindMs = null } = session ?? {};
+  const inFlight = queues.reduce((sum, { unacknowledged }) => sum + unacknowledged, session?.inFlight ?? 0);
+  const lag = queues.reduce((sum, { ready }) => sum + (ready ?? 0), groupLag);
   return {
     total: waiting + inFlight + lag,
-    isMore: waitsMore || isLagCut,
+    isMore: waitsMore || isLagCut || queues.some(({ ready }) => ready === null),
     stored: waiting - queued,
     queued,
     inFlight,

@@ -1,10 +1,12 @@
-import type { GroupAssignment } from '../../../admin/questions/clients.js';
+import type { ConsumedQueue, GroupAssignment } from '../../../admin/questions/clients.js';
 import { GROUP_PARTITIONS, type GroupPartitionRow } from '../../../admin/questions/groups.js';
 import type { Question } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import type { ClientDetailsAsk, ClientPart } from '../../../broker/operator/client-details.js';
 import { addClient, addUse } from '../../../broker/operator/client-sums.js';
+import { askAmqp } from './amqp-requests.js';
 import type { AskedNode } from './answerer.js';
+import { lagAt, spansOf } from './consumer-lag.js';
 
 /* Puts one client together from its connections on all shards, and from the consumer groups that it takes part in. */
 
@@ -12,6 +14,8 @@ import type { AskedNode } from './answerer.js';
 const GROUPS_MAX = 8;
 const PAGES_MAX = 5;
 const PAGE_ROWS = 1000;
+/** Queues of one client whose leaders are asked. */
+const QUEUES_MAX = 32;
 
 export interface FoundClients {
   /** One for each protocol that has a connected client of the name. A client with a session comes first. */
@@ -37,6 +41,8 @@ function addPart(sum: ClientPart, part: ClientPart): void {
   sum.connections.push(...part.connections);
   for (const use of part.uses.values()) addUse(sum.uses, use);
   sum.hasMoreUses ||= part.hasMoreUses;
+  sum.queues = [...(sum.queues ?? []), ...(part.queues ?? [])];
+  sum.positions = [...(sum.positions ?? []), ...(part.positions ?? [])];
   for (const name of part.memberNames) sum.memberNames.add(name);
   for (const right of ['mayRead', 'mayWrite'] as const)
     sum[right].push(...part[right].filter((added) => !sum[right].some(({ sentence }) => sentence === added.sentence)));
@@ -69,6 +75,43 @@ export function readGroupsOf(node: AskedNode, { summary, uses, memberNames }: Cl
       return { group, partitions, assigned, isCut: after !== null };
     }),
   );
+}
+
+/** The queues that a client consumes, and the streams that the broker pushes to it. */
+export async function readQueuesOf(
+  node: AskedNode,
+  { summary: { tenant }, queues = [], positions = [] }: ClientPart,
+): Promise<ConsumedQueue[]> {
+  const held = new Map<string, number>();
+  for (const [name, count] of queues) held.set(name, (held.get(name) ?? 0) + count);
+  const rows: ConsumedQueue[] = await Promise.all(
+    [...held].map(async ([name, unacknowledged], at) => ({
+      name,
+      isStream: false,
+      ready: at < QUEUES_MAX ? await readyIn(node, tenant, name) : null,
+      unacknowledged,
+    })),
+  );
+  if (positions.length === 0) return rows;
+  const spans = await spansOf(node, [{ positions }]);
+  for (const name of new Set(positions.map(({ topic }) => topic))) {
+    const { records, isLowerBound } = lagAt(
+      positions.filter(({ topic }) => topic === name),
+      spans,
+    );
+    rows.push({ name, isStream: true, ready: isLowerBound ? null : records, unacknowledged: 0 });
+  }
+  return rows;
+}
+
+/** @returns null if the queue has just been deleted, or its leader does not answer. */
+async function readyIn(node: AskedNode, tenant: string, name: string): Promise<number | null> {
+  try {
+    return (await askAmqp(node, 'queue', { tenant, name })).ready;
+  } catch (error) {
+    if (error instanceof BrokerError) return null;
+    throw error;
+  }
 }
 
 export function assignmentsOf({ group, assigned }: GroupOfClient): GroupAssignment[] {

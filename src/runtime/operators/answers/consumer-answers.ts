@@ -1,6 +1,7 @@
 import { CONSUMER_LIST, type ConsumerListAsk, type ConsumerPage, type ConsumerRow } from '../../../admin/questions/consumers.js';
-import { orderKeyOf, rankOf } from '../../../broker/operator/consumers/consumer-order.js';
-import type { ConsumerFacts } from '../../../broker/operator/consumers/ports.js';
+import { orderKeyOf, rankOf, streamKeyOf } from '../../../broker/operator/consumers/consumer-order.js';
+import type { ShardConsumers } from '../../../broker/operator/consumers/list-consumers.js';
+import type { ConsumerFacts, StreamName } from '../../../broker/operator/consumers/ports.js';
 import { sinkConsumers } from '../connectors/sink-consumers.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { ageOf, earlierOf, type Lag, lagAt, RecordTimes, spansOf } from './consumer-lag.js';
@@ -10,16 +11,41 @@ import { rankedPage } from './ranked-page.js';
 /** Streams that a row names. */
 const STREAMS_MAX = 10;
 
-async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<ConsumerPage> {
-  const { match, tenant, stream, sort, limit } = ask;
-  // With a stream, the list has consumer groups unless it asks for sinks.
-  const kind = stream !== '' && ask.kind === '' ? 'consumer-group' : ask.kind;
+export interface GatheredConsumers {
+  readonly consumers: readonly ConsumerFacts[];
+  /** The sums of the consumers that each shard has left out, because they are on other pages. */
+  readonly rest: readonly Pick<ShardConsumers, 'others' | 'othersByStream'>[];
+  readonly isPartial: boolean;
+  readonly silent: readonly number[];
+}
+
+/** Asks all shards and connectors. @param streams only the readers of these; null for all consumers. */
+export async function gatherConsumers(
+  node: AskedNode,
+  ask: Omit<ConsumerListAsk, 'stream'>,
+  streams: readonly StreamName[] | null,
+): Promise<GatheredConsumers> {
+  const { match, tenant, kind, sort, limit } = ask;
   const [{ bodies, silent }, sinks] = await Promise.all([
-    node.askAll('consumers', { match, tenant, kind, sort, limit, ...placeInOrder(ask.after, false) }),
-    sinkConsumers(node, { ...ask, kind }),
+    node.askAll('consumers', { match, tenant, kind, sort, limit, streams, ...placeInOrder(ask.after, false) }),
+    sinkConsumers(node, ask, streams),
   ]);
-  const all = [...merged(bodies.flatMap(([, { consumers }]) => consumers)), ...sinks.consumers];
-  const consumers = stream === '' ? all : all.flatMap((facts) => inStream(facts, stream));
+  const answers = bodies.map(([, body]) => body);
+  const all = [...merged(answers.flatMap(({ consumers }) => consumers)), ...sinks.consumers].filter(({ isInGroup }) => !isInGroup);
+  const keys = new Set(streams?.map((stream) => streamKeyOf(stream.tenant, stream.name)));
+  return {
+    consumers: streams === null ? all : all.flatMap((facts) => inStreams(facts, keys)),
+    rest: answers.filter(({ othersByStream }) => streams === null || othersByStream !== undefined),
+    isPartial: answers.some(({ isPartial }) => isPartial),
+    silent: [...silent, ...sinks.silent],
+  };
+}
+
+export async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<ConsumerPage> {
+  const { stream, sort } = ask;
+  const streams =
+    stream === '' ? null : node.streams.all.filter(({ name }) => name === stream).map(({ tenant, name }) => ({ tenant, name }));
+  const { consumers, rest, isPartial, silent } = await gatherConsumers(node, ask, streams);
   const spans = await spansOf(node, consumers);
   const lags = consumers.map((facts) => ({ facts, lag: lagAt(facts.positions, spans) }));
   // Sorting by time needs the times of all consumers; other orders need only those of the page.
@@ -33,8 +59,7 @@ async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<Con
     node,
     items.flatMap(({ lag }) => [...lag.unread, ...lag.blocked]),
   );
-  const others = stream === '' ? bodies.map(([, body]) => body.others) : [];
-  const isPartial = bodies.some(([, body]) => body.isPartial);
+  const others = rest.map((part) => part.others);
   const hasLowerBounds =
     others.some(({ lowerBounds }) => lowerBounds > 0) || lags.some(({ facts, lag }) => facts.isLowerBound || lag.isLowerBound);
   return {
@@ -44,7 +69,7 @@ async function listConsumers(node: AskedNode, ask: ConsumerListAsk): Promise<Con
     totalLag: others.reduce((sum, { lag }) => sum + lag, 0) + lags.reduce((sum, { facts, lag }) => sum + facts.backlog + lag.records, 0),
     isTotalLowerBound: hasLowerBounds || isPartial || silent.length > 0,
     isPartial,
-    silent: [...new Set([...silent, ...spans.silent, ...sinks.silent])],
+    silent: [...new Set([...silent, ...spans.silent])],
   };
 }
 
@@ -66,13 +91,20 @@ function sumOf(left: ConsumerFacts, right: ConsumerFacts): ConsumerFacts {
     oldestAtMs: earlierOf(left.oldestAtMs, right.oldestAtMs),
     isLowerBound: left.isLowerBound || right.isLowerBound,
     positions: [...left.positions, ...right.positions],
+    streams: [...new Set([...(left.streams ?? []), ...(right.streams ?? [])])],
+    isInGroup: left.isInGroup === true || right.isInGroup === true,
   };
 }
 
-/** The consumer with only its positions in the stream, or nothing if it has none there. */
-function inStream(facts: ConsumerFacts, stream: string): ConsumerFacts[] {
-  const positions = facts.positions.filter(({ topic }) => topic === stream);
-  return positions.length === 0 ? [] : [{ ...facts, positions }];
+/** The consumer with only its part in these streams, or nothing if it reads none of them. */
+function inStreams(facts: ConsumerFacts, keys: ReadonlySet<string>): ConsumerFacts[] {
+  const positions = facts.positions.filter(({ topic }) => keys.has(streamKeyOf(facts.tenant, topic)));
+  const streams = (facts.streams ?? []).filter((name) => keys.has(streamKeyOf(facts.tenant, name)));
+  return positions.length + streams.length === 0 ? [] : [{ ...facts, positions, streams }];
+}
+
+export function streamsReadBy({ streams = [], positions }: ConsumerFacts): string[] {
+  return [...new Set([...streams, ...positions.map(({ topic }) => topic)])];
 }
 
 function rowOf(node: AskedNode, facts: ConsumerFacts, lag: Lag, times: RecordTimes): ConsumerRow {
@@ -83,7 +115,7 @@ function rowOf(node: AskedNode, facts: ConsumerFacts, lag: Lag, times: RecordTim
     tenant,
     name,
     filter,
-    streams: [...new Set(facts.streams ?? facts.positions.map(({ topic }) => topic))].sort().slice(0, STREAMS_MAX),
+    streams: streamsReadBy(facts).sort().slice(0, STREAMS_MAX),
     state,
     members,
     lag: facts.backlog + lag.records,

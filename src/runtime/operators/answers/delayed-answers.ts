@@ -6,9 +6,12 @@ import {
   type DelayedRow,
 } from '../../../admin/questions/mqtt-delayed.js';
 import type { Page } from '../../../admin/questions/question.js';
+import { DELAYED_TOPICS } from '../../../admin/questions/topics.js';
 import { BrokerError } from '../../../base/errors.js';
+import { addDelayed, type DelayedSum } from '../../../broker/operator/delayed.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, mergePages, partsOf } from './pages.js';
+import { rankedPage } from './ranked-page.js';
 
 async function listDelayed(node: AskedNode, { after, limit, tenant, filter }: DelayedListAsk): Promise<Page<DelayedRow>> {
   const [seen] = partsOf(after, 1);
@@ -21,6 +24,16 @@ async function listDelayed(node: AskedNode, { after, limit, tenant, filter }: De
 
 export const DELAYED_ANSWERS: readonly Answerer[] = [
   answerer(DELAYED_LIST, listDelayed),
+  answerer(DELAYED_TOPICS, async (node, ask) => {
+    const { bodies, silent } = await node.askAll('delayed-sums', { tenant: ask.tenant });
+    const sums = new Map<string, DelayedSum>();
+    for (const part of bodies.flatMap(([, body]) => body.sums)) addDelayed(sums, part);
+    const isCut = bodies.some(([, body]) => body.isCut);
+    const ranked = [...sums].map(([key, sum]) => ({ key, sum, rank: sum.messages }));
+    const { items, next, total } = rankedPage(ranked, ask);
+    const rows = items.map(({ sum: { tenant: _, ...row } }) => ({ ...row, isLowerBound: isCut || silent.length > 0 }));
+    return { items: rows, next, total, isCut, silent };
+  }),
   answerer(DELAYED_CANCEL, async (node, { id }) => {
     const { bodies, silent } = await node.askAll('cancel-delayed', { id });
     if (bodies.some(([, isCancelled]) => isCancelled)) return { text: `cancelled the delayed message ${id}` };

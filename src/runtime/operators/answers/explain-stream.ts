@@ -118,7 +118,7 @@ function groupSentence(
 async function delaySentences(node: AskedNode, { tenant, name }: StreamDefinition, groups: readonly GroupOfClient[]): Promise<string[]> {
   const [transactions, ...consumers] = await Promise.all([
     askIfThere(node, TRANSACTION_LIST, { tenant, stream: name, limit: NAMES_MAX }),
-    ...groups.map(({ group }) => askIfThere(node, CONSUMER_LIST, { tenant, stream: name, match: group })),
+    ...groups.map(({ group }) => askIfThere(node, CONSUMER_LIST, { tenant, kind: 'consumer-group', stream: name, match: group })),
   ]);
   const blocking = (transactions?.items ?? []).flatMap(({ transactionalId, producerId, ageMs, heldRecords }) => {
     if (ageMs === null || ageMs < TRANSACTION_MS_MIN) return [];

@@ -145,7 +145,10 @@ async function groupsOf(
   tenant: string,
   stream: FollowAnswer['stream'],
 ): Promise<Pick<FollowAnswer, 'groups' | 'moreGroups'>> {
-  const page = stream === null ? null : await askIfThere(node, CONSUMER_LIST, { tenant, stream: stream.name, limit: GROUPS_MAX });
+  const page =
+    stream === null
+      ? null
+      : await askIfThere(node, CONSUMER_LIST, { tenant, kind: 'consumer-group', stream: stream.name, limit: GROUPS_MAX });
   const groups = (page?.items ?? []).map(({ name, state, members, lag }) => ({ group: name, state, members, lag }));
   return { groups, moreGroups: (page?.total ?? 0) - groups.length };
 }

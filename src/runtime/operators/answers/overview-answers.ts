@@ -1,6 +1,8 @@
+import * as z from 'zod';
 import { HISTORY_KINDS, HISTORY_READ, type HistoryAsk, type HistoryKind, type SeriesAnswer } from '../../../admin/questions/history.js';
 import type { NodeListener } from '../../../admin/questions/node.js';
 import { type ClientAddress, OVERVIEW, type OverviewPage } from '../../../admin/questions/overview.js';
+import type { AskOf, Question } from '../../../admin/questions/question.js';
 import { RATES, type RatesAnswer } from '../../../admin/questions/rates.js';
 import { BrokerError } from '../../../base/errors.js';
 import { frontNumber } from '../../../base/shard-numbers.js';
@@ -15,7 +17,7 @@ import { GROUP_HISTORY } from './history-of-groups.js';
 import { STREAM_HISTORY } from './history-of-streams.js';
 import { TOPIC_HISTORY } from './history-of-topics.js';
 import type { HistorySource } from './history-source.js';
-import { sumOverviews, sumSeries } from './overview-sums.js';
+import { sumOverviews, sumSeries, withCopy } from './overview-sums.js';
 
 const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
   client: CLIENT_HISTORY,
@@ -30,6 +32,20 @@ const HISTORY_SOURCES: Readonly<Record<HistoryKind, HistorySource>> = {
 /** Listeners on TCP, with or without TLS. WebSocket listeners and Unix sockets do not match. */
 const TCP_ADDRESS = /^(?!ws)[\w+]+:\/\/(.+):(\d+)$/;
 const ANY_HOST = ['0.0.0.0', '[::]'];
+
+type RatesAsk = AskOf<typeof RATES>;
+
+/** Only other nodes ask it. */
+const RATE_COPIES: Question<RatesAsk, { readonly copies: readonly (readonly [node: number, copy: SeriesAnswer])[] }> = {
+  name: 'rate-copy-list',
+  summary: 'Reads the copies that one node has of the history of others',
+  asks: RATES.asks,
+  answers: z.looseObject({ copies: z.array(z.tuple([z.int(), HISTORY_READ.answers])) }),
+  http: null,
+  role: 'admin',
+  tenantScope: 'none',
+  isAudited: false,
+};
 
 async function showOverview(node: AskedNode): Promise<OverviewPage> {
   const own = await ownOverview(node);
@@ -85,14 +101,37 @@ async function readHistory(node: AskedNode, { kind, seconds, ...subject }: Histo
   return historyOf(node, kind).read(subject, seconds);
 }
 
-async function readRates(node: AskedNode, ask: { readonly seconds: number; readonly step: number }): Promise<RatesAnswer> {
+async function readRates(node: AskedNode, ask: RatesAsk): Promise<RatesAnswer> {
   // An operator who looks at the node's charts may open a client or stream next, which should then have a history already.
   for (const kind of HISTORY_KINDS) historyOf(node, kind).want();
-  const own = node.watch.numbers.lastSeconds(ask.seconds, ask.step);
-  if (node.shards.plan === null) return own;
+  const { plan } = node.shards;
+  if (plan === null) return node.watch.numbers.lastSeconds(ask.seconds, ask.step);
   const { bodies, silent } = await node.others.askAll(RATES, ask);
-  const others = bodies.map(([, answer]) => answer);
-  return { ...sumSeries(own, others), silent };
+  const copies = await copiesOf(node, ask);
+  const own = node.watch.numbers.lastSeconds(ask.seconds, ask.step);
+  const histories = new Map<number, SeriesAnswer>([[plan.self, own], ...bodies.map(([{ id }, answer]) => [id, answer] as const)]);
+  for (const [id, copy] of copies) histories.set(id, withCopy(histories.get(id), copy));
+
+  // The node that has run longest has the copies from before this node's start, including that of this node.
+  const [eldest] = bodies.toSorted(([, left], [, right]) => measuredSteps(right) - measuredSteps(left));
+  if (eldest !== undefined && measuredSteps(eldest[1]) > measuredSteps(own)) {
+    const older = await node.others.askOne(eldest[0], RATE_COPIES, ask).catch((error: unknown) => {
+      if (error instanceof BrokerError) return { copies: [] }; // It has just stopped, or runs an earlier version.
+      throw error;
+    });
+    for (const [id, copy] of older.copies) histories.set(id, withCopy(histories.get(id), copy));
+  }
+  const [first, ...others] = histories.values();
+  return { ...sumSeries(first, others), silent };
+}
+
+function measuredSteps({ series }: SeriesAnswer): number {
+  return series['connections'].filter((value) => value !== null).length;
+}
+
+async function copiesOf({ watch }: AskedNode, { seconds, step }: RatesAsk): Promise<(readonly [node: number, copy: SeriesAnswer])[]> {
+  const member = await watch.asMember?.();
+  return [...(member?.histories.read(seconds, step, watch.numbers.lastSecond) ?? [])];
 }
 
 export const OVERVIEW_ANSWERS: readonly Answerer[] = [
@@ -103,5 +142,6 @@ export const OVERVIEW_ANSWERS: readonly Answerer[] = [
 
 export const OWN_OVERVIEW_ANSWERS: readonly Answerer[] = [
   answerer(OVERVIEW, ownOverview),
+  answerer(RATE_COPIES, async (node, ask) => ({ copies: await copiesOf(node, ask) })),
   answerer(RATES, async ({ watch }, { seconds, step }) => watch.numbers.lastSeconds(seconds, step)),
 ];

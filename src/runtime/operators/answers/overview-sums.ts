@@ -56,3 +56,13 @@ export function sumSeries(own: SeriesAnswer, others: readonly SeriesAnswer[]): S
   });
   return { ...own, series: Object.fromEntries(series) };
 }
+
+/** Fills the steps that a node's history lacks from a copy of it. */
+export function withCopy(history: SeriesAnswer | undefined, copy: SeriesAnswer): SeriesAnswer {
+  if (history === undefined) return copy;
+  const series = Object.entries(history.series).map(([name, values]) => [
+    name,
+    values.map((value, at) => value ?? copy.series[name]?.at(at - values.length) ?? null),
+  ]);
+  return { ...history, series: Object.fromEntries(series) };
+}

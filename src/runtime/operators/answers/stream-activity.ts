@@ -1,10 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { StreamActivity } from '../../../admin/questions/streams.js';
 import type { ShardId } from '../../../broker/core/model.js';
+import { streamKeyOf } from '../../../broker/operator/consumers/consumer-order.js';
+import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import type { StreamId } from '../../../journal/ports.js';
 import type { StreamCounts } from '../../shard/questions.js';
 import type { AskedNode } from './answerer.js';
-import { lagAt, readGroupPositions, spansOf } from './consumer-lag.js';
+import { gatherConsumers, streamsReadBy } from './consumer-answers.js';
+import { lagAt, spansOf } from './consumer-lag.js';
 
 /* Sizes, rates and readers of streams. Nothing is counted on the message path: a rate is the difference between two readings. */
 
@@ -54,14 +57,19 @@ export async function readStreamRates(node: AskedNode, now: StreamSizes): Promis
   return (stream) => Math.round((10 * Math.max(0, later.of(stream).appended - earlier.of(stream).appended)) / seconds) / 10;
 }
 
-/** @param tenant empty for all. @returns the consumer groups of one of these streams. */
+/** @param tenant empty for all. @returns the consumer groups of one of these streams, and the number of all its readers. */
 export async function readStreamReaders(
   node: AskedNode,
   tenant: string,
-  streams: ReadonlySet<StreamId>,
-): Promise<(stream: StreamId) => Pick<StreamActivity, 'groups' | 'groupCount'>> {
-  const { groups } = await readGroupPositions(node, { match: '', tenant });
-  const readers = groups.map(({ name, positions }) => ({ name, positions: positions.filter(({ stream }) => streams.has(stream)) }));
+  streams: readonly StreamDefinition[],
+): Promise<(stream: StreamDefinition) => Omit<StreamActivity, 'recordsRate'>> {
+  const names = streams.map((stream) => ({ tenant: stream.tenant, name: stream.name }));
+  const { consumers, rest } = await gatherConsumers(node, { match: '', tenant, kind: '', sort: 'name', after: '', limit: 1 }, names);
+  const counts = new Map<string, number>();
+  const add = (key: string, count: number): void => void counts.set(key, (counts.get(key) ?? 0) + count);
+  for (const [key, count] of rest.flatMap(({ othersByStream = [] }) => othersByStream)) add(key, count);
+  for (const facts of consumers) for (const name of streamsReadBy(facts)) add(streamKeyOf(facts.tenant, name), 1);
+  const readers = consumers.filter(({ kind }) => kind === 'consumer-group');
   const spans = await spansOf(node, readers);
   const lags = new Map<StreamId, Map<string, number>>();
   for (const { name, positions } of readers)
@@ -70,8 +78,12 @@ export async function readStreamReaders(
       lags.set(position.stream, ofStream.set(name, (ofStream.get(name) ?? 0) + lagAt([position], spans).records));
     }
   return (stream) => {
-    const all = [...(lags.get(stream) ?? [])].map(([group, lag]) => ({ group, lag }));
+    const all = [...(lags.get(stream.id) ?? [])].map(([group, lag]) => ({ group, lag }));
     all.sort((left, right) => right.lag - left.lag || (left.group < right.group ? -1 : 1));
-    return { groups: all.slice(0, GROUPS_MAX), groupCount: all.length };
+    return {
+      groups: all.slice(0, GROUPS_MAX),
+      groupCount: all.length,
+      readerCount: counts.get(streamKeyOf(stream.tenant, stream.name)) ?? 0,
+    };
   };
 }

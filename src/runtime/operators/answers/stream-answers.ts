@@ -39,9 +39,16 @@ async function listStreams(node: AskedNode, ask: StreamListAsk): Promise<Counted
       return { stream, size, key: `${stream.tenant}\0${stream.name}`, rank };
     });
   const { items, next, total } = rankedPage(ranked, ask);
-  const readers = rates === null ? null : await readStreamReaders(node, tenant, new Set(items.map(({ stream }) => stream.id)));
+  const readers =
+    rates === null
+      ? null
+      : await readStreamReaders(
+          node,
+          tenant,
+          items.map(({ stream }) => stream),
+        );
   const rows = items.map(({ stream, size }): StreamListRow => {
-    const activity = rates === null || readers === null ? null : { recordsRate: rates(stream.id), ...readers(stream.id) };
+    const activity = rates === null || readers === null ? null : { recordsRate: rates(stream.id), ...readers(stream) };
     return { ...rowOf(node, stream, [size]), activity };
   });
   return { items: rows, next, total, silent: sizes.silent };
