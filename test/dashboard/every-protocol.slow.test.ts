@@ -93,15 +93,24 @@ async function checkTotals(tools: OperatorTools, page: Page, all: readonly Traff
     await settlesAt(() => Promise.all(['received', 'sent'].map((way) => tools.metric(`messages_${way}_total`, { protocol }))), expected);
     const items: ConnectedClient[] = JSON.parse((await tools.ctl(`client list --protocol ${protocol} -o json`)).stdout).items;
     assert.deepEqual(totalsOf(items), expected, protocol);
-    // A RocketMQ client sends its name with a heartbeat, so a connection without one may be renamed at any time.
-    for (const { clientId, messagesIn, messagesOut } of items.filter((row) => protocol !== 'rocketmq' || !row.isUnnamed)) {
-      await open(page, `clients/default/${encodeURIComponent(clientId)}?protocol=${protocol}`);
-      await page.getByRole('heading', { name: clientId }).waitFor();
-      await page
-        .locator('.stats', { hasText: new RegExp(`Messages in.*, ${messagesIn} in totalMessages out.*, ${messagesOut} in total`) })
-        .waitFor();
-    }
+    await settlesAt(async () => totalsOnPages(page, (await tools.api(CLIENTS, { protocol })).items), expected);
   }
+}
+
+/** A RocketMQ connection can get another name with any request, so a listed client may have no figures on its page. */
+async function totalsOnPages(page: Page, clients: readonly ConnectedClient[]): Promise<number[]> {
+  const totals = [0, 0];
+  for (const { clientId, protocol } of clients) {
+    await open(page, `clients/default/${encodeURIComponent(clientId)}?protocol=${protocol}`);
+    await page.getByRole('heading', { name: clientId }).waitFor();
+    await page
+      .locator('.badge', { hasText: /connected/i })
+      .first()
+      .waitFor();
+    const text = (await page.locator('.stats').allTextContents()).join();
+    for (const [at, [, total]] of [...text.matchAll(/, (\d+) in total/g)].entries()) totals[at] += Number(total);
+  }
+  return totals;
 }
 
 async function checkLag(tools: OperatorTools, page: Page, all: readonly Traffic[]): Promise<void> {
@@ -160,10 +169,12 @@ async function checkSearch(_tools: OperatorTools, page: Page, all: readonly Traf
 async function checkDrops(tools: OperatorTools, page: Page, all: readonly Traffic[]): Promise<void> {
   assert.equal(await tools.metric('messages_dropped_total'), 0);
   const expected: Record<string, number> = {};
-  for (const { name, clients, dropReason: reason, attempts = 1 } of all) {
+  for (const { name, protocol, clients, dropReason: reason, attempts = 1 } of all) {
     expected[reason] = (expected[reason] ?? 0) + attempts;
+    const read = (): Promise<number> => tools.metric('messages_dropped_total', { protocol, reason });
+    const before = await read();
     await clients.lose();
-    await settlesAt(async () => [name, await tools.metric('messages_dropped_total', { reason })], [name, expected[reason]]);
+    await settlesAt(async () => [name, await read()], [name, before + attempts]);
   }
   const dropsOf = (answer: unknown): object =>
     Object.fromEntries(OVERVIEW.answers.parse(answer).dropReasons.map(({ reason, total }) => [reason, total]));

@@ -1,3 +1,4 @@
+import type { SeriesAnswer } from '../../../src/admin/questions/history.js';
 import { protocolName } from '../../parts/badge.js';
 import type { ChartPlan } from '../../parts/history.js';
 import { cores, count, rate, size, sizeRate } from '../../parts/numbers.js';
@@ -5,10 +6,20 @@ import { t } from '../../texts/texts.js';
 
 /* The charts of the overview, from the series of `/rates`. */
 
-export function trafficCharts(protocols: readonly string[]): ChartPlan[] {
+export function trafficCharts(protocols: readonly string[], history: SeriesAnswer | null): ChartPlan[] {
+  const ifUsed = (series: string, name: string): ChartPlan['lines'] =>
+    history?.series[series]?.some(Boolean) ? [{ series, name, colour: 'connector' }] : [];
   return [
-    { title: t.overview.messagesIn, format: rate, lines: linesOf(protocols, 'messagesIn') },
-    { title: t.overview.messagesOut, format: rate, lines: linesOf(protocols, 'messagesOut') },
+    {
+      title: t.overview.messagesIn,
+      format: rate,
+      lines: [...linesOf(protocols, 'messagesIn'), ...ifUsed('connector.messagesIn', t.source.title)],
+    },
+    {
+      title: t.overview.messagesOut,
+      format: rate,
+      lines: [...linesOf(protocols, 'messagesOut'), ...ifUsed('connector.messagesOut', t.sink.title)],
+    },
     { title: t.overview.drops, format: rate, lines: [{ series: 'drops', name: t.overview.dropped, colour: 'bad' }] },
   ];
 }

@@ -46,7 +46,7 @@ export function OverviewPage(): JSX.Element {
       <Silent of={now} />
       {isOfAll() && <ActiveAlarms />}
       <Stats stats={statsOf(now, consumers.value)} />
-      <Charts charts={trafficCharts(protocols)} answer={history.value} period={seconds} onPeriod={setSeconds} />
+      <Charts charts={trafficCharts(protocols, history.value)} answer={history.value} period={seconds} onPeriod={setSeconds} />
       <div class="boxes pairs">
         <BusiestClients />
         <LaggingConsumers consumers={consumers} />

@@ -8,6 +8,9 @@ const traffic = { messagesIn: z.number(), messagesOut: z.number(), bytesIn: z.nu
 /** Per second. */
 export type Traffic = InferFields<typeof traffic>;
 
+const connectorTraffic = openObject({ messagesIn: z.number(), messagesOut: z.number() });
+export type ConnectorTraffic = Infer<typeof connectorTraffic>;
+
 const totals = openObject({ connections: z.int(), sessions: z.int(), subscriptions: z.int(), retained: z.int() });
 export type NodeTotals = Infer<typeof totals>;
 const rates = openObject({
@@ -61,6 +64,7 @@ export const OVERVIEW = defineQuestion({
     totals,
     rates,
     protocols: z.array(openObject({ protocol: z.string(), connections: z.int(), ...traffic })),
+    connectors: connectorTraffic.optional().describe('Records per second from sources and to sinks; `rates` counts only clients'),
     dropReasons: z.array(dropRow).describe('Reasons for which messages have been dropped, the most frequent first'),
     addresses: z.array(clientAddress),
     failedChecks: z.array(z.string()).describe('Names of the health checks that fail'),

@@ -1,7 +1,7 @@
 import type { BufferPool } from '../../base/buffer-pool.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import type { GroupLog } from '../../journal/ports.js';
-import { DROP } from '../../telemetry/metrics/drops.js';
+import { AMQP_DROP } from '../../telemetry/metrics/drops.js';
 import type { GroupRole } from '../core/leadership/ports.js';
 import { readLater } from '../core/read-later.js';
 import type { ShardCore } from '../core/shard-core.js';
@@ -19,10 +19,10 @@ import { type BuryOutcome, NO_ROUTE } from './waiting-letters.js';
 
 /** How a message is counted that dies in a queue without a route for dead letters. */
 const DROPS: Readonly<Record<DeadLetter['reason'], number>> = {
-  expired: DROP.expired,
-  length: DROP.queueLimit,
-  rejected: DROP.rejected,
-  limit: DROP.rejected,
+  expired: AMQP_DROP.expired,
+  length: AMQP_DROP.queueLimit,
+  rejected: AMQP_DROP.rejected,
+  limit: AMQP_DROP.rejected,
 };
 
 const QUEUES_MAX = 2 ** 15;

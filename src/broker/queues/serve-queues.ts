@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { GroupId, GroupLog } from '../../journal/ports.js';
-import { DROP } from '../../telemetry/metrics/drops.js';
+import { AMQP_DROP } from '../../telemetry/metrics/drops.js';
 import { mayAppend } from '../core/outbox/may-append.js';
 import type { Call } from '../core/peers/ports.js';
 import type { ShardCore } from '../core/shard-core.js';
@@ -132,7 +132,7 @@ export function serveQueues(
     // A message for many queues often dies in all of them, and one dead letter can go to many queues.
     const outcome = queue.append({ ...message, isShared: true }, !isGuaranteed);
     if (outcome === 'no-room') return false;
-    if (outcome === 'refused') context.counts[DROP.queueLimit] += 1;
+    if (outcome === 'refused') context.counts[AMQP_DROP.queueLimit] += 1;
     group.onAppended(queue);
     return true;
   });

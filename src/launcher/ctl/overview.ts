@@ -9,16 +9,21 @@ export const OVERVIEW_VERB: Verb = questionVerb('overview', OVERVIEW, {
   text: pageText,
 });
 
-function pageText({ node, totals, rates, alarms, shards, disk, protocols, dropReasons, nodes }: OverviewPage): string {
+function pageText({ node, totals, rates, alarms, shards, disk, protocols, connectors, dropReasons, nodes }: OverviewPage): string {
+  const { messagesIn = 0, messagesOut = 0 } = connectors ?? {};
+  const ofConnectors = `${rateText(messagesIn)} records/s from sources, ${rateText(messagesOut)} to sinks`;
+  const answering = nodes?.filter((row) => row.totals !== null).length;
+  const counted = answering === nodes?.length ? answering : `${answering} of ${nodes?.length}`;
   const page = facts([
     ['Node', `${node.name}, version ${node.version}, running since ${secondText(node.startedAtMs)}`],
-    ...(nodes === undefined ? [] : [['Cluster', `${nodes.length} nodes; the figures are sums, except for disk and shards`] as const]),
+    ...(nodes === undefined ? [] : [['Cluster', `${counted} nodes; the figures are sums, except for disk and shards`] as const]),
     ['Connections', numberText(totals.connections)],
     ['Sessions', numberText(totals.sessions)],
     ['Subscriptions', numberText(totals.subscriptions)],
     ['Retained', numberText(totals.retained)],
     ['Received', `${rateText(rates.messagesIn)} messages/s, ${bytesText(rates.bytesIn)}/s`],
     ['Sent', `${rateText(rates.messagesOut)} messages/s, ${bytesText(rates.bytesOut)}/s`],
+    ...(messagesIn + messagesOut === 0 ? [] : [['Connectors', ofConnectors] as const]),
     ['Dropped', `${rateText(rates.drops)} messages/s`],
     ['Disk', diskText(disk)],
     ['Alarms', alarms === 0 ? 'none' : `${numberText(alarms)}; see \`robust-ctl alarm list\``],

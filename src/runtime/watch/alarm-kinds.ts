@@ -42,7 +42,7 @@ export interface AlarmKind {
 
 export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   'publishes-refused': {
-    summary: 'More than half of the MQTT publishes, or of the Kafka Produce requests, are refused.',
+    summary: 'More than half of the publishes over one protocol are refused; for Kafka, Produce requests count.',
     advice:
       'Look at the drops by reason, and run `robust-ctl explain` for an affected client. ' +
       'If an access rule or a quota has just changed, `robust-ctl audit tail` shows the change.',

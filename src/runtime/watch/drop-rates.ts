@@ -1,5 +1,5 @@
 import type { DropRow } from '../../admin/questions/overview.js';
-import { DROP, DROP_REASONS } from '../../telemetry/metrics/drops.js';
+import { DROP_REASONS, droppedFor } from '../../telemetry/metrics/drops.js';
 import { keysOf } from '../../telemetry/metrics/slots.js';
 import { COUNTER } from '../../transport/ports.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
@@ -7,7 +7,7 @@ import type { ShardCounters } from '../threads/shard-counters.js';
 /** Dropped messages by reason, from the counters of `robustmq_messages_dropped_total`. On the main thread. */
 export class DropRates {
   readonly #counters: Pick<ShardCounters, 'metrics' | 'transports'>;
-  readonly #reasons = keysOf(DROP).map((name) => ({ name, total: 0, rate: 0, lastAtMs: 0 }));
+  readonly #reasons = keysOf(DROP_REASONS).map((name) => ({ name, total: 0, rate: 0, lastAtMs: 0 }));
 
   constructor(counters: Pick<ShardCounters, 'metrics' | 'transports'>) {
     this.#counters = counters;
@@ -30,7 +30,7 @@ export class DropRates {
     const { metrics, transports } = this.#counters;
     for (const reason of this.#reasons) {
       let total = 0;
-      for (const { counts } of metrics) total += counts[DROP[reason.name]];
+      for (const { counts } of metrics) total += droppedFor(counts, reason.name);
       if (reason.name === 'congested') for (const counters of transports) total += counters[COUNTER.droppedQos0];
       reason.rate = (Math.max(0, total - reason.total) * 1000) / elapsedMs;
       reason.total = total;

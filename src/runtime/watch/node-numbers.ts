@@ -2,11 +2,13 @@ import type { DropRow, NodeRates, NodeTotals, ProtocolTraffic, Traffic } from '.
 import { RATE_SERIES, type RatesAnswer } from '../../admin/questions/rates.js';
 import type { Clock } from '../../base/clock.js';
 import { PROTOCOL_NAMES } from '../../base/protocols.js';
+import type { ConnectorReport } from '../../connectors/control/ports.js';
 import { PROTOCOL_SLOTS } from '../../telemetry/metrics/protocol-slots.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import { BusyMeter, type LoopTime } from '../threads/busy-meter.js';
 import { residentBytes } from '../threads/resident-memory.js';
 import type { ShardCounters } from '../threads/shard-counters.js';
+import { ConnectorRates } from './connector-rates.js';
 import { DropRates } from './drop-rates.js';
 import { RateHistory } from './rate-history.js';
 import { type Sampler, SubjectHistory } from './subject-history.js';
@@ -27,11 +29,15 @@ export class NodeNumbers {
   byProtocol: readonly ProtocolTraffic[] = PROTOCOL_NAMES.map((protocol) => ({ protocol, ...trafficOf(() => 0) }));
   /** An estimate of the messages that shards got from the cluster. A node without clients can be busy with them. */
   clusterMessagesPerSecond = 0;
+  readonly connectors: ConnectorRates = new ConnectorRates();
   #clusterBytes = 0;
   readonly #counters: Counters;
   readonly #clock: Clock;
   readonly #loopTimeOf: (shard: number) => LoopTime;
-  readonly #history: RateHistory = new RateHistory([...RATE_SERIES, ...Object.keys(seriesOf(this.byProtocol))]);
+  readonly #history: RateHistory = new RateHistory([
+    ...RATE_SERIES,
+    ...Object.keys(seriesOf([...this.byProtocol, { protocol: 'connector', ...this.connectors.rates }])),
+  ]);
   readonly #subjects = new Map<string, SubjectHistory>();
   readonly #drops: DropRates;
   readonly #meters: readonly BusyMeter[];
@@ -92,13 +98,14 @@ export class NodeNumbers {
     return history;
   }
 
-  tick(): void {
+  tick(connectorReports: () => readonly ConnectorReport[] = () => []): void {
     for (const history of this.#subjects.values()) void history.tick();
     const nowMs = this.#clock.monotonicMs();
     const elapsedMs = nowMs - this.#lookedAtMs;
     if (elapsedMs < SECOND_MS) return;
     const sums = sumsOf(this.#counters);
     const usedMs = cpuMs();
+    this.connectors.measure(connectorReports(), elapsedMs);
     this.#drops.measure(elapsedMs, this.#clock.nowMs());
     this.byProtocol = sums.map((sum, at) => ({
       protocol: sum.protocol,
@@ -108,7 +115,7 @@ export class NodeNumbers {
     this.#busy = this.#meters.map((meter, shard) => meter.ratio(this.#loopTimeOf(shard)));
     this.#history.note(Math.floor(nowMs / SECOND_MS), {
       ...this.rates,
-      ...seriesOf(this.byProtocol),
+      ...seriesOf([...this.byProtocol, { protocol: 'connector', ...this.connectors.rates }]),
       connections: this.totals.connections,
       memoryBytes: residentBytes(),
       cpu: (usedMs - this.#cpuMs) / elapsedMs,
@@ -141,7 +148,7 @@ function sumsOf({ metrics }: Counters): ProtocolTraffic[] {
 }
 
 /** Names each figure as its series, such as `kafka.messagesIn`. */
-function seriesOf(protocols: readonly ProtocolTraffic[]): Record<string, number> {
+function seriesOf(protocols: readonly Pick<ProtocolTraffic, 'protocol' | 'messagesIn' | 'messagesOut'>[]): Record<string, number> {
   return Object.fromEntries(
     protocols.flatMap(({ protocol, ...traffic }) => Object.entries(traffic).map(([name, value]) => [`${protocol}.${name}`, value])),
   );

@@ -124,7 +124,7 @@ export class NodeWatch {
   tick(): void {
     const { clock } = this.#host;
     const monotonicMs = clock.monotonicMs();
-    this.numbers.tick();
+    this.numbers.tick(() => this.connectorReports());
     if (monotonicMs - this.#diskMeasuredMs >= DISK_INTERVAL_MS) {
       this.#measureDisk(monotonicMs);
       this.#lookAtStore();

@@ -1,4 +1,5 @@
-import { DROP, type DropName } from '../../telemetry/metrics/drops.js';
+import { PROTOCOL_NAMES, type ProtocolName } from '../../base/protocols.js';
+import { AMQP_DROP, type DropName, droppedFor, ROCKETMQ_DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT, QOS_LEVELS } from '../../telemetry/metrics/slots.js';
 
 /** The API key of Kafka's Produce. */
@@ -14,7 +15,7 @@ const REFUSALS: readonly DropName[] = [
   'storageFull',
 ];
 
-/** Publishes of one protocol since the node started: messages of MQTT, Produce requests of Kafka. */
+/** Publishes of one protocol since the node started: Produce requests of Kafka, and messages of the others. */
 export interface PublishCount {
   readonly protocol: string;
   readonly received: number;
@@ -25,20 +26,29 @@ export interface PublishCount {
 
 /** @param counts of all shards together. */
 export function publishCounts(counts: Float64Array): PublishCount[] {
-  return [
-    {
-      protocol: 'mqtt',
-      received: counts.subarray(COUNT.messagesReceived, COUNT.messagesReceived + QOS_LEVELS).reduce((sum, count) => sum + count, 0),
-      refused: REFUSALS.reduce((sum, name) => sum + counts[DROP[name]], 0),
-      reasons: new Map(REFUSALS.map((name) => [name, counts[DROP[name]]])),
-    },
-    {
+  const ofMessages = (protocol: ProtocolName, received: number): PublishCount => {
+    const reasons = new Map(REFUSALS.map((name) => [name, droppedFor(counts, name, [protocol])]));
+    return { protocol, received, refused: [...reasons.values()].reduce((sum, count) => sum + count, 0), reasons };
+  };
+  const byProtocol: Record<ProtocolName, PublishCount> = {
+    mqtt: ofMessages(
+      'mqtt',
+      counts.subarray(COUNT.messagesReceived, COUNT.messagesReceived + QOS_LEVELS).reduce((sum, count) => sum + count, 0),
+    ),
+    kafka: {
       protocol: 'kafka',
       received: counts[COUNT.kafkaRequests + PRODUCE_KEY],
       refused: counts[COUNT.kafkaFailures + PRODUCE_KEY],
       reasons: new Map(),
     },
-  ];
+    // These two refuse some messages before they count them as received.
+    amqp: ofMessages('amqp', counts[COUNT.amqpMessagesReceived] + counts[AMQP_DROP.publisherDenied]),
+    rocketmq: ofMessages(
+      'rocketmq',
+      counts[COUNT.rocketmqMessagesReceived] + counts[ROCKETMQ_DROP.publisherDenied] + counts[ROCKETMQ_DROP.storageFull],
+    ),
+  };
+  return PROTOCOL_NAMES.map((protocol) => byProtocol[protocol]);
 }
 
 /** Returns the most frequent reason of the refusals between two counts, or null if none was counted. */

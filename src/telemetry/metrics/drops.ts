@@ -1,9 +1,11 @@
+import { PROTOCOL_NAMES, type ProtocolName } from '../../base/protocols.js';
+
 /*
   Why a message did not get where somebody wanted it. Every place that drops one counts it here, once for each receiver that does not get it, or
   once where it was dropped before anybody knew the receivers.
 */
 
-/** Slots of the counters: the row COUNT.dropped. */
+/** Slots of the row COUNT.dropped: the drops of MQTT, and those of relays and schema checks, which serve all protocols. */
 export const DROP = {
   queueFull: 24,
   congested: 25,
@@ -29,12 +31,41 @@ export const DROP = {
   notRelayed: 45,
   schemaInvalid: 46,
   eventNotStored: 47,
-  unroutable: 48,
-  queueLimit: 49,
-  rejected: 50,
+} as const;
+
+/* Slots of the row COUNT.protocolDrops. */
+export const KAFKA_DROP = { publisherDenied: 1514, notStored: 1515, storageFull: 1516 } as const;
+export const ROCKETMQ_DROP = { publisherDenied: 1517, storageFull: 1518 } as const;
+export const AMQP_DROP = {
+  publisherDenied: 1519,
+  notStored: 1520,
+  storageFull: 1521,
+  congested: 1522,
+  expired: 1523,
+  unroutable: 1524,
+  queueLimit: 1525,
+  rejected: 1526,
 } as const;
 
 export type DropName = keyof typeof DROP;
+export type AnyDropName = DropName | keyof typeof AMQP_DROP;
+
+export const PROTOCOL_DROPS: Readonly<Record<ProtocolName, Readonly<Partial<Record<AnyDropName, number>>>>> = {
+  mqtt: DROP,
+  kafka: KAFKA_DROP,
+  amqp: AMQP_DROP,
+  rocketmq: ROCKETMQ_DROP,
+};
+
+/** Sums the drops for one reason. */
+export function droppedFor(counts: Float64Array, name: AnyDropName, protocols: readonly ProtocolName[] = PROTOCOL_NAMES): number {
+  let sum = 0;
+  for (const protocol of protocols) {
+    const slot = PROTOCOL_DROPS[protocol][name];
+    if (slot !== undefined) sum += counts[slot];
+  }
+  return sum;
+}
 
 export interface DropReason {
   /** As a label of `robustmq_messages_dropped_total`. */
@@ -47,7 +78,7 @@ export interface DropReason {
   readonly settings: readonly string[];
 }
 
-export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
+export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
   queueFull: {
     reason: 'queue-full',
     of: 'delivery',
@@ -63,7 +94,7 @@ export const DROP_REASONS: Readonly<Record<DropName, DropReason>> = {
   expired: {
     reason: 'expired',
     of: 'delivery',
-    sentence: 'its Message Expiry Interval or AMQP time to live passed before it could be delivered',
+    sentence: 'its Message Expiry Interval passed before it could be delivered, or its time to live in an AMQP queue',
     settings: [],
   },
   tooLarge: {

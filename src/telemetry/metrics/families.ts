@@ -1,5 +1,5 @@
 import { PROTOCOL_NAMES } from '../../base/protocols.js';
-import { DROP, DROP_REASONS } from './drops.js';
+import { DROP_REASONS, PROTOCOL_DROPS } from './drops.js';
 import type { FamilyKind, Labels } from './exposition.js';
 import { HISTOGRAM } from './histogram.js';
 import { KAFKA_APIS } from './kafka-apis.js';
@@ -53,7 +53,12 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     name: 'robustmq_messages_dropped_total',
     kind: 'counter',
     help: 'Messages dropped, by reason: once for each receiver, or once if no receiver was known',
-    samples: keysOf(DROP).map((name) => [{ ...MQTT, reason: DROP_REASONS[name].reason }, DROP[name]] as const),
+    samples: PROTOCOL_NAMES.flatMap((protocol) =>
+      keysOf(DROP_REASONS).flatMap((name) => {
+        const slot = PROTOCOL_DROPS[protocol][name];
+        return slot === undefined ? [] : [[{ protocol, reason: DROP_REASONS[name].reason }, slot] as const];
+      }),
+    ),
   },
   {
     name: 'robustmq_packets_received_total',

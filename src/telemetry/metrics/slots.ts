@@ -106,19 +106,21 @@ export const COUNT = {
   kafkaFollowerBytes: 1509,
   kafkaFollowerFallbacks: 1510,
   kafkaFileBytes: 1513,
+  /** Row, by drops.ts: the drops of the other protocols. */
+  protocolDrops: 1514,
 
   /** Gauges from here on. */
-  sessions: 1514,
-  subscriptions: 1515,
-  retained: 1516,
-  linkBytesWaiting: 1517,
-  journalPendingBytes: 1518,
+  sessions: 1546,
+  subscriptions: 1547,
+  retained: 1548,
+  linkBytesWaiting: 1549,
+  journalPendingBytes: 1550,
   /** 1: its disk is full. */
-  journalFull: 1519,
+  journalFull: 1551,
   /** Row, by the listener's tag. */
-  connections: 1520,
+  connections: 1552,
   /** Row, by the listener's tag: TLS handshakes under way or in line. */
-  handshakesWaiting: 1592,
+  handshakesWaiting: 1624,
 } as const;
 
 export const GAUGES_FIRST: number = COUNT.sessions;

@@ -41,7 +41,7 @@ export interface Wire {
 export const PYTHON: string = process.env.CONFLUENT_PYTHON ?? '';
 export const ACKNOWLEDGED = 3;
 const KAFKA = fileURLToPath(new URL('../../../../test/dashboard/real-clients/kafka.py', import.meta.url));
-const ROCKETMQ = fileURLToPath(new URL('rocketmq.js', import.meta.url));
+const ROCKETMQ = fileURLToPath(new URL('./rocketmq.js', import.meta.url));
 const ALL = Number.POSITIVE_INFINITY;
 const BODY = Buffer.from('{}');
 const DELAY = { 'x-delay': 3_600_000 };

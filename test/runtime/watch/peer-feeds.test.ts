@@ -97,11 +97,15 @@ test('cluster events: a filter gets the messages of another node, and not those 
   assert.deepEqual((await read()).match(/"node":"\w+","topic":"[^"]+"/g), ['"node":"n2","topic":"doors/7"']);
 });
 
-test('cluster events: nodes exchange nothing while there is no trace and no listener', async (context) => {
+test('cluster events: nodes exchange only their charts while there is no trace and no listener', async (context) => {
   const { views, members, pass } = await fakeMembers(context);
+  const requests: unknown[] = [];
+  for (const node of views.servers.keys()) views.servers.set(node, async (request) => requests.push(request));
   pass(5);
   await members[0].answers.ordersDone();
-  assert.equal(views.nodeCalls, 0);
+  assert.equal(views.nodeCalls, 6);
+  await eventually('the requests have arrived', () => requests.length === 6);
+  assert.deepEqual(requests, Array(6).fill({ kind: 'ask', question: 'rates', ask: { seconds: 30, step: 1 } }));
 });
 
 test('cluster events: an event of another node that is not one line of JSON is not passed on', async (context) => {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { APIS } from '../../../src/protocols/kafka/messages/all.js';
 import { LEAF_KINDS } from '../../../src/settings/layers.js';
-import { DROP, DROP_REASONS } from '../../../src/telemetry/metrics/drops.js';
+import { DROP, DROP_REASONS, PROTOCOL_DROPS } from '../../../src/telemetry/metrics/drops.js';
 import { BUCKETS, foldHistogram, HISTOGRAM, HISTOGRAM_CELLS, HISTOGRAMS_CELLS, observe } from '../../../src/telemetry/metrics/histogram.js';
 import { KAFKA_APIS } from '../../../src/telemetry/metrics/kafka-apis.js';
 import { AUTHENTICATION, ENDING, REFUSAL } from '../../../src/telemetry/metrics/refusals.js';
@@ -31,6 +31,7 @@ const ROWS: Readonly<Record<string, number>> = {
   messagesTaken: QOS_LEVELS,
   packetsReceived: PACKET_TYPES,
   dropped: DROPS_MAX,
+  protocolDrops: DROPS_MAX,
   connectionsRefused: REFUSALS_MAX,
   authentications: AUTHENTICATION_RESULTS_MAX,
   connectionsEnded: ENDINGS_MAX,
@@ -60,6 +61,7 @@ test('shard metrics: every counter has slots of its own, gauges behind the other
 test('shard metrics: closed lists lie within their rows, each in a slot of its own', () => {
   const lists = [
     [DROP, COUNT.dropped, DROPS_MAX],
+    [Object.values(PROTOCOL_DROPS).flatMap((drops) => (drops === DROP ? [] : Object.values(drops))), COUNT.protocolDrops, DROPS_MAX],
     [REFUSAL, COUNT.connectionsRefused, REFUSALS_MAX],
     [AUTHENTICATION, COUNT.authentications, AUTHENTICATION_RESULTS_MAX],
     [ENDING, COUNT.connectionsEnded, ENDINGS_MAX],

@@ -1,5 +1,5 @@
 import type { ConsumerOptions, QueueMessage, Settlement } from '../../../broker/queues/ports.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { AMQP_DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { Access } from '../access/ports.js';
 import { noteWith } from '../message/annotations.js';
@@ -94,7 +94,7 @@ export class ModelChannel implements Channel {
     access.activity?.wroteExchange(message.exchange || DEFAULT_EXCHANGE, bytes, context.parts.nowMs());
     context.parts.counts[COUNT.amqpMessagesReceived] += 1;
     if (access.isStorageFull && (routing.delayedBy.length > 0 || routing.queues.some(({ storage }) => storage !== ''))) {
-      context.parts.counts[DROP.storageFull] += 1;
+      context.parts.counts[AMQP_DROP.storageFull] += 1;
       publisher.report(receipts, sequence, 'refused', null);
       return;
     }
@@ -213,16 +213,16 @@ export class ModelChannel implements Channel {
 
   #countRefusal({ exchange }: Message, { reply }: Refusal): void {
     const { parts } = this.#context;
-    if (reply === 'NOT_FOUND') parts.counts[DROP.unroutable] += 1;
+    if (reply === 'NOT_FOUND') parts.counts[AMQP_DROP.unroutable] += 1;
     if (reply !== 'ACCESS_REFUSED') return;
-    parts.counts[DROP.publisherDenied] += 1;
+    parts.counts[AMQP_DROP.publisherDenied] += 1;
     this.access.activity?.refusedExchange(exchange || DEFAULT_EXCHANGE, parts.nowMs());
   }
 
   #countUnroutable(): void {
     const { traffic, counts } = this.#context.parts;
     traffic.count(this.access.vhost.id, 'unroutable');
-    counts[DROP.unroutable] += 1;
+    counts[AMQP_DROP.unroutable] += 1;
   }
 
   #pull(queue: QueueEntry, acceptsAtOnce: boolean, answer: Done<Got>): void {

@@ -1,5 +1,5 @@
 import type { DeadLetter, DeadLetterRouter, DeadLetterTarget } from '../../../broker/queues/ports.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { AMQP_DROP } from '../../../telemetry/metrics/drops.js';
 import { annotated } from '../message/annotations.js';
 import { type Death, isCycle, recordDeath } from '../message/dead-letter.js';
 import { messageOf, queueMessageFor } from '../message/record.js';
@@ -26,7 +26,7 @@ export function routeDeadLetter({ topology, crossing, counts }: ModelParts, lett
   const view = topology.view(source.vhostId);
   if (view.exchange(exchange) === undefined) {
     if (letter.isGuaranteed) return 'no-route';
-    counts[DROP.unroutable] += 1;
+    counts[AMQP_DROP.unroutable] += 1;
     return { queues: [] };
   }
 
@@ -44,7 +44,7 @@ export function routeDeadLetter({ topology, crossing, counts }: ModelParts, lett
       limit: letter.isGuaranteed ? refusingLimitOf(queue) : undefined,
     }));
   const crosses = direct.length < routing.queues.length || routing.reachesTopics || routing.delayedBy.length > 0 || routing.isCutShort;
-  if (direct.length === 0 && !crosses) counts[DROP.unroutable] += 1;
+  if (direct.length === 0 && !crosses) counts[AMQP_DROP.unroutable] += 1;
   const sendElsewhere = (): boolean => {
     if (crosses && !crossing.relay(source, routing, message)) return false;
     // A letter that waits is routed again and again, so it is counted only when it leaves.

@@ -1,5 +1,5 @@
 import type { BatchOutcome, MessageBatch, PublishOutcome, QueueMessage } from '../../../broker/queues/ports.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { AMQP_DROP } from '../../../telemetry/metrics/drops.js';
 import type { Outcome } from '../message/ports.js';
 import { keyLengthOf, priorityIn, writeKey } from '../message/record.js';
 import type { QueueEntry } from '../topology/ports.js';
@@ -29,11 +29,11 @@ const OUTCOMES: Readonly<Record<PublishOutcome, Outcome>> = {
 };
 
 const DROPS: Readonly<Record<Exclude<PublishOutcome, 'stored'>, number>> = {
-  'no-queue': DROP.unroutable,
-  refused: DROP.queueLimit,
-  'too-large': DROP.notStored,
-  'no-room': DROP.notStored,
-  unknown: DROP.notStored,
+  'no-queue': AMQP_DROP.unroutable,
+  refused: AMQP_DROP.queueLimit,
+  'too-large': AMQP_DROP.notStored,
+  'no-room': AMQP_DROP.notStored,
+  unknown: AMQP_DROP.notStored,
 };
 
 /** The bytes of one client that wait for an outcome. */

@@ -1,4 +1,4 @@
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { AMQP_DROP } from '../../../telemetry/metrics/drops.js';
 import type { Message } from '../message/ports.js';
 import { copyOfMessage } from '../message/record.js';
 import type { QueueEntry } from '../topology/ports.js';
@@ -68,7 +68,7 @@ export class ReplySource extends Source {
     } else if (this.#keepsReplies && this.#waitingBytes < CONSUMER_BYTES_MAX && replies.waitingBytes < SHARD_BYTES_MAX) {
       this.#waiting.add(copyOfMessage(message));
       this.#count(bytesOf(message));
-    } else parts.counts[DROP.congested] += 1;
+    } else parts.counts[AMQP_DROP.congested] += 1;
   }
 
   #resumeLater(): void {

@@ -9,7 +9,7 @@ import { type CheckedBatch, checkBatch, type RefusedBatch, transactionalProducer
 import type { BatchRequest, StoredBatch } from '../../../broker/topics/publish/ports.js';
 import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { mayWrite } from '../../../broker/topics/streams/rights.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { KAFKA_DROP } from '../../../telemetry/metrics/drops.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
@@ -215,7 +215,7 @@ class Produce {
     const topic = topics.find(tenant, name);
     if (topic !== null && !mayWrite(broker, client, topic)) {
       const records = countRecords(bytes);
-      broker.counts[DROP.publisherDenied] += records;
+      broker.counts[KAFKA_DROP.publisherDenied] += records;
       this.#connection.activity?.refused(topic, records, broker.nowMs);
       return ERROR.topicAuthorizationFailed;
     }
@@ -318,11 +318,11 @@ class Produce {
       if (hasAppendTime) answer.logAppendTimeMs = maxTimestampMs;
       if (stored.refusal === 'storage-quota') {
         answer.errorMessage = 'the storage quota of the tenant is used up';
-        kafka.broker.counts[DROP.storageFull] += recordCount;
+        kafka.broker.counts[KAFKA_DROP.storageFull] += recordCount;
       }
       // The transaction that the connection remembers has ended without a new epoch. The retry adds the partition again.
       if (stored.refusal === 'no-transaction') this.#connection.transactionalProducer?.added.clear();
-      if (stored.refusal === undefined && stored.outcome === APPENDED.full) kafka.broker.counts[DROP.notStored] += recordCount;
+      if (stored.refusal === undefined && stored.outcome === APPENDED.full) kafka.broker.counts[KAFKA_DROP.notStored] += recordCount;
       this.#end(answer, outcomeOf(stored, version));
     };
     const request = { tenant: client.tenantName, target, bytes, recordCount, maxTimestampMs, topics, mayRetain };

@@ -2,7 +2,7 @@ import type { StreamIntake } from '../../../base/stream-intake.js';
 import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/queues/held/ports.js';
 import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/streams/partitions/ports.js';
 import type { NewRecord } from '../../../broker/streams/records/ports.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { ROCKETMQ_DROP } from '../../../telemetry/metrics/drops.js';
 import type { BodyCodec } from '../ports.js';
 import { mapBatch } from './large-batches.js';
 import type { NewMessage, StoredMessage } from './message.js';
@@ -111,7 +111,7 @@ export function plainBodyOf({ model: { parts } }: Session, body: Uint8Array, cod
 
 export function checkStorage(session: Session): void {
   if (!session.entry.isStorageFull) return;
-  session.model.host.counts[DROP.storageFull] += 1;
+  session.model.host.counts[ROCKETMQ_DROP.storageFull] += 1;
   throw new Refusal('unavailable', `the storage quota of tenant ${quoted(session.tenant)} is used up`);
 }
 

@@ -1,7 +1,7 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { ConfigChange, Streams, StreamTopic, TopicChange, TopicFault } from '../../../broker/topics/streams/ports.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
+import { ROCKETMQ_DROP } from '../../../telemetry/metrics/drops.js';
 import { findStreamName, RETRY_PREFIX, streamNameOf, topicNameOf } from './names.js';
 import { quoted, Refusal } from './refusal.js';
 import type { Session } from './session.js';
@@ -125,7 +125,7 @@ export class Topics {
       session.require(action === 'describe-stream' ? 'describe-group' : 'use-group', name.slice(RETRY_PREFIX.length));
     else if (!session.may(action, stream)) {
       const { activity } = session.connection;
-      if (action === 'write-stream') session.model.host.counts[DROP.publisherDenied] += 1;
+      if (action === 'write-stream') session.model.host.counts[ROCKETMQ_DROP.publisherDenied] += 1;
       if (topic !== null && action === 'write-stream') activity?.refused(topic.stream, 1, session.model.host.clock.nowMs());
       session.require(action, stream);
     }

@@ -73,6 +73,7 @@ async function ownOverview({ watch, about }: AskedNode): Promise<OverviewPage> {
   return {
     ...watch.overview(),
     protocols,
+    connectors: numbers.connectors.rates,
     dropReasons: numbers.dropReasons,
     addresses: protocols.flatMap(({ protocol }) => addressOf(protocol, listeners) ?? []),
     failedChecks: checks.filter(({ isWell }) => !isWell).map(({ name }) => name),

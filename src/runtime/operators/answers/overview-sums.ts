@@ -26,6 +26,10 @@ export function sumOverviews(own: OverviewPage, others: readonly OverviewPage[])
       [...trafficFields, 'drops'],
     ),
     protocols: protocols.map((rows) => sumFields(rows, [...trafficFields, 'connections'])),
+    connectors: sumFields(
+      all.flatMap(({ connectors }) => connectors ?? []),
+      ['messagesIn', 'messagesOut'],
+    ),
     dropReasons: drops.map(sumDrops).sort((left, right) => right.rate - left.rate || right.lastAtMs - left.lastAtMs),
   };
 }

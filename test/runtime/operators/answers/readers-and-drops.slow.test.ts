@@ -5,6 +5,7 @@ import { CLIENT_DETAILS, CLIENTS, DISCONNECT } from '../../../../src/admin/quest
 import { CONSUMER_LIST } from '../../../../src/admin/questions/consumers.js';
 import { CLIENT_EXPLAIN } from '../../../../src/admin/questions/mqtt-explain.js';
 import { OVERVIEW } from '../../../../src/admin/questions/overview.js';
+import { RATES } from '../../../../src/admin/questions/rates.js';
 import { STREAM_CREATE, STREAM_LIST } from '../../../../src/admin/questions/streams.js';
 import { TOPIC_DETAILS } from '../../../../src/admin/questions/topics.js';
 import { connectClient } from '../../../clients/running-broker.js';
@@ -114,4 +115,19 @@ test('readers: a stream lists those of all kinds, and deleting it names them', a
   );
   const { stderr } = await tools.ctl('stream delete plant --yes');
   for (const name of ['127.0.0.1', 'archive', 'away', 'both', 'bound', 'team']) assert.ok(stderr.includes(`\n${name}`), stderr);
+});
+
+test('rates: the charts have the records of sources and of sinks', async (context) => {
+  await tools.ask(STREAM_CREATE, { name: 'imported', partitions: 1 });
+  const channel = await openChannel(context);
+  await channel.assertQueue('outside');
+  await tools.ctl(
+    `source create import --from amqp://guest:guest@127.0.0.1:${broker.portOf('amqp.tcp')} --option queue=outside --option to_stream=imported`,
+  );
+  await tools.ctl(`sink create export --to ${(await startWebhook(context, '')).url} --stream imported`);
+  await settlesAt(async () => {
+    channel.sendToQueue('outside', BODY);
+    const { series } = await tools.api(RATES, { seconds: '120' });
+    return ['connector.messagesIn', 'connector.messagesOut'].map((name) => series[name].some(Boolean));
+  }, [true, true]);
 });
