@@ -92,7 +92,7 @@ export const RULES = {
     noClients: 'No clients of this tenant are connected.',
     idle: (count: number) => `${clients(count)} ${plural(count, 'has', 'have')} not used any topic yet and could not be checked.`,
     offline: 'Offline clients are not checked.',
-    last: 'No rule about this kind of resource would be left, so it would be open to all clients again.',
+    last: 'No rule about this kind of resource would be left, so it would be open to all clients again, unless other rules keep them out.',
     loses: 'Would lose',
     losses: {
       publish: 'Publishing to',

@@ -63,6 +63,8 @@ function closedKindText(rule: AclRule): string {
 }
 
 export function lastRuleText(tenant: string, thing: AccessThing): string {
+  if (thing === 'queue' || thing === 'exchange')
+    return `That was the last rule of tenant "${tenant}" for ${NAMED[thing]}: they are open only while it has no rule for topics or streams`;
   if (thing !== 'topic') return `That was the last rule of tenant "${tenant}" for ${NAMED[thing]}: all clients can use them again`;
   return `That was the last rule of tenant "${tenant}": all clients can now publish and subscribe to everything`;
 }

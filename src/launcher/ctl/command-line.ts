@@ -1,5 +1,6 @@
 import { Command, CommanderError, Option } from 'commander';
 import type { AnyQuestion } from '../../admin/questions/question.js';
+import { isTopicAction } from '../../base/access-actions.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { SettingsInput } from '../../settings/parse.js';
 import { doubtsOfStar } from '../../settings/topic-filters.js';
@@ -152,6 +153,9 @@ function define(command: Command, page: Verb, take: (line: CtlLine) => void): vo
 
 /** The MQTT topic filters among the arguments and options. */
 function filtersOf(command: Command): string[] {
+  // An access rule for streams, groups or queues has a pattern of names, in which * is the wildcard.
+  const { action } = command.opts();
+  if (Array.isArray(action) && !action.some(isTopicAction)) return [];
   const { filter, filters } = command.opts<Record<string, unknown>>();
   const args = command.registeredArguments.flatMap((arg, at) => (arg.name() === 'filter' ? [command.args[at]] : []));
   return [filter, filters, args].flat().filter((value) => typeof value === 'string');

@@ -15,7 +15,6 @@ const POINTERS: ReadonlyMap<string, readonly string[]> = new Map([
   ['cluster show', ['robust-ctl cluster status']],
   ['node list', ['robust-ctl cluster members']],
   ['client delete', ['robust-ctl client disconnect']],
-  ['user update', ['robust-ctl user passwd', 'robust-ctl user superuser']],
   ['operator update', ['robust-ctl operator passwd', 'robust-ctl operator role']],
 ]);
 

@@ -77,13 +77,15 @@ test('access in all protocols', async (suite) => {
   await suite.test('granting and revoking a role reaches connected clients', async (context) => {
     const ann = await connectPublishers(context, broker, 'ann', SECRET);
     assert.deepEqual(await ann.accepted(), []);
+    await connectClient(context, broker.url, { ...ANN, clientId: 'device' });
     await ctl('role grant shop ann');
-    await putUser({ name: 'ann', comment: 'Another change keeps the roles' });
+    await ctl('user update ann --comment keeps-its-roles');
     await ann.untilAccepted(PROTOCOL_NAMES);
     assert.equal((await json('acl add closed deny # --role shop --order 0 --dry-run')).affected, PROTOCOL_NAMES.length);
     await ctl('role grant trainee ann');
     await ann.untilAccepted([]);
     assert.match(await ctl('acl test publish orders --user ann'), /^deny \(rule "no-orders"\)[\s\S]*Roles: shop, trainee/);
+    assert.match(await ctl('explain --client device --topic orders'), /rule "no-orders"/);
     await ctl('role revoke trainee ann --yes');
     await ann.untilAccepted(PROTOCOL_NAMES);
     assert.match((await run(broker, 'role', 'revoke', 'trainee', 'ann', '--yes')).err, /does not have the role/);
@@ -97,6 +99,10 @@ test('access in all protocols', async (suite) => {
       (await connectPublishers(context, broker, user, await tokenOf(user, ...roles), WITH_TOKENS)).accepted();
     assert.deepEqual(await accepted('bob', 'shop'), WITH_TOKENS);
     assert.deepEqual(await accepted('shop'), []);
+    await ctl('user add cleo --no-password --role shop --role other');
+    assert.deepEqual(await accepted('cleo'), WITH_TOKENS);
+    await ctl('user update cleo --role=');
+    assert.deepEqual(await accepted('cleo'), []);
     assert.deepEqual(await accepted('ann', 'other'), WITH_TOKENS);
     assert.deepEqual(await accepted('ann', 'trainee'), []);
   });

@@ -15,6 +15,7 @@ const SECRET_KEY_HELP = 'also store the password itself, so that RocketMQ client
 
 interface AddFlags extends PasswordFlags, RolesFlag {
   readonly superuser?: boolean;
+  readonly password: boolean;
   readonly comment: string;
 }
 
@@ -41,6 +42,10 @@ export const USERS: VerbGroup = {
         tenant(),
         passwordFile(),
         new Option('--secret-key', SECRET_KEY_HELP),
+        new Option('--no-password', 'add a user that logs in only in another way, such as by certificate').conflicts([
+          'passwordFile',
+          'secretKey',
+        ]),
         new Option('--superuser', 'exempt the user from all access rules'),
         rolesOption('roles of the user'),
         new Option('--comment <text>', 'free-text comment').default(''),
@@ -53,7 +58,7 @@ export const USERS: VerbGroup = {
       covers: [USER_PUT],
       run: async (call, [name], flags) => {
         if (call.terminal.isInteractive && flags.passwordFile === undefined) await noteFirst(call, flags.tenant);
-        const password = await passwordFor(call.terminal, name, flags);
+        const password = flags.password ? await passwordFor(call.terminal, name, flags) : '';
         return await putUser(call, {
           ...{ name, tenant: flags.tenant, password, when: 'create' },
           ...{ isSuperuser: flags.superuser === true, comment: flags.comment },
@@ -61,6 +66,29 @@ export const USERS: VerbGroup = {
           roles: flags.role,
         });
       },
+    }),
+    verb<TenantFlag & RolesFlag & { readonly comment?: string }>({
+      verb: 'update',
+      summary: 'Replace the roles or the comment of a user; see also passwd and superuser',
+      args: ['<name>'],
+      options: [tenant(), rolesOption('all roles of the user, or "" for none'), new Option('--comment <text>', 'free-text comment')],
+      examples: [
+        'user update alice --role sensors,billing',
+        'user update alice --comment "on call"',
+        'user update alice --tenant acme --role sensors',
+      ],
+      faultOf: (_, { role, comment }) =>
+        role === undefined && comment === undefined ? 'give --role or --comment; user passwd changes the password' : null,
+      run: (call, [name], flags) =>
+        putUser(call, {
+          name,
+          tenant: flags.tenant,
+          password: null,
+          when: 'change',
+          isSuperuser: null,
+          comment: flags.comment ?? null,
+          roles: flags.role,
+        }),
     }),
     verb<PasswordFlags>({
       verb: 'passwd',
