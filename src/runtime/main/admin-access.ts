@@ -75,7 +75,9 @@ export function adminAccess(node: NodeFacts): AdminAccess {
   ];
   return {
     version: PRODUCT_VERSION,
-    publicHost: node.settings.inForce.node.advertised_host,
+    get publicHost() {
+      return node.settings.inForce.node.advertised_host;
+    },
     get isServing() {
       return node.isServing();
     },

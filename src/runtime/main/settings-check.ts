@@ -14,7 +14,6 @@ import { storeOptionsOf } from '../storage/config.js';
 import { doubtsOfCertificates } from '../tls/certificate-doubts.js';
 import { TlsFiles } from '../tls/tls-files.js';
 import { refusalOfAuthSource } from './check-auth-sources.js';
-import { refusedConnectors } from './check-connectors.js';
 import { faultsOfPorts } from './check-ports.js';
 import { chooseTransport } from './transport-choice.js';
 
@@ -49,6 +48,7 @@ export async function faultsOfWorld(settings: Settings, running: number | null):
 async function faultsOfConnectors(settings: Settings): Promise<WorldFault[]> {
   const { sinks, sources, rules, secrets } = settings.connectors;
   if (sinks.length + sources.length + rules.length + secrets.length === 0) return [];
+  const { refusedConnectors } = await import('./check-connectors.js');
   return (await refusedConnectors(settings)).map(([path, error]) => [path, detailOf(error)]);
 }
 
