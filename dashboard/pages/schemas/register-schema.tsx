@@ -62,7 +62,7 @@ async function testCompatibility(fields: FormData): Promise<JSX.Element> {
   );
 }
 
-function requestOf(fields: FormData): FieldsOf<'schema-register'> {
+function requestOf(fields: FormData): FieldsOf<'schema-test'> {
   const references = pairsOf(fields, 'references', t.schemas.references).map(([name, target]) => {
     const [, subject, version = LATEST] = /^(.*?)(?::(\d+))?$/s.exec(target.trim()) ?? [];
     return { name, subject, version: Number(version) };
