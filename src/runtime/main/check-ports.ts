@@ -1,4 +1,5 @@
 import dns from 'node:dns/promises';
+import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { isLoopback } from '../../settings/contradictions.js';
@@ -8,6 +9,8 @@ import { isPortTaken, portOwner } from '../../transport/port-owner.js';
 import type { WorldFault } from './settings-check.js';
 
 /* Finds the addresses and ports that a start could not bind. It binds none of them. */
+
+const CAP_NET_BIND_SERVICE = 1n << 10n;
 
 interface WantedPort {
   readonly table: string;
@@ -36,6 +39,11 @@ export async function faultsOfPorts(settings: Settings, running: number | null):
     } else if (port !== 0 && !isOptional) {
       const fault = faultOfPort(wanted, claimed, running);
       if (fault !== null) faults.push([path, fault]);
+      else if (!mayBind('self', port) && (running === null || !mayBind(running, port))) {
+        const what = `${path} = ${port} needs root or the capability CAP_NET_BIND_SERVICE`;
+        // Without a running server, the file may be meant for a service that has the capability.
+        faults.push(running === null ? [path, what, 'warning'] : [path, what]);
+      }
       claimed.push(wanted);
     }
   }
@@ -68,6 +76,16 @@ function faultOfPort({ table, host, port }: WantedPort, claimed: readonly Wanted
   const owner = portOwner(port);
   if (running !== null && (owner === running || owner === null)) return null; // An owner that cannot be seen is most likely that broker.
   return `${table}.port = ${port}: ${host}:${port} is in use${owner === null ? '' : ` by pid ${owner}`}`;
+}
+
+function mayBind(pid: number | 'self', port: number): boolean {
+  try {
+    if (port >= Number(readFileSync('/proc/sys/net/ipv4/ip_unprivileged_port_start', 'utf8'))) return true;
+    const capabilities = /^CapEff:\s*(\w+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+    return capabilities === undefined || (BigInt(`0x${capabilities}`) & CAP_NET_BIND_SERVICE) !== 0n;
+  } catch {
+    return true; // This system hides the files, so only a start can tell.
+  }
 }
 
 function overlaps(one: string, other: string): boolean {
