@@ -70,6 +70,13 @@ test('user list: --prefix selects names in all tenants', async () => {
   assert.match(await said(broker, 'user', 'list', '--prefix', 'zo'), /^USER .*\nzo-1 +default .*\nzo-1 +zone .*\n$/);
 });
 
+test('user show: finds only the exact name', async () => {
+  await said(broker, 'user', 'add', 'shown-2', '--no-password');
+  assert.match((await run(broker, 'user', 'show', 'shown')).err, /RMQ-1023.*user "shown"/);
+  await said(broker, 'user', 'add', 'shown', '--no-password', '--role', 'sensors');
+  assert.match(await said(broker, 'user', 'show', 'shown'), /shown\n.*sensors/s);
+});
+
 test('password hashes: the reason for refusing one names its format', () => {
   assert.match(whyUnsupported('{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g='), /SHA-1/);
   assert.match(whyUnsupported('$5$salt$hash'), /crypt\(3\)/);

@@ -1,5 +1,9 @@
 import { Option } from 'commander';
 import { USER_DELETE, USER_LIST, USER_PUT } from '../../../admin/questions/mqtt-access.js';
+import { BrokerError } from '../../../base/errors.js';
+import { EXIT } from '../../command-line.js';
+import { answerText } from '../answer-text.js';
+import { json } from '../columns.js';
 import { type PasswordFlag, passwordFile, passwordFor } from '../new-password.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
@@ -33,6 +37,21 @@ export const USERS: VerbGroup = {
         'comment',
         'roles',
       ],
+    }),
+    verb<TenantFlag>({
+      verb: 'show',
+      summary: 'Show a user with its roles',
+      args: ['<name>'],
+      options: [tenant()],
+      examples: ['user show alice'],
+      run: async ({ node, terminal, form }, [name], flags) => {
+        // The list is sorted, so an exact match comes before all longer names.
+        const { items } = await node.put(USER_LIST, { tenant: flags.tenant, prefix: name, after: '', limit: 1 });
+        if (items[0]?.name !== name)
+          throw new BrokerError('RMQ-1023', `(user ${JSON.stringify(name)})`, { cure: '`robust-ctl user list` shows what exists' });
+        await terminal.out(form === 'json' ? json(items[0]) : answerText(items[0]));
+        return EXIT.ok;
+      },
     }),
     verb<AddFlags>({
       verb: 'add',
