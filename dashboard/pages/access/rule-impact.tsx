@@ -26,8 +26,13 @@ export function RuleImpact({ preview, allowsRest = false }: RuleImpactProps): JS
   return (
     <section class="impact" aria-label={t.rules.impact} aria-live="polite">
       {preview !== null && <Findings preview={preview} impact={impactOf(preview, allowsRest)} />}
+      {allowsRest && preview !== null && isFirstTopicRule(preview) && <p class="quiet">{t.rules.staysClosed}</p>}
     </section>
   );
+}
+
+function isFirstTopicRule({ isFirst, rest }: RuleTestAnswer): boolean {
+  return isFirst && rest?.rule.actions.includes('publish') === true;
 }
 
 function Findings({ preview, impact }: { readonly preview: RuleTestAnswer; readonly impact: Impact }): JSX.Element {

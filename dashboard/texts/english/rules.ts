@@ -86,6 +86,7 @@ export const RULES = {
     cutsOff: (affected: number, connected: number, protocols: string) =>
       `This would cut off ${affected.toLocaleString('en-GB')} of ${clients(connected)} (${protocols}).`,
     cutsOffQueues: (queues: string) => `AMQP queues that would miss MQTT messages (${queues}):`,
+    staysClosed: 'Clients will need a rule of their own to read $SYS topics, and to change or delete streams and consumer groups.',
     aloneCutsOff: (affected: number, connected: number, protocols: string) =>
       `Without allowing the rest, this would cut off ${affected.toLocaleString('en-GB')} of ${clients(connected)} (${protocols}).`,
     harmless: (connected: number) => `No client would lose access to anything that it uses now (${clients(connected)} checked).`,
