@@ -117,6 +117,8 @@ export interface RegistryResponse {
 /** The verbs of the control socket, for a remote robust-ctl. The rights must have been checked. `by` names the caller in the audit log. */
 export interface ControlAccess {
   send(request: VerbRequest, by: string): Promise<object>;
+  /** The bytes of a backup. It is absent on a node that has only the role meta. */
+  backup?(order: string | null, by: string): AsyncIterable<Uint8Array>;
   streamOfId(id: number): { readonly name: string; readonly tenant: string } | null;
 }
 

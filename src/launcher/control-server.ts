@@ -1,11 +1,10 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
+import { BACKUP_ORDER_BYTES_MAX, BACKUP_SILENCE_MS_MAX } from '../admin/backup-limits.js';
 import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
 import { askControl } from './control-client.js';
 import {
-  BACKUP_ORDER_BYTES_MAX,
-  BACKUP_SILENCE_MS_MAX,
   type ControlAnswer,
   type ControlRequest,
   controlPathOf,

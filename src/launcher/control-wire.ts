@@ -18,10 +18,6 @@ import { BrokerError } from '../base/errors.js';
 export const REQUEST_BYTES_MAX = 1_048_576;
 /** A page is about 500 kB, but holds one record at least: as base64 that of the longest MQTT packet has 342 MiB. */
 export const ANSWER_BYTES_MAX: number = 384 * 2 ** 20;
-/** The order of a backup lists what it already has, with about 70 bytes for a remote object or a log group of a segment. */
-export const BACKUP_ORDER_BYTES_MAX: number = 256 * 2 ** 20;
-/** Each side gives a backup up after this time without progress. The largest object takes 17 minutes at the lowest speed limit. */
-export const BACKUP_SILENCE_MS_MAX: number = 20 * 60_000;
 
 /** The kernel's limit for the path of a socket, with its final zero. */
 const SOCKET_PATH_BYTES_MAX = 107;

@@ -166,7 +166,7 @@ function bannerOf(folder: string, inputs: readonly SettingsInput[]): string {
     return [
       node.id,
       ...[mqtt.tcp, kafka.tcp, amqp.tcp, rocketmq.name_server].map(({ port }) => `${HOST}:${port}`),
-      `http://${HOST}:${http.port}`,
+      `${http.tls.enabled ? 'https' : 'http'}://${HOST}:${http.port}`,
     ];
   });
   return [

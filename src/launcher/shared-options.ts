@@ -38,6 +38,7 @@ export function splitLine(args: readonly string[]): Record<'words' | 'options' |
   while (rest.length > 0) {
     if (!rest[0].startsWith('-')) words.push(...rest.splice(0, 1));
     else if (LEADING_OPTION.test(rest[0])) options.push(...rest.splice(0, /=|^-o./.test(rest[0]) ? 1 : 2));
+    else if (rest[0] === '--yes' || rest[0] === '-y') options.push(...rest.splice(0, 1));
     else break;
   }
   return { words, options, rest };

@@ -40,13 +40,27 @@ export async function run(broker: Node, ...args: string[]): Promise<Ended> {
       secret: async () => '',
     },
   };
+  const line = IS_CTL_REMOTE ? withSettingsAsVariables(args) : { args };
   const code = await runCtl({
-    args: [...args, ...(await brokerOptions(broker, args))],
+    ...line,
+    args: [...line.args, ...(await brokerOptions(broker, args))],
     saveBackup,
     journal: { lanesOnDisk, checkLane },
     terminal,
   });
   return { code, out, err: err.replace(/^Acting on https:.*\n/m, '') };
+}
+
+/** --set would select a local broker, so a remote backup takes the settings of its object store from the environment. */
+function withSettingsAsVariables(given: readonly string[]): { args: string[]; environment: Record<string, string> } {
+  const args = [...given];
+  const environment: Record<string, string> = {};
+  while (args.includes('--set')) {
+    const [, assignment] = args.splice(args.indexOf('--set'), 2);
+    const [name, value] = assignment.split(/=(.*)/);
+    environment[`ROBUST_MQ_SERVER_${name.toUpperCase().replaceAll('.', '_')}`] = value;
+  }
+  return { args, environment };
 }
 
 /** What it says when all is well. */

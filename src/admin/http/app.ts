@@ -8,6 +8,7 @@ import type { SingleSignOn } from '../oidc/single-sign-on.js';
 import type { AdminAccess } from '../ports.js';
 import type { Need } from '../questions/question.js';
 import type { AccessToken } from './access-token.js';
+import { addBackupRoute } from './backup-route.js';
 import { type Caller, Callers, isLoopback } from './callers.js';
 import { addControlRoutes } from './control-routes.js';
 import { addDashboard } from './dashboard-files.js';
@@ -154,6 +155,7 @@ export async function openAdminApp({
   );
   const questions = await access.questions();
   addControlRoutes(app, access, callers, questions);
+  addBackupRoute(app, access.control, callers);
   const routes = routesOf(questions);
   for (const route of routes) {
     const { url, http, question } = route;

@@ -52,7 +52,7 @@ export function resourceQuestions<Noun extends string, Value extends z.ZodRawSha
   plan: ResourcePlan<Noun, Value, Key>,
 ): ResourceQuestions<InferFields<Value>, InferFields<Key>, Noun, ChangeInput<Value>, ChangeInput<Key>>;
 export function resourceQuestions(plan: ResourcePlan<string, object, object>): ResourceQuestions<object, object> {
-  const one = `${/^[aeiou]/.test(plan.plural) ? 'an' : 'a'} ${plan.plural.replace(/s$/, '')}`;
+  const one = `${/^[aeio]/.test(plan.plural) ? 'an' : 'a'} ${plan.plural.replace(/s$/, '')}`;
   const { noun, plural, path, keyPath, order = 'by tenant and name' } = plan;
   const at = (method: HttpPlace['method'], below: string): HttpPlace =>
     plan.formerPath === undefined ? { method, path: path + below } : { method, path: path + below, formerPath: plan.formerPath + below };

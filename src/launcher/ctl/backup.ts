@@ -6,7 +6,7 @@ import { EXIT } from '../command-line.js';
 import { backupText, progressOn } from './backup-text.js';
 import { json, printable } from './columns.js';
 import { ProgressLine } from './progress-line.js';
-import { receiveBackup } from './receive-backup.js';
+import { backupOf } from './receive-backup.js';
 import { pause } from './terminal.js';
 import { amountLike, type RunCall, type Verb, verb, wholeSeconds } from './verb.js';
 
@@ -52,9 +52,12 @@ function rateOf(text: string): number {
   return amount;
 }
 
-async function backUp({ node, form, terminal, input, saveBackup }: RunCall, location: string, flags: BackupFlags): Promise<number> {
+async function backUp(
+  { node, form, terminal, input, environment, saveBackup }: RunCall,
+  location: string,
+  flags: BackupFlags,
+): Promise<number> {
   const { signal } = terminal;
-  const { dataPath } = node;
   const line = new ProgressLine(terminal);
   const [show, limit] = [progressOn(line), speedLimit(flags.rate, signal)];
   const onProgress: BackupProgress = async (...progress) => {
@@ -68,7 +71,7 @@ async function backUp({ node, form, terminal, input, saveBackup }: RunCall, loca
     overwrites: flags.overwrite === true,
     base: flags.base ?? null,
     retryForMs: flags.retryFor * 1000,
-    connect: (order) => receiveBackup(dataPath, signal, order),
+    connect: (order) => backupOf(node, signal, order),
     onProgress,
     onInterrupted: async (why, waitMs) => {
       signal.throwIfAborted();
@@ -78,7 +81,7 @@ async function backUp({ node, form, terminal, input, saveBackup }: RunCall, loca
       await pause(waitMs, signal);
     },
   };
-  const report = await saveBackup(() => loadSettings(input).settings, request)
+  const report = await saveBackup(() => loadSettings({ ...input, environment }).settings, request)
     .catch((error: unknown) => {
       throw signal.aborted ? new BrokerError('RMQ-1043', '(it was interrupted)', { cure: 'Run it again' }) : error;
     })

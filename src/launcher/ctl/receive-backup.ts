@@ -1,10 +1,20 @@
 import { connect } from 'node:net';
+import { BACKUP_SILENCE_MS_MAX } from '../../admin/backup-limits.js';
 import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
 import { bodyOf, RemoteError, socketFailure } from '../control-client.js';
-import { BACKUP_SILENCE_MS_MAX, controlPathOf, LineBuffer, REQUEST_BYTES_MAX } from '../control-wire.js';
+import { controlPathOf, LineBuffer, REQUEST_BYTES_MAX } from '../control-wire.js';
+import type { NodeClient } from './node-client.js';
 
-/** Asks the server for a backup, and yields its bytes. @throws BrokerError RMQ-1009 or RMQ-1015, or a RemoteError. */
+/** Yields the bytes of a backup of a local or a remote broker. */
+export function backupOf(node: NodeClient, signal: AbortSignal, order: object | null): AsyncGenerator<Uint8Array> {
+  if (node.remote === null) return receiveBackup(node.dataPath, signal, order);
+  const body = order === null ? '' : JSON.stringify(order);
+  node.remote.announce();
+  return node.remote.stream('/api/control/backup', { body, signal, silenceMsMax: BACKUP_SILENCE_MS_MAX });
+}
+
+/** Asks a local server for a backup, and yields its bytes. @throws BrokerError RMQ-1009 or RMQ-1015, or a RemoteError. */
 export async function* receiveBackup(dataPath: string, signal: AbortSignal, order: object | null = null): AsyncGenerator<Uint8Array> {
   const path = controlPathOf(dataPath);
   const request = order === null ? { verb: 'backup' } : { verb: 'backup', hasOrder: true };

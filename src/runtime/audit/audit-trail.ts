@@ -72,8 +72,8 @@ export class AuditTrail {
     this.#record('error' in outcome ? 'settings.refused' : 'settings.reloaded', { by, ...outcome });
   }
 
-  noteBackup(event: string, fields: object): void {
-    this.#record(event, { by: 'control socket', ...fields });
+  noteBackup(event: string, by: string, fields: object): void {
+    this.#record(event, { by, ...fields });
   }
 
   /** Changes that came by gRPC, on this node. */

@@ -144,7 +144,7 @@ export class RunningNode {
   }
 
   /** The bytes of a backup of the whole broker. */
-  async *backup(order: string | null): AsyncGenerator<Uint8Array> {
+  async *backup(order: string | null, by = 'control socket'): AsyncGenerator<Uint8Array> {
     const { cells, shards, enquiries, metadata, storage, audit, log } = this.#parts;
     const { sendBackup } = await import('../backup/send-backup.js');
     const node: BackedUpNode = {
@@ -158,7 +158,7 @@ export class RunningNode {
       history: await this.#parts.backups(),
       note: (event, fields) => {
         log[event === 'failed' ? 'warn' : 'info'](`backup.${event}`, `backup ${event}`, fields);
-        audit.noteBackup(`backup.${event}`, fields);
+        audit.noteBackup(`backup.${event}`, by, fields);
       },
     };
     yield* sendBackup(node, order);
@@ -260,6 +260,7 @@ export class RunningNode {
       ask: (question, ask, by) => this.query({ verb: 'ask', question, ask }, by),
       control: {
         send: (request, by) => this.query(request, by),
+        backup: (order, by) => this.backup(order, by),
         streamOfId: (id) => this.#parts.metadata.catalogue.reader.streamOfId(id),
       },
     };

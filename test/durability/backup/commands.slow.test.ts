@@ -11,7 +11,7 @@ import { readArchive } from '../../../src/runtime/backup/archive.js';
 import { SIGNATURE } from '../../../src/runtime/backup/frames.js';
 import { read, run, said } from '../../clients/run-ctl.js';
 import { HAS_KCAT } from '../../cluster/faults/kcat-load.js';
-import { BrokerProcess } from '../../harness/broker-process.js';
+import { BrokerProcess, IS_CTL_REMOTE } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { ROOT } from '../../source-files.js';
 import { NO_S3, startS3 } from '../../storage/objects/servers.js';
@@ -67,7 +67,7 @@ test('backup: a file keeps offsets and unflushed records, obeys its speed limit,
   assert.match((await run(broker, 'backup', file)).err, /RMQ-1043 .* exists.*--overwrite/s);
   assert.match((await run(broker, 'backup', folder)).err, /is not a regular file/);
   assert.match((await run(broker, 'backup', join(folder, 'no', 'backup'))).err, /RMQ-1043 .*no such file or directory/);
-  assert.match(await said(broker, 'audit', 'tail'), /control socket +backup .* sent$/m);
+  assert.match(await said(broker, 'audit', 'tail'), IS_CTL_REMOTE ? /by token \S+ +backup .* sent$/m : /control socket +backup .* sent$/m);
   // Two shards: the restored node has another number than the original.
   await withRestored(file, { settings: [...ALL_PROTOCOLS, 'runtime.shards=2'] }, async (restored) => {
     assert.deepEqual(await fetchAll(restored), numbersBelow(COUNT + 1));

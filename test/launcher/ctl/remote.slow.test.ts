@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -85,7 +86,7 @@ test('remote: the token of a tenant works in that tenant by default, and reaches
   assert.match((await ok(acme, 'stream export own')).out, /hello/);
   assert.doesNotMatch((await ok(acme, 'stream list --all-tenants')).out, /private/);
   const ofOthers = ['list', 'show private', 'create b', 'update private --partitions 99'].map((line) => `stream ${line} --tenant default`);
-  for (const line of [...ofOthers, 'events --tenant default', 'cluster status', 'journal status', 'audit tail'])
+  for (const line of [...ofOthers, 'events --tenant default', 'cluster status', 'journal status', 'audit tail', `backup ${home.HOME}/no`])
     assert.match((await runLine(acme, line)).err, /RMQ-1040/, line);
   const ofDefault = await withToken(broker, 'default', '--role', 'admin', '--tenant', 'default');
   for (const [environment, name, otherTenant] of [
@@ -119,4 +120,24 @@ test('remote: tail, events and subscribe show live messages, and end when their 
   assert.equal((await ok(viewer, 'mqtt subscribe live/# --qos 1 --count 1')).out, 'live/a grüß\n');
   await said(broker, 'token', 'delete', 'watcher', '--yes');
   for (const { err } of await Promise.all(running)) assert.match(err, /RMQ-10(32|55) .*token/);
+});
+
+test('remote: a backup is saved on the machine of the command, and the audit log names the token', async () => {
+  assert.match((await ok(home, `backup ${home.HOME}/a.backup`)).out, /Saved and verified/);
+  assert.match((await ok(home, `backup ${home.HOME}/b.backup --base ${home.HOME}/a.backup`)).out, /Saved and verified/);
+  await untilAudited(/"backup\..*by token ann/);
+});
+
+test('remote: the broker ends a backup whose client has gone', async () => {
+  const payload = fileWith(randomBytes(1_000_000));
+  await ok(home, 'stream create large');
+  for (let count = 0; count < 24; count += 1) await ok(home, `stream produce large --payload-file ${payload}`);
+  const ended = (): number => broker.log.filter(({ event }) => event === 'backup.failed' || event === 'backup.sent').length;
+  const endedBefore = ended();
+  let bytes = 0;
+  for await (const piece of clientOf(admin).stream('/api/control/backup', { body: '' })) {
+    bytes += piece.length;
+    if (bytes > 1_000_000) break;
+  }
+  await eventually('the backup has ended', () => ended() > endedBefore, 60_000);
 });

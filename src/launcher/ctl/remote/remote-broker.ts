@@ -22,8 +22,8 @@ const PROBLEM = z.object({ title: z.string(), detail: z.string(), code: z.string
 const URL_CURE = "Check that the URL names the broker's HTTP port, and that the broker is not older than this robust-ctl";
 
 interface StreamOptions {
-  /** Makes the request a POST. */
-  readonly body?: object;
+  /** Makes the request a POST. An object is sent as JSON, and a string as plain text. */
+  readonly body?: object | string;
   readonly signal?: AbortSignal;
   readonly silenceMsMax?: number;
 }
@@ -93,7 +93,7 @@ export class RemoteBroker {
       let response: IncomingMessage | undefined;
       const request = httpRequest(this.server + path, {
         method: body === undefined ? 'GET' : 'POST',
-        headers: { authorization: `Bearer ${this.#token}`, 'content-type': 'application/json' },
+        headers: { authorization: `Bearer ${this.#token}`, 'content-type': typeof body === 'string' ? 'text/plain' : 'application/json' },
         agent: this.#currentAgent(),
         timeout: silenceMsMax,
         signal,
@@ -104,7 +104,7 @@ export class RemoteBroker {
       });
       request.on('timeout', () => (response ?? request).destroy(new Error(`no data for ${silenceMsMax / 1000} s`)));
       request.on('error', reject);
-      request.end(JSON.stringify(body));
+      request.end(typeof body === 'string' ? body : JSON.stringify(body));
     });
   }
 
