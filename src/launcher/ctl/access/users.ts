@@ -43,7 +43,7 @@ export const USERS: VerbGroup = {
       summary: 'Show a user with its roles',
       args: ['<name>'],
       options: [tenant()],
-      examples: ['user show alice'],
+      examples: ['user show alice', 'user show alice --tenant acme', 'user show alice -o json'],
       run: async ({ node, terminal, form }, [name], flags) => {
         // The list is sorted, so an exact match comes before all longer names.
         const { items } = await node.put(USER_LIST, { tenant: flags.tenant, prefix: name, after: '', limit: 1 });
