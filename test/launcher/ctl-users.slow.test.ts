@@ -121,3 +121,23 @@ test('user import: CSV files give passwords or salted hashes, and their faults n
   await said(broker, 'user', 'import', hashed, '--hash', 'sha256', '--salt-position', 'suffix');
   await eventually('both users can log in', async () => (await logsIn('csv-1', 'a,"b": ')) && logsIn('csv-6', 'secret'));
 });
+
+test('verbs: create refuses an existing object, and update a missing one', async () => {
+  const file = fileWith('a long password');
+  for (const line of [
+    'tenant VERB plant',
+    `secret VERB db --file ${file}`,
+    `secret VERB db --file ${file} --tenant plant`,
+    'amqp vhost VERB shop',
+    `amqp user VERB clerk --password-file ${file}`,
+    'amqp permission VERB shop clerk .* .* .*',
+    'amqp topic-permission VERB shop clerk amq.topic .* .*',
+    ...['', ' --operator', ' --vhost shop'].map((flag) => `amqp policy VERB cap ^a {"max-length":5} --apply-to queues${flag}`),
+  ]) {
+    const wordsOf = (verb: string) => line.replace('VERB', verb).split(' ');
+    assert.match((await run(broker, ...wordsOf('update'))).err, /nothing to update/, line);
+    await said(broker, ...wordsOf('create'));
+    assert.match((await run(broker, ...wordsOf('create'))).err, /exists already/, line);
+    await said(broker, ...wordsOf('update'));
+  }
+});

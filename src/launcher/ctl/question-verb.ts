@@ -9,7 +9,7 @@ import { showRows } from './pages.js';
 import { choicesOf, type Field, type FieldFlag, fieldsOf, flagOf, hasType, parseField, wordsOf } from './question-fields.js';
 import { secretFileOption, secretIn } from './secret-flags.js';
 import { confirm } from './terminal.js';
-import { limit, type RunCall, type Verb, type VerbForm, yes } from './verb.js';
+import { type ExistenceCheck, limit, type RunCall, type Verb, type VerbForm, yes } from './verb.js';
 
 /*
   A command of robust-ctl that is derived from a question:
@@ -41,6 +41,7 @@ export interface Layout<A, R> {
   /** The part of the answer that `-o json` prints. */
   readonly json?: (answer: R) => unknown;
   readonly hasFailed?: (answer: R) => boolean;
+  readonly exists?: ExistenceCheck;
 }
 
 interface Inputs {
@@ -58,6 +59,7 @@ export function questionVerb<A extends object, R extends object>(words: string, 
     verb: words.slice(words.lastIndexOf(' ') + 1),
     summary,
     covers: [question],
+    exists: layout.exists,
     form: (): VerbForm => {
       const inputs = inputsOf(question, layout);
       const isAsked = layout.confirm === undefined ? question.http?.method === 'DELETE' : layout.confirm !== null;

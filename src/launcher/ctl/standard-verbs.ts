@@ -1,3 +1,4 @@
+import { prepareAs } from './upserts.js';
 import type { Verb, VerbGroup } from './verb.js';
 
 /* Every kind of object has the verbs list, show, create, update and delete. Other verbs with these meanings stay as aliases. */
@@ -28,7 +29,7 @@ export function withStandardVerbs(group: VerbGroup): VerbGroup {
     const names = standardVerbsOf(page.verb).filter((name) => !taken.has(name));
     if (names.length === 0) return [page];
     for (const name of names) taken.add(name);
-    aliases.push({ ...page, summary: `Same as ${names.join(' and ')}` });
+    aliases.push(page.exists === undefined ? { ...page, summary: `Same as ${names.join(' and ')}` } : page);
     return names.map((name) => renamed(page, name));
   });
   return { ...group, verbs: [...verbs, ...aliases], groups: (group.groups ?? []).map(withStandardVerbs) };
@@ -39,10 +40,12 @@ function renamed(page: Verb, verb: string): Verb {
   return {
     ...page,
     verb,
+    summary:
+      page.exists === undefined ? page.summary : `Like ${page.verb}, but only if it ${verb === 'create' ? 'does not exist' : 'exists'}`,
     form: () => {
       const form = page.form();
       const [first, ...others] = form.examples;
-      return { ...form, examples: [rename(first), ...others.map(rename)] };
+      return { ...form, prepare: prepareAs(verb, page, form), examples: [rename(first), ...others.map(rename)] };
     },
   };
 }

@@ -26,6 +26,9 @@ export interface RunCall {
   readonly environment: Environment;
 }
 
+/** For `put` and `set`: finds out whether the object exists. See upserts.ts. */
+export type ExistenceCheck = (call: RunCall, args: readonly string[], flags: Readonly<Record<string, unknown>>) => Promise<boolean>;
+
 /** F: its own flags, as commander names them. */
 export interface VerbPlan<F extends object> {
   readonly verb: string;
@@ -40,6 +43,7 @@ export interface VerbPlan<F extends object> {
   readonly examples: readonly [string, ...string[]];
   /** Questions that this command serves, so that they get no derived command. */
   readonly covers?: readonly AnyQuestion[];
+  readonly exists?: ExistenceCheck;
   /** What is wrong with the arguments and flags together, in words; null: nothing. */
   readonly faultOf?: (args: readonly string[], flags: F) => string | null;
   /** @returns the exit code. */
@@ -57,6 +61,7 @@ export interface Verb {
   readonly verb: string;
   readonly summary: string;
   readonly covers: readonly AnyQuestion[];
+  readonly exists?: ExistenceCheck | undefined;
   /** Called only when the command is run or its help is shown. */
   readonly form: () => VerbForm;
 }
@@ -69,12 +74,12 @@ export interface VerbGroup {
   readonly groups?: readonly VerbGroup[];
 }
 
-export function verb<F extends object>({ verb: name, summary, covers = [], faultOf, run, ...plan }: VerbPlan<F>): Verb {
+export function verb<F extends object>({ verb: name, summary, covers = [], exists, faultOf, run, ...plan }: VerbPlan<F>): Verb {
   const prepare: VerbForm['prepare'] = (args, given) => {
     const flags = given as F; // Commander gives what `options` say.
     return faultOf?.(args, flags) ?? ((call) => run(call, args, flags));
   };
-  return { verb: name, summary, covers, form: () => ({ description: summary, ...plan, prepare }) };
+  return { verb: name, summary, covers, exists, form: () => ({ description: summary, ...plan, prepare }) };
 }
 
 /*

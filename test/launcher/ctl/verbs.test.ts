@@ -20,10 +20,7 @@ test('verbs: a standard verb sends the same request as its alias', async () => {
     'stream show|describe a',
     'stream update|change a --partitions 2',
     `user create|add ann --password-file ${fileWith('a password')}`,
-    'tenant create|set acme',
-    'tenant update|set acme',
     'amqp queue create|declare jobs',
-    'amqp vhost create|put shop',
     'mqtt subscription delete|remove c a/b',
   ]) {
     const { asked } = await stubbed(line.replace(/\|\w+/, ''));

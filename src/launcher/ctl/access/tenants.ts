@@ -7,6 +7,7 @@ import { valueText } from '../answer-text.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { confirm } from '../terminal.js';
+import { isListed } from '../upserts.js';
 import { amountLike, type RunCall, type VerbGroup, verb, wholeNumber, type YesFlag, yes } from '../verb.js';
 
 interface SetFlags {
@@ -84,6 +85,7 @@ export const TENANT_VERBS: VerbGroup = {
         'tenant set acme --storage 10GiB --connections none --comment "on trial"',
       ],
       covers: [TENANTS.put],
+      exists: (call, [name]) => isListed(call, TENANTS.list, { tenant: name }, (row) => row.name === name),
       run: (call, [name], flags) => setTenant(call, name, flags),
     }),
     verb<DeleteFlags>({

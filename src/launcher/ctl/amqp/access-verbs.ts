@@ -14,6 +14,7 @@ import {
 } from '../../../admin/questions/amqp-access.js';
 import { printable } from '../columns.js';
 import { questionVerb } from '../question-verb.js';
+import { isListed } from '../upserts.js';
 import type { VerbGroup } from '../verb.js';
 
 /* Layouts of the commands for vhosts, users and permissions. */
@@ -28,7 +29,7 @@ export const ACCESS_GROUPS: readonly VerbGroup[] = [
     summary: 'Virtual hosts, which are tenants',
     verbs: [
       questionVerb('amqp vhost list', VHOST_LIST),
-      questionVerb('amqp vhost put', VHOST_PUT, { text: sentence }),
+      questionVerb('amqp vhost put', VHOST_PUT, { text: sentence, exists: (call, [name]) => isListed(call, VHOST_LIST, { name }) }),
       questionVerb('amqp vhost delete', VHOST_DELETE, { text: sentence }),
     ],
   },
@@ -38,6 +39,7 @@ export const ACCESS_GROUPS: readonly VerbGroup[] = [
     verbs: [
       questionVerb('amqp user list', AMQP_USER_LIST),
       questionVerb('amqp user put', AMQP_USER_PUT, {
+        exists: (call, [name]) => isListed(call, AMQP_USER_LIST, { name }),
         examples: [
           'amqp user put billing --password-file billing.password',
           'amqp user put ann --password-file - --tags administrator',
@@ -54,6 +56,7 @@ export const ACCESS_GROUPS: readonly VerbGroup[] = [
     verbs: [
       questionVerb('amqp permission list', PERMISSION_LIST),
       questionVerb('amqp permission put', PERMISSION_PUT, {
+        exists: (call, [vhost, user]) => isListed(call, PERMISSION_LIST, { vhost, user }),
         examples: [
           "amqp permission put / billing '.*' '.*' '.*'",
           "amqp permission put shop worker '^$' '^events$' '^orders'",
@@ -69,7 +72,11 @@ export const ACCESS_GROUPS: readonly VerbGroup[] = [
     summary: 'The routing keys that users may use with topic exchanges',
     verbs: [
       questionVerb('amqp topic-permission list', TOPIC_PERMISSION_LIST),
-      questionVerb('amqp topic-permission put', TOPIC_PERMISSION_PUT, { text: sentence }),
+      questionVerb('amqp topic-permission put', TOPIC_PERMISSION_PUT, {
+        exists: (call, [vhost, user, exchange]) =>
+          isListed(call, TOPIC_PERMISSION_LIST, { vhost, user }, (row) => row.exchange === exchange),
+        text: sentence,
+      }),
       questionVerb('amqp topic-permission delete', TOPIC_PERMISSION_DELETE, { text: sentence }),
     ],
   },

@@ -31,6 +31,7 @@ import {
 import { answerText, sections, valueText } from '../answer-text.js';
 import { facts, printable } from '../columns.js';
 import { questionVerb } from '../question-verb.js';
+import { isListed } from '../upserts.js';
 import type { VerbGroup } from '../verb.js';
 import { ACCESS_GROUPS, sentence } from './access-verbs.js';
 import { EXPORT_VERB, IMPORT_VERB } from './definitions.js';
@@ -168,6 +169,13 @@ const POLICIES: VerbGroup = {
       columns: ['name', 'vhost', 'isOperator', 'pattern', 'applyTo', 'priority', ['DEFINITION', (row) => tableCell(row.definition)]],
     }),
     questionVerb('amqp policy put', AMQP_POLICY_PUT, {
+      exists: (call, [name], { vhost = '/', operator = false }) =>
+        isListed(
+          call,
+          AMQP_POLICY_LIST,
+          {},
+          (row) => row.name === name && row.isOperator === operator && (row.vhost === vhost || row.tenant === vhost),
+        ),
       flags: IN_VHOST,
       examples: [
         `amqp policy put bounded '^orders' '{"max-length": 100000}' --apply-to queues`,

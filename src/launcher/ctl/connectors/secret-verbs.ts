@@ -4,6 +4,7 @@ import { BrokerError } from '../../../base/errors.js';
 import { tableText } from '../answer-text.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
+import { isListed } from '../upserts.js';
 import { type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
 import { textIn } from './given-text.js';
 
@@ -20,6 +21,7 @@ const SET_VERB = verb<TenantFlag & { readonly file?: string; readonly for: strin
   ],
   examples: ['secret set db', 'secret set db --file password.txt', 'secret set db --for postgresql://localhost:5432'],
   covers: [SECRET_SET],
+  exists: (call, [name], flags) => isListed(call, SECRET_LIST, { tenant: String(flags.tenant) }, (row) => row.name === name),
   faultOf: ([name]) => (name.includes('=') ? 'give only the name; the value comes from a prompt, standard input or --file' : null),
   async run(call, [name], flags) {
     const { terminal } = call;
