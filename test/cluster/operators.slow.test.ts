@@ -126,7 +126,7 @@ async function expectOwnStatistics(node: ClusterNode): Promise<void> {
   }
 }
 
-/** While a node is away, a lane does not know all subscribers, and passes each stored record on to look for them. */
+/** A lane passes stored records on while it does not know their subscribers: after a new lead, and always in the stream `mqtt`. */
 async function expectNoFalseDrops(node: ClusterNode): Promise<void> {
   let marks = 0;
   // A refused publish marks the moment up to which the overview has counted.
@@ -141,7 +141,7 @@ async function expectNoFalseDrops(node: ClusterNode): Promise<void> {
     return await totalOf('no-subscriber');
   };
   const before = await unheard();
-  for (const partition of PARTITIONS) await ask(node, STREAM_PRODUCE, { name: 'orders', partition, payload: 'stored' });
+  for (const partition of PARTITIONS) await ask(node, STREAM_PRODUCE, { name: 'mqtt', key: 'no/reader', partition, payload: 'stored' });
   await unheard();
   assert.equal(await unheard(), before);
 }
