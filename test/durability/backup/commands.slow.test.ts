@@ -50,6 +50,21 @@ test('backup: the first format of backups restores sessions, retained messages, 
   });
 });
 
+test('backup: a stored chain of the second format restores its base and its increment', async (context) => {
+  const folder = backupFolder(context);
+  // The base is of a broker that was restored from backup-1.gz. The increment adds a user with a role, and a stream with a record.
+  for (const name of ['backup-2', 'backup-2-increment'])
+    writeFileSync(join(folder, name), gunzipSync(readFileSync(join(ROOT, `test/durability/backup/${name}.gz`))));
+  const options = { settings: ALL_PROTOCOLS, environment: clockOf('format-13.gz') };
+  await withRestored(join(folder, 'backup-2-increment'), options, async (broker) => {
+    await expectContent(broker.url);
+    await expectQueues(broker.portOf('amqp.tcp'));
+    await expectRocketMq(broker.portOf('rocketmq.broker'));
+    assert.deepEqual((await read(broker, 'user', 'show', 'with-role')).roles, ['sensors']);
+    assert.match(await said(broker, 'stream', 'tail', 'later'), /after the base/);
+  });
+});
+
 test('backup: a file keeps offsets and unflushed records, obeys its speed limit, and is refused when damaged', {
   skip,
 }, async (context) => {
