@@ -43,7 +43,7 @@ test('dashboard: why a client gets nothing is told in the words of robust-ctl', 
 
 test('dashboard: the script has the routes that the server serves, and none of its schemas', () => {
   const script = readFileSync(BUILT + readdirSync(BUILT).find((name) => name.endsWith('.js')), 'utf8');
-  const routes = [...script.matchAll(/([\w-]+)"?:\{method:"(\w+)",path:"([^"]+)"\}/g)].map((match) => match.slice(1).join(' '));
+  const routes = [...script.matchAll(/([\w-]+)"?:\{method:`(\w+)`,path:`([^`]+)`\}/g)].map((match) => match.slice(1).join(' '));
   assert.ok(routes.includes('mqtt-delayed-cancel DELETE /mqtt/delayed/{id}'));
   assert.ok(routes.includes('sink-pause POST /sinks/{name}/pause'));
   const served = new Set(QUESTIONS.map(({ name, http }) => `${name} ${http?.method} ${http?.path}`));
