@@ -2,6 +2,7 @@ import { createServer, type Socket } from 'node:net';
 import { runCtl } from '../../src/launcher/ctl/run.js';
 import { saveBackup } from '../../src/runtime/backup/save-backup.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
+import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
 
 /*
   robust-ctl for many commands one after another in one process: to start one for each would be nearly all of the work. A shell asks over a connection:
@@ -31,6 +32,7 @@ async function answer(socket: Socket, folder: string, args: readonly string[]): 
   const code = await runCtl({
     args,
     saveBackup,
+    questions: () => QUESTIONS,
     journal: { lanesOnDisk, checkLane },
     terminal: {
       out: async (part) => take(part),
