@@ -73,7 +73,7 @@ test('first rule: the dialog counts the clients that it cannot check, and allows
   await operator.allow('groups', '*', { actions: ['use-group'] }); // It is no rule about topics.
   const device = await connectClient(context, urlOf(node), { protocolVersion: 5 });
   const { page } = await openDashboard(context, node);
-  await page.getByRole('link', { name: 'Rules', exact: true }).click();
+  await page.getByRole('link', { name: 'Access rules', exact: true }).click();
   await page.getByRole('button', { name: 'New rule' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByText(/This is the first rule about topics/).waitFor();
