@@ -39,7 +39,7 @@ export interface CheckReport {
   readonly changes: readonly WouldChange[];
 }
 
-/** What the running server says about the settings. */
+/** The running server's comparison of these settings with its own. */
 interface Comparison {
   readonly changes: readonly WouldChange[];
   readonly problems: readonly string[];

@@ -16,7 +16,7 @@ export interface StartOptions {
 
 /** Each address has the form that the protocol's clients take. It is empty if the settings disable its listener. */
 export interface BrokerAddresses {
-  /** For example `mqtt://127.0.0.1:40001`. */
+  /** MQTT over TCP, for example `mqtt://127.0.0.1:40001`. */
   readonly mqtt: string;
   /** MQTT over WebSocket, for example `ws://127.0.0.1:40002/mqtt`. */
   readonly webSocket: string;

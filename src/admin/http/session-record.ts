@@ -2,7 +2,7 @@ import * as z from 'zod';
 
 /*
   A session of the dashboard, as it is stored in a node's file and in the catalogue. It crosses between nodes, so a new field needs a
-  default. Only the hash of the cookie is stored, so a record signs nobody in.
+  default. Only the hash of the cookie is stored, so a stolen record cannot be used to sign in.
 */
 
 export const SESSION_MS_MAX: number = 12 * 3600 * 1000;
@@ -32,7 +32,7 @@ export const SESSION = z.object({
 });
 export type Session = Readonly<z.infer<typeof SESSION>>;
 
-/** What a caller signed in with. */
+/** The identity and the credential of a successful sign-in. */
 export type SignedIn = Pick<Session, 'by' | 'name' | 'proof'> & Partial<Pick<Session, 'subject' | 'memberships' | 'lifetimeMs'>>;
 
 export function endOf({ beganAtMs, lifetimeMs }: Session): number {

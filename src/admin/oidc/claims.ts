@@ -6,7 +6,7 @@ import type { OidcSettings, RoleMapping } from '../../settings/oidc-schema.js';
 export type Claims = Readonly<Record<string, unknown>>;
 
 export interface Person {
-  /** For display only: at some providers people choose it themselves. */
+  /** The display name. It grants no rights, because some providers let people choose it. */
   readonly name: string;
   /** The claim `sub`, which the provider never gives to another person. */
   readonly subject: string;

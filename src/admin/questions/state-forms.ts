@@ -165,10 +165,10 @@ export interface EntryKey<Kind extends StateKind = StateKind> {
 export interface EntryOf<Kind extends StateKind> extends EntryKey<Kind> {
   readonly value: StateValues[Kind];
   readonly isFromSettings?: boolean;
-  /** For a stream: its number of records, and the AMQP stream queue that it stores. */
+  /** The number of records in a stream, and the AMQP stream queue that the stream stores. */
   readonly records?: number;
   readonly queue?: string | undefined;
-  /** For a schema version or its subject: another version refers to it, which may be a soft-deleted one. */
+  /** Whether another schema version, even a soft-deleted one, refers to this version or subject. */
   readonly isReferenced?: boolean;
   /** For a binding: the key by which it is removed. */
   readonly propertiesKey?: string;

@@ -12,7 +12,7 @@ export class BackupHistory {
   readonly #path: string;
   readonly #clock: Clock;
   readonly #log: Logger;
-  /** By id, oldest first. */
+  /** The backups by their id, oldest first. */
   readonly #rows = new Map<string, BackupRow>();
 
   constructor(dataPath: string, clock: Clock, log: Logger) {

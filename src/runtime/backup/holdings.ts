@@ -10,7 +10,7 @@ export class Holdings {
   readonly #objects: Set<string>;
   #segments: Map<string, HeldSegment>;
   #groupLanes: number;
-  /** What the snapshot of the latest pass consists of, so far. */
+  /** The segments, objects and pages that the current pass has listed so far. */
   readonly #current = { segments: new Set<HeldSegment>(), objects: new Set<string>(), pages: new Set<string>() };
 
   constructor(base: Manifest | null) {

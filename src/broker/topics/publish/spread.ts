@@ -21,7 +21,7 @@ import type { Tenant } from '../tenants/tenants.js';
  * @param connection who published, to be held back if a link is congested; null if nobody of this shard.
  * @param isFed the feed has had the run, or is not to get it. That is so for every logged run.
  * @param topic the number of the run's topic, which speeds up a look-up in a cluster.
- * @param isStored a stream has the messages although the run is not logged, so they are no drops if nobody subscribes.
+ * @param isStored whether a stream already stores the messages. They then do not count as dropped when there is no subscriber.
  */
 export function spread(
   context: ShardContext,

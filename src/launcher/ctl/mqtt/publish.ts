@@ -35,9 +35,14 @@ export const PUBLISH_VERB: Verb = verb<PublishFlags>({
   faultOf: ([, message], { file }) => (message !== undefined && file !== undefined ? 'pass either a message or --file' : null),
   run: (call, [topic, message = ''], flags) =>
     tellDone(call, PUBLISH, {
-      ...{ tenant: flags.tenant, topic, payload: flags.file === undefined ? message : payloadIn(flags.file) },
-      ...{ qos: flags.qos, retain: flags.retain === true, expirySeconds: flags.expiry },
-      ...{ contentType: flags.contentType, userProperties: flags.property },
+      tenant: flags.tenant,
+      topic,
+      payload: flags.file === undefined ? message : payloadIn(flags.file),
+      qos: flags.qos,
+      retain: flags.retain === true,
+      expirySeconds: flags.expiry,
+      contentType: flags.contentType,
+      userProperties: flags.property,
     }),
 });
 

@@ -55,7 +55,7 @@ export interface Request {
   readonly fields: Fields;
 }
 
-/** What the requests of a change depend on, apart from the change. */
+/** The context that is needed to turn a change into requests. */
 export interface Surroundings {
   isClosedTenant(tenant: string): boolean;
   isNewSubject(entry: StateEntry): boolean;
