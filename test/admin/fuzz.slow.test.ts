@@ -6,9 +6,10 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { MqttService } from '../../src/metadata/grpc/generated/robustmq/v1/mqtt.js';
-import { Findings, FuzzedBroker, SEED, WHY_SKIPPED } from '../protocols/fuzzed-broker.js';
+import { Findings, FuzzedBroker, WHY_SKIPPED } from '../protocols/fuzzed-broker.js';
 import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
 import { eventually } from '../resilience/deadline.js';
+import { TEST_SEED } from '../seed.js';
 import { ADMIN, ApiClient, TOKEN } from './fuzz/api-client.js';
 import { costlyPosts } from './fuzz/costly-requests.js';
 import { grpcRequests, grpcRoutes } from './fuzz/grpc-requests.js';
@@ -20,7 +21,7 @@ import { Inputs, NAME, SOURCE } from './fuzz/inputs.js';
   Deep, long and malformed requests to every HTTP and gRPC route of a real broker, from a caller with all rights.
 
     API_FUZZ_ROUNDS=20   each round has a new broker and the next seed. With this variable all long bodies have their full size
-    FUZZ_SEED            the seed of the first round
+    TEST_SEED            the seed of the first round
 */
 
 const ROUNDS = Number(process.env.API_FUZZ_ROUNDS ?? 1);
@@ -142,8 +143,8 @@ async function withBroker(
   assert.deepEqual(findings.faults, []);
 }
 
-for (let seed = SEED; seed < SEED + ROUNDS; seed += 1)
-  test(`api fuzz: no request ends a thread, holds one for 250 ms, or takes 512 MiB (FUZZ_SEED=${seed})`, { skip: WHY_SKIPPED }, (context) =>
+for (let seed = TEST_SEED; seed < TEST_SEED + ROUNDS; seed += 1)
+  test(`api fuzz: no request ends a thread, holds one for 250 ms, or takes 512 MiB (TEST_SEED=${seed})`, { skip: WHY_SKIPPED }, (context) =>
     withBroker(context, async (broker, client, sinkUrl) => {
       await fuzzHttp(broker, client, seed, sinkUrl);
       await fuzzGrpc(broker, client, seed);

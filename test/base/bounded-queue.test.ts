@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BoundedQueue } from '../../src/base/bounded-queue.js';
 import { SeededRandom } from '../../src/base/random.js';
+import { TEST_SEED } from '../seed.js';
 
 test('bounded queue: first in, first out, over several growths', () => {
   const queue = new BoundedQueue<number>(1000);
@@ -33,7 +34,7 @@ test('bounded queue: peek and at look without taking; outside the queue there is
 });
 
 test('bounded queue: behaves like an array under random pushes and shifts', () => {
-  const seed = Date.now() >>> 0;
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   const queue = new BoundedQueue<number>(100);
   const model: number[] = [];

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { DeadlineHeap } from '../../src/base/deadline-heap.js';
+import { randomRuns } from '../seed.js';
 
 /** A value, and its deadline from now on; null: none. */
 const CHANGES = fc.array(fc.tuple(fc.nat(60), fc.option(fc.nat(1000))), { maxLength: 300, size: 'max' });
@@ -29,5 +30,6 @@ test('deadline heap: everything comes up once, at the last time that it was give
       assert.deepEqual(new Map(seen), model);
       assert.equal(heap.length, 0);
     }),
+    randomRuns(),
   );
 });

@@ -3,8 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { jsonOf, parseJson } from '../../src/base/exact-json.js';
 import { BadValue, ExactNumber, type Value } from '../../src/base/values.js';
+import { TEST_SEED } from '../seed.js';
 
-const RUNS = { seed: Number(process.env.FUZZ_SEED ?? 1), numRuns: Number(process.env.JSON_RUNS ?? 300) };
+const RUNS = { seed: TEST_SEED, numRuns: Number(process.env.JSON_RUNS ?? 300) };
 
 test('exact JSON: a number is a double only if that loses no digit', () => {
   for (const text of ['9007199254740991', '0.30000000000000004', '0.10000000000000001', '1.500000000000000000000', '1E300', '0e999']) {

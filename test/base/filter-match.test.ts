@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { matchesFilter } from '../../src/base/filter-match.js';
-import { filterArbitrary, matches, randomRuns, topicArbitrary } from '../broker/naive-matcher.js';
+import { filterArbitrary, matches, topicArbitrary } from '../broker/naive-matcher.js';
+import { randomRuns } from '../seed.js';
 
 test('filter match: agrees with the specification as it is written', () => {
   fc.assert(

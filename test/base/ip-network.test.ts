@@ -3,6 +3,7 @@ import { BlockList } from 'node:net';
 import { test } from 'node:test';
 import { containsAddress, networkKey, parseAddress, parseNetwork } from '../../src/base/ip-network.js';
 import { SeededRandom } from '../../src/base/random.js';
+import { TEST_SEED } from '../seed.js';
 
 test('ip-network: addresses of both families become words; mapped ones are those of IPv4, zones are left out', () => {
   const rows = [
@@ -46,7 +47,7 @@ test('ip-network: networks of IPv6 hold no address of IPv4, and the other way ro
 });
 
 test('ip-network: which addresses a network holds is what Node says', () => {
-  const seed = Date.now() % 1e9;
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   const below = (limit: number): number => random.nextU32() % limit;
   // Few values in each place, so that prefixes agree often.

@@ -4,8 +4,9 @@ import fc from 'fast-check';
 import { escapePattern, faultOfNamePattern, NamePattern } from '../../src/base/name-pattern.js';
 import { isSeparateTenantName } from '../../src/base/tenant-names.js';
 import { tenantOfVhost, vhostOfTenant } from '../../src/base/vhost-names.js';
+import { TEST_SEED } from '../seed.js';
 
-const RUNS = { seed: Number(process.env.FUZZ_SEED ?? 1), numRuns: Number(process.env.PATTERN_RUNS ?? 1500) };
+const RUNS = { seed: TEST_SEED, numRuns: Number(process.env.PATTERN_RUNS ?? 1500) };
 
 test("name pattern: RabbitMQ's documented patterns and the syntax of PCRE match as they do there", () => {
   const cases: readonly (readonly [pattern: string, matching: readonly string[], others: readonly string[]])[] = [

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { TimingWheel } from '../../src/base/timing-wheel.js';
+import { TEST_SEED } from '../seed.js';
 
 function dueAt(wheel: TimingWheel, tick: number): number[] {
   const due: number[] = [];
@@ -87,7 +88,7 @@ test('timing wheel: a throwing onDue loses no other key', () => {
 });
 
 test('timing wheel: agrees with a plain map of deadlines under random use', () => {
-  const seed = Date.now() >>> 0;
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   const wheel = new TimingWheel(64);
   const model = new Map<number, number>();

@@ -11,6 +11,7 @@ import {
   latencyOfCell,
   summarizeLatency,
 } from '../../bench/robust-bench/latency-cells.js';
+import { randomRuns } from '../seed.js';
 
 test('latency cells: every cell begins where the one before it ends', () => {
   for (let cell = 0; cell < LATENCY_CELLS; cell++) {
@@ -51,7 +52,7 @@ test('latency cells: percentiles of several threads are those of one HDR histogr
           assert.equal(summary[key], reference.getValueAtPercentile(percentile));
       },
     ),
-    { numRuns: 30 },
+    randomRuns(30),
   );
 });
 

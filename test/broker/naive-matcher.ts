@@ -32,9 +32,3 @@ export const filterArbitrary: fc.Arbitrary<string> = fc
   .tuple(fc.array(fc.oneof(level, fc.constant('+')), { maxLength: 4 }), fc.boolean())
   .map(([levels, endsInPound]) => [...levels, ...(endsInPound ? ['#'] : [])].join('/'))
   .filter((filter) => filter.length > 0);
-
-/** Runs of a random test; TEST_SEED replays the seed that a failure printed. */
-export function randomRuns(numRuns: number): { numRuns: number; seed?: number } {
-  const seed = process.env.TEST_SEED;
-  return seed === undefined ? { numRuns } : { numRuns, seed: Number(seed) };
-}

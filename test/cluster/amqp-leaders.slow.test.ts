@@ -21,7 +21,7 @@ test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP messag
     const { listeners } = await node.status();
     ports.set(node, listeners.find(({ name }) => name === 'amqp.tcp')?.port ?? assert.fail('it has an AMQP listener'));
   };
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(() => load.close());
   for (const node of nodes.slice(1)) await node.join(nodes[0]);
   for (const node of nodes) await notePort(node);

@@ -26,7 +26,7 @@ test(`cluster: after ${KILLS} kills of a leader RocketMQ has lost nothing, repea
     const { listeners } = await node.status();
     ports.set(node, listeners.find(({ name }) => name === 'rocketmq.broker')?.port ?? assert.fail('it has a RocketMQ listener'));
   };
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   for (const node of nodes.slice(1)) await node.join(nodes[0]);
   for (const node of nodes) await notePort(node);
   await load.start();

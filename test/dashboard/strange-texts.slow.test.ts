@@ -12,6 +12,7 @@ import { Peer } from '../protocols/mqtt/conformance/peer.js';
 import { eventually } from '../resilience/deadline.js';
 import { listenerOf } from '../runtime/listener-rig.js';
 import { commitOffsets } from '../runtime/operators/answers/consumer-rig.js';
+import { TEST_SEED } from '../seed.js';
 import { dialKafka, leaveTransactionOpen, produce } from './demo-kafka.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 import { intruders, readBack } from './read-back.js';
@@ -27,7 +28,6 @@ const BATCH = 400;
 const KAFKA_TEXTS = 50;
 /** With the publisher, and some of the batch before. */
 const ROWS = 500;
-const SEED = Number(process.env['TEXTS_SEED'] ?? 20_261_221);
 /** Of each batch so many have their own pages opened. */
 const OPENED = 8;
 /** A server takes no longer ones: names beyond are seen in lists alone. */
@@ -49,7 +49,7 @@ async function checkAll(page: Page, selector: string, wanted: readonly string[],
     return missing.length === 0;
   };
   await eventually(`all ${where} are shown`, areThere).catch(() => {}); // Which are missing says more.
-  assert.deepEqual(missing.slice(0, 3), [], `${where}: ${missing.length} are not shown as they are, with TEXTS_SEED=${SEED}`);
+  assert.deepEqual(missing.slice(0, 3), [], `${where}: ${missing.length} are not shown as they are, with TEST_SEED=${TEST_SEED}`);
   assert.deepEqual(await intruders(page), []);
 }
 
@@ -79,7 +79,7 @@ test(`dashboard: ${TEXTS} strange texts are shown as text, and nothing comes of 
   const publisher = await connectClient(context, urlOf(broker), { clientId: 'publisher' });
   const { page } = await openDashboard(context, broker);
   await withLongPages(page);
-  const all = strangeTexts(TEXTS, new SeededRandom(SEED));
+  const all = strangeTexts(TEXTS, new SeededRandom(TEST_SEED));
   for (let from = 0; from < TEXTS; from += BATCH) {
     const texts = all.slice(from, from + BATCH);
     const drop = await connectAll(context, broker, texts);
@@ -115,7 +115,7 @@ test('dashboard: strange names of users, and comments on them, are shown as text
   const broker = await sharedBroker('http.enabled=true', 'node.id=64');
   const { page } = await openDashboard(context, broker);
   await withLongPages(page);
-  const users = strangeTexts(TEXTS, new SeededRandom(SEED)).map(({ name, payload }) => ({
+  const users = strangeTexts(TEXTS, new SeededRandom(TEST_SEED)).map(({ name, payload }) => ({
     name: wellFormed(name.slice(-200)),
     comment: wellFormed(payload.toString().slice(-200)),
   }));
@@ -138,7 +138,7 @@ test('dashboard: strange names of users, and comments on them, are shown as text
   const missing = users.filter(
     ({ name, comment }) => !there.has(wellFormed(name.slice(0, 60))) || !there.has(wellFormed(comment.slice(0, 80))),
   );
-  assert.deepEqual(missing, [], `with TEXTS_SEED=${SEED}`);
+  assert.deepEqual(missing, [], `with TEST_SEED=${TEST_SEED}`);
   await open(page, '#/audit');
   await page.getByRole('row', { name: 'Save user' }).first().waitFor();
   assert.deepEqual(await intruders(page), []);
@@ -152,7 +152,7 @@ test('dashboard: strange names of users, and comments on them, are shown as text
 test('dashboard: strange Kafka client IDs, groups, transactional IDs and keys are shown as text', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker('http.enabled=true', 'node.id=65', 'kafka.tcp.enabled=true');
   await broker.query({ verb: 'ask', question: 'stream-create', ask: { name: 'strange', partitions: 1 } });
-  const names = strangeTexts(KAFKA_TEXTS, new SeededRandom(SEED)).map(({ name }) => wellFormed(name.slice(-200)));
+  const names = strangeTexts(KAFKA_TEXTS, new SeededRandom(TEST_SEED)).map(({ name }) => wellFormed(name.slice(-200)));
   const { port } = listenerOf(broker, 'kafka.tcp');
   const clients = names.map((name) => dialKafka(port, name));
   context.after(() => {

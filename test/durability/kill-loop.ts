@@ -12,7 +12,7 @@ import { SHARDS } from './topic-names.js';
 /*
   Fault 1: kill -9 at a random time, again and again, on the same data.
 
-    node dist/test/durability/kill-loop.js --cycles 10000 [--set journal.x=y]...      DURABILITY_SEED=... plays a run again
+    node dist/test/durability/kill-loop.js --cycles 10000 [--set journal.x=y]...      TEST_SEED=... plays a run again
 */
 
 const LIFE_MS_MAX = 2_000;

@@ -23,7 +23,7 @@ class Lives {
   #hasBorrowed = false;
 
   constructor(t: TestContext, dataPath: string) {
-    t.diagnostic(`DURABILITY_SEED=${this.#random.seed}`);
+    t.diagnostic(`TEST_SEED=${this.#random.seed}`);
     this.#dataPath = dataPath;
     setFormat(dataPath, 15);
   }

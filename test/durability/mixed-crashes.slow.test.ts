@@ -26,7 +26,7 @@ interface Run {
 /** @returns the findings of the first history that has any. */
 async function run(context: TestContext, { crashes, cutsPower, settings }: Run): Promise<readonly Finding[]> {
   const random = seededRandom();
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   for (let done = 0; done < crashes; done += CRASHES_PER_HISTORY) {
     const count = Math.min(CRASHES_PER_HISTORY, crashes - done);
     const disk = cutsPower ? Disk.create() : null;

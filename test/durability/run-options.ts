@@ -1,14 +1,13 @@
-import { randomInt } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { SeededRandom } from '../../src/base/random.js';
+import { TEST_SEED } from '../seed.js';
 
 /** Folder of a real disk: other tests may keep their files in memory (bin/testing/folders.js). */
 export const TEST_DISK: string = process.env.TEST_DISK ?? tmpdir();
 
-/** Randomness of one run. `DURABILITY_SEED` plays a run again; the caller prints `seed`. */
+/** Randomness of one run. `TEST_SEED` plays a run again; the caller prints `seed`. */
 export function seededRandom(): SeededRandom {
-  const given = process.env.DURABILITY_SEED;
-  return new SeededRandom(given === undefined ? randomInt(2 ** 31) : Number(given));
+  return new SeededRandom(TEST_SEED);
 }
 
 /** A count from the environment. */

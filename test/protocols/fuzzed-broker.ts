@@ -7,10 +7,9 @@ import { BrokerProcess } from '../harness/broker-process.js';
   The broker that the fuzzers of AMQP, RocketMQ and the APIs send their input to. It must stay below a memory cap, and stay responsive.
 
     AMQP_FUZZ_FRAMES=5000000   how many mutated frames; ROCKETMQ_FUZZ_FRAMES likewise
-    FUZZ_SEED                  repeats the choices; the order in which connections are served differs from run to run
+    TEST_SEED                  repeats the choices; the order in which connections are served differs from run to run
 */
 
-export const SEED: number = Number(process.env.FUZZ_SEED ?? 1);
 export const WHY_SKIPPED: string | false = existsSync('/proc/thread-self/schedstat')
   ? false
   : 'the kernel does not report the processor time of a thread';

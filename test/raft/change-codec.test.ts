@@ -4,8 +4,7 @@ import fc from 'fast-check';
 import { CHANGES_MAX, decodeChange, encodeChange, LEAVE_JOINT } from '../../src/raft/change-codec.js';
 import type { ConfigurationChange } from '../../src/raft/messages.js';
 import { WireViolation } from '../../src/wire/violation.js';
-
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
+import { TEST_SEED } from '../seed.js';
 
 const changeArbitrary: fc.Arbitrary<ConfigurationChange> = fc.record(
   {
@@ -41,14 +40,14 @@ test('change codec: leaving a joint configuration has no bytes', () => {
   assert.deepEqual(decodeChange(new Uint8Array(0)), LEAVE_JOINT);
 });
 
-test(`change codec: what is encoded is decoded (FUZZ_SEED=${SEED})`, () => {
+test(`change codec: what is encoded is decoded (TEST_SEED=${TEST_SEED})`, () => {
   fc.assert(
     fc.property(changeArbitrary, (change) => assert.deepEqual(decodeChange(encodeChange(change)), change)),
-    { seed: SEED },
+    { seed: TEST_SEED },
   );
 });
 
-test(`change codec: any bytes are a change or a violation (FUZZ_SEED=${SEED})`, () => {
+test(`change codec: any bytes are a change or a violation (TEST_SEED=${TEST_SEED})`, () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (data) => {
       try {
@@ -57,7 +56,7 @@ test(`change codec: any bytes are a change or a violation (FUZZ_SEED=${SEED})`, 
         assert.ok(error instanceof WireViolation);
       }
     }),
-    { seed: SEED, numRuns: 2000 },
+    { seed: TEST_SEED, numRuns: 2000 },
   );
 });
 

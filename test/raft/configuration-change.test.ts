@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { changeConfiguration, changeSimply, enterJoint, leaveJoint } from '../../src/raft/configuration-change.js';
 import { type ConfigurationState, EMPTY_CONFIGURATION, type SingleChange } from '../../src/raft/messages.js';
+import { TEST_SEED } from '../seed.js';
 import { votersAre } from './network.js';
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const NONE = new Uint8Array(0);
 
 const changeArbitrary: fc.Arbitrary<SingleChange> = fc.record({
@@ -19,7 +19,7 @@ function changed(result: ReturnType<typeof changeSimply>): ConfigurationState {
   return result.kind === 'changed' ? result.configuration : EMPTY_CONFIGURATION;
 }
 
-test(`configuration: changes one by one lead to the same as all at once through a joint configuration (FUZZ_SEED=${SEED})`, () => {
+test(`configuration: changes one by one lead to the same as all at once through a joint configuration (TEST_SEED=${TEST_SEED})`, () => {
   fc.assert(
     fc.property(changesArbitrary, changesArbitrary, fc.boolean(), (setup, changes, autoLeave) => {
       // 1 always stays, so that no step is without a voter.
@@ -33,7 +33,7 @@ test(`configuration: changes one by one lead to the same as all at once through 
       assert.equal(joint.autoLeave, autoLeave);
       assert.deepEqual(changed(leaveJoint(joint)), simple);
     }),
-    { seed: SEED, numRuns: 1000 },
+    { seed: TEST_SEED, numRuns: 1000 },
   );
 });
 

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { makeMessage } from '../../src/raft/make-message.js';
 import type { NodeId } from '../../src/raft/messages.js';
+import { TEST_SEED } from '../seed.js';
 import { MemoryLog } from './memory-log.js';
 import { ELECTION_TICKS, logOf, Network, TestNode, votersAre } from './network.js';
 
@@ -10,7 +11,6 @@ import { ELECTION_TICKS, logOf, Network, TestNode, votersAre } from './network.j
   What the Raft paper says of elections (§5.1, §5.2), in the order of the paper.
 */
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const THREE = votersAre(1, 2, 3);
 
 function follower(): TestNode {
@@ -151,8 +151,8 @@ test('raft: a candidate that hears of a leader of its term or a later one become
 });
 
 for (const name of ['follower', 'candidate'] as const) {
-  test(`raft: a ${name} waits from one to two election timeouts, each of them sometimes (FUZZ_SEED=${SEED})`, () => {
-    const random = new SeededRandom(SEED);
+  test(`raft: a ${name} waits from one to two election timeouts, each of them sometimes (TEST_SEED=${TEST_SEED})`, () => {
+    const random = new SeededRandom(TEST_SEED);
     const node = new TestNode(1, new MemoryLog(THREE), { drawBelow: (limit) => random.below(limit) });
     const seen = new Set<number>();
     for (let round = 0; round < 50 * ELECTION_TICKS; round += 1) {
@@ -173,8 +173,8 @@ for (const name of ['follower', 'candidate'] as const) {
     );
   });
 
-  test(`raft: of five nodes, each a ${name}, mostly one alone has its timeout first (FUZZ_SEED=${SEED})`, () => {
-    const random = new SeededRandom(SEED);
+  test(`raft: of five nodes, each a ${name}, mostly one alone has its timeout first (TEST_SEED=${TEST_SEED})`, () => {
+    const random = new SeededRandom(TEST_SEED);
     const nodes = [1, 2, 3, 4, 5].map((id) => {
       return new TestNode(id, new MemoryLog(votersAre(1, 2, 3, 4, 5)), { drawBelow: (limit) => random.below(limit) });
     });

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { NodeId } from '../../src/raft/messages.js';
 import { committedIndex, EVERYTHING, jointCommittedIndex, jointVoteResult, voteResult } from '../../src/raft/quorum.js';
+import { TEST_SEED } from '../seed.js';
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
-const RUNS = { seed: SEED, numRuns: 1000 };
+const RUNS = { seed: TEST_SEED, numRuns: 1000 };
 
 const votersArbitrary = fc.uniqueArray(fc.integer({ min: 1, max: 9 }), { maxLength: 9 });
 const indexesArbitrary = fc.uniqueArray(fc.tuple(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 20 })), {

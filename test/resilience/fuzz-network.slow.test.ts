@@ -10,18 +10,18 @@ import { SeededRandom } from '../../src/base/random.js';
 import { startNode } from '../../src/runtime/main/node.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import { RawClient } from '../clients/raw-client.js';
+import { TEST_SEED } from '../seed.js';
 import { PacketSource } from './packet-source.js';
 
 /*
   A dozen clients that say anything (packet-source.ts), at any split. The broker runs as it does for users, on three shards. No shard may die of it,
   and a client that behaves must not notice.
 
-  FUZZ_SECONDS makes it longer, FUZZ_SEED plays a run again.
+  FUZZ_SECONDS makes it longer, TEST_SEED plays a run again.
 */
 /** However slow the machine is. */
 const PACKETS_MIN = 500;
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 2);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 2 ** 31);
 const CLIENTS = 12;
 
 class Fuzzer {
@@ -100,11 +100,11 @@ async function startLogged(context: TestContext): Promise<{ url: string; port: n
 }
 
 test('fuzz: whatever clients send, no shard dies and a client that behaves is served', async (context) => {
-  context.diagnostic(`FUZZ_SEED=${SEED}`);
+  context.diagnostic(`TEST_SEED=${TEST_SEED}`);
   const { url, port, log } = await startLogged(context);
   const good = await RawClient.connect(context, url, { clientId: 'good' });
   await good.subscribe('good', 1);
-  const fuzzer = new Fuzzer(SEED, port);
+  const fuzzer = new Fuzzer(TEST_SEED, port);
   const until = Date.now() + SECONDS * 1000;
   let rounds = 0;
   while (Date.now() < until || fuzzer.packets <= PACKETS_MIN) {
@@ -122,9 +122,9 @@ test('fuzz: whatever clients send, no shard dies and a client that behaves is se
     assert.equal(
       failure,
       undefined,
-      `FUZZ_SEED=${SEED}: ${failure?.sentence} ${failure?.fields.error instanceof Error ? failure.fields.error.stack : ''}`,
+      `TEST_SEED=${TEST_SEED}: ${failure?.sentence} ${failure?.fields.error instanceof Error ? failure.fields.error.stack : ''}`,
     );
-    assert.equal(good.isClosed, false, `FUZZ_SEED=${SEED}: the good client was closed ${JSON.stringify(good.packets.at(-1))}`);
+    assert.equal(good.isClosed, false, `TEST_SEED=${TEST_SEED}: the good client was closed ${JSON.stringify(good.packets.at(-1))}`);
   }
   fuzzer.close();
   context.diagnostic(`${fuzzer.packets} writes in ${rounds} rounds`);

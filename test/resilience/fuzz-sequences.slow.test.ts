@@ -6,6 +6,7 @@ import { SeededRandom } from '../../src/base/random.js';
 import { RawClient } from '../clients/raw-client.js';
 import type { BrokerProcess } from '../harness/broker-process.js';
 import { residentBytesOf, startMeasured, WITHOUT_GARBAGE } from '../harness/resources.js';
+import { TEST_SEED } from '../seed.js';
 import { eventually } from './deadline.js';
 import { PacketSource } from './packet-source.js';
 
@@ -14,10 +15,9 @@ import { PacketSource } from './packet-source.js';
   (packet-source.ts), and go, in order or not. After any number of them the broker runs, has let go of what they held, and a third client that
   behaves was served all the while.
 
-  FUZZ_SEQUENCES makes it longer, FUZZ_SEED plays it again.
+  FUZZ_SEQUENCES makes it longer, TEST_SEED plays it again.
 */
 const SEQUENCES = Number(process.env.FUZZ_SEQUENCES ?? 200);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 2 ** 31);
 /** At a time: of one alone the broker's answers take most of the time. */
 const SIDE_BY_SIDE = 16;
 const STEPS_MAX = 14;
@@ -76,7 +76,7 @@ async function isServed(good: RawClient, round: number): Promise<void> {
     `message ${round}`,
     10_000,
   );
-  assert.equal(good.isClosed, false, `seed ${SEED}: the client that behaves was closed: ${JSON.stringify(good.packets.at(-1))}`);
+  assert.equal(good.isClosed, false, `seed ${TEST_SEED}: the client that behaves was closed: ${JSON.stringify(good.packets.at(-1))}`);
   for (const packet of good.packets) if (packet.cmd === 'publish') good.say({ cmd: 'puback', messageId: packet.messageId as number });
   good.packets.length = 0;
 }
@@ -91,7 +91,7 @@ async function start(context: TestContext): Promise<BrokerProcess> {
   return await startMeasured(context, ['runtime.shards=3', ...limits, ...caches], WITHOUT_GARBAGE);
 }
 
-test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third is served (FUZZ_SEED=${SEED})`, async (context) => {
+test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third is served (TEST_SEED=${TEST_SEED})`, async (context) => {
   const broker = await start(context);
   const { port } = new URL(broker.urlOf('mqtt.tcp'));
   const good = await RawClient.connect(context, broker.urlOf('mqtt.tcp'), { clientId: 'good', properties: {} });
@@ -104,13 +104,13 @@ test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third 
     const one = async (): Promise<void> => {
       while (played < until) {
         played += 1;
-        await play(Number(port), SEED + played);
+        await play(Number(port), TEST_SEED + played);
       }
     };
     await Promise.all(Array.from({ length: SIDE_BY_SIDE }, one));
-    assert.ok(broker.isRunning, `seed ${SEED}: the broker ended after ${played} sequences`);
+    assert.ok(broker.isRunning, `seed ${TEST_SEED}: the broker ended after ${played} sequences`);
     const fault = broker.log.find(({ event }) => FAULTS.includes(event));
-    assert.equal(fault, undefined, `seed ${SEED}: ${JSON.stringify(fault)}`);
+    assert.equal(fault, undefined, `seed ${TEST_SEED}: ${JSON.stringify(fault)}`);
     await isServed(good, round);
     if (grownFrom === 0 && played >= SEQUENCES / 4) grownFrom = residentBytesOf(broker);
   }
@@ -123,5 +123,5 @@ test(`fuzz: ${SEQUENCES} lives of two clients leave nothing behind, and a third 
   );
   const grown = residentBytesOf(broker) - grownFrom;
   context.diagnostic(`${played} sequences, ${Math.round(grown / 2 ** 20)} MiB more than after a quarter of them`);
-  assert.ok(grown < GROWTH_BYTES_MAX, `seed ${SEED}: ${Math.round(grown / 2 ** 20)} MiB more than after a quarter of the sequences`);
+  assert.ok(grown < GROWTH_BYTES_MAX, `seed ${TEST_SEED}: ${Math.round(grown / 2 ** 20)} MiB more than after a quarter of the sequences`);
 });

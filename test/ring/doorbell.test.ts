@@ -7,6 +7,7 @@ import { Doorbell, ringDoorbell } from '../../src/ring/doorbell.js';
 import { createRing } from '../../src/ring/layout.js';
 import { RingConsumer } from '../../src/ring/ring-consumer.js';
 import { RingProducer } from '../../src/ring/ring-producer.js';
+import { TEST_SEED } from '../seed.js';
 import type { EchoHandOver } from './echo-worker.js';
 
 const DEADLINE_MS = 10_000;
@@ -78,7 +79,7 @@ test('doorbell: nothing is called after close', async () => {
 });
 
 test('doorbell: two threads that sleep after every burst lose no wake-up', { timeout: DEADLINE_MS }, async () => {
-  const seed = Date.now() >>> 0;
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   const cells = cellsOf(64);
   const handOver: EchoHandOver = { cells, ownCell: 32, peerCell: 0, incoming: createRing(65_536), outgoing: createRing(65_536) };

@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { createRing, payloadBytesMax, RING_HEAD_CELL, RING_TAIL_CELL, recordBytes } from '../../src/ring/layout.js';
 import { RingConsumer } from '../../src/ring/ring-consumer.js';
 import { NO_SPACE, RingProducer } from '../../src/ring/ring-producer.js';
+import { randomRuns } from '../seed.js';
 
 const CAPACITY = 1024;
 
@@ -172,6 +173,6 @@ test('ring: behaves like a bounded queue under any sequence of operations', () =
       ends.consumer.release();
       assert.equal(ends.producer.bytesInUse, 0);
     }),
-    { numRuns: 300 },
+    randomRuns(300),
   );
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { jsonOf } from '../../src/base/exact-json.js';
 import { BadValue } from '../../src/base/values.js';
+import { TEST_SEED } from '../seed.js';
 import { resultOf } from './records.js';
 
 const PAYLOAD = '{"ns":1896091200123456789,"fine":0.12345678901234567891,"list":[10,20,30],"nil":null,"a-b":{"end":"{\\"c\\":1}"}}';
@@ -96,6 +97,6 @@ test('rules: arithmetic on integers of up to 64 bits equals that of BigInt', () 
       const expressions = ['+', '-', '*', 'div', 'mod', '<'].map((operator) => `payload.a ${operator} ${b}`);
       assert.equal(jsonOf(resultOf(`[${expressions}]`, `{"a":${a}}`)), `[${[a + b, a - b, a * b, a / b, a % b, a < b]}]`);
     }),
-    { seed: Number(process.env.FUZZ_SEED ?? 1), numRuns: 200 },
+    { seed: TEST_SEED, numRuns: 200 },
   );
 });

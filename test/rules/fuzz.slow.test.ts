@@ -7,13 +7,13 @@ import { BadValue } from '../../src/base/values.js';
 import { compileRule } from '../../src/rules/compile.js';
 import { FUNCTIONS } from '../../src/rules/functions/function-table.js';
 import { RuleMistake } from '../../src/rules/ports.js';
+import { TEST_SEED } from '../seed.js';
 import { expand, pick, randomPayload, randomRule } from './random-rules.js';
 import { environmentOf, recordOf } from './records.js';
 
 /* Whatever the rule and the payload, the result is rows, a RuleMistake or a BadValue, and it comes soon. */
 
 const RUNS = Number(process.env.FUZZED_RULES ?? 2000);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 /** CPU time, with a wide margin for slow machines. Without the budget, the cases below take minutes or end the process. */
 const CPU_MS_MAX = 3000;
 const ODD_VALUES = String.raw`0 1 -1 8 64 253 4294967296 1e308 5e-324 1e999 -9223372036854775808 null undefined '' '\' '(' '~' '~.99e' '~c'
@@ -48,8 +48,8 @@ function randomCall(random: Random): string {
   return `${name}(${Array.from({ length }, () => (random.below(3) === 0 ? expand(random, '<v>', 2) : pick(random, ODD_VALUES)))})`;
 }
 
-test(`rules: fuzzed rules and payloads give the same rows or refusal twice (FUZZ_SEED=${SEED})`, () => {
-  const random = new SeededRandom(SEED);
+test(`rules: fuzzed rules and payloads give the same rows or refusal twice (TEST_SEED=${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   let withRows = 0;
   for (let run = 0; run < RUNS; run += 1) {
     const rule = run % 3 === 0 ? randomRule(random, 't') : `SELECT ${randomCall(random)} AS x FROM t`;

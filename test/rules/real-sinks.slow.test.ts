@@ -15,12 +15,12 @@ import { encodeSparkplug } from '../../src/schemas/sparkplug/sparkplug.js';
 import { SinkNode } from '../connectors/delivery/sink-node.js';
 import { eventually } from '../resilience/deadline.js';
 import { BIRTH, DATA, VALUES } from '../schemas/sparkplug/samples.js';
+import { TEST_SEED } from '../seed.js';
 import { pick, randomPayload, randomRule } from './random-rules.js';
 
 /* Rules in the HTTP sinks of a server process. */
 
 const RULES = Number(process.env.RANDOM_RULES ?? 40);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const SINKS_AT_ONCE = 20;
 
 interface Target {
@@ -60,8 +60,8 @@ async function dryRun(broker: SinkNode, ask: object, attempts = 5): Promise<DryR
   return attempts > 1 ? await dryRun(broker, ask, attempts - 1) : assert.fail(answer.notes.join(' '));
 }
 
-test(`rules: a dry run gives the rows and dead letters that a sink then writes, for ${RULES} rules (FUZZ_SEED=${SEED})`, async (context) => {
-  const random = new SeededRandom(SEED);
+test(`rules: a dry run gives the rows and dead letters that a sink then writes, for ${RULES} rules (TEST_SEED=${TEST_SEED})`, async (context) => {
+  const random = new SeededRandom(TEST_SEED);
   const broker = await SinkNode.start(context);
   const target = await startTarget(context, broker);
   await broker.ask('stream-create', { name: 'plant', filters: ['plant/#'], partitions: 3, store_origin: true });

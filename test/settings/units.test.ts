@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { formatDuration, formatSize, parseDuration, parseSize } from '../../src/settings/units.js';
+import { TEST_SEED } from '../seed.js';
 
 test('units: durations of every unit become milliseconds', () => {
   const cases: readonly (readonly [string, number])[] = [
@@ -36,7 +37,7 @@ test('units: what is not an amount is none', () => {
 });
 
 test('units: what is formatted reads back as itself', () => {
-  const seed = Date.now() >>> 0;
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   for (let i = 0; i < 2000; i += 1) {
     const value = random.below(2 ** random.below(31) + 1) * (random.below(2) === 0 ? 1 : 1000);

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
+import { TEST_SEED } from '../seed.js';
 import { NEVER, type Operation, type WriteOutcome } from './history.js';
 import { judge } from './linearizable.js';
-
-const FUZZ_SEED = Number(process.env.FUZZ_SEED ?? Math.floor(Math.random() * 1_000_000));
 
 function put(writer: number, from: number, to: number, expected: number | null, outcome: WriteOutcome | null): Operation {
   return { kind: 'put', client: 1, key: 0, writer, expected, invokedMs: from, returnedMs: to, outcome };
@@ -43,8 +42,8 @@ test('linearizable: a conflict with a revision that nobody knows is with a write
   assert.equal(judge([put(1, 0, 1, null, done(5)), put(3, 4, 5, 5, found(6))]), 'not linearizable');
 });
 
-test(`linearizable: histories that were made in some order are, and with one stale read they are not (seed ${FUZZ_SEED})`, () => {
-  const random = new SeededRandom(FUZZ_SEED);
+test(`linearizable: histories that were made in some order are, and with one stale read they are not (seed ${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   for (let round = 0; round < 200; round += 1) {
     const operations: Operation[] = [];
     let state = { revision: 0, writer: 0 };

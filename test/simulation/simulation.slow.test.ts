@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { TEST_SEED } from '../seed.js';
 import { DIST, mutate } from './find-mutants.js';
 import { MUTANTS } from './mutants.js';
 import { runSeed } from './run.js';
@@ -9,12 +10,9 @@ import { runSeed } from './run.js';
 const SEEDS = Number(process.env.SIMULATION_SEEDS ?? 3);
 const SAFETY_MS = 3 * 60_000;
 
-/** FUZZ_SEED plays one again, as does `node dist/test/simulation/run.js --seed S --minutes 3 --trace`. */
-const FIRST_SEED = Number(process.env.FUZZ_SEED ?? Math.floor(Math.random() * 1_000_000));
-
-test(`simulation: clusters keep their promises whatever befalls them, and live when it is over (seeds from ${FIRST_SEED})`, () => {
-  const seeds = process.env.FUZZ_SEED === undefined ? SEEDS : 1;
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + seeds; seed += 1) {
+// `node dist/test/simulation/run.js --seed S --minutes 3 --trace` replays one seed.
+test(`simulation: clusters keep their promises whatever befalls them, and live when it is over (seeds from ${TEST_SEED})`, () => {
+  for (let seed = TEST_SEED; seed < TEST_SEED + SEEDS; seed += 1) {
     const { failure, options, operations } = runSeed(seed, SAFETY_MS);
     assert.equal(failure, null, `seed ${seed}: ${JSON.stringify(options)}`);
     assert.ok(operations > 0, `seed ${seed}: no client was answered`);

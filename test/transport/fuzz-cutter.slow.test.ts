@@ -5,6 +5,7 @@ import { loadNative } from '../../src/native/binding.js';
 import { NativeTransport } from '../../src/transport/native/native-transport.js';
 import { NodeTransport } from '../../src/transport/node/node-transport.js';
 import { CLOSE, type ConnectionId, EVENT, type Transport } from '../../src/transport/ports.js';
+import { TEST_SEED } from '../seed.js';
 import { expectedLines } from './frame-oracle.js';
 import { GateRig } from './gate-rig.js';
 import { acknowledgement, frame, PINGREQ, publish, SUBSCRIBE, u16 } from './mqtt-bytes.js';
@@ -15,10 +16,9 @@ import { streamListeners, WireClient } from './wire-client.js';
 /*
   Random MQTT streams, many of them broken, cut at random places: every transport gives the rows of the plain oracle, whatever
   the cuts. So do the reactor's TLS and WebSocket streams, up to a damaged record or frame.
-  FUZZ_SEED plays a run again, FUZZ_SECONDS makes it longer.
+  TEST_SEED plays a run again, FUZZ_SECONDS makes it longer.
 */
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 0x1_0000_0000) >>> 0;
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 1);
 const STREAMS_PER_ROUND = 24;
 const FRAME_BYTES_MAX = 600;
@@ -53,7 +53,7 @@ const SUBJECTS: readonly (readonly [string, () => Transport, string | false])[] 
 ];
 
 for (const [name, open, skip] of SUBJECTS) {
-  test(`fuzz of the ${name} cutter: rows do not depend on the cuts (FUZZ_SEED=${SEED})`, { skip }, async (context) => {
+  test(`fuzz of the ${name} cutter: rows do not depend on the cuts (TEST_SEED=${TEST_SEED})`, { skip }, async (context) => {
     const probe = new Probe(open());
     context.after(() => probe.transport.close());
     await fuzz(probe, async (random, stream) => {
@@ -64,7 +64,7 @@ for (const [name, open, skip] of SUBJECTS) {
 }
 
 for (const [name, listener] of Object.entries(streamListeners())) {
-  test(`fuzz of native ${name}: rows do not depend on the cuts, and end at damage (FUZZ_SEED=${SEED})`, {
+  test(`fuzz of native ${name}: rows do not depend on the cuts, and end at damage (TEST_SEED=${TEST_SEED})`, {
     skip: nativeMissing(),
   }, async (context) => {
     const rig = new GateRig({ ...listener, transport: OPEN_OPTIONS });
@@ -90,7 +90,7 @@ async function openSocketSender(rig: GateRig, probe: Probe, random: SeededRandom
 }
 
 async function fuzz(probe: Probe, open: (random: SeededRandom, stream: Stream) => Promise<Sender>): Promise<void> {
-  const random = new SeededRandom(SEED);
+  const random = new SeededRandom(TEST_SEED);
   const endMs = performance.now() + SECONDS * 1000;
   for (let played = 0; played === 0 || performance.now() < endMs; played += STREAMS_PER_ROUND) {
     const round: Sender[] = [];
@@ -120,7 +120,7 @@ async function playRound(probe: Probe, round: readonly Sender[], played: number)
     assert.deepEqual(
       lines,
       expectedLines(stream.bytes, stream.version, FRAME_BYTES_MAX),
-      `stream ${played + i} of seed ${SEED}, v${stream.version}, pieces ${stream.pieces.map(({ length }) => length)}: ${stream.bytes.toString('hex')}`,
+      `stream ${played + i} of seed ${TEST_SEED}, v${stream.version}, pieces ${stream.pieces.map(({ length }) => length)}: ${stream.bytes.toString('hex')}`,
     );
     transport.commands.close(stream.connection, 0);
   }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { PROXY_HEADER_BYTES_MAX, parseProxyHeader } from '../../src/transport/proxy-protocol.js';
+import { TEST_SEED } from '../seed.js';
 
 const V2 = '0d0a0d0a000d0a515549540a';
 const IPV4 = `${V2}2111000cc0000207c6336401dc04075b`;
@@ -62,7 +62,7 @@ test('proxy: what is no header, the other version, too long or not good is refus
 });
 
 test('proxy: whatever comes, the answer is one of three, and no header is waited for without end', () => {
-  const seed = Number(process.env.FUZZ_SEED ?? randomInt(0x7fff_ffff));
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   const starts = [Buffer.alloc(0), Buffer.from('PROXY '), Buffer.from('PROXY TCP4 1.2.3.4 '), hex(V2), hex(`${V2}2111`), hex(IPV4)];
   for (let round = 0; round < 50_000; round += 1) {

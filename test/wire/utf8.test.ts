@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/random.js';
 import { scanUtf8, TEXT_HAS_CONTROL, TEXT_HAS_NUL, TEXT_MALFORMED } from '../../src/wire/utf8.js';
+import { TEST_SEED } from '../seed.js';
 
 function scanHex(hex: string): number {
   const bytes = Uint8Array.from(Buffer.from(hex, 'hex'));
@@ -47,7 +48,7 @@ test('utf8: a sequence that goes on past the end is malformed, whatever follows 
 });
 
 test('utf8: agrees with node:buffer on random bytes', () => {
-  const random = new SeededRandom(Number(process.env.FUZZ_SEED ?? 1));
+  const random = new SeededRandom(TEST_SEED);
   const leading = [0x41, 0x80, 0xbf, 0xc2, 0xdf, 0xe0, 0xed, 0xef, 0xf0, 0xf4, 0xf5, 0x9f, 0xa0, 0x8f, 0x90];
   for (let round = 0; round < 40_000; round += 1) {
     const bytes = Uint8Array.from({ length: 1 + random.below(6) }, () =>

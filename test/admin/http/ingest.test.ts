@@ -7,6 +7,7 @@ import { openAdminApp } from '../../../src/admin/http/app.js';
 import { splitBody } from '../../../src/admin/http/ingest-body.js';
 import { BrokerError } from '../../../src/base/errors.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import { randomRuns } from '../../seed.js';
 import { memorySessions, StubAccess } from './stub-access.js';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
@@ -55,7 +56,7 @@ test('ingest: takes one message, an array or lines, and keeps their bytes', asyn
 test('ingest: any array is cut into its elements', () => {
   const cutsRight = (elements: string[]): void =>
     assert.deepEqual(splitBody(Buffer.from(`[${elements.join(' ,\n')}]`), 'application/json').values.map(String), elements);
-  fc.assert(fc.property(fc.array(fc.json()), cutsRight));
+  fc.assert(fc.property(fc.array(fc.json()), cutsRight), randomRuns());
 });
 
 test('ingest: a bad or oversized body stores nothing, and the answer names the cause', async (context) => {

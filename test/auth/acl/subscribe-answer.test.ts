@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { RulesBook } from '../../../src/auth/acl/rules-book.js';
 import { matchesTopic, parsePattern } from '../../../src/auth/acl/topic-pattern.js';
 import type { AccessRule, SubscribeAnswer } from '../../../src/auth/ports.js';
+import { randomRuns } from '../../seed.js';
 import { identity, rule } from './rules.js';
 
 const deny = { permission: 'deny' } as const;
@@ -113,7 +114,7 @@ test('subscribe: random filters match random topics as the specification says', 
       for (const levels of TOPICS)
         assert.equal(matchesTopic(pattern, levels), oracleMatches(filter, levels.join('/')), `${filter} ${levels.join('/')}`);
     }),
-    { numRuns: 200 },
+    randomRuns(200),
   );
 });
 
@@ -140,7 +141,7 @@ test('subscribe: yes is every topic allowed, no is none, guarded is some and som
       assert.equal(rights.maySubscribe(filter, qos as 0 | 1 | 2), expected, `${allowed} allowed, ${forbidden} forbidden`);
       seen[expected] += 1;
     }),
-    { numRuns: 400 },
+    randomRuns(400),
   );
   for (const [word, count] of Object.entries(seen)) assert.ok(count > 20, `the rules of this test gave ${word} only ${count} times`);
 });

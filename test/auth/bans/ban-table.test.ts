@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { type Ban, BanTable } from '../../../src/auth/bans/ban-table.js';
 import { matchesGlob } from '../../../src/base/glob.js';
+import { randomRuns } from '../../seed.js';
 
 const NOW = 1_000_000;
 
@@ -125,7 +126,7 @@ test('bans: random bans that come and go keep out whom a look at each of them ke
       }
       assert.equal(table.size, model.size);
     }),
-    { numRuns: 500 },
+    randomRuns(500),
   );
 });
 

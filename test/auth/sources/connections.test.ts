@@ -5,8 +5,8 @@ import type { Connection } from '../../../src/auth/sources/questions.js';
 import { SharedConnection } from '../../../src/auth/sources/shared-connection.js';
 import { SourceFault } from '../../../src/auth/sources/source.js';
 import { SeededRandom } from '../../../src/base/random.js';
+import { TEST_SEED } from '../../seed.js';
 
-const SEED = Number(process.env.CONNECTIONS_SEED ?? Date.now() % 1_000_000);
 const TIMEOUT_MS = 20;
 const QUESTIONS = 400;
 
@@ -54,8 +54,8 @@ for (const [name, Kind, most] of [
   ['one question each', Connections, 8],
   ['shared', SharedConnection, 1],
 ] as const)
-  test(`connections, ${name}: whatever a server does, each question ends in time and nothing stays open [seed ${SEED}]`, async () => {
-    const random = new SeededRandom(SEED);
+  test(`connections, ${name}: whatever a server does, each question ends in time and nothing stays open [seed ${TEST_SEED}]`, async () => {
+    const random = new SeededRandom(TEST_SEED);
     const server = new FickleServer(random);
     const connections = new Kind(TIMEOUT_MS, () => server.connect());
     const outcomes = new Map<string, number>();

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { matchesFilter } from '../../../src/base/filter-match.js';
 import { FirstKeys, firstRows } from '../../../src/broker/operator/first-keys.js';
+import { randomRuns } from '../../seed.js';
 
 test('first keys: the same as sorting all, from where on and as many as wanted', () => {
   fc.assert(
@@ -18,6 +19,7 @@ test('first keys: the same as sorting all, from where on and as many as wanted',
         assert.equal(first.isCut, all.length > limit);
       },
     ),
+    randomRuns(),
   );
 });
 
@@ -40,6 +42,7 @@ test('first keys: with values the largest come first, equal ones by key, and the
         all.map(([key]) => key),
       );
     }),
+    randomRuns(),
   );
 });
 

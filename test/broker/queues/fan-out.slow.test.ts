@@ -5,6 +5,7 @@ import { BLOCK } from '../../../src/journal/keeper.js';
 import { forEachBlock } from '../../../src/journal/log/entry.js';
 import { VALUE_HEAD_BYTES } from '../../../src/journal/log/value-links.js';
 import type { MemorySegment } from '../../../src/storage/memory-disk.js';
+import { TEST_SEED } from '../../seed.js';
 import { ClusterScene } from './cluster-scene.js';
 import { messageOf, textOf } from './queue-engine.js';
 import { ACCEPT } from './scene.js';
@@ -91,6 +92,6 @@ async function play(scene: ClusterScene, random: SeededRandom): Promise<void> {
     );
 }
 
-for (let seed = 1; seed <= SEEDS; seed += 1)
+for (let seed = TEST_SEED; seed < TEST_SEED + SEEDS; seed += 1)
   test(`queues in a cluster: shared bodies outlast kills, moves and a split, and go when they are accepted (seed ${seed})`, () =>
     ClusterScene.play((scene) => play(scene, new SeededRandom(seed)), { segmentBytes: SEGMENT_BYTES }));

@@ -17,7 +17,7 @@ const SETTINGS = [`runtime.shards=${SHARDS}`, ...FREE_PORTS, ...PLAIN_MQTT, 'clu
 
 test(`queues: after ${KILLS} kills of a real broker no stored message is lost, and none returns that was accepted`, async (context) => {
   const random = seededRandom();
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   const folder = mkdtempSync(join(TEST_DISK, 'robustmq-queues-'));
   context.after(() => rmSync(folder, { recursive: true, force: true }));
   const open = new Set<string>();

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { SeededRandom } from '../../../src/base/random.js';
 import type { StoredMessage, SubscribeResult } from '../../../src/broker/core/model.js';
 import { ownerOf } from '../../../src/broker/topics/routes/level-hash.js';
-import { filterArbitrary, matches, optionsOf, randomRuns, topicArbitrary } from '../naive-matcher.js';
+import { randomRuns } from '../../seed.js';
+import { filterArbitrary, matches, optionsOf, topicArbitrary } from '../naive-matcher.js';
 import { SimulatedNode, Subscriber, SubscriptionModel } from '../simulated-node.js';
 
 function messageOf(topic: string, sequence: number): StoredMessage {

@@ -32,7 +32,7 @@ export async function inflict(
   tier: 'off' | 'direct' = 'off',
 ): Promise<void> {
   const random = seededRandom();
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   const left = counts.flatMap(([fault, count]) => Array.from({ length: count }, (_, turn) => ({ fault, turn })));
   while (left.length > 0) {
     const faults = Array.from({ length: Math.min(FAULTS_PER_HISTORY, left.length) }, () => left.splice(random.below(left.length), 1)[0]);

@@ -74,7 +74,7 @@ async function expectEarlyMessages(node: ClusterNode): Promise<void> {
 test('cluster faults: under four protocols one shard grows to four and to five nodes, with kills in the split, and shrinks to three', (context) =>
   Cluster.use('loopback', async (cluster) => {
     const random = seededRandom();
-    context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+    context.diagnostic(`TEST_SEED=${random.seed}`);
     const portsOf = (listener: string) => () =>
       cluster.members.filter(({ state }) => state === 'running').map((node) => node.portOf(listener));
     const amqp = new AmqpLoad(portsOf('amqp.tcp'), random, true);

@@ -12,7 +12,7 @@ const OLD_BUILD = resolve(process.env.CLUSTER_OLD_BUILD ?? ROOT);
 
 function seedOf(context: TestContext): number {
   const random = seededRandom();
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   return random.below(2 ** 30);
 }
 

@@ -92,7 +92,7 @@ test(`cluster faults: manifests and store agree after ${ROUNDS * KILLS.length} k
   skip,
 }, async (context) => {
   const random = seededRandom();
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   const s3 = await startS3();
   context.after(() => s3.stop());
   await Cluster.use('loopback', async (cluster) => {

@@ -4,15 +4,15 @@ import { SeededRandom } from '../../../src/base/random.js';
 import type { ConnectorReport } from '../../../src/connectors/control/ports.js';
 import { DEADLINE_MS } from '../../harness/cluster-node.js';
 import { eventually } from '../../resilience/deadline.js';
+import { TEST_SEED } from '../../seed.js';
 import { POSTGRESQL_RIG, type PostgresqlRig, startPostgresql } from '../suite/rigs/postgresql.js';
 import { numbers, SinkNode } from './sink-node.js';
 
 /*
   Devices send partial updates on random topics while streams change, dead letters are retried and processes are killed. The model applies
-  every valid message in the order of publishing. SEED chooses another history, and UPSERT_HISTORIES runs more of them.
+  every valid message in the order of publishing. TEST_SEED chooses another history, and UPSERT_HISTORIES runs more of them.
 */
 
-const SEED = Number(process.env.SEED ?? 1);
 const HISTORIES = Number(process.env.UPSERT_HISTORIES ?? 1);
 const FIELDS = ['a', 'b', 'c'] as const;
 const AREAS = 4;
@@ -159,5 +159,6 @@ test('upserts: a table ends equal to a plain model', { skip: POSTGRESQL_RIG.miss
   const database = await startPostgresql();
   context.after(() => database.close());
   const sinks = await SinkNode.start(context);
-  for (const seed of numbers(SEED, SEED + HISTORIES)) await context.test(`SEED=${seed}`, () => new History(sinks, database, seed).run());
+  for (const seed of numbers(TEST_SEED, TEST_SEED + HISTORIES))
+    await context.test(`TEST_SEED=${seed}`, () => new History(sinks, database, seed).run());
 });

@@ -17,7 +17,7 @@ async function crashUnderLoad(context: TestContext, cycles: number, disk: Disk |
   const broker = new BrokerProcess({ settings: WITH_AMQP, ...(disk === null ? {} : { dataPath: disk.dataPath }) });
   let ports: number[] = [];
   const load = new AmqpLoad(() => ports, random, false);
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(async () => {
     await broker.dispose();
     await load.close();

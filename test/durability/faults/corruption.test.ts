@@ -8,6 +8,7 @@ import { TABLE_FILE } from '../../../src/storage/lmdb/names.js';
 import { StoreError } from '../../../src/storage/ports.js';
 import { SETTINGS } from '../../journal/log/rig.js';
 import { eventually } from '../../resilience/deadline.js';
+import { TEST_SEED } from '../../seed.js';
 import { answerOf } from '../../storage/conformance/under-test.js';
 import { flipBit, newDirectory, segmentPath, summed } from '../../storage/lmdb/lane-directory.js';
 import { type Ledger, LedgerRig } from './ledger-rig.js';
@@ -17,7 +18,6 @@ import { type Ledger, LedgerRig } from './ledger-rig.js';
   failed test file.
 */
 
-const SEED = Number(process.env.SEED ?? Math.trunc(Math.random() * 1e6));
 /** It once hit the key of an entry. */
 const SEED_OF_KEY = 966_847;
 const FLIPS = Number(process.env.FLIPS ?? 12);
@@ -87,10 +87,10 @@ async function startOn(directory: string, ledger: Ledger): Promise<Ending> {
 }
 
 for (const [which, seed] of [
-  ['sealed', SEED],
-  ['active', SEED],
+  ['sealed', TEST_SEED],
+  ['active', TEST_SEED],
   ['active', SEED_OF_KEY],
-  ['table', SEED],
+  ['table', TEST_SEED],
 ] as const)
   test(`fault 5: a bit that flips in ${which === 'table' ? 'the table' : `the ${which} segment`} never brings a wrong record, nor a missing one without a word (seed ${seed})`, async (context) => {
     const random = new SeededRandom(seed);

@@ -6,6 +6,7 @@ import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import type { SegmentStore } from '../../../src/storage/ports.js';
 import { eventually } from '../../resilience/deadline.js';
+import { TEST_SEED } from '../../seed.js';
 import { FaultyStore } from '../../storage/faulty-store.js';
 import { newDirectory } from '../../storage/lmdb/lane-directory.js';
 import { countOf } from '../run-options.js';
@@ -16,7 +17,6 @@ import { Ledger, LedgerRig } from './ledger-rig.js';
 */
 
 const LIVES = countOf('JOURNAL_LIVES', 5);
-const SEED = Number(process.env.SEED ?? Math.trunc(Math.random() * 1e6));
 const KINDS = ['memory', 'lmdb'] as const;
 
 /** Opens the same place again and again. */
@@ -116,8 +116,8 @@ for (const kind of KINDS) {
     await rig.journal.close();
   });
 
-  test(`faults 1 and 4, ${kind}: after a crash every committed record is there, and what was not flushed damages nothing (seed ${SEED})`, async (context) => {
-    const random = new SeededRandom(SEED);
+  test(`faults 1 and 4, ${kind}: after a crash every committed record is there, and what was not flushed damages nothing (seed ${TEST_SEED})`, async (context) => {
+    const random = new SeededRandom(TEST_SEED);
     const open = placeOf(kind, context);
     const ledger = new Ledger();
     for (let life = 0; life < LIVES; life += 1) {

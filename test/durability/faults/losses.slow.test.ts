@@ -11,9 +11,9 @@ import { RawClient } from '../../clients/raw-client.js';
 import { run } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { JournalRig, SETTINGS } from '../../journal/log/rig.js';
+import { TEST_SEED } from '../../seed.js';
 import { copyLane, newDirectory, segmentPath, summed } from '../../storage/lmdb/lane-directory.js';
 
-const SEED = Number(process.env.TEST_SEED ?? Date.now() % 1_000_000);
 const [KEPT, SHORT_LIVED, COMPACTED] = [1, 2, 3];
 const SETTINGS_OF: Readonly<Record<number, PartitionSettings>> = {
   [KEPT]: SETTINGS,
@@ -53,8 +53,8 @@ async function sealedLane(context: TestContext): Promise<string> {
   return directory;
 }
 
-test(`verify: what compaction and retention removed is not reported (TEST_SEED=${SEED})`, async (context) => {
-  const random = new SeededRandom(SEED);
+test(`verify: what compaction and retention removed is not reported (TEST_SEED=${TEST_SEED})`, async (context) => {
+  const random = new SeededRandom(TEST_SEED);
   const directory = newDirectory(context);
   let [rewritten, removed] = [0, 0];
   for (let life = 0; life < 4; life += 1) {

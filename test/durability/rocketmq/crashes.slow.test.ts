@@ -19,7 +19,7 @@ async function crashUnderLoad(context: TestContext, cycles: number, disk: Disk |
   });
   let ports: number[] = [];
   const load = realLoad(() => ports, random);
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(async () => {
     ports = [];
     load.close();

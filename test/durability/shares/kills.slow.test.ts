@@ -36,7 +36,7 @@ test(`share groups: ${KILLS} kills lose no record and bring back no accepted one
   const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
   let port: number | null = null;
   const load = new ShareLoad({ newLink: () => linkTo(() => port), random, paceMs: 4, keepsLocks: false, sleep, nowMs: Date.now });
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(async () => {
     port = null;
     load.close();

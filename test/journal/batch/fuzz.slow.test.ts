@@ -7,15 +7,15 @@ import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { inflateRecords } from '../../../src/journal/batch/inflate.js';
 import { AT, BATCH_HEAD_BYTES, CODEC } from '../../../src/journal/batch/layout.js';
 import { BATCH_LIMITS, validateBatch } from '../../../src/journal/batch/validate.js';
+import { TEST_SEED } from '../../seed.js';
 import { BATCH_BY_HAND, BATCHES_BY_KAFKA_PYTHON, seal } from './samples.js';
 
 /*
-  Whatever the bytes, nothing but a BatchError comes out, and nothing longer than allowed. FUZZ_SECONDS runs each part longer, FUZZ_SEED
+  Whatever the bytes, nothing but a BatchError comes out, and nothing longer than allowed. FUZZ_SECONDS runs each part longer, TEST_SEED
   plays a run again.
 */
 
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 0.35);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const INFLATED_BYTES_MAX = 4096;
 const SAMPLES = [BATCH_BY_HAND, ...BATCHES_BY_KAFKA_PYTHON];
 /** Where grammars turn. */
@@ -63,18 +63,18 @@ function fuzz(act: (random: Random) => boolean): { runs: number; good: number } 
   const deadline = performance.now() + SECONDS * 1000;
   let runs = 0;
   let good = 0;
-  for (let seed = SEED; performance.now() < deadline; seed += 1) {
+  for (let seed = TEST_SEED; performance.now() < deadline; seed += 1) {
     try {
       if (act(new SeededRandom(seed))) good += 1;
       runs += 1;
     } catch (error) {
-      throw new Error(`FUZZ_SEED=${seed}`, { cause: error });
+      throw new Error(`TEST_SEED=${seed}`, { cause: error });
     }
   }
   return { runs, good };
 }
 
-test(`fuzz: mutated batches with a right checksum are read or refused (FUZZ_SEED=${SEED})`, (context) => {
+test(`fuzz: mutated batches with a right checksum are read or refused (TEST_SEED=${TEST_SEED})`, (context) => {
   const view = new BatchView(INFLATED_BYTES_MAX);
   const { runs, good } = fuzz((random) => {
     const sample = SAMPLES[random.below(SAMPLES.length)];
@@ -90,7 +90,7 @@ test(`fuzz: mutated batches with a right checksum are read or refused (FUZZ_SEED
   assert(runs > good);
 });
 
-test(`fuzz: mutated and random bytes are read or refused as batches (FUZZ_SEED=${SEED})`, (context) => {
+test(`fuzz: mutated and random bytes are read or refused as batches (TEST_SEED=${TEST_SEED})`, (context) => {
   const view = new BatchView(INFLATED_BYTES_MAX);
   const { runs } = fuzz((random) => {
     const isRandom = random.below(2) === 0;
@@ -105,7 +105,7 @@ test(`fuzz: mutated and random bytes are read or refused as batches (FUZZ_SEED=$
 });
 
 for (const [name, codec] of Object.entries(CODEC).filter(([, number]) => number !== CODEC.none)) {
-  test(`fuzz: mutated and random ${name} is inflated or refused (FUZZ_SEED=${SEED})`, (context) => {
+  test(`fuzz: mutated and random ${name} is inflated or refused (TEST_SEED=${TEST_SEED})`, (context) => {
     const samples = [BATCHES_BY_KAFKA_PYTHON[codec].subarray(BATCH_HEAD_BYTES)];
     if (codec === CODEC.gzip) samples.push(gzipSync(new Uint8Array(INFLATED_BYTES_MAX * 3)));
     const { runs, good } = fuzz((random) => {

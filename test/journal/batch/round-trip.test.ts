@@ -6,9 +6,9 @@ import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { AT, BATCH_HEAD_BYTES, CODEC } from '../../../src/journal/batch/layout.js';
 import { BATCH_LIMITS, validateBatch } from '../../../src/journal/batch/validate.js';
+import { TEST_SEED } from '../../seed.js';
 import { seal } from './samples.js';
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const BATCHES = 300;
 const ROUND_LIMITS = { ...BATCH_LIMITS, batchBytesMax: 2 ** 24 } as const;
 
@@ -78,8 +78,8 @@ function gzipped(batch: Uint8Array): Uint8Array {
   return seal(result);
 }
 
-test(`batch: what the writer wrote is what the view reads, plain and in gzip (FUZZ_SEED=${SEED})`, () => {
-  const random = new SeededRandom(SEED);
+test(`batch: what the writer wrote is what the view reads, plain and in gzip (TEST_SEED=${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   const writer = new BatchWriter();
   const view = new BatchView();
   for (let i = 0; i < BATCHES; i += 1) {
@@ -132,8 +132,8 @@ test('batch: one without records has an end that later batches begin behind', ()
   assert.equal(view.isIntact, true);
 });
 
-test(`batch: a run of records is written as each of them would be (FUZZ_SEED=${SEED})`, () => {
-  const random = new SeededRandom(SEED);
+test(`batch: a run of records is written as each of them would be (TEST_SEED=${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   for (let round = 0; round < BATCHES; round += 1) {
     const [together, apart] = [new BatchWriter(), new BatchWriter()];
     const baseMs = 1_700_000_000_000;

@@ -13,6 +13,7 @@ import { ObjectError } from '../../../src/storage/objects/ports.js';
 import { isNotLoaded, unlessNotLoaded } from '../../../src/storage/ports.js';
 import { countOf } from '../../durability/run-options.js';
 import { eventually, pass } from '../../resilience/deadline.js';
+import { TEST_SEED } from '../../seed.js';
 import { JournalRig, SETTINGS } from '../log/rig.js';
 import { MemoryRemote } from '../tiering/memory-remote.js';
 
@@ -266,7 +267,7 @@ test('direct: a failed upload is repeated under another name', async () => {
 });
 
 test('direct: after kills at random moments all records are there, and no direct object is left', async () => {
-  for (let seed = 1; seed <= countOf('TIERING_SEEDS', 3); seed += 1) {
+  for (let seed = TEST_SEED; seed < TEST_SEED + countOf('TIERING_SEEDS', 3); seed += 1) {
     const random = new SeededRandom(seed);
     const world = new World();
     for (let life = 0; life < 12; life += 1) {

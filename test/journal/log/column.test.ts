@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { CHUNK_ROWS, Column } from '../../../src/journal/log/column.js';
+import { randomRuns } from '../../seed.js';
 
 test('column: it has the rows that an array would have, across the ends of its chunks', () => {
   const count = fc.oneof(fc.nat(700), fc.constantFrom(1, CHUNK_ROWS - 1, CHUNK_ROWS, CHUNK_ROWS + 1));
@@ -26,5 +27,6 @@ test('column: it has the rows that an array would have, across the ends of its c
         );
       }
     }),
+    randomRuns(),
   );
 });

@@ -8,10 +8,10 @@ import { sealBatch } from '../../../src/journal/batch/seal.js';
 import type { PartitionLog, PartitionSettings, RecordBatch } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
+import { TEST_SEED } from '../../seed.js';
 import { FaultyStore } from '../../storage/faulty-store.js';
 import { JournalRig, SETTINGS } from './rig.js';
 
-const SEED = Number(process.env.TEST_SEED ?? Date.now() % 1_000_000);
 const HISTORIES = Number(process.env.COMPACTION_HISTORIES ?? 6);
 const SEGMENT_BYTES = 1 << 14;
 const PACE = { segmentMs: 0, segmentBytes: 0, lagMsMin: 0, lagMsMax: 0, dirtyShare: 0 };
@@ -144,8 +144,8 @@ test('compaction: the batch before an open transaction stays, so that a consumer
   await changelog.rig.journal.close();
 });
 
-test(`compaction: a read_committed consumer gets exactly what was committed, during it and after crashes (TEST_SEED=${SEED})`, async () => {
-  const random = new SeededRandom(SEED);
+test(`compaction: a read_committed consumer gets exactly what was committed, during it and after crashes (TEST_SEED=${TEST_SEED})`, async () => {
+  const random = new SeededRandom(TEST_SEED);
   for (let history = 0; history < HISTORIES; history += 1) {
     const disk = new MemoryDisk();
     let changelog = new Changelog(disk);

@@ -9,12 +9,12 @@ import type { PartitionSettings } from '../../../src/journal/ports.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { StoreError } from '../../../src/storage/ports.js';
+import { TEST_SEED } from '../../seed.js';
 import { FaultyStore } from '../../storage/faulty-store.js';
 import { JournalRig, SETTINGS } from './rig.js';
 
 const COMPACTED: PartitionSettings = { ...SETTINGS, isCompacted: true, tombstoneMs: 60_000 };
 const STREAM = 1;
-const SEED = Number(process.env.TEST_SEED ?? Date.now() % 1_000_000);
 const SEGMENT_BYTES = 16 * 1024;
 
 interface Found {
@@ -222,8 +222,8 @@ test('compaction: segments that retention removes during a rewrite are not repor
   await rig.journal.close();
 });
 
-test(`compaction: a process that ends at any write of it leaves all that is wanted (TEST_SEED=${SEED})`, async () => {
-  const random = new SeededRandom(SEED);
+test(`compaction: a process that ends at any write of it leaves all that is wanted (TEST_SEED=${TEST_SEED})`, async () => {
+  const random = new SeededRandom(TEST_SEED);
   let rewrites = 0;
   for (let round = 0; round < 40; round += 1) {
     const disk = new MemoryDisk();

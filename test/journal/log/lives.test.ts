@@ -9,6 +9,7 @@ import { sealBatch } from '../../../src/journal/batch/seal.js';
 import type { GroupLog } from '../../../src/journal/ports.js';
 import type { BackupContent } from '../../../src/runtime/backup/archive.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
+import { TEST_SEED } from '../../seed.js';
 import { copyByBackup } from './backup-copy.js';
 import { type FoundRecord, PartitionModel, type Transaction } from './log-model.js';
 import { MortalStore } from './mortal-store.js';
@@ -16,11 +17,10 @@ import { JournalRig } from './rig.js';
 
 /*
   Random lives of one journal against lists and Maps: records of every kind of stream, transactions, deletions and tables, while segments are sealed,
-  written again and removed. Each life ends at any write, sometimes with a full disk. FUZZ_SECONDS runs it longer, FUZZ_SEED plays a run again.
+  written again and removed. Each life ends at any write, sometimes with a full disk. FUZZ_SECONDS runs it longer, TEST_SEED plays a run again.
 */
 
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 2);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 /** However long they take: one with a full disk at times, one with transactions. */
 const HISTORIES_MIN = 2;
 const LIVES = 12;
@@ -314,15 +314,15 @@ class History {
   }
 }
 
-test(`journal: nothing is lost, doubled or out of order over many lives (FUZZ_SEED=${SEED})`, async () => {
+test(`journal: nothing is lost, doubled or out of order over many lives (TEST_SEED=${TEST_SEED})`, async () => {
   const deadline = performance.now() + SECONDS * 1000;
   let removed = 0;
   let rewritten = 0;
-  for (let seed = SEED; seed < SEED + HISTORIES_MIN || performance.now() < deadline; seed += 1) {
+  for (let seed = TEST_SEED; seed < TEST_SEED + HISTORIES_MIN || performance.now() < deadline; seed += 1) {
     const history = new History(seed);
     for (let life = 0; life < LIVES; life += 1)
       await history.live().catch((error: unknown) => {
-        throw new Error(`FUZZ_SEED=${seed}, life ${life}`, { cause: error });
+        throw new Error(`TEST_SEED=${seed}, life ${life}`, { cause: error });
       });
     removed += history.removed;
     rewritten += history.rewritten;

@@ -3,18 +3,18 @@ import { test } from 'node:test';
 import { ManualClock } from '../../../src/base/clock.js';
 import { type Random, SeededRandom } from '../../../src/base/random.js';
 import { StateTables } from '../../../src/journal/state/state-tables.js';
+import { TEST_SEED } from '../../seed.js';
 import { FakeLane } from '../fake-lane.js';
 import { FakeTableStore } from '../fake-table-store.js';
 
 /*
   Random histories against a Map: commits that are lost, processes that end anywhere (also within a checkpoint and before anybody was told of
-  a flush), segments that go as soon as they may. FUZZ_SECONDS runs it longer, FUZZ_SEED plays a run again.
+  a flush), segments that go as soon as they may. FUZZ_SECONDS runs it longer, TEST_SEED plays a run again.
 */
 
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 0.5);
 /** However long they take: checkpoints and removed segments are among them. */
 const HISTORIES_MIN = 20;
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const STEPS = 400;
 const TABLES = ['sessions', 'cursors', 'ü'];
 
@@ -158,17 +158,17 @@ class History {
   }
 }
 
-test(`tables: random histories end as a Map says (seed ${SEED})`, () => {
+test(`tables: random histories end as a Map says (seed ${TEST_SEED})`, () => {
   const deadline = performance.now() + SECONDS * 1000;
   let portions = 0;
   let removed = 0;
-  for (let seed = SEED; seed < SEED + HISTORIES_MIN || performance.now() < deadline; seed += 1) {
+  for (let seed = TEST_SEED; seed < TEST_SEED + HISTORIES_MIN || performance.now() < deadline; seed += 1) {
     const history = new History(new SeededRandom(seed));
     let step = 0;
     try {
       for (; step < STEPS; step += 1) history.step();
     } catch (error) {
-      throw new Error(`FUZZ_SEED=${seed}, step ${step}`, { cause: error });
+      throw new Error(`TEST_SEED=${seed}, step ${step}`, { cause: error });
     }
     portions += history.portions;
     removed += history.removed;

@@ -7,6 +7,7 @@ import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { isNotLoaded, unlessNotLoaded } from '../../../src/storage/ports.js';
 import { countOf } from '../../durability/run-options.js';
+import { TEST_SEED } from '../../seed.js';
 import { JournalRig, SETTINGS } from '../log/rig.js';
 import { MemoryRemote } from './memory-remote.js';
 
@@ -231,7 +232,7 @@ test('tiering: local retention and a store that needs time keep records on the d
 });
 
 test('tiering: after kills at random moments, and outages of the store, all records are there and the store agrees with the manifest', async () => {
-  for (let seed = 1; seed <= countOf('TIERING_SEEDS', 3); seed += 1) {
+  for (let seed = TEST_SEED; seed < TEST_SEED + countOf('TIERING_SEEDS', 3); seed += 1) {
     const random = new SeededRandom(seed);
     const world = new World();
     for (let life = 0; life < 12; life += 1) {

@@ -3,6 +3,7 @@ import { encodeBatch } from '../../../src/metadata/catalogue/command-codec.js';
 import type { Accepted, Command, CommandEnvelope, CommandKind, CommandOutcome, Refused } from '../../../src/metadata/catalogue/commands.js';
 import type { Delta } from '../../../src/metadata/catalogue/delta.js';
 import { NO_QUOTAS, type StreamWish, TENANT_DEFAULT } from '../../../src/metadata/catalogue/resources.js';
+import { TEST_SEED } from '../../seed.js';
 
 export const AT_MS = 1_700_000_000_000;
 export const UUID = '0e6f1c1a-6ad0-4f0b-9a57-2f1f5d6f0001';
@@ -275,7 +276,7 @@ export class Machine {
 }
 
 export function seedOf(): number {
-  const seed = Number(process.env.FUZZ_SEED ?? Date.now() % 2 ** 31);
-  process.stdout.write(`FUZZ_SEED=${seed}\n`);
+  const seed = TEST_SEED;
+  process.stdout.write(`TEST_SEED=${seed}\n`);
   return seed;
 }

@@ -6,9 +6,9 @@ import { decodeRefusal, encodeHello, encodeWelcome, FRAME, frameOf, PING, type R
 import { PEER_EXCHANGE, type PeerStream } from '../../../src/metadata/peers/peer-acceptor.js';
 import { encodeMessages } from '../../../src/raft/codec/message-codec.js';
 import { eventually } from '../../resilience/deadline.js';
+import { TEST_SEED } from '../../seed.js';
 import { numbered, PeerNode, RawPeer, startPair } from './peer-node.js';
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const GUESTS_MAX = 64;
 const HELLO_OF_1 = encodeHello({ clusterId: 'c', nodeId: 1, uuid: 'u1' });
 
@@ -143,8 +143,8 @@ for (const [what, frames] of Object.entries(BAD_FRAMES))
     assert.deepEqual(two.messages, []);
   });
 
-test(`peer admission: whatever a peer sends, the node goes on (FUZZ_SEED=${SEED})`, async (context) => {
-  const random = new SeededRandom(SEED);
+test(`peer admission: whatever a peer sends, the node goes on (TEST_SEED=${TEST_SEED})`, async (context) => {
+  const random = new SeededRandom(TEST_SEED);
   const [one, two] = await startPair(context);
   for (let round = 0; round < 100; round += 1) {
     const raw = new RawPeer(context, two.address);
@@ -159,8 +159,8 @@ test(`peer admission: whatever a peer sends, the node goes on (FUZZ_SEED=${SEED}
   assert.ok(one.transport.isConnected(2));
 });
 
-test(`peer admission: whatever the one that answers says, the node goes on (FUZZ_SEED=${SEED})`, async (context) => {
-  const random = new SeededRandom(SEED);
+test(`peer admission: whatever the one that answers says, the node goes on (TEST_SEED=${TEST_SEED})`, async (context) => {
+  const random = new SeededRandom(TEST_SEED);
   const one = await PeerNode.start(context, 1);
   const server = new Server();
   context.after(() => server.forceShutdown());

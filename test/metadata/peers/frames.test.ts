@@ -24,8 +24,8 @@ import {
 import type { SnapshotChunk } from '../../../src/raft/driver/ports.js';
 import { encodeMark } from '../../../src/raft/driver/snapshot-mark.js';
 import { WireViolation } from '../../../src/wire/violation.js';
+import { TEST_SEED } from '../../seed.js';
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const LARGEST = Number.MAX_SAFE_INTEGER;
 
 const CHUNK: SnapshotChunk = {
@@ -145,7 +145,7 @@ for (const [name, [decode, bytes]] of Object.entries(DECODERS)) {
       assert.throws(() => decode(bytes.subarray(0, length)), WireViolation, `cut at ${length}`);
   });
 
-  test(`peer frames: any bytes are a ${name} or a violation (FUZZ_SEED=${SEED})`, () => {
+  test(`peer frames: any bytes are a ${name} or a violation (TEST_SEED=${TEST_SEED})`, () => {
     const expectValueOrViolation = (changed: Uint8Array): void => {
       try {
         decode(changed);
@@ -153,7 +153,7 @@ for (const [name, [decode, bytes]] of Object.entries(DECODERS)) {
         assert.ok(error instanceof WireViolation, String(error));
       }
     };
-    fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 120 }), expectValueOrViolation), { seed: SEED, numRuns: 1000 });
+    fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 120 }), expectValueOrViolation), { seed: TEST_SEED, numRuns: 1000 });
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 });
     fc.assert(
       fc.property(edits, (changes) => {
@@ -161,7 +161,7 @@ for (const [name, [decode, bytes]] of Object.entries(DECODERS)) {
         for (const [at, value] of changes) changed[at % changed.length] = value;
         expectValueOrViolation(changed);
       }),
-      { seed: SEED, numRuns: 2000 },
+      { seed: TEST_SEED, numRuns: 2000 },
     );
   });
 }

@@ -11,9 +11,9 @@ import { readRequestHeader } from '../../../src/protocols/kafka/wire/headers.js'
 import { KafkaReader } from '../../../src/protocols/kafka/wire/kafka-reader.js';
 import { KafkaWriter } from '../../../src/protocols/kafka/wire/kafka-writer.js';
 import { WireViolation } from '../../../src/wire/violation.js';
+import { TEST_SEED } from '../../seed.js';
 
 const ROUNDS = Number(process.env.CODEC_ROUNDS ?? 4000) / 2000;
-const SEED = Number(process.env.SEED ?? Math.trunc(Math.random() * 2 ** 31));
 
 const SCALARS: Readonly<Record<ScalarName, (random: SeededRandom) => unknown>> = {
   int8: (random) => random.below(256) - 128,
@@ -61,8 +61,8 @@ function expectAll(found: unknown, written: unknown, where: string): void {
   for (const [name, value] of Object.entries(written)) expectAll(Reflect.get(found, name), value, `${where} ${name}`);
 }
 
-test(`kafka codec: each message of each version is read as it was written, and refused when it is cut (seed ${SEED})`, () => {
-  const random = new SeededRandom(SEED);
+test(`kafka codec: each message of each version is read as it was written, and refused when it is cut (seed ${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   const writer = new KafkaWriter();
   for (const api of APIS.values()) {
     const { name, request, response, versions } = api.definition;

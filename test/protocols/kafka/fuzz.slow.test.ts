@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
+import { TEST_SEED } from '../../seed.js';
 import { Generator } from './fuzz/generator.js';
 import { type Findings, Round } from './fuzz/round.js';
 
@@ -11,12 +12,11 @@ import { type Findings, Round } from './fuzz/round.js';
     KAFKA_FUZZ_REQUESTS=1000000   how many requests; each 250,000 get a fresh broker
     KAFKA_FUZZ_LARGE=50           how many of those are as large as a request may be; by default one in 10,000, and at least 4
     KAFKA_FUZZ_APIS=Fetch         only APIs with such a name get large requests
-    FUZZ_SEED                     repeats the choices; ids that the broker gives out differ from run to run
+    TEST_SEED                     repeats the choices; ids that the broker gives out differ from run to run
 */
 
 const REQUESTS = Number(process.env.KAFKA_FUZZ_REQUESTS ?? 3000);
 const APIS = new RegExp(process.env.KAFKA_FUZZ_APIS ?? '.');
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const ROUND_REQUESTS = 250_000;
 const LARGE = Number(process.env.KAFKA_FUZZ_LARGE ?? Math.max(4, Math.floor(Math.min(REQUESTS, ROUND_REQUESTS) / 10_000)));
 /** The share of a round that superusers take part in, and the most requests that this can be. */
@@ -24,8 +24,10 @@ const SUPERUSER_SHARE = 0.1;
 const SUPERUSER_REQUESTS_MAX = 1000;
 const skip = existsSync('/proc/thread-self/schedstat') ? false : 'the kernel does not report the processor time of a thread';
 
-test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, { skip }, async (context) => {
-  const generator = new Generator(new SeededRandom(SEED));
+test(`kafka fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (TEST_SEED=${TEST_SEED})`, {
+  skip,
+}, async (context) => {
+  const generator = new Generator(new SeededRandom(TEST_SEED));
   const findings: Findings = { faults: [], requests: 0, heldMsMax: 0, residentBytesMax: 0 };
   while (findings.requests < REQUESTS) {
     const count = Math.min(ROUND_REQUESTS, REQUESTS - findings.requests);

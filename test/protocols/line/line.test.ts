@@ -10,14 +10,14 @@ import { SeededRandom } from '../../../src/base/random.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { LISTENERS } from '../../clients/shared-broker.js';
 import { eventually } from '../../resilience/deadline.js';
+import { TEST_SEED } from '../../seed.js';
 import { LineClient, type LineMessage } from './line-client.js';
 
 /*
   What another protocol publishes reaches MQTT clients like any publish, and back: live, after an absence, after kill -9, by shared subscriptions, retained, and
-  from whole batches that are stored as they came. HISTORIES=1000 plays as many random histories, HISTORY_SEED says with which it begins.
+  from whole batches that are stored as they came. HISTORIES=1000 plays as many random histories, TEST_SEED says with which it begins.
 */
 const HISTORIES = Number(process.env.HISTORIES ?? 4);
-const FIRST_SEED = Number(process.env.HISTORY_SEED ?? 1);
 /** Of so many histories one has a crash in it: a start costs much more than a history. */
 const CRASH_EVERY = HISTORIES > 100 ? 16 : 4;
 
@@ -173,7 +173,7 @@ function headersOf(name: string, value: string): Buffer {
 }
 
 test(`line protocol: ${HISTORIES} histories with an MQTT client that comes and goes lose nothing that was acknowledged, and keep its order`, async () => {
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + HISTORIES; seed += 1) await playHistory(seed);
+  for (let seed = TEST_SEED; seed < TEST_SEED + HISTORIES; seed += 1) await playHistory(seed);
 });
 
 /** Publishes one by one; whoever is not acknowledged is published again, as after any lost connection. */

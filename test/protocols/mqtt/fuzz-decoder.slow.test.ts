@@ -13,16 +13,16 @@ import { ProtocolViolation } from '../../../src/wire/frame/violation.js';
 import { WireReader } from '../../../src/wire/reader.js';
 import { varintLength } from '../../../src/wire/varint.js';
 import { WireWriter } from '../../../src/wire/writer.js';
+import { TEST_SEED } from '../../seed.js';
 import { bytesOf, frame, hexOf } from './frames.js';
 
 /*
   Random and mutated frames. Whatever the bytes are, only ProtocolViolation is thrown; what is accepted says the same after mqtt-packet
-  has encoded it again. FUZZ_INPUTS says how many, or FUZZ_SECONDS how long; FUZZ_SEED plays a run again.
+  has encoded it again. FUZZ_INPUTS says how many, or FUZZ_SECONDS how long; TEST_SEED plays a run again.
 */
 
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 2);
 const INPUTS = Number(process.env.FUZZ_INPUTS ?? 0);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 
 const CORPUS: readonly Uint8Array[] = [
   frame(0x10, "s'MQTT' 05 02 000a 00 s'p'"),
@@ -189,8 +189,8 @@ function checkPublish(bytes: Uint8Array, version: ProtocolVersion, view: Publish
   return true;
 }
 
-test(`fuzz: only ProtocolViolation is thrown, and what is accepted survives a round trip (seed ${SEED})`, (context) => {
-  const random = new SeededRandom(SEED);
+test(`fuzz: only ProtocolViolation is thrown, and what is accepted survives a round trip (seed ${TEST_SEED})`, (context) => {
+  const random = new SeededRandom(TEST_SEED);
   const view = new PublishView();
   const again = new PublishView();
   const deadline = performance.now() + SECONDS * 1000;
@@ -208,7 +208,7 @@ test(`fuzz: only ProtocolViolation is thrown, and what is accepted survives a ro
         accepted += 1;
         checkRoundTrip(packet, version);
       } catch (error) {
-        throw new Error(`seed ${SEED}, round ${rounds}, version ${version}: ${hexOf(bytes)}`, { cause: error });
+        throw new Error(`seed ${TEST_SEED}, round ${rounds}, version ${version}: ${hexOf(bytes)}`, { cause: error });
       }
     }
   }

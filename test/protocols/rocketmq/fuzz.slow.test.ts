@@ -3,7 +3,8 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SeededRandom } from '../../../src/base/random.js';
-import { type Findings, FuzzedBroker, SEED, WHY_SKIPPED } from '../fuzzed-broker.js';
+import { TEST_SEED } from '../../seed.js';
+import { type Findings, FuzzedBroker, WHY_SKIPPED } from '../fuzzed-broker.js';
 import { FLOODS } from './fuzz/floods.js';
 import { Mutator } from './fuzz/mutator.js';
 import { GrpcClient, grpcFrameOf, OFFICIAL_METHODS } from './grpc-client.js';
@@ -114,10 +115,10 @@ async function runRound(broker: FuzzedBroker, random: SeededRandom, end: number)
   }
 }
 
-test(`rocketmq fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, {
+test(`rocketmq fuzz: no request ends a shard, holds one for 250 ms, or exhausts the memory (TEST_SEED=${TEST_SEED})`, {
   skip: WHY_SKIPPED,
 }, async (context) => {
-  const random = new SeededRandom(SEED);
+  const random = new SeededRandom(TEST_SEED);
   const settings = [...WITH_ROCKETMQ, 'rocketmq.transaction_timeout=1s', 'rocketmq.delay_levels=100ms'];
   const findings = await FuzzedBroker.runRounds('ROCKETMQ_FUZZ_FRAMES', settings, ROUND_FRAMES, (broker, end) =>
     runRound(broker, random, end),

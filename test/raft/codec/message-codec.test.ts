@@ -6,8 +6,8 @@ import { snapshotOf } from '../../../src/raft/driver/snapshot-mark.js';
 import { makeMessage } from '../../../src/raft/make-message.js';
 import type { ConfigurationState, Entry, Message, MessageType } from '../../../src/raft/messages.js';
 import { WireViolation } from '../../../src/wire/violation.js';
+import { TEST_SEED } from '../../seed.js';
 
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const LARGEST = Number.MAX_SAFE_INTEGER;
 
 const BETWEEN_NODES = [
@@ -189,7 +189,7 @@ test('message codec: numbers from 2^53, unknown flags, gaps and things out of pl
   );
 });
 
-test(`message codec: what is encoded is decoded, and as long as was said (FUZZ_SEED=${SEED})`, () => {
+test(`message codec: what is encoded is decoded, and as long as was said (TEST_SEED=${TEST_SEED})`, () => {
   fc.assert(
     fc.property(fc.array(messageArbitrary, { maxLength: 6 }), (messages) => {
       const bytes = encodeMessages(messages);
@@ -199,11 +199,11 @@ test(`message codec: what is encoded is decoded, and as long as was said (FUZZ_S
       );
       assert.deepEqual(plain(decodeMessages(bytes)), plain(messages));
     }),
-    { seed: SEED, numRuns: 1000 },
+    { seed: TEST_SEED, numRuns: 1000 },
   );
 });
 
-test(`message codec: changed bytes are messages or a violation (FUZZ_SEED=${SEED})`, () => {
+test(`message codec: changed bytes are messages or a violation (TEST_SEED=${TEST_SEED})`, () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 });
   fc.assert(
     fc.property(fc.array(messageArbitrary, { minLength: 1, maxLength: 3 }), changes, fc.nat({ max: 30 }), (messages, edits, cut) => {
@@ -211,12 +211,12 @@ test(`message codec: changed bytes are messages or a violation (FUZZ_SEED=${SEED
       for (const [at, value] of edits) bytes[at % bytes.length] = value;
       expectMessagesOrViolation(bytes.subarray(0, bytes.length - (cut % 3 === 0 ? cut : 0)));
     }),
-    { seed: SEED, numRuns: 10_000 },
+    { seed: TEST_SEED, numRuns: 10_000 },
   );
 });
 
-test(`message codec: any bytes are messages or a violation (FUZZ_SEED=${SEED})`, () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), expectMessagesOrViolation), { seed: SEED, numRuns: 5000 });
+test(`message codec: any bytes are messages or a violation (TEST_SEED=${TEST_SEED})`, () => {
+  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), expectMessagesOrViolation), { seed: TEST_SEED, numRuns: 5000 });
 });
 
 /** What is taken is written as the same messages again. */

@@ -5,12 +5,12 @@ import { SeededRandom } from '../../../src/base/random.js';
 import { parseStoredPassword } from '../../../src/base/stored-password.js';
 import { loadNative } from '../../../src/native/binding.js';
 import { Hasher } from '../../../src/runtime/auth/hash-thread.js';
+import { TEST_SEED } from '../../seed.js';
 
-const SEED = Number(process.env.HASH_SEED ?? Date.now() % 1_000_000);
 const native = loadNative();
 
-test(`hasher: what the library of argon2 hashed is verified, and nothing else (HASH_SEED=${SEED})`, () => {
-  const random = new SeededRandom(SEED);
+test(`hasher: what the library of argon2 hashed is verified, and nothing else (TEST_SEED=${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   const bytes = (length: number): Buffer => Buffer.from(Array.from({ length }, () => random.below(256)));
   const hasher = new Hasher();
   for (let round = 0; round < 60; round += 1) {

@@ -6,6 +6,7 @@ import { createRing } from '../../../src/ring/layout.js';
 import { Links, type PeerRings } from '../../../src/runtime/links/links.js';
 import type { LinkLimits } from '../../../src/runtime/links/outbound-link.js';
 import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
+import { randomRuns } from '../../seed.js';
 import { FakeSpaces } from '../fake-spaces.js';
 
 const RING_BYTES = 4096;
@@ -141,6 +142,7 @@ test('links: a response that is sent in pieces arrives as one array of bytes, ho
       assert.ok(what.kind === 'response' && what.body instanceof Uint8Array);
       assert.deepEqual([b.got.length, what.ticket, Buffer.from(what.body)], [1, 70_000, Buffer.concat(pieces)]);
     }),
+    randomRuns(),
   );
 });
 
@@ -257,7 +259,7 @@ test('links: everything arrives once and in order, however the two sides take tu
         Array.from({ length: sent }, (_, index) => index),
       );
     }),
-    { numRuns: 150 },
+    randomRuns(150),
   );
 });
 

@@ -11,6 +11,7 @@ import { HttpPort } from '../../../src/runtime/listeners/http-port.js';
 import { QUESTIONS } from '../../../src/runtime/operators/answers/all-answers.js';
 import { HTTP_SCHEMA } from '../../../src/settings/http-schema.js';
 import { StubAccess } from '../../admin/http/stub-access.js';
+import { TEST_SEED } from '../../seed.js';
 import { askRaw, type RawAnswer, type RawRequest } from './raw-http.js';
 
 /*
@@ -18,7 +19,6 @@ import { askRaw, type RawAnswer, type RawRequest } from './raw-http.js';
 */
 
 const SPELLINGS = Number(process.env.SPELLINGS ?? 2000);
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 const AT_ONCE = 200;
 const TOKEN = 'a-token-of-sixteen-characters';
 const BEARER = `authorization: Bearer ${TOKEN}`;
@@ -99,8 +99,8 @@ function isHarmless({ status, type, body, length }: RawAnswer, method: string): 
   return method === 'HEAD' ? length <= '{"status":"starting"}'.length : /^\{"status":"\w+"\}$/.test(body);
 }
 
-test(`http: without the token ${SPELLINGS} spellings of all paths get nothing but health and metrics (FUZZ_SEED=${SEED})`, async () => {
-  const random = new SeededRandom(SEED);
+test(`http: without the token ${SPELLINGS} spellings of all paths get nothing but health and metrics (TEST_SEED=${TEST_SEED})`, async () => {
+  const random = new SeededRandom(TEST_SEED);
   let refusedCount = 0;
   for (let done = 0; done < SPELLINGS; done += AT_ONCE) {
     const requests = Array.from({ length: Math.min(AT_ONCE, SPELLINGS - done) }, () => requestOf(random));

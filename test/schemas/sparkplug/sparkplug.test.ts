@@ -7,11 +7,11 @@ import { BadValue, type Fields } from '../../../src/base/values.js';
 import { compileRule } from '../../../src/rules/compile.js';
 import { decodeSparkplug, encodeSparkplug } from '../../../src/schemas/sparkplug/sparkplug.js';
 import { environmentOf, memoryOf, recordOf } from '../../rules/records.js';
+import { TEST_SEED } from '../../seed.js';
 import { BIRTH, DATA, DATA_SET, VALUES } from './samples.js';
 
 const BIRTH_TOPIC = 'spBv1.0/plant/NBIRTH/edge';
 const DATA_TOPIC = 'spBv1.0/plant/NDATA/edge';
-const SEED = Number(process.env.FUZZ_SEED ?? Date.now() % 1_000_000);
 
 const payloadOf = (metric: Fields): Uint8Array => encodeSparkplug({ metrics: [metric] });
 
@@ -72,8 +72,8 @@ test('sparkplug: the encoder refuses what it would change or drop', () => {
   for (const metric of metrics) assert.throws(() => payloadOf(metric), BadValue, jsonOf(metric));
 });
 
-test(`sparkplug: damaged and deep payloads are decoded or refused (FUZZ_SEED=${SEED})`, () => {
-  const random = new SeededRandom(SEED);
+test(`sparkplug: damaged and deep payloads are decoded or refused (TEST_SEED=${TEST_SEED})`, () => {
+  const random = new SeededRandom(TEST_SEED);
   const memory = memoryOf();
   for (let run = 0; run < Number(process.env.FUZZED_PAYLOADS ?? 500); run += 1) {
     const bytes = Buffer.from([BIRTH, DATA, DATA_SET][run % 3]);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
 import type { SegmentEntry, SegmentId } from '../../../src/storage/ports.js';
+import { TEST_SEED } from '../../seed.js';
 import { newDirectory } from './lane-directory.js';
 import { type Commit, keyOf, LaneLife, type Left } from './lane-life.js';
 
@@ -118,7 +119,7 @@ class Lane {
 }
 
 test(`long commits: over ${LIVES_OF_LANE} lives of each of ${LANES} lanes whatever was told is so, and nothing is behind a gap`, async (context) => {
-  const random = new SeededRandom(Number(process.env.SEED ?? Math.trunc(Math.random() * 2 ** 31)));
+  const random = new SeededRandom(TEST_SEED);
   context.diagnostic(`seed ${random.seed}`);
   for (let lane = 0; lane < LANES; lane += 1) {
     const tested = new Lane(context, random);

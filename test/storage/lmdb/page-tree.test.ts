@@ -10,9 +10,9 @@ import { checkLmdbFile, LmdbFile } from '../../../src/storage/lmdb/file-check.js
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import type { SegmentEntry, TableChange } from '../../../src/storage/ports.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
+import { TEST_SEED } from '../../seed.js';
 import { append, bytesOf, seal, textOf } from '../conformance/under-test.js';
 
-const SEED = Number(process.env.SEED ?? Math.trunc(Math.random() * 1e6));
 /** Its file is 3 pages short for a while. */
 const SEED_OF_SHORT_FILE = 181_865;
 const LENGTHS = [0, 7, 60, 400, 1900, 2100, 4072, 4073, 9000, 70_000];
@@ -61,14 +61,14 @@ async function changeAtRandom(context: TestContext, seed: number): Promise<void>
   await environment.close();
 }
 
-test(`page tree: finds nothing wrong with a table that changes at random, and reads what LMDB reads (seed ${SEED})`, (context) =>
-  changeAtRandom(context, SEED));
+test(`page tree: finds nothing wrong with a table that changes at random, and reads what LMDB reads (seed ${TEST_SEED})`, (context) =>
+  changeAtRandom(context, TEST_SEED));
 
 test('page tree: a file may end before the last page that was ever in use, which nobody wrote', (context) =>
   changeAtRandom(context, SEED_OF_SHORT_FILE));
 
-test(`page tree: finds nothing wrong with a segment at any time of its life (seed ${SEED})`, async (context) => {
-  const random = new SeededRandom(SEED);
+test(`page tree: finds nothing wrong with a segment at any time of its life (seed ${TEST_SEED})`, async (context) => {
+  const random = new SeededRandom(TEST_SEED);
   const directory = directoryOf(context);
   const path = join(directory, 'segment-0000000001.mdb');
   const store = openLmdbStore({ directory, flushDeadlineMs: 5000 });

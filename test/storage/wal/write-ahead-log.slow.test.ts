@@ -9,6 +9,7 @@ import { AHEAD_FILE, dataName, segmentName } from '../../../src/storage/lmdb/nam
 import type { SegmentEntry, SegmentStore, WritableSegment } from '../../../src/storage/ports.js';
 import { HALF_BYTES, readFrames } from '../../../src/storage/wal/read-frames.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
+import { TEST_SEED } from '../../seed.js';
 import { append, bytesOf, entriesOf, entryOf, seal } from '../conformance/under-test.js';
 import { newDirectory } from '../lmdb/lane-directory.js';
 
@@ -232,7 +233,7 @@ test('write-ahead log: a long commit that was answered is damaged if it is gone,
 });
 
 test(`write-ahead log: after ${LIVES} ends while long and short commits are under way, those that were answered are there, and of the others the first`, async (context) => {
-  const random = new SeededRandom(Number(process.env.SEED ?? Math.trunc(Math.random() * 2 ** 31)));
+  const random = new SeededRandom(TEST_SEED);
   context.diagnostic(`seed ${random.seed}`);
   const isEntry = ({ bytes }: SegmentEntry): boolean => bytes.length > 0 && !bytes.includes(0);
   for (let life = 0; life < LIVES; life += 1) {
@@ -327,7 +328,7 @@ class Life {
 }
 
 test(`write-ahead log: after each of ${LIVES} random lives that end in a crash every segment has what was appended to it`, async (context) => {
-  const random = new SeededRandom(Number(process.env.SEED ?? Math.trunc(Math.random() * 2 ** 31)));
+  const random = new SeededRandom(TEST_SEED);
   context.diagnostic(`seed ${random.seed}`);
   for (let number = 0; number < LIVES; number += 1) {
     const directory = newDirectory(context);

@@ -23,6 +23,7 @@ import {
   WAY_IN_SLOTS,
 } from '../../../src/telemetry/metrics/slots.js';
 import { HANDSHAKE_FAILURE, HANDSHAKES_DONE, HEADER_REFUSAL, HEADERS_ACCEPTED, wayInOf } from '../../../src/telemetry/metrics/way-in.js';
+import { randomRuns } from '../../seed.js';
 
 /** How many slots each row has; others have one. */
 const ROWS: Readonly<Record<string, number>> = {
@@ -130,6 +131,7 @@ test('histogram: a time is in the first bucket whose bound it does not exceed', 
       const seconds = Math.ceil(milliseconds * 1000) / 1_000_000;
       for (const [bound, upTo] of buckets) assert.equal(upTo, seconds <= bound ? 1 : 0, `${milliseconds} ms and ${bound} s`);
     }),
+    randomRuns(),
   );
 });
 

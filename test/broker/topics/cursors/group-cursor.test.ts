@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { GroupCursor } from '../../../../src/broker/topics/cursors/group-cursor.js';
+import { TEST_SEED } from '../../../seed.js';
 
 function settledOf(cursor: GroupCursor): number[] {
   const settled: number[] = [];
@@ -96,8 +97,8 @@ test('group cursor: behind one message that is not settled any number is, and is
   assert.equal(restored.stretches.length, 0);
 });
 
-test('group cursor: behaves as a plain list of what is taken, given back and settled, whatever the order (SEED)', () => {
-  const seed = Number(process.env.SEED ?? Date.now() % 2 ** 31);
+test('group cursor: behaves as a plain list of what is taken, given back and settled, whatever the order (TEST_SEED)', () => {
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   for (let life = 0; life < 20; life += 1) {
     const cursor = new GroupCursor(0, 0);

@@ -4,11 +4,11 @@ import { SESSION_SHOW } from '../../../../src/admin/questions/mqtt-sessions.js';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
+import { TEST_SEED } from '../../../seed.js';
 import { type LifeBroker, SessionLife } from './session-life.js';
 
-/** `LIVES=1000 LIVES_SEED=7 npm test -- cursors/lives --test-timeout=1800000` plays so many, from that seed on. */
+/** `LIVES=1000 TEST_SEED=7 npm test -- cursors/lives --test-timeout=1800000` plays so many, from that seed on. */
 const LIVES = Number(process.env['LIVES'] ?? 12);
-const SEED = Number(process.env['LIVES_SEED'] ?? Math.floor(Math.random() * 1e9));
 const TOGETHER = 30;
 const ROUNDS = 3;
 const STEPS = 12;
@@ -30,7 +30,7 @@ for (const shards of [1, 3])
     };
     const count = Math.ceil(LIVES / 2);
     for (let first = 0; first < count; first += TOGETHER) {
-      const seeds = Array.from({ length: Math.min(TOGETHER, count - first) }, (_, i) => SEED + first + i);
+      const seeds = Array.from({ length: Math.min(TOGETHER, count - first) }, (_, i) => TEST_SEED + first + i);
       const lives = seeds.map((seed) => new SessionLife(`life-${seed}`, new SeededRandom(seed), QUEUE_MESSAGES_MAX, shards === 1, seen));
       const together = async (what: (life: SessionLife) => Promise<void>): Promise<void> => {
         await Promise.all(

@@ -8,6 +8,7 @@ import { streamOf } from '../../../../src/journal/partition-key.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
 import { JournalRig } from '../../../journal/log/rig.js';
+import { TEST_SEED } from '../../../seed.js';
 import { FaultyStore } from '../../../storage/faulty-store.js';
 
 /*
@@ -218,10 +219,8 @@ async function checkHistory(seed: number): Promise<void> {
   }
 }
 
-const SEED = Number(process.env.TEST_SEED ?? Math.floor(Math.random() * 2 ** 31));
-
-test(`delayed: through random crashes and full disks each message that was acknowledged is published once, and none before its time (TEST_SEED=${SEED})`, async () => {
-  for (let run = 0; run < RUNS; run += 1) await checkHistory(SEED + run);
+test(`delayed: through random crashes and full disks each message that was acknowledged is published once, and none before its time (TEST_SEED=${TEST_SEED})`, async () => {
+  for (let run = 0; run < RUNS; run += 1) await checkHistory(TEST_SEED + run);
 });
 
 test('delayed: a message keeps its body until its cancellation is committed', () => checkHistory(83));

@@ -18,7 +18,7 @@ test(`bound schemas: over ${KILLS} kills each QoS 2 message is stored or diverte
   timeout: (3 + KILLS) * WAIT_MS,
 }, async (context) => {
   const random = seededRandom();
-  context.diagnostic(`DURABILITY_SEED=${random.seed}`);
+  context.diagnostic(`TEST_SEED=${random.seed}`);
   const broker = await BrokerProcess.start(context, ...WITH_KAFKA, `mqtt.tcp.port=${await freePort()}`);
   await registerReading(broker);
   await said(broker, 'stream', 'create', 'plant', '--filters', 'plant/#', '--partitions', String(PARTITIONS), '--store-origin');

@@ -5,6 +5,7 @@ import { Worker } from 'node:worker_threads';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { GAUGE, METER, NO_ROW } from '../../../../src/broker/topics/quotas/ports.js';
 import { QuotaTable } from '../../../../src/broker/topics/quotas/quota-table.js';
+import { TEST_SEED } from '../../../seed.js';
 
 const SHARDS = 3;
 const NO_RATES = [0, 0, 0, 0, 0];
@@ -63,7 +64,7 @@ test('quota table: a full window says so, and names keep what they counted', () 
 });
 
 test('quota table: counts as a map does, through any holds, releases and looks of main', () => {
-  const seed = Date.now() % 1_000_000;
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   const { shards, main } = open(512);
   const held: { name: string; shard: number; row: number }[] = [];

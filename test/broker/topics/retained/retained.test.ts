@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { StoredMessage } from '../../../../src/broker/core/model.js';
 import { type RetainedLimits, RetainedStore } from '../../../../src/broker/topics/retained/retained.js';
-import { filterArbitrary, matches, randomRuns, topicArbitrary } from '../../naive-matcher.js';
+import { randomRuns } from '../../../seed.js';
+import { filterArbitrary, matches, topicArbitrary } from '../../naive-matcher.js';
 
 const NOW_MS = 1_000_000;
 

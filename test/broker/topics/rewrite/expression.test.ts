@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ExpressionFault } from '../../../../src/base/expression-syntax.js';
 import { type Random, SeededRandom } from '../../../../src/base/random.js';
 import { EXPRESSION_LENGTH_MAX, Expression } from '../../../../src/broker/topics/rewrite/expression.js';
+import { TEST_SEED } from '../../../seed.js';
 
 function matchOf(pattern: string, text: string): readonly (string | undefined)[] | null {
   return new Expression(pattern).match(text);
@@ -31,7 +32,7 @@ test('expression: finds the first match, and of those at one place the one that 
 });
 
 test('expression: agrees with JavaScript on random expressions and texts', () => {
-  const seed = Number(process.env['EXPRESSION_SEED'] ?? 20_261_128);
+  const seed = TEST_SEED;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 4000; round += 1) {
     const pattern = randomPattern(random, 3, true);

@@ -5,7 +5,8 @@ import { encodeLevels, matchesBytes, parsePattern } from '../../../../src/auth/a
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { Audience } from '../../../../src/broker/topics/ports.js';
 import { FilterSets } from '../../../../src/broker/topics/routes/filter-sets.js';
-import { filterArbitrary, matches, optionsOf, randomRuns, topicArbitrary } from '../../naive-matcher.js';
+import { randomRuns } from '../../../seed.js';
+import { filterArbitrary, matches, optionsOf, topicArbitrary } from '../../naive-matcher.js';
 import { SimulatedNode, Subscriber } from '../../simulated-node.js';
 
 /** The topic stands between other bytes, as in a frame. */

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import type { SubscriptionOptions } from '../../../../src/broker/core/model.js';
 import { SharedGroups } from '../../../../src/broker/topics/routes/shared-groups.js';
 import { Subscriptions } from '../../../../src/broker/topics/routes/subscriptions.js';
-import { filterArbitrary, matches, optionsOf, randomRuns, topicArbitrary } from '../../naive-matcher.js';
+import { randomRuns } from '../../../seed.js';
+import { filterArbitrary, matches, optionsOf, topicArbitrary } from '../../naive-matcher.js';
 
 function newSubscriptions(limit = 100): Subscriptions<string> {
   return new Subscriptions<string>(limit, new SharedGroups<string>(0, 5), 5);

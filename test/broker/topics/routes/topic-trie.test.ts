@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { routingName } from '../../../../src/base/tenant-names.js';
 import { TopicTrie } from '../../../../src/broker/topics/routes/topic-trie.js';
-import { filterArbitrary, matches, randomRuns, topicArbitrary } from '../../naive-matcher.js';
+import { randomRuns } from '../../../seed.js';
+import { filterArbitrary, matches, topicArbitrary } from '../../naive-matcher.js';
 
 function matched<V>(trie: TopicTrie<V>, topic: string): V[] {
   const values: V[] = [];

@@ -10,6 +10,7 @@ import {
   type InFlight,
   Outbound,
 } from '../../../../src/broker/topics/sessions/outbound.js';
+import { randomRuns } from '../../../seed.js';
 
 const nextId = (packetId: number): number => (packetId === 65535 ? 1 : packetId + 1);
 
@@ -198,6 +199,6 @@ test('outbound: behaves as a plain list of ids in flight, whatever comes in what
         );
       }
     }),
-    { numRuns: 300 },
+    randomRuns(300),
   );
 });

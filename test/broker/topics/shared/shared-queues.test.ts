@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { SharedStrategy } from '../../../../src/broker/topics/shared/ports.js';
 import { countOf } from '../../../durability/run-options.js';
+import { TEST_SEED } from '../../../seed.js';
 import { QueueWorld, type Session } from './queue-world.js';
 
 const STRATEGIES: readonly SharedStrategy[] = ['round-robin', 'sticky', 'random', 'hash-client', 'hash-topic', 'least-inflight'];
 const SEEDS = countOf('SHARED_SEEDS', 12);
-const SEED_FIRST = countOf('SHARED_SEED', 1);
 const STEPS = 600;
 const SESSIONS_MAX = 8;
 
@@ -71,10 +71,10 @@ function check({ world, crashes }: { readonly world: QueueWorld; readonly crashe
 
 for (const strategy of STRATEGIES) {
   test(`shared queues: each message is one member’s, none is lost, whatever members do (${strategy})`, () => {
-    for (let seed = SEED_FIRST; seed < SEED_FIRST + SEEDS; seed += 1) check(play(seed, strategy, false), `seed ${seed}`);
+    for (let seed = TEST_SEED; seed < TEST_SEED + SEEDS; seed += 1) check(play(seed, strategy, false), `seed ${seed}`);
   });
 
   test(`shared queues: after crashes none is lost, and none comes twice with QoS 2 (${strategy})`, () => {
-    for (let seed = SEED_FIRST; seed < SEED_FIRST + SEEDS; seed += 1) check(play(seed, strategy, true), `seed ${seed}`);
+    for (let seed = TEST_SEED; seed < TEST_SEED + SEEDS; seed += 1) check(play(seed, strategy, true), `seed ${seed}`);
   });
 }

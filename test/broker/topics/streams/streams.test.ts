@@ -8,7 +8,8 @@ import type { StreamDefinition } from '../../../../src/broker/topics/streams/def
 import { faultOfTemplate, keyOf } from '../../../../src/broker/topics/streams/key-template.js';
 import { StreamResolver } from '../../../../src/broker/topics/streams/stream-resolver.js';
 import { dottedName, isStreamName } from '../../../../src/broker/topics/streams/topic-name.js';
-import { randomRuns, topicArbitrary } from '../../naive-matcher.js';
+import { randomRuns } from '../../../seed.js';
+import { topicArbitrary } from '../../naive-matcher.js';
 
 const PLACEMENT = { groupOf: (stream: number, partition: number) => stream * 100 + partition };
 

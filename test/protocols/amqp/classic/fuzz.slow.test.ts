@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
-import { FuzzedBroker, SEED, WHY_SKIPPED } from '../../fuzzed-broker.js';
+import { TEST_SEED } from '../../../seed.js';
+import { FuzzedBroker, WHY_SKIPPED } from '../../fuzzed-broker.js';
 import { WITH_AMQP } from '../connections.js';
 import { FLOODS } from './fuzz/floods.js';
 import { Round } from './fuzz/round.js';
@@ -20,10 +21,10 @@ const SCRIPT_FRAMES = 5000;
 const BURST_FRAMES = 95_000;
 const ROUND_FRAMES = 1_000_000;
 
-test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, {
+test(`amqp 0-9-1 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (TEST_SEED=${TEST_SEED})`, {
   skip: WHY_SKIPPED,
 }, async (context) => {
-  const writer = new ScriptWriter(new Values(new SeededRandom(SEED)));
+  const writer = new ScriptWriter(new Values(new SeededRandom(TEST_SEED)));
   const findings = await FuzzedBroker.runRounds('AMQP_FUZZ_FRAMES', WITH_AMQP, ROUND_FRAMES, async (broker, end) => {
     const round = new Round(broker);
     try {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
-import { type Findings, FuzzedBroker, SEED, WHY_SKIPPED } from '../../fuzzed-broker.js';
+import { TEST_SEED } from '../../../seed.js';
+import { type Findings, FuzzedBroker, WHY_SKIPPED } from '../../fuzzed-broker.js';
 import { closeQuietly, confirmChannel, connectTo, WITH_AMQP } from '../connections.js';
 import { BEGIN, frameOf } from './frames.js';
 import { FLOODS } from './fuzz/floods.js';
@@ -84,10 +85,10 @@ async function runRound(broker: FuzzedBroker, writer: ScriptWriter, end: number)
   broker.judge('the round');
 }
 
-test(`amqp 1.0 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (FUZZ_SEED=${SEED})`, {
+test(`amqp 1.0 fuzz: no frame ends a shard, holds one for 250 ms, or exhausts the memory (TEST_SEED=${TEST_SEED})`, {
   skip: WHY_SKIPPED,
 }, async (context) => {
-  const writer = new ScriptWriter(new SeededRandom(SEED));
+  const writer = new ScriptWriter(new SeededRandom(TEST_SEED));
   const findings = await FuzzedBroker.runRounds('AMQP_FUZZ_FRAMES', WITH_AMQP, ROUND_FRAMES, (broker, end) =>
     runRound(broker, writer, end),
   );

@@ -7,9 +7,10 @@ import { bindingRow, exchangeRow, packRow, queueRow, readApplied } from '../../.
 import { TopologyState } from '../../../../src/protocols/amqp/topology/state.js';
 import { CopyView } from '../../../../src/protocols/amqp/topology/view.js';
 import { longField } from '../../../../src/protocols/amqp/wire/fields.js';
+import { TEST_SEED } from '../../../seed.js';
 import { bind, exchange, type Fields, queue, tableOf } from './changes.js';
 
-const RUNS = { seed: Number(process.env.ROUTING_SEED ?? 1), numRuns: Number(process.env.ROUTING_RUNS ?? 150) };
+const RUNS = { seed: TEST_SEED, numRuns: Number(process.env.ROUTING_RUNS ?? 150) };
 
 /** A copy that is given its rows directly. */
 class Copy {

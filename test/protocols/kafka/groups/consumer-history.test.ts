@@ -12,7 +12,7 @@ import { TestTopics } from './consumer-rig.js';
 
 /*
   Members come, go, die, are away, miss answers and subscribe to other topics, while topics change and the broker starts again. No partition is ever with two
-  of them, and when it is quiet all partitions are with somebody. `DURABILITY_SEED` plays a history again, `GROUP_STEPS` makes it longer.
+  of them, and when it is quiet all partitions are with somebody. `TEST_SEED` plays a history again, `GROUP_STEPS` makes it longer.
 */
 
 const STEPS = countOf('GROUP_STEPS', 2000);

@@ -4,6 +4,7 @@ import { storedGeneration } from '../../../../src/journal/log/generation.js';
 import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
 import { nextGeneration, obstacleToRecovery, surveyCopies } from '../../../../src/runtime/formation/surviving-copies.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
+import { TEST_SEED } from '../../../seed.js';
 import { checkComplaints } from '../checkers/complaints.js';
 import { checkDelivery } from '../checkers/delivery.js';
 import { Crowd } from '../clients/crowd.js';
@@ -171,7 +172,7 @@ async function run(seed: number, play: (scene: Scene) => Promise<void>): Promise
   assert.ok(isOver);
 }
 
-for (let seed = 1; seed <= SEEDS; seed += 1) {
+for (let seed = TEST_SEED; seed < TEST_SEED + SEEDS; seed += 1) {
   test(`simulated recovery: a lane continues from a copy that was behind, through kills and returning nodes (seed ${seed})`, () =>
     run(seed, (scene) => scene.loseMajority()));
 
