@@ -17,3 +17,8 @@ export const TEST_SEED: number = readSeed(process.env.TEST_SEED);
 export function randomRuns(numRuns = 100): { numRuns: number; seed: number } {
   return { numRuns, seed: TEST_SEED };
 }
+
+/** A costly matrix runs every second case, and the seed decides which half. TEST_MATRIX=all runs all cases. */
+export function isSampled(caseIndex: number): boolean {
+  return process.env.TEST_MATRIX === 'all' || (caseIndex + TEST_SEED) % 2 === 0;
+}

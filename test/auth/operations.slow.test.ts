@@ -5,6 +5,7 @@ import { ACCESS_ACTIONS } from '../../src/base/access-actions.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { eventually } from '../resilience/deadline.js';
+import { isSampled } from '../seed.js';
 import { AMQP_TABLE } from './operations/amqp.js';
 import { holds, QUOTA_COLUMNS, RIGHTS_COLUMNS, type RightsColumn, writeRules } from './operations/columns.js';
 import { KAFKA_TABLE } from './operations/kafka.js';
@@ -16,6 +17,8 @@ import { SCENE_SETTINGS, Scene } from './operations/scene.js';
 /*
   Every operation of every protocol (rows) against every right and quota (columns), on a broker with three shards. Each column has a tenant
   of its own, and each cell is tried: an operation must fail without a right that it needs, and must work without any other.
+
+  A run tries half of the columns of single actions, and TEST_MATRIX=all tries all of them.
 
   A new protocol adds a table to TABLES. A new request, MQTT prefix, action or tenant quota fails a test or the build until it has its place.
 */
@@ -44,12 +47,17 @@ function nameOf({ request, variant }: Operation): string {
   return variant === undefined ? request : `${request} (${variant})`;
 }
 
+/** Returns the one action that a column allows or denies, or 'superuser' for a column about several. */
+function actionOf({ allowed, denied }: RightsColumn): Right {
+  return denied ?? (allowed.length === 1 ? allowed[0] : 'superuser');
+}
+
 /**
  * The column of a single action is tried on the protocols that use that action or another on its kind of thing. With OPERATIONS_ALL=1 it is
  * tried on all of them.
  */
-function rowsOf({ allowed, denied }: RightsColumn): readonly Operation[] {
-  const action = denied ?? (allowed.length === 1 ? allowed[0] : 'superuser');
+function rowsOf(column: RightsColumn): readonly Operation[] {
+  const action = actionOf(column);
   if (action === 'superuser' || process.env.OPERATIONS_ALL === '1') return OPERATIONS;
   const isRelated = (right: Right): boolean => right !== 'superuser' && ACCESS_ACTIONS[right] === ACCESS_ACTIONS[action];
   const sets = [[...KAFKA_TABLE.operations, ...MQTT_TABLE.operations], AMQP_TABLE.operations, ROCKETMQ_TABLE.operations];
@@ -124,7 +132,7 @@ suite('operations', { concurrency: 8 }, () => {
     }
   });
 
-  for (const column of RIGHTS_COLUMNS)
+  for (const column of RIGHTS_COLUMNS.filter((each, at) => actionOf(each) === 'superuser' || isSampled(at)))
     test(`operations: with ${column.name}, a client can do what that allows and nothing else`, async (context) => {
       const scene = await openScene(context, column.allowed.includes('superuser'));
       await writeRules(scene, column);

@@ -9,6 +9,8 @@ import { Load } from './load.js';
 
 /** After so many faults the history is judged, and the next one begins with a new cluster. The checkers' work grows with its square. */
 const FAULTS_PER_HISTORY = 6;
+/** Each fault has two or three variants. */
+const FAULT_VARIANTS = 6;
 /** Long enough for an election, and for the isolated node to be watched after its 2 s. */
 const CUT_MS = 4000;
 const GATHERING_MS_MAX = 60_000;
@@ -33,7 +35,9 @@ export async function inflict(
 ): Promise<void> {
   const random = seededRandom();
   context.diagnostic(`TEST_SEED=${random.seed}`);
-  const left = counts.flatMap(([fault, count]) => Array.from({ length: count }, (_, turn) => ({ fault, turn })));
+  // Faults vary with their turn, so a short run must not always begin with the first variant.
+  const firstTurn = random.below(FAULT_VARIANTS);
+  const left = counts.flatMap(([fault, count]) => Array.from({ length: count }, (_, turn) => ({ fault, turn: firstTurn + turn })));
   while (left.length > 0) {
     const faults = Array.from({ length: Math.min(FAULTS_PER_HISTORY, left.length) }, () => left.splice(random.below(left.length), 1)[0]);
     context.diagnostic(faults.map(({ fault }) => fault.name).join(', '));

@@ -9,11 +9,12 @@ import { seededRandom } from '../../durability/run-options.js';
 import { Cluster } from '../../harness/cluster.js';
 import { type ClusterNode, DEADLINE_MS } from '../../harness/cluster-node.js';
 import { eventually, pass } from '../../resilience/deadline.js';
+import { isSampled } from '../../seed.js';
 import { ROOT } from '../../source-files.js';
 import { Load } from './load.js';
 
-/** A built checkout of the release that makes the first directory. Without it, this build does. */
-const OLD_BUILD = resolve(process.env.CLUSTER_OLD_BUILD ?? ROOT);
+/** A built checkout of a release from before lanes could split, which makes the first directory. Without it, this build does. */
+const OLD_BUILD = resolve(process.env.CLUSTER_OLDER_BUILD ?? ROOT);
 // One shard: the first directory must have one lane, and five nodes share one machine.
 const SETTINGS = ['runtime.shards=1', 'amqp.management.enabled=false', ...LOAD_SETTINGS];
 const READER = { clientId: 'early-reader', clean: false, properties: { sessionExpiryInterval: 3600 } };
@@ -32,9 +33,9 @@ const SPLIT_STEPS = {
   'a leader ends the split': hasLogged('lane.split'),
 };
 
-async function killAtEachStep(nodes: readonly ClusterNode[]): Promise<void> {
+async function killAtSteps(nodes: readonly ClusterNode[]): Promise<void> {
   let starts: Promise<unknown> = Promise.resolve();
-  for (const [step, isReached] of Object.entries(SPLIT_STEPS)) {
+  for (const [step, isReached] of Object.entries(SPLIT_STEPS).filter((_, at) => isSampled(at))) {
     const untilMs = performance.now() + DEADLINE_MS;
     while (!nodes.some(isReached)) {
       assert.ok(performance.now() < untilMs, step);
@@ -94,7 +95,7 @@ test('cluster faults: under four protocols one shard grows to four and to five n
         await add();
         assert.equal((await cluster.members[1].lanes()).lanes.length, 4);
         await add('--no-wait');
-        await killAtEachStep(cluster.members);
+        await killAtSteps(cluster.members);
       });
       assert.equal((await cluster.members[0].lanes()).lanes.length, 8);
       await change(async () => {

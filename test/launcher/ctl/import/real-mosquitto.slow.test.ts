@@ -11,6 +11,7 @@ import { startMosquitto, WITHOUT_MOSQUITTO } from '../../../clients/mosquitto.js
 import { said } from '../../../clients/run-ctl.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
 import { eventually } from '../../../resilience/deadline.js';
+import { isSampled } from '../../../seed.js';
 import { CONFIGURATIONS } from './configurations.js';
 import { folderWith, lines, passwordFile } from './folders.js';
 import { type LocalCopy, makeLocal } from './local-copy.js';
@@ -100,7 +101,8 @@ async function compareAll(context: TestContext, names: readonly string[], folder
 }
 
 test('import mosquitto: logins, publishes and deliveries get the answers of the real Mosquitto', OPTIONS, async (context) => {
-  const answers = await compareAll(context, Object.keys(CONFIGURATIONS), (name) => folderWith(context, CONFIGURATIONS[name]()));
+  const names = Object.keys(CONFIGURATIONS).filter((_, at) => isSampled(at));
+  const answers = await compareAll(context, names, (name) => folderWith(context, CONFIGURATIONS[name]()));
   for (const wanted of [true, false]) assert.ok(answers.filter((answer) => answer === wanted).length >= 500);
 });
 
