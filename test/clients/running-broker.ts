@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import { SILENT_LOGGER } from '../../src/base/logger.js';
 import type { RunningNode } from '../../src/launcher/ports.js';
 import { startNode } from '../../src/runtime/main/node.js';
 import { loadSettings } from '../../src/settings/parse.js';
+import { FAILURE_LOGGER } from '../harness/failure-log.js';
 import { LISTENERS } from './shared-broker.js';
 import { THREE_SHARDS } from './three-shards.js';
 
@@ -21,7 +21,7 @@ export async function startBroker(context: TestContext, ...assignments: string[]
     environment: {},
     assignments: [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, ...assignments],
   });
-  const starting = startNode(settings, SILENT_LOGGER);
+  const starting = startNode(settings, FAILURE_LOGGER);
   context.after(async () => {
     await starting.then(
       (broker) => broker.stop(),

@@ -10,11 +10,11 @@ import { SESSION_DELETE, SESSIONS } from '../../src/admin/questions/mqtt-session
 import { SLOW_LIST } from '../../src/admin/questions/mqtt-slow.js';
 import { PAGE_MAX, type Question } from '../../src/admin/questions/question.js';
 import { BrokerError } from '../../src/base/errors.js';
-import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { type RunningNode, startNode } from '../../src/runtime/main/node.js';
 import { changesBetween, threadsOf } from '../../src/settings/changes.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import type { Settings } from '../../src/settings/schema.js';
+import { FAILURE_LOGGER } from '../harness/failure-log.js';
 import { THREE_SHARDS } from './three-shards.js';
 
 /*
@@ -55,7 +55,7 @@ export async function sharedBrokerWith(change: (settings: Settings) => Settings,
   }
   const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-shared-'));
   const settings = settingsAt(dataPath);
-  brokers.push(new SharedBroker(await startNode(settings, SILENT_LOGGER), dataPath, settings));
+  brokers.push(new SharedBroker(await startNode(settings, FAILURE_LOGGER), dataPath, settings));
   return brokers[brokers.length - 1].node;
 }
 

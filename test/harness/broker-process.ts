@@ -12,6 +12,7 @@ import { STATUS_REPORT, type StatusReport } from '../../src/launcher/status-page
 import { THREE_SHARDS } from '../clients/three-shards.js';
 import { TEST_DISK } from '../durability/run-options.js';
 import { ROOT } from '../source-files.js';
+import { reportLogLine } from './failure-log.js';
 
 export const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
 /** Inherited from this process. In a short-lived broker the threads of the garbage collector cost more than they save. */
@@ -261,6 +262,7 @@ export class BrokerProcess {
   /** @returns null for a line that is no JSON: the banner, or a line that a kill cut off. */
   #onLine(text: string): LogLine | null {
     keep(this.#output, text);
+    reportLogLine(`[${this.pid}] ${text}`);
     if (this.#options.logPath !== undefined) appendFileSync(this.#options.logPath, `${text}\n`);
     if (!text.startsWith('{') || !text.endsWith('}')) return null;
     const line: LogLine = JSON.parse(text);

@@ -8,6 +8,7 @@ import { loadNative } from '../../src/native/binding.js';
 import { type RunningNode, startNode } from '../../src/runtime/main/node.js';
 import type { Watching } from '../../src/runtime/main/parts.js';
 import type { Settings } from '../../src/settings/schema.js';
+import { reportLogRecord } from '../harness/failure-log.js';
 import { settingsWithListeners } from '../harness/settings.js';
 import { eventually } from '../resilience/deadline.js';
 
@@ -51,6 +52,9 @@ export async function withNode(
   const node = await startNode(settings, log, watching);
   try {
     await run(node, log);
+  } catch (error) {
+    for (const { level, event, sentence, fields } of log.records) reportLogRecord(level, event, sentence, fields);
+    throw error;
   } finally {
     await node.stop();
   }
