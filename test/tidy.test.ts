@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { ERROR_TABLE } from '../src/base/errors.js';
@@ -379,4 +380,27 @@ test('tidy: tests mirror the tree', () => {
     .filter((folder) => !OF_THE_WHOLE.some((whole) => folder === whole || folder.startsWith(`${whole}/`)))
     .filter((folder) => !existsSync(join(ROOT, 'src', folder)) && !existsSync(join(ROOT, folder)));
   expectNone([...new Set(found)], 'test/<room> without a src/<room>');
+});
+
+test("tidy: the gate's tables cover every folder and every slow job, and name no job that is gone", () => {
+  const load = (file: string) => createRequire(import.meta.url)(join(ROOT, 'bin/testing', file));
+  const { AREAS, jobsOfFile } = load('areas.js');
+  const { ALWAYS } = load('gate.js');
+  const checks: string[] = load('ci-checks.js')
+    .listChecks()
+    .map(({ name }: { name: string }) => name);
+  const jobs = [...SOURCES.map(({ path }) => path).filter((path) => path.endsWith('.slow.test.ts')), ...checks];
+  const folders = new Map(PRODUCT.map(({ path }) => [dirname(path), path]));
+  const files = [...folders.values(), ...Object.keys(AREAS), 'docs/README.md', 'examples/README.md'];
+  const concerned = new Map(files.map((file) => [file, Object.values<string[]>(jobsOfFile(file, jobs)).flat()]));
+  expectNone(
+    files.filter((file) => concerned.get(file)?.length === 0),
+    'no slow job covers it; add its folder to bin/testing/areas.js',
+  );
+  const reached = new Set([...concerned.values()].flat());
+  const unreached = jobs.filter((job) => !reached.has(job) && !ALWAYS.some((start: string) => job.startsWith(start)));
+  expectNone(unreached, 'no change of the product selects this job; add it to bin/testing/areas.js');
+  const starts: string[] = [...Object.values<string[]>(AREAS).flat(), ...ALWAYS];
+  const gone = starts.filter((start) => ![...jobs, 'npm test', 'failed seed '].some((job) => job.startsWith(start)));
+  expectNone(gone, 'bin/testing/areas.js or gate.js names a job that does not exist');
 });

@@ -5,20 +5,9 @@
 
 const fs = require('node:fs');
 const path = require('node:path');
-const { pathToFileURL } = require('node:url');
-const { DIST } = require('../build.js');
 
-/**
- * @typedef {object} Check
- * @property {string} name
- * @property {string} command for bash, in the root of the clone.
- * @property {import('./pool.js').Load} load
- * @property {string[]} [inputs] files and folders. A check that has passed with the same inputs is not repeated.
- * @property {string} [shortCommand] runs in its place then.
- */
+/** @typedef {import('./pool.js').Job} Job */
 
-const PACKAGING = ['deploy', 'bin', ':!bin/test*', 'native-bindings', 'package.json', 'package-lock.json'];
-const FORMATION = 'src/runtime/formation';
 const TLS_TESTS = '--test --test-concurrency=1 --test-reporter=dot dist/test/transport/{tls/*,native-stream-edges}.test.js';
 /** The tests of robust-ctl that use a broker. */
 const CTL_TESTS = [
@@ -28,138 +17,115 @@ const CTL_TESTS = [
   'operators/connectors/commands',
   'backup/commands',
 ];
+/** The checks of the packages, each with the variable that shortens it. */
+const PACKAGES = [
+  { name: 'npm package', command: '.ci/installed', short: 'SHORT=1' },
+  { name: 'container image', command: '.ci/image', short: 'SHORT=1' },
+  { name: 'Debian package', command: '.ci/debian', short: 'SHORT=1' },
+  { name: 'Helm chart and operator', command: '.ci/kubernetes', short: 'SCENARIO=validation,lease,options' },
+];
+/** The flags of the broker's simulator, each with the number of seeds that the gate and the full run play. */
+const FEATURE_SEEDS = { '--tiers behind,direct': 1, '--queues': 2, '--topology': 1, '--crossing': 1, '--rocketmq': 1, '--connectors': 1 };
+const BROKER_SEEDS = {
+  '': 25,
+  '--nodes 3': 8,
+  '--damage': 8,
+  '--damage --splits': 8,
+  '--nodes 3 --splits': 2,
+  '--shares --nodes 3': 1,
+  ...FEATURE_SEEDS,
+  ...Object.fromEntries(Object.entries(FEATURE_SEEDS).map(([flags, seeds]) => [`${flags} --nodes 3`, seeds])),
+};
+const METADATA_SEEDS = 8;
 const SIMULATOR = 'dist/test/simulation';
 /** Much of a simulation's code runs too rarely to repay an early optimization. Later versions of V8 do not have this flag. */
 const LATE_OPTIMIZATION = process.versions.node.startsWith('20.') ? '--interrupt-budget=400000' : '';
 const SIMULATOR_FLAGS = '--single-threaded-gc --min-semi-space-size=32 --max-semi-space-size=32';
 
-/** @returns {Promise<Check[]>} */
-async function listChecks() {
+/** @param {string} name @param {string} command for bash, in the root of the clone. @param {Job['load']} load @returns {Job} */
+function check(name, command, load = 'heavy') {
+  return { name, command, load, files: [] };
+}
+
+/** Returns the checks of the full run. */
+function listChecks() {
   return [
     ...protocolChecks(),
-    { name: 'robust-ctl over HTTPS', command: `CTL_REMOTE=1 node bin/test.js ${CTL_TESTS.join(' ')}`, load: 'heavy' },
+    check('robust-ctl over HTTPS', `CTL_REMOTE=1 node bin/test.js ${CTL_TESTS.join(' ')}`),
     ...compatibilityChecks(),
-    ...packageChecks(),
-    gitInstallation(),
-    ...simulations(),
-    ...(await plantedBugs()),
-    ...releaseChecks(),
+    ...PACKAGES.map(({ name, command, short }) => check(`${name} (short)`, `${short} ${command}`)),
+    ...simulations(1),
   ];
 }
 
-/** @returns {Check[]} */
 function protocolChecks() {
   return [
-    { name: 'MQTT conformance on one shard', command: 'CONFORMANCE_SHARDS=1 node bin/test.js mqtt/conformance', load: 'heavy' },
-    { name: 'MQTT conformance on node:net', command: 'CONFORMANCE_TRANSPORT=node node bin/test.js mqtt/conformance', load: 'heavy' },
-    { name: 'TLS on Node.js 22', command: `"$NODEJS_22" ${TLS_TESTS}`, load: 'heavy' },
-    { name: 'TLS on Node.js 24', command: `"$NODEJS_24" ${TLS_TESTS}`, load: 'heavy' },
+    check('MQTT conformance on one shard', 'CONFORMANCE_SHARDS=1 node bin/test.js mqtt/conformance'),
+    check('MQTT conformance on node:net', 'CONFORMANCE_TRANSPORT=node node bin/test.js mqtt/conformance'),
+    check('TLS on Node.js 22', `"$NODEJS_22" ${TLS_TESTS}`),
+    check('TLS on Node.js 24', `"$NODEJS_24" ${TLS_TESTS}`),
     // The vectors and Debian's clients have short, fixed deadlines.
-    { name: 'MQTT clients and vectors', command: '.ci/mqtt-clients', load: 'alone' },
+    check('MQTT clients and vectors', '.ci/mqtt-clients', 'alone'),
     ...['kafka-vectors', 'amqp-vectors', 'raft-vectors'].map((name) =>
       sharedCheck(name, name, `node bin/${name}.js "$SHARED_DIR/${name}"`),
     ),
   ];
 }
 
-/** @returns {Check[]} */
 function compatibilityChecks() {
   // These scripts use fixed ports, so each gets a network of its own. They start Node often, and need no extra certificates.
   const python = `env -u NODE_EXTRA_CA_CERTS unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$CLIENTS_PYTHON" -B`;
   const stored = '"$SHARED_DIR"/stored-data';
   const released = '"$SHARED_DIR"/interface';
-  const upgrade = process.env.CLUSTER_OLD_BUILD
-    ? `${python} ${stored}/rolling-upgrade.py "$CLUSTER_OLD_BUILD" .`
-    : `echo 'skipped: the released commit is not in this clone'`;
+  const upgradeFrom = (/** @type {string} */ variable) =>
+    `if [[ -z \${${variable}:-} ]]; then echo 'skipped: the released commit is not in this clone'; ` +
+    `else ${python} ${stored}/rolling-upgrade.py "$${variable}" .; fi`;
+  const archives = (listShared('stored-data') ?? []).filter((file) => /^format-[\w-]+\.tar\.xz$/.test(file)).sort();
   return [
     sharedCheck('released interface', 'interface', `${python} ${released}/interface.py check . ${released}/released.json`),
-    sharedCheck('stored data', 'stored-data', `for file in ${stored}/*.tar.xz; do ${python} ${stored}/old-data.py check . "$file"; done`),
-    sharedCheck('rolling upgrade', 'stored-data', upgrade),
+    ...archives.map((file) =>
+      check(`stored data: ${path.basename(file, '.tar.xz')}`, `${python} ${stored}/old-data.py check . ${stored}/${file}`),
+    ),
+    ...(archives.length > 0 ? [] : [sharedCheck('stored data', 'stored-data', `echo 'stored-data has no archive'; exit 1`)]),
+    sharedCheck('rolling upgrade from the latest release', 'stored-data', upgradeFrom('CLUSTER_OLD_BUILD')),
+    sharedCheck('rolling upgrade from the release before', 'stored-data', upgradeFrom('CLUSTER_OLDER_BUILD')),
   ];
 }
 
-/** @param {string} name @param {string} folder below SHARED_DIR that it needs. @param {string} command @returns {Check} */
-function sharedCheck(name, folder, command) {
+/** @param {string} folder below SHARED_DIR. @returns {string[] | null} its files, or null if it is not there. */
+function listShared(folder) {
   const shared = process.env.SHARED_DIR;
-  const isThere = shared !== undefined && fs.existsSync(path.join(shared, folder));
+  return shared !== undefined && fs.existsSync(path.join(shared, folder)) ? fs.readdirSync(path.join(shared, folder)) : null;
+}
+
+/** @param {string} name @param {string} folder below SHARED_DIR that it needs. @param {string} command */
+function sharedCheck(name, folder, command) {
   const skip = `echo 'skipped: ${folder} is not beside this clone (SHARED_DIR says where it is)'`;
-  return { name, command: isThere ? command : skip, load: 'heavy' };
+  return check(name, listShared(folder) === null ? skip : command);
 }
 
-/** @returns {Check[]} */
-function packageChecks() {
+function wholePackageChecks() {
   return [
-    { name: 'npm package', command: '.ci/installed', short: 'SHORT=1', inputs: ['.ci/platforms'] },
-    { name: 'container image', command: '.ci/image', short: 'SHORT=1', inputs: [FORMATION] },
-    { name: 'Debian package', command: '.ci/debian', short: 'SHORT=1', inputs: [] },
-    { name: 'Helm chart and operator', command: '.ci/kubernetes', short: 'SCENARIO=validation,lease,options', inputs: [FORMATION] },
-  ].map(({ name, command, short, inputs }) => ({
-    name,
-    command,
-    load: 'heavy',
-    inputs: [command, ...PACKAGING, ...inputs],
-    shortCommand: `${short} ${command}`,
-  }));
+    ...PACKAGES.map(({ name, command }) => check(name, command)),
+    // npm builds everything in a clone of its own for this.
+    check('installation from git', '.ci/installed "git+file://$PWD#$(git rev-parse HEAD)"'),
+  ];
 }
 
-/** npm builds everything in a clone of its own for this. @returns {Check} */
-function gitInstallation() {
-  const inputs = ['.ci/installed', '.ci/library', 'src/library', ...PACKAGING];
-  return { name: 'installation from git', command: '.ci/installed "git+file://$PWD#$(git rev-parse HEAD)"', load: 'heavy', inputs };
-}
-
-/** @returns {Check[]} */
-function simulations() {
-  const features = [
-    ['--tiers behind,direct', 'SIMULATED_TIER_SEEDS'],
-    ['--queues', 'SIMULATED_QUEUE_SEEDS'],
-    ...['--topology', '--crossing', '--rocketmq', '--connectors'].map((flag) => [flag, 'SIMULATED_PROTOCOL_SEEDS']),
-  ];
-  const brokers = [
-    ['', 'SIMULATED_BROKERS'],
-    ['--nodes 3', 'SIMULATED_NODE_SEEDS'],
-    ['--damage', 'SIMULATED_DAMAGE_SEEDS'],
-    ['--damage --splits', 'SIMULATED_DAMAGE_SEEDS'],
-    ['--nodes 3 --splits', 'SIMULATED_QUEUE_SEEDS'],
-    ['--shares --nodes 3', 'SIMULATED_PROTOCOL_SEEDS'],
-    ...features,
-    ...features.map(([flags, seeds]) => [`${flags} --nodes 3`, seeds]),
-  ];
+/** Each job plays seeds from TEST_SEED on. SIMULATED_SEEDS overrides their number. @param {number} factor multiplies that number. */
+function simulations(factor) {
+  const range = (/** @type {number} */ seeds) => `--first "$TEST_SEED" --seeds "\${SIMULATED_SEEDS:-${seeds * factor}}"`;
   return [
-    simulation('simulated metadata', 'run.js --seeds "$SIMULATED_CLUSTERS" --minutes 7'),
-    ...brokers.map(([flags, seeds]) => simulation(`simulated brokers ${flags}`.trim(), `broker/run.js ${flags} --seeds "$${seeds}"`)),
+    simulation('simulated metadata', `run.js --minutes 7 ${range(METADATA_SEEDS)}`),
+    ...Object.entries(BROKER_SEEDS).map(([flags, seeds]) =>
+      simulation(`simulated brokers ${flags}`.trim(), `broker/run.js ${flags} ${range(seeds)}`),
+    ),
   ];
 }
 
-/** @param {string} name @param {string} program with its arguments. @returns {Check} */
+/** @param {string} name @param {string} program with its arguments. */
 function simulation(name, program) {
-  const command = `env -u NODE_EXTRA_CA_CERTS node ${SIMULATOR_FLAGS} ${LATE_OPTIMIZATION} ${SIMULATOR}/${program}`;
-  return { name, command, load: 'spare' };
+  return check(name, `env -u NODE_EXTRA_CA_CERTS node ${SIMULATOR_FLAGS} ${LATE_OPTIMIZATION} ${SIMULATOR}/${program}`, 'spare');
 }
 
-/** These check the simulators, so their inputs are the simulators and the files with the bugs. @returns {Promise<Check[]>} */
-async function plantedBugs() {
-  const load = (/** @type {string} */ file) => import(pathToFileURL(path.join(DIST, 'test/simulation', file)).href);
-  const { MUTANTS } = await load('mutants.js');
-  const { HUNTS } = await load('broker/hunts.js');
-  /** @param {string} name @param {string} program @param {{ file: string }[]} mutants */
-  const hunt = (name, program, mutants) => ({
-    ...simulation(`planted bugs: ${name}`, program),
-    inputs: ['test/simulation', ...mutants.map(({ file }) => file.replace(/\.js$/, '.ts'))],
-  });
-  return [
-    hunt('metadata', process.env.CI_RELEASE ? 'find-mutants.js' : 'find-mutants.js --known', MUTANTS),
-    ...Object.keys(HUNTS).map((name) => hunt(name, `broker/hunt.js --${name}`, HUNTS[name].mutants)),
-  ];
-}
-
-/** @returns {Check[]} */
-function releaseChecks() {
-  if (!process.env.CI_RELEASE) return [];
-  return [
-    { name: 'clients in other languages', command: 'npm run interop', load: 'alone' },
-    { name: 'sanitizers', command: 'npm run test:sanitize', load: 'alone' },
-  ];
-}
-
-module.exports = { listChecks };
+module.exports = { check, listChecks, simulation, simulations, wholePackageChecks };

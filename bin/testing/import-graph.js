@@ -46,6 +46,11 @@ class ImportGraph {
     return reached;
   }
 
+  /** @param {string} name @returns {string} */
+  textOf(name) {
+    return this.#files.get(name)?.text ?? '';
+  }
+
   /** Files that name a file which is no module, as those do that read it. @returns {string[]} */
   naming(file) {
     const named = new RegExp(`['"\`/]${path.basename(file).replaceAll('.', '\\.')}['"\`]`);

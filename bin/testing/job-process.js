@@ -7,7 +7,7 @@ const { spawn } = require('node:child_process');
 const path = require('node:path');
 const { ROOT } = require('../build.js');
 
-const SEVERAL = path.join(__dirname, 'run-files.mjs');
+const LOADER = path.join(__dirname, 'run-files.mjs');
 /** Each further file in a process extends its time limit by this much. */
 const SHARING_FILE_MS = 20_000;
 /** Checks install and build things, and those of the lowest priority may wait for all others. They get multiples of a file's time limit. */
@@ -29,7 +29,12 @@ const LOWEST_PRIORITY = '{ echo 19 > /proc/self/autogroup; } 2> /dev/null || tru
  */
 function startJob(job, options, onEnd) {
   const { words, env, limitMs } = job.command === undefined ? testProcess(job, options) : checkProcess(job, options);
-  const child = spawn(words[0], words.slice(1), { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
+  const child = spawn(words[0], words.slice(1), {
+    cwd: ROOT,
+    env: { ...env, ...job.environment },
+    stdio: ['ignore', 'pipe', 'pipe'],
+    detached: true,
+  });
   const kill = () => signalGroup(child, 'SIGKILL');
   const end = job.command === undefined ? kill : () => signalGroup(child, 'SIGTERM');
   let output = '';
@@ -56,7 +61,7 @@ function startJob(job, options, onEnd) {
 function testProcess({ files, load }, { flags, environment, timeoutMs }) {
   const paths = files.map((file) => path.join('dist', file.replace(/\.ts$/, '.js')));
   return {
-    words: [process.execPath, ...flags, ...(paths.length === 1 ? paths : [SEVERAL, ...paths])],
+    words: [process.execPath, ...flags, LOADER, ...paths],
     // Node reads the extra certificates at each start, which takes 0.15 s for those of Debian, and no test needs them.
     env: { ...process.env, ...environment, NODE_EXTRA_CA_CERTS: undefined, TEST_RUNS_ALONE: String(load === 'alone') },
     limitMs: timeoutMs + SHARING_FILE_MS * (files.length - 1),

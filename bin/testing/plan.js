@@ -5,7 +5,7 @@
 
 const path = require('node:path');
 const { listChangedFiles } = require('./changed-files.js');
-const { readWeights } = require('./weights.js');
+const { isSlow, readWeights } = require('./weights.js');
 
 /** @typedef {InstanceType<typeof import('./import-graph.js').ImportGraph>} ImportGraph */
 /** @typedef {import('./pool.js').Job} Job */
@@ -28,11 +28,6 @@ const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/
 /** This test reads the text of all files. */
 const HOUSE_RULES = 'test/tidy.test.ts';
 const WEIGHTS = readWeights();
-
-/** Slow tests are left out of `npm test`. They run when their path is named, and in .ci/run. @param {string} test */
-function isSlow(test) {
-  return test.endsWith('.slow.test.ts');
-}
 
 /**
   @param {string[]} wanted parts of paths; `changed` stands for what a change reaches, `all` for everything. None: all but the slow ones.
@@ -69,6 +64,11 @@ function planJobs(tests, graph, checks) {
     files: files.length > 1 ? [...SHARED.filter((shared) => files.some((file) => graph.reachOf(file).has(shared))), ...files] : files,
   }));
   return [...jobs, ...checks].sort((a, b) => Number(b.load === 'alone') - Number(a.load === 'alone') || weightOf(b) - weightOf(a));
+}
+
+/** Returns a job that runs one test file in a process of its own. @param {string} test @returns {Job} */
+function jobOfTest(test) {
+  return { name: nameOf(test), load: loadOf(test), files: [test] };
 }
 
 /** @param {string} test @returns {import('./pool.js').Load} */
@@ -130,4 +130,4 @@ function nameOf(test) {
   return test.slice('test/'.length).replace(/(\.slow)?\.test\.ts$/, '');
 }
 
-module.exports = { chooseTests, planJobs };
+module.exports = { chooseTests, jobOfTest, planJobs };

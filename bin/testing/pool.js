@@ -15,7 +15,16 @@ const { childrenCpuMs } = require('./processor-time.js');
  * take the processor time that the others leave.
  * @typedef {'normal' | 'heavy' | 'alone' | 'spare'} Load
  */
-/** A job runs test files, or else a command. @typedef {{ name: string, load: Load, files: string[], command?: string }} Job */
+/**
+ * A job runs test files, or else a command.
+ * @typedef {object} Job
+ * @property {string} name
+ * @property {Load} load
+ * @property {string[]} files
+ * @property {string} [command]
+ * @property {Record<string, string>} [environment] variables that win over those of the run.
+ * @property {number} [startsBeforeMs] the job is left out if it has not started by this time of `performance.now()`.
+ */
 /** @typedef {{ code: number, output: string, wallMs: number, cpuMs: number }} JobEnd */
 
 const CORES = availableParallelism();
@@ -42,12 +51,15 @@ function runJobs(jobs, options, onEnd) {
     for (const end of running.values()) end();
     process.exit(code);
   };
-  for (const [signal, code] of Object.entries(SIGNALS)) process.once(signal, () => stop(128 + code));
-  process.stdout.once('error', () => stop(1)); // The reader has gone, as with `| head`.
+  // These listeners come first, so that those of an earlier call do not end the process before the jobs.
+  for (const [signal, code] of Object.entries(SIGNALS))
+    process.prependOnceListener(/** @type {NodeJS.Signals} */ (signal), () => stop(128 + code));
+  process.stdout.prependOnceListener('error', () => stop(1)); // The reader has gone, as with `| head`.
   return new Promise((resolve) => {
     let cpuMsBefore = childrenCpuMs();
     const startNext = (/** @type {boolean} */ isIdle) => {
-      const job = [...waiting].find((next) => mayStart(next, [...running.keys()], isIdle));
+      const isInTime = (/** @type {Job} */ { startsBeforeMs = Number.POSITIVE_INFINITY }) => performance.now() < startsBeforeMs;
+      const job = [...waiting].find((next) => isInTime(next) && mayStart(next, [...running.keys()], isIdle));
       if (job === undefined) return false;
       waiting.delete(job);
       const startedMs = performance.now();

@@ -3,21 +3,40 @@
 /*
   Runs several test files in one process, because starting Node and loading modules is most of what a short test costs. Each test file is a
   suite with its own hooks, and its times go to standard error for report.js. Any other file is loaded for the whole process.
+
+  A test that fails gets the last lines that brokers have logged, which test/harness/failure-log.ts publishes.
 */
 
-import { after, describe } from 'node:test';
+import { subscribe } from 'node:diagnostics_channel';
+import { after, afterEach, describe } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { childrenCpuMs } from './processor-time.js';
 
+const LOG_LINES_MAX = 30;
+const LOG_LINE_CHARS_MAX = 600;
+
 const files = process.argv.slice(2);
 let previous = { wallMs: 0, cpuMs: 0 };
+/** @type {string[]} */
+const logLines = [];
+
+subscribe('robustmq:test-log', (line) => {
+  if (logLines.push(String(line).slice(0, LOG_LINE_CHARS_MAX)) > LOG_LINES_MAX) logLines.shift();
+});
+afterEach((context) => {
+  if (!('passed' in context) || context.passed || logLines.length === 0) return;
+  process.stderr.write(`The last log lines of brokers when "${context.name}" failed:\n${logLines.splice(0).join('\n')}\n`);
+});
 
 for (const file of files.filter((name) => !name.endsWith('.test.js'))) await load(file);
 for (const file of files.filter((name) => name.endsWith('.test.js'))) {
   const name = file.slice('dist/'.length, -'.js'.length);
   describe(name, async () => {
     await load(file);
-    after(() => reportTimes(name));
+    after(() => {
+      reportTimes(name);
+      logLines.length = 0;
+    });
   });
 }
 

@@ -9,11 +9,10 @@ import { Stretch } from '../resilience/stretch.js';
 import { CatalogueScene, get, put, settingsOf, statusOf } from './catalogue-scene.js';
 import { Writers } from './writers.js';
 
-/** How long the leader stands still. CLUSTER_PAUSE_MS=30000 is what .ci/run does. */
+/** How long the leader stands still. */
 const PAUSE_MS = Number(process.env.CLUSTER_PAUSE_MS ?? 4000);
 const FENCED_MS = 2000;
 const DEADLINE_MS = 30_000;
-/** CLUSTER_KILLS=20 is what .ci/run does. */
 const KILLS = Number(process.env.CLUSTER_KILLS ?? 1);
 const WRITERS = 16;
 const NEXT_WRITE_MS_MAX = 4000;

@@ -21,7 +21,7 @@ import { show } from './tour.js';
 
 /* Texts of strangers on the pages: each is there, as text, and nothing comes of it. `open-page.ts` fails the test by any error and any request to elsewhere. */
 
-/** Whole batches of them; `.ci/run` takes 2,000. */
+/** The number of texts, in whole batches. */
 const TEXTS = countOf('STRANGE_TEXTS', 400);
 const BATCH = 400;
 /** As many as one page of records holds. */

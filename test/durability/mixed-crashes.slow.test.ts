@@ -15,7 +15,7 @@ const POWER_CUTS = countOf('MIXED_POWER_CUTS', 1);
 const CRASHES_PER_HISTORY = 20;
 /** About one kill in thirty comes between an early acknowledgement and its write, so only long runs look for one. */
 const UNSAFE_KILLS_MAX = 300;
-const PROOF = { skip: KILLS < 100 && 'MIXED_KILLS=100 or more runs it' };
+const PROOF = { skip: process.env.MIXED_PROOF !== '1' && 'MIXED_PROOF=1 runs it' };
 
 interface Run {
   readonly crashes: number;

@@ -1,0 +1,30 @@
+// @ts-check
+'use strict';
+
+/* One seed decides the random choices of all tests, and the gate's sample. It changes whenever the product's source changes. */
+
+const { createHash } = require('node:crypto');
+const { ROOT } = require('../build.js');
+const { git } = require('./git.js');
+
+/** The simulators take seeds of up to nine digits, and count up from the first. */
+const SEED_MAX = 900_000_000;
+
+/** @param {string | undefined} given the value of TEST_SEED. @returns {number} that seed, or that of the committed `src`, or 1 without git. */
+function chooseSeed(given, root = ROOT) {
+  if (!given) {
+    const tree = git(['rev-parse', '--verify', '--quiet', 'HEAD:./src'], root);
+    return tree === null ? 1 : Number.parseInt(tree.slice(0, 7), 16);
+  }
+  if (!/^\d+$/.test(given) || Number(given) > SEED_MAX)
+    throw new Error(`TEST_SEED must be a whole number up to ${SEED_MAX}, not "${given}".`);
+  return Number(given);
+}
+
+/** Orders names by a seed. Adding a name does not reorder the others. @param {readonly string[]} names @param {number} seed */
+function shuffled(names, seed) {
+  const keyed = names.map((name) => ({ name, key: createHash('sha256').update(`${seed} ${name}`).digest().readUInt32BE() }));
+  return keyed.sort((a, b) => a.key - b.key).map(({ name }) => name);
+}
+
+module.exports = { chooseSeed, shuffled };
