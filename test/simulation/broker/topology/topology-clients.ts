@@ -11,6 +11,8 @@ import type { History } from '../history.js';
 import type { Actor } from '../scheduler.js';
 
 const TICK_MS = 100;
+/** The shard of an idle lane runs four ticks at once (src/runtime/cluster/bundled-ticks.ts). A shard that pauses for longer has ended. */
+const TICK_PAUSE_MS_MAX = 5 * TICK_MS;
 const ACTIONS_PER_TICK = 3;
 /** Queues expire within this time. A cluster also waits for fronts that are gone. */
 const QUIET_MS = 2000;
@@ -45,7 +47,7 @@ export class TopologyCrowd {
   async audit(director: Actor): Promise<void> {
     const { clients, fates, isCluster, report } = this.#ledger;
     await director.sleep(isCluster ? QUIET_CLUSTER_MS : QUIET_MS);
-    const living = clients.filter(({ tickedMs }) => director.nowMs - tickedMs <= 2 * TICK_MS);
+    const living = clients.filter(({ tickedMs }) => director.nowMs - tickedMs <= TICK_PAUSE_MS_MAX);
     const stored = new Stored(living.map(({ engine }) => engine.context));
     const home = homeOf(living[0].engine.context.journal, HOME_KEY);
     const view = stored.view(VHOST.id);
