@@ -80,11 +80,14 @@ export function strangeTexts(count: number, random: Random): Strange[] {
     const kind = KINDS[number % KINDS.length];
     const others = Array.from({ length: random.below(3) }, () => pickOf(KINDS[random.below(KINDS.length)], random));
     const text = [pickOf(kind, random), ...others, ` ${number}`].join('');
-    if (number % LONG_EVERY === 1)
+    if (number % LONG_EVERY === 1) {
+      // The broker shows a long payload that is dense with control characters as binary (src/runtime/shard/record-fields.ts).
+      const filler = [...text].filter((character) => character >= ' ').join('');
       return {
-        payload: Buffer.from(`${text}${text.repeat(256 * 1024)}`.slice(0, 256 * 1024)),
+        payload: Buffer.from(`${text}${filler.repeat(256 * 1024)}`.slice(0, 256 * 1024)),
         name: nameOf(`${text}${text.repeat(2000)}`),
       };
+    }
     if (number % LONG_EVERY === 3) return { payload: Buffer.from(text), name: nameOf(`${text.repeat(LONGER_NAME)}`.slice(0, LONGER_NAME)) };
     const bytes = number % BYTES_EVERY === 2 ? [0xff, 0xc0, 0x80, random.below(256)] : [];
     // JSON is shown as such only if nothing is around it.
