@@ -14,7 +14,7 @@ import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
 import { batchOf, fetchOf, NO_ID, numbered, produceOf } from './requests.js';
 
-/* One broker for all: each test has partitions of the stream `mqtt` to itself, which are spread over its shards. Those of login.test.ts have one shard. */
+/* One broker for all: each test has partitions of the stream `mqtt` to itself, which are spread over its shards. Those of login.slow.test.ts have one shard. */
 
 const TOPIC = 'mqtt';
 const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
