@@ -174,7 +174,7 @@ async function compareHistories(folder) {
     let reference = process.env.APACHE_KAFKA_PORT;
     if (reference === undefined) {
       if (spawnSync('mvn', ['--version']).error !== undefined) {
-        process.stdout.write('left out: mvn is not installed\n');
+        process.stdout.write('skipped: mvn is not installed\n');
         return true;
       }
       const name = `apache-kafka-${REFERENCE_VERSION}`;
@@ -203,7 +203,7 @@ async function compareAmqpHistories() {
   const rabbitmq = (verb) =>
     spawnSync(path.join(ROOT, 'test/clients/amqp/rabbitmq.sh'), [verb, path.join(CACHE, 'rabbitmq')], { stdio: 'inherit' }).status;
   const status = given === undefined ? rabbitmq('start') : 0;
-  if (status === 3) process.stdout.write('left out: RabbitMQ could not be installed\n');
+  if (status === 3) process.stdout.write('skipped: RabbitMQ could not be installed\n');
   if (status !== 0) return status === 3;
   let broker;
   try {
@@ -242,7 +242,7 @@ async function main() {
     if ((isRocketMq ? broker.rocketMqPorts : name in AMQP_CLIENTS ? broker.amqpPort : broker.address) === undefined) continue;
     process.stdout.write(`\n${name}\n`);
     if (spawnSync(client.needs, ['version']).error !== undefined) {
-      process.stdout.write(`left out: ${client.needs} is not installed\n`);
+      process.stdout.write(`skipped: ${client.needs} is not installed\n`);
       continue;
     }
     const environment = {

@@ -50,8 +50,9 @@ test('runner: a report ends with the counts, and a failure has the command that 
   add({ name: 'ring' }, 1, '  ﹣ uploads (0.1ms) # no account\nℹ tests 6\nℹ pass 3\nℹ fail 2\nℹ cancelled 0\n');
   add({ name: 'hung' }, 1, '');
   add({ name: 'chart', command: 'check' }, 0, '');
+  add({ name: 'upgrade', command: 'check' }, 0, 'skipped: no old build\n');
   assert.equal(report.finish(), false);
-  assert.equal(lines.at(-1), '4 passed, 3 failed, 1 skipped');
+  assert.equal(lines.at(-1), '4 passed, 3 failed, 2 skipped');
   assert.match(lines.join('\n'), /Repeat it with: TEST_SEED=7 \.ci\/run ring/);
   assert.deepEqual([...report.times.keys()], ['chart']);
 });
@@ -117,7 +118,8 @@ test('runner: the gate takes changed tests, then the nearest and cheapest jobs, 
   ]);
   const changed = ['src/connectors/redis/redis-sink.ts', 'test/auth/changed.slow.test.ts'];
   const { always, change, sample } = chooseGate({ costs, changed, seed: 1 });
-  assert.deepEqual(always, ['npm test', 'stored data: format-15', 'stored data: format-15-cluster', 'stored data: format-9']);
+  assert.deepEqual(always, ['npm test', 'stored data: format-15', 'stored data: format-15-cluster']);
+  assert.equal(sample[0], 'stored data: format-9');
   assert.deepEqual(change, [
     'test/auth/changed.slow.test.ts',
     'test/connectors/redis/cheap.slow.test.ts',
@@ -175,6 +177,7 @@ test('runner: a run installs the tools of its jobs, and no others', () => {
   assert.deepEqual(toolsOf('test/ring/'), []);
   assert.deepEqual(toolsOf('dashboard/overview'), ['browser']);
   assert.deepEqual(toolsOf('TLS on Node.js 22'), ['nodes']);
+  assert.ok(toolsOf('robust-ctl over HTTPS').includes('moto'));
 });
 
 test('runner: the plan has every test file exactly once', () => {

@@ -7,6 +7,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 
 /** @typedef {import('./pool.js').Job} Job */
+/** @typedef {import('./seed.js').FailedSeed} FailedSeed */
 
 const TLS_TESTS = '--test --test-concurrency=1 --test-reporter=dot dist/test/transport/{tls/*,native-stream-edges}.test.js';
 /** The tests of robust-ctl that use a broker. */
@@ -24,17 +25,20 @@ const PACKAGES = [
   { name: 'Debian package', command: '.ci/debian', short: 'SHORT=1' },
   { name: 'Helm chart and operator', command: '.ci/kubernetes', short: 'SCENARIO=validation,lease,options' },
 ];
-/** The flags of the broker's simulator, each with the number of seeds that the gate and the full run play. */
-const FEATURE_SEEDS = { '--tiers behind,direct': 1, '--queues': 2, '--topology': 1, '--crossing': 1, '--rocketmq': 1, '--connectors': 1 };
+const FEATURES = ['--tiers behind,direct', '--queues', '--topology', '--crossing', '--rocketmq', '--connectors'];
+/**
+ * The jobs of the broker's simulator, each with the flags of its runs and their numbers of seeds. Runs share a process, because the first
+ * seed of a process costs twice as much as a later one.
+ * @type {Record<string, Record<string, number>>}
+ */
 const BROKER_SEEDS = {
-  '': 25,
-  '--nodes 3': 8,
-  '--damage': 8,
-  '--damage --splits': 8,
-  '--nodes 3 --splits': 2,
-  '--shares --nodes 3': 1,
-  ...FEATURE_SEEDS,
-  ...Object.fromEntries(Object.entries(FEATURE_SEEDS).map(([flags, seeds]) => [`${flags} --nodes 3`, seeds])),
+  'simulated brokers': { '': 25, ...Object.fromEntries(FEATURES.map((flags) => [flags, 1])) },
+  'simulated clusters': {
+    '--nodes 3': 8,
+    '--damage': 8,
+    '--damage --splits': 8,
+    ...Object.fromEntries([...FEATURES, '--splits', '--shares'].map((flags) => [`${flags} --nodes 3`, 1])),
+  },
 };
 const METADATA_SEEDS = 8;
 const SIMULATOR = 'dist/test/simulation';
@@ -47,14 +51,14 @@ function check(name, command, load = 'heavy') {
   return { name, command, load, files: [] };
 }
 
-/** Returns the checks of the full run. */
-function listChecks() {
+/** Returns the checks of the full run. @param {FailedSeed[]} failedSeeds the simulators also play theirs. */
+function listChecks(failedSeeds = []) {
   return [
     ...protocolChecks(),
     check('robust-ctl over HTTPS', `CTL_REMOTE=1 node bin/test.js ${CTL_TESTS.join(' ')}`),
     ...compatibilityChecks(),
     ...PACKAGES.map(({ name, command, short }) => check(`${name} (short)`, `${short} ${command}`)),
-    ...simulations(1),
+    ...simulations(1, failedSeeds),
   ];
 }
 
@@ -112,20 +116,26 @@ function wholePackageChecks() {
   ];
 }
 
-/** Each job plays seeds from TEST_SEED on. SIMULATED_SEEDS overrides their number. @param {number} factor multiplies that number. */
-function simulations(factor) {
-  const range = (/** @type {number} */ seeds) => `--first "$TEST_SEED" --seeds "\${SIMULATED_SEEDS:-${seeds * factor}}"`;
+/** Each run plays seeds from TEST_SEED on. @param {number} factor multiplies their number. @param {FailedSeed[]} failedSeeds */
+function simulations(factor, failedSeeds = []) {
+  const range = (/** @type {number} */ seeds) => `--first "$TEST_SEED" --seeds ${seeds * factor}`;
+  const replaysOf = (/** @type {string} */ name) =>
+    failedSeeds.filter(({ job }) => job === name).map(({ flags, seed }) => `${flags} --seed ${seed}`);
+  const metadata = [range(METADATA_SEEDS), ...replaysOf('simulated metadata')].map((flags) => `run.js --minutes 7 ${flags}`);
   return [
-    simulation('simulated metadata', `run.js --minutes 7 ${range(METADATA_SEEDS)}`),
-    ...Object.entries(BROKER_SEEDS).map(([flags, seeds]) =>
-      simulation(`simulated brokers ${flags}`.trim(), `broker/run.js ${flags} ${range(seeds)}`),
-    ),
+    simulation('simulated metadata', ...metadata),
+    ...Object.entries(BROKER_SEEDS).map(([name, seedsByFlags]) => {
+      const runs = [...Object.entries(seedsByFlags).map(([flags, seeds]) => `${flags} ${range(seeds)}`), ...replaysOf(name)];
+      // Shrinking a failure takes minutes. The command that the simulator prints for it does that.
+      return simulation(name, `broker/run.js ${runs.map((flags) => `${flags} --shrink 0`).join(' --and ')}`);
+    }),
   ];
 }
 
-/** @param {string} name @param {string} program with its arguments. */
-function simulation(name, program) {
-  return check(name, `env -u NODE_EXTRA_CA_CERTS node ${SIMULATOR_FLAGS} ${LATE_OPTIMIZATION} ${SIMULATOR}/${program}`, 'spare');
+/** @param {string} name @param {string[]} programs with their arguments. They run one after the other. */
+function simulation(name, ...programs) {
+  const node = `env -u NODE_EXTRA_CA_CERTS node ${SIMULATOR_FLAGS} ${LATE_OPTIMIZATION}`;
+  return check(name, programs.map((program) => `${node} ${SIMULATOR}/${program}`).join('; '), 'spare');
 }
 
 module.exports = { check, listChecks, simulation, simulations, wholePackageChecks };

@@ -3,14 +3,12 @@
 
 /* Turns the arguments of .ci/run into jobs. It needs no build and no installed packages, because it also says which tools to install. */
 
-const fs = require('node:fs');
-const path = require('node:path');
-const { ROOT } = require('../build.js');
 const { changeOfGate } = require('./changed-files.js');
 const { listChecks } = require('./ci-checks.js');
 const { BUDGET, chooseGate } = require('./gate.js');
 const { LONG_PARTS } = require('./long-parts.js');
 const { jobOfTest, planJobs } = require('./plan.js');
+const { readFailedSeeds } = require('./seed.js');
 const { isQuick, isSlow, QUICK_TESTS, readWeights } = require('./weights.js');
 
 /** @typedef {import('./pool.js').Job} Job */
@@ -47,8 +45,9 @@ function planRun(request, graph) {
   const unweighed = graph.tests.filter((test) => isSlow(test) && !weights.has(test));
   if (unweighed.length > 0 && !request.isRecording)
     throw new Error(`.ci/weights.tsv lacks slow test files. Measure them with: .ci/run --record ${unweighed.join(' ')}`);
-  const checks = listChecks();
-  checks.push(...readFailedSeeds(checks, graph));
+  const failedSeeds = readFailedSeeds();
+  const checks = listChecks(failedSeeds);
+  checks.push(...replaysOfTests(failedSeeds, checks, graph));
   const slow = [...graph.tests.filter(isSlow).map((test) => ({ ...jobOfTest(test), name: test })), ...checks];
   const costs = new Map([{ name: QUICK_TESTS, load: 'normal' }, ...slow].map(({ name, load }) => [name, costOf(weights.get(name), load)]));
   const { title, parts } = chooseParts(request, costs, graph);
@@ -124,14 +123,16 @@ function costOf(times, load) {
   return Math.ceil(Math.max(times.cpuMs, load === 'alone' ? times.wallMs * ALONE_CORES : 0) / 1000);
 }
 
-/** Returns a job for each row of .ci/failed-seeds.tsv. @param {Job[]} checks @param {ImportGraph} graph @returns {Job[]} */
-function readFailedSeeds(checks, graph) {
-  const rows = fs.readFileSync(path.join(ROOT, '.ci/failed-seeds.tsv'), 'utf8').trimEnd().split(/\r?\n/).slice(1);
-  return rows.map((row) => {
-    const [name, seed] = row.split('\t');
-    const job = graph.tests.includes(name) ? jobOfTest(name) : checks.find((check) => check.name === name);
-    if (job === undefined || !/^\d+$/.test(seed)) throw new Error(`This row of .ci/failed-seeds.tsv needs a job, a tab and a seed: ${row}`);
-    return { ...job, name: `failed seed ${seed} of ${name}`, environment: { TEST_SEED: seed, SIMULATED_SEEDS: '1' } };
+/**
+ * Returns a job for each failed seed of a test file. The simulators' own jobs play their failed seeds.
+ * @param {import('./seed.js').FailedSeed[]} failedSeeds @param {Job[]} checks @param {ImportGraph} graph @returns {Job[]}
+ */
+function replaysOfTests(failedSeeds, checks, graph) {
+  return failedSeeds.flatMap(({ job, seed, flags }) => {
+    if (job.startsWith('simulated ') && checks.some(({ name }) => name === job)) return [];
+    if (!graph.tests.includes(job)) throw new Error(`"${job}" in .ci/failed-seeds.tsv is neither a test file nor a job of a simulator.`);
+    const variables = Object.fromEntries([...flags.matchAll(/(\w+)=(\S*)/g)].map(([, name, value]) => [name, value]));
+    return { ...jobOfTest(job), name: `failed seed ${seed} of ${job}`, environment: { ...variables, TEST_SEED: seed } };
   });
 }
 

@@ -4,7 +4,6 @@
 /* `npm test -- --ci`, which .ci/run calls: plans one of the three runs, and plays it. .ci/README.md describes them. */
 
 const fs = require('node:fs');
-const { availableParallelism } = require('node:os');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
 const { ROOT } = require('../build.js');
@@ -60,30 +59,27 @@ async function runCi(words, seed) {
   };
   const report = new Report({ isDetailed: false, allowedSkips: readAllowedSkips(), commandOf, print });
   const endMs = performance.now() + LONG_PART_MS;
-  await runJobs(plan.jobs, options, (job, end) => report.add(job, end));
-  if (plan.repeats && report.isWell)
-    await runJobs(furtherRounds(plan.jobs, report.times, seed, endMs), options, (job, end) => report.add(job, end));
+  let { jobs } = plan;
+  for (let round = 1; jobs.length > 0; round += 1) {
+    await runJobs(jobs, options, (job, end) => report.add(job, end));
+    jobs = plan.repeats && report.isWell ? nextRound(plan.jobs, report.times, seed + round * ROUND_SEEDS, endMs) : [];
+  }
   if (isRecording) writeWeights(report.times, graph.tests);
-  return report.finish(leftOut) ? 0 : 1;
+  return report.finish([...leftOut, `${plan.summary[0]}, TEST_SEED=${seed}`]) ? 0 : 1;
 }
 
 /**
- * Repeats jobs with new seeds. A job starts only while its time of the first round still fits before the end.
+ * Returns the jobs with a new seed. A job starts only while its last time still fits before the end.
  * @param {Job[]} jobs @param {Map<string, import('./weights.js').Times>} times @param {number} seed @param {number} endMs
  * @returns {Job[]}
  */
-function furtherRounds(jobs, times, seed, endMs) {
-  const timesOf = (/** @type {Job} */ job) => times.get(job.name) ?? { wallMs: 0, cpuMs: 0 };
-  const roundCpuMs = jobs.reduce((sum, job) => sum + timesOf(job).cpuMs, 1);
-  const rounds = Math.ceil(((endMs - performance.now()) * availableParallelism()) / roundCpuMs);
-  return Array.from({ length: Math.max(0, rounds) }, (_, round) => String(seed + (round + 1) * ROUND_SEEDS)).flatMap((roundSeed) =>
-    jobs.map((job) => ({
-      ...job,
-      environment: { ...job.environment, TEST_SEED: roundSeed },
-      // The wall time of a spare job says how long it gave way to others.
-      startsBeforeMs: endMs - (job.load === 'spare' ? timesOf(job).cpuMs : timesOf(job).wallMs),
-    })),
-  );
+function nextRound(jobs, times, seed, endMs) {
+  const repeated = jobs.map((job) => ({
+    ...job,
+    environment: { ...job.environment, TEST_SEED: String(seed) },
+    startsBeforeMs: endMs - (times.get(job.name)?.wallMs ?? LONG_PART_MS),
+  }));
+  return repeated.filter(({ startsBeforeMs }) => performance.now() < startsBeforeMs);
 }
 
 function readAllowedSkips() {

@@ -46,7 +46,8 @@ function chooseGate({ costs, changed, seed }) {
   const names = [...costs.keys()];
   const costOf = (/** @type {string} */ name) => costs.get(name) ?? 0;
   const sumOf = (/** @type {string[]} */ jobs) => jobs.reduce((sum, name) => sum + costOf(name), 0);
-  const always = [...names.filter((name) => ALWAYS.some((start) => name.startsWith(start))), ...chooseArchives(names, seed)];
+  const { newest, older } = splitArchives(names);
+  const always = [...names.filter((name) => ALWAYS.some((start) => name.startsWith(start))), ...newest];
   const left = new Set(names.filter((name) => !always.includes(name)));
   /** Takes each job that still fits. @param {string[]} wanted @param {number} seconds */
   const take = (wanted, seconds) => {
@@ -59,17 +60,17 @@ function chooseGate({ costs, changed, seed }) {
   const ranks = [changed, concerned.flatMap(({ near }) => near), concerned.flatMap(({ far }) => far)];
   const wanted = ranks.flatMap((rank) => [...new Set(rank)].sort((a, b) => costOf(a) - costOf(b)));
   const change = take(wanted, Math.min(BUDGET.change, BUDGET.all - BUDGET.sample - sumOf(always)));
-  const sample = take(shuffled([...left], seed), BUDGET.all - sumOf(always) - sumOf(change));
+  // One older archive comes first, so that every gate opens one.
+  const sample = take([...shuffled(older, seed).slice(0, 1), ...shuffled([...left], seed)], BUDGET.all - sumOf(always) - sumOf(change));
   return { always, change, sample };
 }
 
-/** Returns the archives of the newest format, and one older archive. @param {string[]} names @param {number} seed */
-function chooseArchives(names, seed) {
+/** Returns the archives of the newest format, and the others. @param {string[]} names */
+function splitArchives(names) {
   const formatOf = (/** @type {string} */ name) => Number(ARCHIVE.exec(name)?.[1] ?? 0);
   const archives = names.filter((name) => name.startsWith('stored data'));
-  const newest = Math.max(...archives.map(formatOf));
-  const older = archives.filter((name) => formatOf(name) < newest);
-  return [...archives.filter((name) => formatOf(name) === newest), ...shuffled(older, seed).slice(0, 1)];
+  const format = Math.max(...archives.map(formatOf));
+  return { newest: archives.filter((name) => formatOf(name) === format), older: archives.filter((name) => formatOf(name) < format) };
 }
 
 module.exports = { ALWAYS, BUDGET, chooseGate };

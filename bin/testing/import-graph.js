@@ -20,6 +20,9 @@ class ImportGraph {
   /** By path from the root: `src/base/clock.ts`. */
   #files = new Map();
 
+  /** The results of `reachOf`. */
+  #reaches = new Map();
+
   constructor() {
     for (const file of FOLDERS.flatMap((folder) => listFiles(path.join(ROOT, folder)))) {
       if (!file.endsWith('.ts')) continue;
@@ -41,8 +44,10 @@ class ImportGraph {
 
   /** All that a file needs, itself included. @returns {Set<string>} */
   reachOf(name) {
+    if (this.#reaches.has(name)) return this.#reaches.get(name);
     const reached = new Set([name]);
     for (const file of reached) for (const next of this.#files.get(file)?.next ?? []) reached.add(next); // A set also visits what is added meanwhile.
+    this.#reaches.set(name, reached);
     return reached;
   }
 

@@ -45,7 +45,9 @@ function startJob(job, options, onEnd) {
     });
   let timer = setTimeout(() => {
     isLate = true;
-    end();
+    // On this signal run-files.mjs prints the brokers' last log lines, and exits.
+    if (job.command === undefined) child.kill('SIGUSR2');
+    else end();
     timer = setTimeout(kill, CLEAN_UP_MS);
   }, limitMs);
   child.once('exit', kill); // Processes that the job left behind would keep its output open.

@@ -58,7 +58,8 @@ class Report {
     if (!isWell) this.#counts.failed += Math.max(1, isCheck ? 0 : (counts.fail ?? 0) + (counts.cancelled ?? 0));
     for (const why of reasons) this.#skips.set(why, (this.#skips.get(why) ?? 0) + 1);
     this.#cpuMs += end.cpuMs;
-    if (isWell) this.#addTimes(job, end);
+    // A check that was skipped at once says nothing about its cost.
+    if (isWell && !(isCheck && /^skipped: .*\n$/.test(output))) this.#addTimes(job, end);
     if (isDetailed || !isWell) print(`\n${output.trimEnd()}`);
     const tests = isCheck ? '' : `${counts.tests ?? 'no'} tests, `;
     print(`${isWell ? '✔' : '✖'} ${job.name}: ${tests}${secondsOf(end.wallMs)} (processor ${secondsOf(end.cpuMs)})`);

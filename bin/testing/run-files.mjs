@@ -24,8 +24,11 @@ subscribe('robustmq:test-log', (line) => {
   if (logLines.push(String(line).slice(0, LOG_LINE_CHARS_MAX)) > LOG_LINES_MAX) logLines.shift();
 });
 afterEach((context) => {
-  if (!('passed' in context) || context.passed || logLines.length === 0) return;
-  process.stderr.write(`The last log lines of brokers when "${context.name}" failed:\n${logLines.splice(0).join('\n')}\n`);
+  if ('passed' in context && !context.passed) printLogLines(`"${context.name}" failed`);
+});
+process.once('SIGUSR2', () => {
+  printLogLines('the time limit ended');
+  process.exit(1);
 });
 
 for (const file of files.filter((name) => !name.endsWith('.test.js'))) await load(file);
@@ -38,6 +41,11 @@ for (const file of files.filter((name) => name.endsWith('.test.js'))) {
       logLines.length = 0;
     });
   });
+}
+
+/** @param {string} event */
+function printLogLines(event) {
+  if (logLines.length > 0) process.stderr.write(`The last log lines of brokers when ${event}:\n${logLines.splice(0).join('\n')}\n`);
 }
 
 /** @param {string} file */

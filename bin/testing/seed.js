@@ -4,6 +4,8 @@
 /* One seed decides the random choices of all tests, and the gate's sample. It changes whenever the product's source changes. */
 
 const { createHash } = require('node:crypto');
+const fs = require('node:fs');
+const path = require('node:path');
 const { ROOT } = require('../build.js');
 const { git } = require('./git.js');
 
@@ -27,4 +29,19 @@ function shuffled(names, seed) {
   return keyed.sort((a, b) => a.key - b.key).map(({ name }) => name);
 }
 
-module.exports = { chooseSeed, shuffled };
+/**
+ * A row of .ci/failed-seeds.tsv. `flags` has those of a simulator, or a test's variables as NAME=VALUE.
+ * @typedef {{ job: string, seed: string, flags: string }} FailedSeed
+ */
+
+/** @returns {FailedSeed[]} */
+function readFailedSeeds() {
+  const rows = fs.readFileSync(path.join(ROOT, '.ci/failed-seeds.tsv'), 'utf8').trimEnd().split(/\r?\n/).slice(1);
+  return rows.map((row) => {
+    const [job, seed, flags = ''] = row.split('\t');
+    if (!/^\d+$/.test(seed)) throw new Error(`This row of .ci/failed-seeds.tsv needs a job, a tab and a seed: ${row}`);
+    return { job, seed, flags };
+  });
+}
+
+module.exports = { chooseSeed, readFailedSeeds, shuffled };

@@ -9,7 +9,7 @@ import { Load } from './load.js';
 
 /** After so many faults the history is judged, and the next one begins with a new cluster. The checkers' work grows with its square. */
 const FAULTS_PER_HISTORY = 6;
-/** Each fault has two or three variants. */
+/** A multiple of the number of variants of each fault, which is two or three. */
 const FAULT_VARIANTS = 6;
 /** Long enough for an election, and for the isolated node to be watched after its 2 s. */
 const CUT_MS = 4000;

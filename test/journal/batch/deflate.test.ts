@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { SeededRandom } from '../../../src/base/random.js';
 import { deflateRecords, HAS_ZSTD } from '../../../src/journal/batch/deflate.js';
 import { inflateRecords } from '../../../src/journal/batch/inflate.js';
 import { CODEC } from '../../../src/journal/batch/layout.js';
+import { TEST_SEED } from '../../seed.js';
 
 const INFLATED_MAX = 2 ** 26;
 const LINES = Buffer.from(
@@ -12,12 +13,20 @@ const LINES = Buffer.from(
 const { gzip, snappy, lz4, zstd } = CODEC;
 const CODECS = Object.entries({ gzip, snappy, lz4, ...(HAS_ZSTD ? { zstd } : {}) });
 
+const random = new SeededRandom(TEST_SEED);
+
+function randomBytes(length: number): Buffer {
+  const bytes = Buffer.alloc(length);
+  for (let at = 0; at < length; at += 1) bytes[at] = random.below(256);
+  return bytes;
+}
+
 /** Texts whose parts come again near and far, between others that never do. */
 function randomText(length: number): Uint8Array {
   const text = randomBytes(length);
   for (let at = 8; at < length; ) {
-    const count = Math.min(length - at, 1 + Math.floor(Math.random() ** 3 * 600));
-    if (Math.random() < 0.6) text.copyWithin(at, at - 1 - Math.floor(Math.random() * (at - 1)), at);
+    const count = Math.min(length - at, 1 + Math.floor(random.nextFraction() ** 3 * 600));
+    if (random.nextFraction() < 0.6) text.copyWithin(at, at - 1 - Math.floor(random.nextFraction() * (at - 1)), at);
     at += count;
   }
   return text;
@@ -32,7 +41,7 @@ for (const [name, codec] of CODECS) {
         assert.ok(Buffer.from(inflated).equals(text), `${length} bytes`);
       }
     for (let round = 0; round < 200; round += 1) {
-      const text = randomText(Math.floor(Math.random() * 3000));
+      const text = randomText(Math.floor(random.nextFraction() * 3000));
       assert.ok(
         Buffer.from(inflateRecords(codec, deflateRecords(codec, text), INFLATED_MAX)).equals(text),
         Buffer.from(text).toString('hex'),

@@ -44,6 +44,7 @@ export const HELP = `${PROGRAM} [options]
   --steps 1,5,9    play only these steps of the plan, as shrinking names them
   --trace          print every step, packet and warning
   --first-failure  end at the first seed that fails
+  --and            begins the options of a further run. Runs share the process, which saves compiling the broker again
 `;
 
 const OPTIONS = {
@@ -72,7 +73,7 @@ const OPTIONS = {
   help: { type: 'boolean', default: false },
 } as const;
 
-type RunOptions = ReturnType<typeof readOptions>;
+export type RunOptions = ReturnType<typeof readOptions>;
 
 export function readOptions(args: readonly string[]) {
   return parseArgs({ args: [...args], options: OPTIONS }).values;

@@ -2,24 +2,21 @@ import type { Finding } from './checkers/finding.js';
 import type { History } from './history.js';
 import { describePlan, type Plan } from './plan.js';
 import { type Outcome, play } from './play.js';
-import { HELP, PROGRAM, planOf, readOptions, wholeNumber } from './run-options.js';
+import { HELP, PROGRAM, planOf, type RunOptions, readOptions, wholeNumber } from './run-options.js';
 import { shrink } from './shrink.js';
 
 /** The effects of a fault, such as the start of the next process, last about so long. */
 const AFTERMATH_MS = 500;
 
-const values = readOptions(process.argv.slice(2));
-
 function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-function failuresOf({ failures }: Outcome): readonly Finding[] {
-  const { only } = values;
+function failuresOf({ failures }: Outcome, { only }: RunOptions): readonly Finding[] {
   return only === undefined ? failures : failures.filter(({ kind }) => kind.includes(only));
 }
 
-function commandOf(seed: number): string {
+function commandOf(seed: number, values: RunOptions): string {
   const flags = (['nodes', 'tiers', 'faults', 'file', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
@@ -34,25 +31,27 @@ function faultsNear({ fromMs, toMs }: Finding, { faults }: History): string[] {
   return [...new Set(faults.filter((fault) => fault.fromMs <= toMs && fault.toMs + AFTERMATH_MS >= fromMs).map(({ kind }) => kind))];
 }
 
-function report(seed: number, failures: readonly Finding[], history: History): void {
+function report(seed: number, failures: readonly Finding[], history: History, values: RunOptions): void {
   for (const kind of new Set(failures.map((finding) => finding.kind))) {
     const same = failures.filter((finding) => finding.kind === kind);
     print(`seed ${seed} failed: ${kind} (${same.length}): ${same[0].text}`);
     print(`  with ${history.shardsMax} shards; faults at that time: ${faultsNear(same[0], history).join(', ') || 'none'}`);
   }
-  print(`  replay: ${commandOf(seed)}`);
+  print(`  replay: ${commandOf(seed, values)}`);
 }
 
-async function reportShrunk(whole: Plan, plan: Plan, { kind }: Finding, playsMax: number): Promise<void> {
-  const findIn = async (tried: Plan): Promise<Finding | undefined> => failuresOf(await play(tried)).find((found) => found.kind === kind);
+async function reportShrunk(whole: Plan, plan: Plan, { kind }: Finding, playsMax: number, values: RunOptions): Promise<void> {
+  const findIn = async (tried: Plan): Promise<Finding | undefined> =>
+    failuresOf(await play(tried), values).find((found) => found.kind === kind);
   const shrunk = await shrink(plan, async (tried) => (await findIn(tried)) !== undefined, playsMax);
   print(`  shrunk from ${plan.steps.length} steps to ${shrunk.steps.length}:`);
   for (const line of describePlan(shrunk)) print(`    ${line}`);
   print(`    ${kind}: ${(await findIn(shrunk))?.text}`);
-  print(`  replay: ${commandOf(plan.seed)} --steps ${shrunk.steps.map((step) => whole.steps.indexOf(step)).join(',')} --trace`);
+  print(`  replay: ${commandOf(plan.seed, values)} --steps ${shrunk.steps.map((step) => whole.steps.indexOf(step)).join(',')} --trace`);
 }
 
-async function main(): Promise<number> {
+/** @returns whether all seeds have passed. */
+async function playSeeds(values: RunOptions): Promise<boolean> {
   const first = wholeNumber('first', values.seed ?? values.first, 0);
   const count = values.seed === undefined ? wholeNumber('seeds', values.seeds, 1) : 1;
   const kept = values.steps?.split(',').map((text) => wholeNumber('steps', text, 0));
@@ -85,11 +84,11 @@ async function main(): Promise<number> {
     stored.deleted += [...objects.values()].filter(({ deletedMs }) => deletedMs !== null).length;
     stored.evictions += evictions.length;
     stored.loads += loads;
-    const failures = failuresOf(outcome);
+    const failures = failuresOf(outcome, values);
     if (failures.length === 0) continue;
     totals.failed += 1;
-    report(seed, failures, outcome.history);
-    if (totals.failed === 1 && shrinkPlays > 0 && !values.trace) await reportShrunk(whole, plan, failures[0], shrinkPlays);
+    report(seed, failures, outcome.history, values);
+    if (totals.failed === 1 && shrinkPlays > 0 && !values.trace) await reportShrunk(whole, plan, failures[0], shrinkPlays, values);
   }
   if (values.tiers !== undefined)
     print(`${stored.objects} uploads, ${stored.deleted} deletions, ${stored.evictions} evictions, ${stored.loads} ranges read back`);
@@ -99,8 +98,19 @@ async function main(): Promise<number> {
   print(
     `${seeds} seeds, ${failed} failed; ${messages} messages, ${faults} faults, ${events} events; ${Math.round(cpuMs / seeds)} ms of CPU a seed`,
   );
-  return failed === 0 ? 0 : 1;
+  return failed === 0;
 }
 
-if (values.help) process.stdout.write(HELP);
-else process.exitCode = await main();
+/** Splits the command line at each `--and`. */
+function splitRuns(words: readonly string[]): string[][] {
+  const at = words.indexOf('--and');
+  return at < 0 ? [[...words]] : [words.slice(0, at), ...splitRuns(words.slice(at + 1))];
+}
+
+const runs = splitRuns(process.argv.slice(2)).map((words) => ({ words, values: readOptions(words) }));
+if (runs.some(({ values }) => values.help)) process.stdout.write(HELP);
+else
+  for (const { words, values } of runs) {
+    if (runs.length > 1) print(`== ${words.join(' ')}`);
+    if (!(await playSeeds(values))) process.exitCode = 1;
+  }
