@@ -185,3 +185,14 @@ test('runner: the plan has every test file exactly once', () => {
   const planned = jobs.flatMap(({ files }) => files).filter((file) => file.endsWith('.test.ts'));
   assert.deepEqual(planned.sort(), GRAPH.tests);
 });
+
+test('runner: a slow file has its shared broker to itself, so its result does not depend on the other jobs of a gate', () => {
+  const jobs: { files: string[] }[] = load('plan.js').planJobs(GRAPH.tests, GRAPH, []);
+  const usesBroker = (file: string): boolean => file.endsWith('.test.ts') && GRAPH.reachOf(file).has('test/clients/shared-broker.ts');
+  const sharing = jobs.map(({ files }) => files.filter(usesBroker)).filter((files) => files.length > 1);
+  assert.ok(sharing.length > 0, 'quick files share brokers');
+  assert.deepEqual(
+    sharing.flat().filter((file) => file.endsWith('.slow.test.ts')),
+    [],
+  );
+});

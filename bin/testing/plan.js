@@ -12,8 +12,9 @@ const { isSlow, readWeights } = require('./weights.js');
 
 /** A test that reaches this file starts a whole broker, in its own process or in another. */
 const BROKER = 'workers/shard.ts';
+const SHARED_BROKER = 'test/clients/shared-broker.ts';
 /** These hold a broker or a browser for all files of a process. They are loaded first, so that they end with the process. */
-const SHARED = ['test/clients/shared-broker.ts', 'test/dashboard/open-page.ts'];
+const SHARED = [SHARED_BROKER, 'test/dashboard/open-page.ts'];
 /** The limits for one process: its files, its files that start brokers, and its expected time. A longer file has a process of its own. */
 const SHARING_MAX = 24;
 const SHARING_BROKERS_MAX = 8;
@@ -89,18 +90,24 @@ function expectedMs(names) {
   return names.reduce((sum, name) => sum + (WEIGHTS.get(name)?.wallMs ?? (isSlow(name) ? SLOW_GUESS_MS : GUESS_MS)), 0);
 }
 
-/** Neighbouring files of one kind share a process, because they load the same modules. @param {string[]} tests @param {ImportGraph} graph */
+/**
+ * Neighbouring files of one kind share a process, because they load the same modules. A shared broker keeps the users and rules of earlier
+ * files, and a slow file has other neighbours in each gate. So slow files do not share such a broker, with each other or with quick files.
+ * @param {string[]} tests @param {ImportGraph} graph
+ */
 function shareProcesses(tests, graph) {
   /** @type {string[][]} */
   const processes = [];
   /** The process of each kind that takes further files. @type {Map<string, string[]>} */
   const open = new Map();
+  const usesSharedBroker = (/** @type {string} */ test) => graph.reachOf(test).has(SHARED_BROKER);
   for (const test of tests) {
     const startsBroker = graph.reachOf(test).has(BROKER);
-    const kind = `${loadOf(test)} ${startsBroker}`;
+    const kind = `${loadOf(test)} ${startsBroker} ${isSlow(test)}`;
     const last = open.get(kind);
     const filesMax = startsBroker ? SHARING_BROKERS_MAX : SHARING_MAX;
-    if (last !== undefined && last.length < filesMax && expectedMs([...last, test]) <= SHARING_MS_MAX) {
+    const wouldShareBroker = isSlow(test) && usesSharedBroker(test) && last?.some(usesSharedBroker);
+    if (last !== undefined && !wouldShareBroker && last.length < filesMax && expectedMs([...last, test]) <= SHARING_MS_MAX) {
       last.push(test);
       continue;
     }

@@ -24,7 +24,7 @@ let scenes = 0;
 
 async function openScene(context: TestContext): Promise<Scene> {
   scenes += 1;
-  return Scene.open(context, await sharedBroker(...SCENE_SETTINGS), `streams-${scenes}`, false);
+  return Scene.open(context, await sharedBroker(...SCENE_SETTINGS, 'node.id=66'), `streams-${scenes}`, false);
 }
 
 async function write(scene: Scene, name: string, filter: string, fields: Partial<AccessRule> = {}): Promise<void> {
