@@ -54,17 +54,14 @@ function planRun(request, graph) {
 
   const chosen = new Set(Object.values(parts).flat());
   const tests = graph.tests.filter((test) => chosen.has(test) || (isQuick(test) && chosen.has(QUICK_TESTS)));
+  const chosenChecks = checks.filter(({ name }) => chosen.has(name));
   const sumOf = (/** @type {string[]} */ names) => names.reduce((sum, name) => sum + (costs.get(name) ?? 0), 0);
   if (sumOf(parts.always ?? []) > BUDGET.always && !request.isRecording)
     throw new Error(
       `The jobs of every gate take ${sumOf(parts.always)} s of processor time, and may take ${BUDGET.always} s. Shorten some.`,
     );
   return {
-    jobs: planJobs(
-      tests,
-      graph,
-      checks.filter(({ name }) => chosen.has(name)),
-    ),
+    jobs: planJobs(tests, graph, parts.always === undefined ? chosenChecks : chosenChecks.map(atNormalPriority)),
     summary: [title, ...Object.entries(parts).map(([part, names]) => `${part}: ${names.length} jobs, ${sumOf(names)} s of processor time`)],
     chosen: Object.entries(parts).flatMap(([part, names]) => names.map((name) => `${part}\t${costs.get(name) ?? ''}\t${name}`)),
     leftOut: request.names.length > 0 ? [] : [...costs.keys()].filter((name) => !chosen.has(name)),
@@ -99,6 +96,11 @@ function planLongPart(part, names, graph) {
     leftOut: [],
     repeats: LONG_PARTS[part].repeats && names.length === 0,
   };
+}
+
+/** The gate leaves little time idle, so a simulation of the lowest priority would run alone at its end. @param {Job} job @returns {Job} */
+function atNormalPriority(job) {
+  return job.load === 'spare' ? { ...job, load: 'normal' } : job;
 }
 
 /** Returns the name by which a job is chosen. @param {Job} job */
