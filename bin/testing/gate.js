@@ -1,7 +1,7 @@
 // @ts-check
 'use strict';
 
-/* Chooses the jobs of the gate from those of the full run. The choice depends on the change, the seed and the weights, never on the clock. */
+/* Chooses the gate's jobs from those of the full run. The choice depends on the change, the seed and the weights, never on the clock. */
 
 const { jobsOfFile } = require('./areas.js');
 const { shuffled } = require('./seed.js');

@@ -20,7 +20,10 @@ function testsWith(sizes) {
   }));
 }
 
-/** A part that repeats plays its jobs again with new seeds, until its time ends. @type {Record<string, { jobs: () => Job[], repeats?: true }>} */
+/**
+ * A part that repeats plays its jobs again with new seeds, until its time ends.
+ * @type {Record<string, { jobs: () => Job[], repeats?: true }>}
+ */
 const LONG_PARTS = {
   packages: { jobs: wholePackageChecks },
   planted: {

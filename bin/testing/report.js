@@ -17,7 +17,10 @@ const SUMMARY_LINE_CHARS_MAX = 400;
 const NOT_CHOSEN = 'test name does not match pattern';
 
 class Report {
-  /** The times of the jobs that passed, by the path of a test file or the name of a check. @type {Map<string, import('./weights.js').Times>} */
+  /**
+   * The times of the jobs that passed, by the path of a test file or the name of a check.
+   * @type {Map<string, import('./weights.js').Times>}
+   */
   times = new Map();
   #options;
   #startedMs = performance.now();

@@ -12,7 +12,10 @@ const { git } = require('./git.js');
 /** The simulators take seeds of up to nine digits, and count up from the first. */
 const SEED_MAX = 900_000_000;
 
-/** @param {string | undefined} given the value of TEST_SEED. @returns {number} that seed, or that of the committed `src`, or 1 without git. */
+/**
+ * @param {string | undefined} given the value of TEST_SEED.
+ * @returns {number} that seed, or that of the committed `src`, or 1 without git.
+ */
 function chooseSeed(given, root = ROOT) {
   if (!given) {
     const tree = git(['rev-parse', '--verify', '--quiet', 'HEAD:./src'], root);

@@ -31,7 +31,10 @@ function toolsOf(jobs, graph) {
   return Object.entries(TOOLS).flatMap(([tool, mark]) => (texts.some((text) => mark.test(text)) ? [tool] : []));
 }
 
-/** Returns the files that a check runs through bin/test.js. @param {import('./pool.js').Job} job @param {import('./plan.js').ImportGraph} graph */
+/**
+ * Returns the files that a check runs through bin/test.js.
+ * @param {import('./pool.js').Job} job @param {import('./plan.js').ImportGraph} graph
+ */
 function nestedTestsOf({ command = '' }, graph) {
   const words = /node bin\/test\.js (.+)/.exec(command)?.[1].split(' ') ?? [];
   return graph.tests.filter((test) => words.some((word) => test.includes(word)));
