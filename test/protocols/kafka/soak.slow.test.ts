@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { countOf } from '../../durability/run-options.js';
 import { slopeOf, soak } from './soak.js';
 
-/** `.ci/run --long crashes` takes five minutes, and an hour is `node dist/test/protocols/kafka/soak.js`. */
+/** The soak lasts five minutes in `.ci/run --long crashes`, and an hour with `node dist/test/protocols/kafka/soak.js`. */
 const SECONDS = countOf('KAFKA_SOAK_SECONDS', 5);
 /** Half of the default request timeout of Kafka's clients. An overloaded test machine alone causes waits of some seconds. */
 const WAIT_MS_MAX = 15_000;
