@@ -15,6 +15,7 @@ export function openAuthenticator(): Authenticator {
     },
     abandon() {},
     takesAnonymous: () => true,
+    hasTenant: () => false,
     hasUser: () => false,
     methodsOf: () => [],
     beginExchange: () => ({

@@ -183,6 +183,8 @@ export interface Authenticator {
   abandon(ticket: number): void;
   /** Whether the listener lets in clients that present no credentials. */
   takesAnonymous(listener: string): boolean;
+  /** Whether the catalogue has this tenant, even if it has no stream and so admits no clients. */
+  hasTenant(tenant: string): boolean;
   /** Whether the catalogue has this user. Other sources are not asked. */
   hasUser(tenant: string, name: string): boolean;
   /** Methods of enhanced authentication that the listener offers. */

@@ -26,6 +26,10 @@ export class UserBook {
     return this.#reader().count('user');
   }
 
+  hasTenant(name: string): boolean {
+    return this.#reader().get('tenant', { name }) !== null;
+  }
+
   isClosedToAnonymous(tenant: string): boolean {
     return isClosedToAnonymous(this.#reader(), tenant);
   }

@@ -35,11 +35,6 @@ async function publish(client: RawClient, topic: string): Promise<number> {
   return answer?.cmd === 'puback' ? (answer.reasonCode ?? 0) : -1;
 }
 
-/** Asks until the answer is another one: a change of the catalogue is a moment under way. */
-async function publishUntil(client: RawClient, topic: string, wanted: (code: number) => boolean): Promise<void> {
-  await eventually(`another answer to ${topic}`, async () => wanted(await publish(client, topic)), DEADLINE_MS / 3);
-}
-
 const isRefused = (code: number): boolean => code === NOT_AUTHORIZED;
 const isTaken = (code: number): boolean => code < 0x80;
 
@@ -50,16 +45,16 @@ for (const transport of TRANSPORTS)
       const clients = await Promise.all(['a', 'b', 'c', 'd'].map((clientId) => RawClient.connect(context, plainUrl(node), { clientId })));
       for (const client of clients) assert.ok(isTaken(await publish(client, 'x')));
       await operator.allow('own', `d/${CLIENT_ID}/#`);
-      for (const client of clients) await publishUntil(client, 'x', isRefused);
+      for (const client of clients) assert.ok(isRefused(await publish(client, 'x')));
       for (const [index, client] of clients.entries()) {
         assert.ok(isTaken(await publish(client, `d/${'abcd'[index]}/1`)));
         assert.ok(isRefused(await publish(client, `d/${'bcda'[index]}/1`)));
       }
       await operator.allow('own', 'x');
-      for (const client of clients) await publishUntil(client, 'x', isTaken);
+      for (const client of clients) assert.ok(isTaken(await publish(client, 'x')));
       assert.ok(isRefused(await publish(clients[0], 'd/a/1')));
       await operator.erase('own');
-      for (const client of clients) await publishUntil(client, 'd/e/1', isTaken);
+      for (const client of clients) assert.ok(isTaken(await publish(client, 'd/e/1')));
     }, `runtime.transport=${transport}`);
   });
 
@@ -78,13 +73,8 @@ test('access: a session that was opened without a name ends for a user with its 
     const again = await connect(null);
     await again.endAsync();
     await operator.ask(USER_PUT, { name: 'ann', password: 'her secret', tenant: 'default' });
-    let ann: MqttClient | null = null;
-    await eventually('ann is known and let in', async () => {
-      ann = await connect('her secret').catch(() => null);
-      return ann !== null && log.records.some(({ event }) => event === 'session.unowned-ended');
-    });
-    assert.ok(ann !== null);
-    const client: MqttClient = ann;
+    const client = await connect('her secret');
+    await eventually('the end of the session is logged', () => log.records.some(({ event }) => event === 'session.unowned-ended'));
     context.after(() => client.endAsync(true));
     const heard: string[] = [];
     client.on('message', (topic) => heard.push(topic));
@@ -130,7 +120,7 @@ test('access: a ban ends who is there and keeps out who comes, until it is over 
     assert.ok(isTaken(await publish(clients[3], 'x')));
     assert.equal(await knock(context, url, 'bot-9'), BANNED);
     await operator.unban('client-pattern', 'bot-*');
-    await eventually('the ban is gone', async () => (await knock(context, url, 'bot-9')) !== BANNED, DEADLINE_MS / 3);
+    assert.notEqual(await knock(context, url, 'bot-9'), BANNED);
     await operator.ban('address', '127.0.0.0/8');
     await clients[3].closed();
     assert.equal(await knock(context, url, 'good'), BANNED);
@@ -178,7 +168,7 @@ test('access: refusals, changes and who made them are in the audit log, without 
     await operator.ban('client', 'bad', { reason: 'noise' });
     await operator.ask(USER_PUT, { name: 'ann', password: 'her secret', tenant: 'default' });
     const client = await RawClient.connect(context, plainUrl(node), { clientId: 'c1' });
-    await publishUntil(client, 'b', isRefused);
+    assert.ok(isRefused(await publish(client, 'b')));
     for (let index = 0; index < 20; index += 1) assert.equal(await knock(context, plainUrl(node), 'bad'), BANNED);
     await eventually('the shard has told', () => readAudit(settings.data_path).includes('"publish.refused"'));
     await eventually('all of them', () => countRefused(settings.data_path, 'ban.refused', 'bad') === 20);

@@ -5,7 +5,6 @@ import type { RunningNode } from '../../src/runtime/main/node.js';
 import { RawClient } from '../clients/raw-client.js';
 import { withSharedNode } from '../runtime/shared-node.js';
 import { Operator } from './operator.js';
-import { rulesInForce } from './rules-in-force.js';
 
 const TOPICS = ['r/open', 'r/shut'];
 const RECORDS = 600;
@@ -25,7 +24,6 @@ test('replay: rights that are revoked while much of it waits for a slow reader k
     reader.say({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: '$replay/earliest/r/+', qos: 1 }] });
     await reader.until(() => reader.count('publish') === 4, 'a window full');
     await operator.deny('shut', 'r/shut', { actions: ['subscribe'], principal: { kind: 'client', value: 'reader' } });
-    await rulesInForce(context, node, operator, [0, 1]);
 
     const of = (topic: string): number => reader.packets.filter((packet) => packet.cmd === 'publish' && packet.topic === topic).length;
     const before = of('r/shut');

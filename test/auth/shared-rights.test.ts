@@ -4,7 +4,6 @@ import { RawClient } from '../clients/raw-client.js';
 import { connectInbox } from '../clients/running-broker.js';
 import { sharedNode } from '../runtime/shared-node.js';
 import { Operator } from './operator.js';
-import { rulesInForce } from './rules-in-force.js';
 
 const WINDOW = 4;
 const BODIES = ['0', '1', '2', '3'];
@@ -32,7 +31,6 @@ test('shared subscription: what a member has in hand and was not sent is another
   const { client: other, inbox } = await connectInbox(context, url);
   await other.subscribeAsync('$share/g/second', { qos: 1 });
   await operator.deny('second', 'second', { actions: ['subscribe'], principal: { kind: 'client', value: 'slow' } });
-  await rulesInForce(context, node, operator, [0]);
 
   for (const packet of [...slow.packets])
     if (packet.cmd === 'publish') slow.say({ cmd: 'puback', messageId: packet.messageId ?? 0, reasonCode: 0 });

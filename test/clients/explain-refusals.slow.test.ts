@@ -50,14 +50,13 @@ test('explain: names the rule that refused a SUBSCRIBE, and says when it would b
   const scene = await openScene(context);
   await scene.ask('mqtt-acl-rule-put', { tenant: TENANT, name: 'open', permission: 'allow', filter: 'open/#' });
   const client = await connectOf(context, scene.broker, TENANT, ann('reader'));
-  await eventually('the rule holds', async () => (await client.subscribeAsync('shut/+').catch(() => [])).length === 0, 20_000);
+  await assert.rejects(client.subscribeAsync('shut/+'));
   const refused = await scene.explain('reader', 'shut/door');
   assert.equal(refused.verdict, 'no');
   assert.match(refused.sentences.join(' '), /It subscribed to "shut\/\+" at .* refused by the rules: .*It has no subscription/);
 
   await scene.ask('mqtt-acl-rule-put', { tenant: TENANT, name: 'shut', permission: 'allow', filter: 'shut/#' });
-  const isToldOf = async (words: RegExp): Promise<boolean> => words.test((await scene.explain('reader', 'shut/door')).sentences.join(' '));
-  await eventually('it is told to subscribe again', () => isToldOf(/it has to subscribe again/), 20_000);
+  assert.match((await scene.explain('reader', 'shut/door')).sentences.join(' '), /it has to subscribe again/);
   await client.subscribeAsync('shut/+', { qos: 1 });
   const granted = await scene.explain('reader', 'shut/door');
   assert.deepEqual([granted.verdict, granted.session?.['refused']], ['yes', []], granted.sentences.join(' '));
@@ -72,7 +71,7 @@ test('explain: a publisher hears which rule refuses its messages, and how many w
       () => false,
       () => true,
     );
-  await eventually('the rule holds', () => isRefused('shut/door'), 20_000);
+  assert.equal(await isRefused('shut/door'), true);
   assert.equal(await isRefused('shut/door'), true);
   const { publishing } = await scene.explain('writer', 'shut/door');
   assert.equal(publishing?.verdict, 'no');
@@ -96,7 +95,7 @@ test('explain: of a client that is not there it says why it was refused, and whi
 
   const ban = { tenant: TENANT, kind: 'user-pattern', value: 'a*', reason: 'moves house', by: 'tess', untilMs: Date.now() + 3_600_000 };
   await scene.ask('mqtt-ban-put', ban);
-  await eventually('the ban is told', async () => (await scene.explain('outside', 't')).sentences[0].includes('is banned'), 20_000);
+  assert.match((await scene.explain('outside', 't')).sentences[0], /is banned/);
   const banned = await scene.explain('outside', 't');
   assert.match(
     banned.sentences[0],

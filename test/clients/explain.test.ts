@@ -91,7 +91,6 @@ test('explain: of a topic that is rewritten it tells who gets it under its new n
   }
   const rule = { name: 'old', filter: 'old/#', pattern: '^old/(.+)$', target: 'new/$1', action: 'publish' };
   await broker.query({ verb: 'ask', question: 'mqtt-topic-rewrite-put', ask: rule });
-  // Shards have a change a moment after it was accepted.
-  await eventually('it says that the topic moved', async () => (await explain(broker, 'behind', 'old/a')).verdict === 'no', 20_000);
-  await eventually('it says who gets it', async () => (await explain(broker, 'moved', 'old/a')).verdict === 'yes', 20_000);
+  assert.equal((await explain(broker, 'behind', 'old/a')).verdict, 'no');
+  assert.equal((await explain(broker, 'moved', 'old/a')).verdict, 'yes');
 });

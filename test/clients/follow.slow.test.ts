@@ -3,7 +3,6 @@ import { type TestContext, test } from 'node:test';
 import type { IClientOptions, MqttClient } from 'mqtt';
 import { FOLLOW, type FollowAnswer, type FollowAsk } from '../../src/admin/questions/mqtt-follow.js';
 import type { RunningNode } from '../../src/launcher/ports.js';
-import { eventually } from '../resilience/deadline.js';
 import { connectClient, urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
 import { connectOf, openTenant } from './tenant-client.js';
@@ -78,20 +77,11 @@ test('follow: a client that does not acknowledge is told as such when the time i
   const barred = { order: 1, principal: { kind: 'client', value: 'barred' } };
   await put('mqtt-acl-rule-put', { tenant, name: 'rest', permission: 'allow', filter: '#' });
   await put('mqtt-acl-rule-put', { tenant, name: 'bar', permission: 'deny', filter: 'f/x', ...barred });
-  // Shards have rules a moment after they were accepted.
-  let answer = await follow(broker, { tenant, topic: 'f/x', clientId: 'barred' });
-  const isForbidden = async (): Promise<boolean> => {
-    answer = await follow(broker, { tenant, topic: 'f/x', clientId: 'barred' });
-    return !answer.isPublished;
-  };
-  await eventually('the rule holds for the publisher', isForbidden, 20_000);
-  assert.match(answer.rule, /rule "bar" forbids f\/x/);
+  const forbidden = await follow(broker, { tenant, topic: 'f/x', clientId: 'barred' });
+  assert.equal(forbidden.isPublished, false);
+  assert.match(forbidden.rule, /rule "bar" forbids f\/x/);
 
-  const isRefused = async (): Promise<boolean> => {
-    answer = await follow(broker, { tenant, topic: 'f/x', payload: 'x', clientId: 'hangs' });
-    return answer.receivers.some(({ outcome }) => outcome === 'refused');
-  };
-  await eventually('the rule holds for the receiver', isRefused, 20_000);
+  const answer = await follow(broker, { tenant, topic: 'f/x', payload: 'x', clientId: 'hangs' });
   const told = answer.receivers.map(({ clientId, outcome, why }) => `${clientId} ${outcome}: ${why}`);
   assert.match(told[0], /^barred refused: .*rule "bar" forbids/);
   assert.match(told[1], /^hangs delivered: it has not acknowledged it/);

@@ -1,8 +1,6 @@
-import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { IClientOptions, MqttClient } from 'mqtt';
 import type { RunningNode } from '../../src/launcher/ports.js';
-import { eventually } from '../resilience/deadline.js';
 import { connectClient, urlOf } from './running-broker.js';
 
 /** A tenant of a test's own, on a broker that it shares: users, rules and bans in it concern nobody else, and go with it. */
@@ -12,14 +10,7 @@ export async function openTenant(context: TestContext, broker: RunningNode, name
   context.after(() => ask('mqtt-tenant-clear', { name }));
 }
 
-/** A client of the tenant. Shards know a new one a moment after it was made: until then they refuse who names it. */
-export async function connectOf(context: TestContext, broker: RunningNode, tenant: string, options: IClientOptions): Promise<MqttClient> {
+export function connectOf(context: TestContext, broker: RunningNode, tenant: string, options: IClientOptions): Promise<MqttClient> {
   const properties = { ...options.properties, userProperties: { tenant } };
-  let client: MqttClient | null = null;
-  const connect = async (): Promise<boolean> => {
-    client = await connectClient(context, urlOf(broker), { ...options, protocolVersion: 5, properties }).catch(() => null);
-    return client !== null;
-  };
-  await eventually('the client is let in', connect, 20_000);
-  return client ?? assert.fail();
+  return connectClient(context, urlOf(broker), { ...options, protocolVersion: 5, properties });
 }

@@ -15,17 +15,9 @@ async function put(broker: RunningNode, noun: 'topic-rewrite' | 'auto-subscripti
   await broker.query({ verb: 'ask', question: `mqtt-${noun}-put`, ask: value });
 }
 
-/** Shards have a change a moment after it was accepted. */
-function until(what: string, attempt: () => Promise<boolean>): Promise<void> {
-  return eventually(what, attempt, 20_000);
-}
-
-/** Publishes until the message arrives, and forgets what came. */
 async function applied(publisher: MqttClient, topic: string, inbox: Inbox, expected: string): Promise<void> {
-  await until(`${topic} arrives as ${expected}`, async () => {
-    await publisher.publishAsync(topic, 'probe', { qos: 1 });
-    return inbox.messages.some((message) => message.topic === expected);
-  });
+  await publisher.publishAsync(topic, 'probe', { qos: 1 });
+  await eventually(`${topic} arrives as ${expected}`, () => inbox.messages.some((message) => message.topic === expected));
 }
 
 test('topic rewrite: a publish of any QoS arrives under the new name, in order, and its retained message too', async (context) => {
@@ -36,7 +28,7 @@ test('topic rewrite: a publish of any QoS arrives under the new name, in order, 
   await put(broker, 'topic-rewrite', { name: 'old', filter: 'old/#', pattern: '^old/(.+)/(.+)$', target: 'new/$2/$1', action: 'publish' });
   await applied(publisher, 'old/a/b', inbox, 'new/b/a');
   await publisher.publishAsync('mark', '', { qos: 1 });
-  await until('the mark', async () => inbox.messages.some(({ topic }) => topic === 'mark'));
+  await eventually('the mark', async () => inbox.messages.some(({ topic }) => topic === 'mark'));
   inbox.messages.length = 0;
 
   const sent: string[] = [];
@@ -91,13 +83,9 @@ test('topic rewrite: a subscription is to the new filter, also of a shared one, 
   await put(broker, 'topic-rewrite', { name: 's', filter: 'y/#', pattern: '^y/(.*)$', target: 'z/$1', action: 'subscribe' });
   const publisher = await connectClient(context, urlOf(broker));
   const { client, inbox } = await connectInbox(context, urlOf(broker), { protocolVersion: 5 });
-  await until('the rule applies to subscriptions', async () => {
-    await client.unsubscribeAsync('y/+');
-    await client.subscribeAsync('y/+', { qos: 1 });
-    await publisher.publishAsync('z/1', 'direct', { qos: 1 });
-    return inbox.messages.length > 0;
-  });
-  assert.equal(inbox.messages[0].topic, 'z/1');
+  await client.subscribeAsync('y/+', { qos: 1 });
+  await publisher.publishAsync('z/1', 'direct', { qos: 1 });
+  assert.equal((await inbox.until(1))[0].topic, 'z/1');
 
   const shared = await connectInbox(context, urlOf(broker), { protocolVersion: 5 });
   await shared.client.subscribeAsync('$share/g/y/#', { qos: 1 });
@@ -132,7 +120,7 @@ test('topic rewrite: a will goes where the rules send it', async (context) => {
   await new Promise<void>((resolve) => dying.once('connect', () => resolve()));
   dying.stream.destroy();
   await closeOf(dying);
-  await until('the will', async () => inbox.messages.some(({ topic, payload }) => topic === 'new/will' && payload === 'bye'));
+  await eventually('the will', async () => inbox.messages.some(({ topic, payload }) => topic === 'new/will' && payload === 'bye'));
 });
 
 test('topic rewrite: a rule that makes no topic refuses the publish, and one that is no expression is not accepted', async (context) => {
@@ -140,13 +128,7 @@ test('topic rewrite: a rule that makes no topic refuses the publish, and one tha
   await assert.rejects(put(broker, 'topic-rewrite', { name: 'bad', filter: '#', pattern: '(a+', target: 'x' }), /RMQ-1031.*unmatched/);
   await put(broker, 'topic-rewrite', { name: 'wild', filter: 'w/#', pattern: '^w/(.*)$', target: 'w/+/$1', action: 'publish' });
   const publisher = await connectClient(context, urlOf(broker), { protocolVersion: 5 });
-  await until('the publish is refused', async () => {
-    const outcome = await publisher.publishAsync('w/1', 'x', { qos: 1 }).then(
-      () => 0,
-      (error: { code: number }) => error.code,
-    );
-    return outcome === 0x90;
-  });
+  await assert.rejects(publisher.publishAsync('w/1', 'x', { qos: 1 }), { code: 0x90 });
 });
 
 async function connectedInbox(
@@ -163,18 +145,10 @@ test('auto-subscription: a client has it with its CONNACK, with what is retained
   await publisher.publishAsync('inbox/dev1', 'kept', { qos: 1, retain: true });
   await put(broker, 'auto-subscription', { name: 'inbox', filter: 'inbox/${clientid}', qos: 1 });
   await put(broker, 'auto-subscription', { name: 'user', filter: 'users/${username}', qos: 2 });
-  await until('a client gets the retained message', async () => {
-    const { client, inbox } = await connectedInbox(context, broker, { clientId: 'dev1' });
-    const settled = client.publishAsync('settle', '', { qos: 1 });
-    await settled;
-    await publisher.publishAsync('inbox/dev1', 'live', { qos: 1 });
-    await client.publishAsync('settle', '', { qos: 1 });
-    const got = inbox.messages.map(({ payload, retain }) => [payload, retain]);
-    await client.endAsync();
-    if (got.length === 0) return false;
-    assert.deepEqual(got[0], ['kept', true]);
-    return true;
-  });
+  const first = await connectedInbox(context, broker, { clientId: 'dev1' });
+  const [{ payload, retain }] = await first.inbox.until(1);
+  assert.deepEqual([payload, retain], ['kept', true]);
+  await first.client.endAsync();
 
   const { inbox } = await connectedInbox(context, broker, { clientId: 'dev2' });
   await publisher.publishAsync('inbox/dev2', 'now', { qos: 1 });
@@ -195,26 +169,19 @@ test('auto-subscription: a session that is resumed keeps what it has, gets what 
   const publisher = await connectClient(context, urlOf(broker));
   await put(broker, 'auto-subscription', { name: 'one', filter: 'auto/one', qos: 1 });
   const options = { clientId: 'keeper', clean: false, properties: { sessionExpiryInterval: 600 } };
-  await until('the first rule applies', async () => {
-    const { client, inbox } = await connectedInbox(context, broker, options);
-    await publisher.publishAsync('auto/one', 'x', { qos: 1 });
-    await client.publishAsync('settle', '', { qos: 1 });
-    await client.endAsync();
-    return inbox.messages.length > 0;
-  });
+  const first = await connectedInbox(context, broker, options);
+  await publisher.publishAsync('auto/one', 'x', { qos: 1 });
+  await first.inbox.until(1);
+  await first.client.endAsync();
   await put(broker, 'auto-subscription', { name: 'two', filter: 'auto/two', qos: 1 });
   await publisher.publishAsync('auto/one', 'while away', { qos: 1 });
   const second = await connectedInbox(context, broker, options);
   // Before it comes again what was on its way when the client left.
-  await until('what came while it was away', async () => second.inbox.messages.some(({ payload }) => payload === 'while away'));
+  await eventually('what came while it was away', async () => second.inbox.messages.some(({ payload }) => payload === 'while away'));
   await second.client.unsubscribeAsync('auto/one');
   await second.client.endAsync();
-  await until('both are there', async () => {
-    const { client, inbox } = await connectedInbox(context, broker, options);
-    await publisher.publishAsync('auto/one', '1', { qos: 1 });
-    await publisher.publishAsync('auto/two', '2', { qos: 1 });
-    await client.publishAsync('settle', '', { qos: 1 });
-    await client.endAsync();
-    return new Set(inbox.messages.map(({ payload }) => payload)).size === 2;
-  });
+  const { inbox } = await connectedInbox(context, broker, options);
+  await publisher.publishAsync('auto/one', '1', { qos: 1 });
+  await publisher.publishAsync('auto/two', '2', { qos: 1 });
+  await eventually('both are there', () => ['1', '2'].every((text) => inbox.messages.some(({ payload }) => payload === text)));
 });

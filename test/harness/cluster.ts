@@ -89,11 +89,7 @@ export class Cluster {
     const node = await this.#newNode();
     await prepare?.(node);
     await node.start();
-    if (this.members.length > 0) {
-      await node.execCtl('cluster', 'join', this.members[0].grpcAddress, '--token', TOKEN, ...joinFlags);
-      // After --no-wait the node is still a separate broker for a moment, where clients would not find their sessions.
-      await eventually('the node is a member', () => node.log.some(({ event }) => event === 'hub.linked'), HEALTH_MS_MAX);
-    }
+    if (this.members.length > 0) await node.execCtl('cluster', 'join', this.members[0].grpcAddress, '--token', TOKEN, ...joinFlags);
     this.members.push(node);
     return node;
   }

@@ -14,19 +14,10 @@ async function putTenant(node: RunningNode, name: string, quotas: Partial<Tenant
   await node.query({ verb: 'ask', question: TENANTS.put.name, ask: { name, quotas } });
 }
 
-/** Connects until the tenant's stream is there: it is made a moment after the tenant. */
 async function enter(context: TestContext, node: RunningNode, options: mqtt.IClientOptions): Promise<mqtt.MqttClient> {
-  const url = node.listeners[0].url;
-  const deadlineMs = performance.now() + 30_000;
-  for (;;) {
-    try {
-      const client = await mqtt.connectAsync(url, { reconnectPeriod: 0, protocolVersion: 5, ...options });
-      context.after(() => client.end(true));
-      return client;
-    } catch (error) {
-      if (performance.now() > deadlineMs) throw error;
-    }
-  }
+  const client = await mqtt.connectAsync(node.listeners[0].url, { reconnectPeriod: 0, protocolVersion: 5, ...options });
+  context.after(() => client.end(true));
+  return client;
 }
 
 function heardBy(client: mqtt.MqttClient): string[] {

@@ -137,6 +137,9 @@ export class AuthHost {
       case 'catalogue-change':
         this.#parts.view.apply(order.delta); // After a gap the whole comes: main sees to that.
         return;
+      case 'catch-up':
+        this.#post({ kind: 'caught-up', ticket: order.ticket });
+        return;
       case 'shard':
         this.#dropShard(order.shard);
         if (this.#isReady) this.#take(order.shard, order.port);

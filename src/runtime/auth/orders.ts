@@ -32,6 +32,8 @@ export interface AuthHandOver {
 export type AuthOrder =
   | { readonly kind: 'catalogue'; readonly chunks: readonly Uint8Array[] }
   | { readonly kind: 'catalogue-change'; readonly delta: Uint8Array }
+  /** Answered by `caught-up`, after all earlier orders. */
+  | { readonly kind: 'catch-up'; readonly ticket: number }
   /** A shard that serves; an earlier port of it is done with. */
   | { readonly kind: 'shard'; readonly shard: number; readonly port: MessagePort }
   | { readonly kind: 'shard-down'; readonly shard: number }
@@ -62,6 +64,7 @@ export interface AuthStatus {
 export type AuthNotice =
   /** Sources are open, and the catalogue is here. */
   | { readonly kind: 'ready' }
+  | { readonly kind: 'caught-up'; readonly ticket: number }
   | { readonly kind: 'status'; readonly status: AuthStatus }
   /** To the order of that name. Null: they are in force. */
   | { readonly kind: 'settings'; readonly fault: Fault | null }

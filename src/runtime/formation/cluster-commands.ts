@@ -20,7 +20,7 @@ const LOOK_MS = 20;
 export interface ClusterCommandOptions {
   readonly settings: () => Settings;
   readonly metadata: Pick<MetadataLink, 'ask' | 'identity'>;
-  readonly formation: Pick<ClusterFormation, 'mode' | 'decision' | 'journal'>;
+  readonly formation: Pick<ClusterFormation, 'mode' | 'decision' | 'journal' | 'refresh'>;
   readonly cluster: () => Pick<ClusterView, 'isServing'> & SurveyedCluster;
   /** What this node has stored, in words; empty if nothing. @throws BrokerError. */
   readonly holdings: () => Promise<string>;
@@ -67,13 +67,17 @@ export class ClusterCommands {
   }
 
   async #join(question: Extract<ClusterQuestion, { verb: 'cluster-join' }>): Promise<object> {
-    const { settings, metadata, formation, holdings } = this.#options;
+    const { settings, metadata, formation, holdings, areShardsServing } = this.#options;
     const dataPath = settings().data_path;
     let stored = '';
     if (formation.mode.kind === 'alone') stored = await holdings();
     else if (hasLanes(dataPath)) stored = 'a journal';
     if (metadata.identity !== null && formation.mode.kind === 'alone') noteBeforeJoin(dataPath, metadata.identity);
-    return await metadata.ask({ ...question, holdings: stored });
+    const answer = await metadata.ask({ ...question, holdings: stored });
+    formation.refresh();
+    // The operator may send clients as soon as it has the response, so the shards of the separate broker must have stopped accepting.
+    while (formation.mode.kind === 'waiting' && areShardsServing()) await delay(LOOK_MS);
+    return answer;
   }
 
   async #refuseToDropLanes(): Promise<void> {

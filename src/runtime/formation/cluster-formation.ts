@@ -31,7 +31,7 @@ const SETTLED_TICKS = 10;
 
 export interface FormationOptions {
   readonly settings: () => Settings;
-  readonly metadata: Pick<MetadataLink, 'catalogue' | 'identity' | 'propose'>;
+  readonly metadata: Pick<MetadataLink, 'catalogue' | 'identity' | 'isJoining' | 'propose'>;
   /** It is loaded when it is first needed, which a node that stays alone never does. */
   readonly conversion: () => Promise<LaneConversion>;
   /** What this node has stored as a separate broker, in words; empty if nothing. @throws BrokerError. */
@@ -117,7 +117,8 @@ export class ClusterFormation implements Formation {
       splitsLanes: settings().cluster.split_lanes,
       firstPeers: settings().metadata.peers.length,
     });
-    const next = this.#hasLostId(identity) ? UNDECIDED : decided;
+    // A joining node must not serve as a separate broker: it would acknowledge messages into a journal that is about to be set aside.
+    const next = metadata.isJoining || this.#hasLostId(identity) ? UNDECIDED : decided;
     const isSame = isDeepStrictEqual(before.mode, next.mode);
     this.#decision = isSame ? { ...next, mode: before.mode } : next;
     if (next.mode.kind === 'alone') {
@@ -153,7 +154,7 @@ export class ClusterFormation implements Formation {
     const identity = this.#identity;
     const { metadata, settings } = this.#options;
     if (this.#isProposing || this.#isPreparing || this.#isStale || identity === null || !this.#isCatalogueOf(identity)) return;
-    if (this.#hasLostId(identity)) return;
+    if (metadata.isJoining || this.#hasLostId(identity)) return; // The id may be that of another node by now.
     const { reader } = metadata.catalogue;
     if (reader.count('node') === 1 && !this.#decision.isForming) return; // A single node writes nothing.
     const known = profileOf(reader, identity.nodeId);

@@ -25,6 +25,8 @@ const RULES: SupervisionRules = {
   stableMs: 60_000,
 };
 const STOP_MS_MAX = 2000;
+/** It is below the time for which another node waits for this one. */
+const CATCH_UP_MS_MAX = 2500;
 
 export interface AuthSupervisorOptions {
   readonly handOver: Omit<AuthHandOver, 'verified'>;
@@ -54,6 +56,8 @@ export class AuthSupervisor {
   readonly passwords: Float64Array = verifiedCounts(this.#verified);
   /** Tests of sources that have no answer yet. */
   readonly #tests = new Map<number, { resolve(result: SourceTested | null): void; reject(error: Error): void }>();
+  /** The callers of `caughtUp` that have no response yet. */
+  readonly #catchUps = new Map<number, (isCaughtUp: boolean) => void>();
   #ticketLast = 0;
   /** A new thread starts with it. */
   #handOver: AuthSupervisorOptions['handOver'];
@@ -140,6 +144,24 @@ export class AuthSupervisor {
     this.#maybeWant();
   }
 
+  /** Waits until the thread has all changes of the catalogue so far. @returns false if it stays silent. */
+  caughtUp(): Promise<boolean> {
+    // A thread that has not yet been sent the whole catalogue gets the changes with it, and answers no login before that.
+    if (!this.#thread.isRunning || !this.#hasFull) return Promise.resolve(true);
+    this.#ticketLast += 1;
+    const ticket = this.#ticketLast;
+    return new Promise((resolve) => {
+      const finish = (isCaughtUp: boolean): void => {
+        clearTimeout(timer);
+        this.#catchUps.delete(ticket);
+        resolve(isCaughtUp);
+      };
+      const timer = setTimeout(() => finish(false), CATCH_UP_MS_MAX);
+      this.#catchUps.set(ticket, finish);
+      this.#thread.post({ kind: 'catch-up', ticket });
+    });
+  }
+
   onShardServing(shard: ShardId): void {
     if (this.#thread.isRunning) this.#connect(shard, this.#thread);
   }
@@ -201,6 +223,9 @@ export class AuthSupervisor {
         this.#thread.becomeServing();
         this.#onReady(null);
         return;
+      case 'caught-up':
+        this.#catchUps.get(notice.ticket)?.(true);
+        return;
       case 'status':
         this.status = notice.status;
         return;
@@ -221,6 +246,7 @@ export class AuthSupervisor {
   #onExit({ isExpected, exitCode, lastWords }: ThreadExit): BrokerError | null {
     for (const { reject } of this.#tests.values()) reject(new BrokerError('RMQ-1024', '(the authentication thread is restarting)'));
     this.#tests.clear();
+    for (const finish of this.#catchUps.values()) finish(true); // The next thread starts with the whole catalogue.
     if (isExpected) return null;
     for (let shard = 0; shard < this.#shardCount; shard += 1) this.#options.postToShard(shard, { kind: 'auth', port: null }, []);
     if (!this.#isWanted) return null; // Settings that it could not start with were refused.

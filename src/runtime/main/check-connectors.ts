@@ -75,7 +75,7 @@ function groundOf(thread: ThreadLink): ConnectorGround {
   return {
     catalogue: new ResourceTables(),
     clock: new SystemClock(),
-    propose: unused,
+    changeCatalogue: unused,
     streams: { create: unused },
     connectors: {
       reports: [],

@@ -55,6 +55,8 @@ export class MetadataLink {
   /** What gRPC asks about MQTT. @throws BrokerError. */
   onMqttCall: (call: MqttCall) => Promise<Uint8Array> = () =>
     Promise.reject(new BrokerError('RMQ-1024', '(this node is still starting or has only the role meta; use a node with the role broker)'));
+  /** Waits until the changes that came over gRPC are in force. */
+  onConfirm: () => Promise<void> = () => Promise.resolve();
   /** Changes that came by gRPC on this node, with their callers. */
   onChanged: (changes: readonly WitnessedChange[]) => void = () => {};
   /** Called once when the node cannot go on. */
@@ -68,6 +70,8 @@ export class MetadataLink {
   identity: NodeIdentity | null = null;
   /** The thread serves, and `identity` may have changed. */
   onServing: () => void = () => {};
+  /** A cluster has accepted this node, and `catalogue` is still the one that the node has given up. */
+  isJoining = false;
   #grpcPort = 0;
   #handOver: MetadataHandOver;
   readonly #log: Logger;
@@ -141,7 +145,11 @@ export class MetadataLink {
   /** @throws BrokerError. */
   ask(question: ClusterQuestion): Promise<object> {
     return new Promise((resolve, reject) => {
-      const ticket = this.#register({ onAnswer: () => {}, onBody: resolve, onFault: reject });
+      const onBody = (body: object): void => {
+        this.isJoining ||= question.verb === 'cluster-join'; // The thread responds before it serves again.
+        resolve(body);
+      };
+      const ticket = this.#register({ onAnswer: () => {}, onBody, onFault: reject });
       this.#thread.post({ kind: 'ask', ticket, question });
     });
   }
@@ -214,6 +222,7 @@ export class MetadataLink {
         this.identity = notice.identity;
         this.#grpcPort = notice.port;
         this.#hasServed = true;
+        this.isJoining = false;
         this.#thread.becomeServing();
         this.onServing();
         this.#resolveReady();
@@ -233,6 +242,9 @@ export class MetadataLink {
       case 'mqtt-call':
         void this.#answerCall(notice.ticket, notice.call);
         return;
+      case 'confirm':
+        void this.#confirm(notice.ticket);
+        return;
       case 'status':
         this.status = notice.status;
         return;
@@ -244,6 +256,12 @@ export class MetadataLink {
       case 'fatal':
         if (!this.#hasServed || notice.fault.code !== 'RMQ-1019') this.#becomeFatal(errorOf(notice.fault));
     }
+  }
+
+  async #confirm(ticket: number): Promise<void> {
+    const { restarts } = this.#thread;
+    await this.onConfirm();
+    if (this.#thread.restarts === restarts) this.#thread.post({ kind: 'confirmed', ticket }); // A new thread numbers its tickets from 1.
   }
 
   async #answerCall(ticket: number, call: MqttCall): Promise<void> {

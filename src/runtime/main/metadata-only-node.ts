@@ -6,6 +6,7 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import { httpTlsOf } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
+import { UNDECIDED } from '../formation/decision.js';
 import { riskOfStopping } from '../formation/safe-to-stop.js';
 import { HttpPort, type Served } from '../listeners/http-port.js';
 import type { AboutNode } from '../operators/about-node.js';
@@ -247,6 +248,11 @@ function answersWithoutShards(metadata: MetadataLink, about: () => AboutNode, re
     dashboardLink: () => {
       throw noShards();
     },
-    askCluster: (question) => metadata.ask(question),
+    isJoining: () => metadata.isJoining,
+    askCluster: async (question) => {
+      const answer = await metadata.ask(question);
+      const isForming = question.verb === 'cluster-health' && metadata.isJoining;
+      return isForming ? { ...answer, reason: UNDECIDED.reason, isForming } : answer;
+    },
   });
 }

@@ -110,7 +110,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     listeners: () => listeners.handOver(),
     audit: { onChanged: (changes) => audit.onChanged(changes) },
     spawn: spawnShard,
-    ordersDone: (shard) => enquiries.ordersDone(shard),
+    changeCatalogue: (commands) => answers.changes.change(commands),
     markLevel: (level) => markLevel(inForce().data_path, level),
     membership,
     clock,
@@ -168,7 +168,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const enquiries: Enquiries = new Enquiries(supervisor, ANSWER_MS_MAX, cluster);
   const links = new SignInLinks(clock);
   const backups = lazyBackupHistory(opened, clock);
-  const answers = new NodeAnswers({
+  const answers: NodeAnswers = new NodeAnswers({
     backups,
     connectors,
     storage,
@@ -183,6 +183,9 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     cluster,
     reader: metadata.catalogue.reader,
     clock,
+    log,
+    authCaughtUp: () => auth.caughtUp(),
+    isJoining: () => metadata.isJoining,
     about: () => aboutNode(parts),
     propose,
     askCluster: (question) => membership.commands.answer(question),
@@ -261,7 +264,8 @@ function startStorage(
 }
 
 /** What the metadata thread and the files of certificates say goes to the other threads. */
-function wireThreads({ metadata, membership, listeners, supervisor, auth, audit, shards, dealer, connectors }: NodeParts): void {
+function wireThreads(parts: NodeParts): void {
+  const { metadata, membership, listeners, supervisor, auth, audit, shards, dealer, connectors, answers } = parts;
   listeners.passTo((tag, descriptors, count) => dealer.deal(tag, descriptors, count));
   listeners.certificates.onChanged = (tag, material) => {
     if (tag === HTTP_TAG || tag === MANAGEMENT_TAG) listeners.secureHttp();
@@ -272,6 +276,7 @@ function wireThreads({ metadata, membership, listeners, supervisor, auth, audit,
     membership.hub.renew(files);
   };
   metadata.onChanged = (changes) => audit.onChanged(changes);
+  metadata.onConfirm = () => answers.changes.confirm();
   metadata.onFull = (chunks) => {
     shards.onFull(chunks, metadata.catalogue.isConfirmed);
     auth.onFull(chunks);

@@ -65,8 +65,8 @@ export interface ShardSetOptions {
   readonly membership?: ClusterParts;
   /** Notes in the data directory that shards may store what this feature level has from now on. */
   readonly markLevel?: (level: number) => void;
-  /** Waits until a shard has carried out its earlier orders, or has died or stayed silent. */
-  readonly ordersDone?: (shard: ShardId) => Promise<unknown>;
+  /** Makes the changes that operators and clients ask for: see `CatalogueChanges`. Without it they are only proposed. */
+  readonly changeCatalogue?: Propose;
   /** Silence after which a serving shard counts as hung. */
   readonly silenceMsMax?: number;
   readonly clock: Clock;
@@ -107,6 +107,8 @@ export class ShardSet {
   constructor(options: ShardSetOptions) {
     const { settings, cells, metadata, audit, random, log } = options;
     const propose: Propose = (commands) => metadata.propose(commands);
+    // No shard serves while the streams of the settings are created at the start, so there is nothing to wait for.
+    const change: Propose = (commands) => ((this.#mode === null ? undefined : options.changeCatalogue) ?? propose)(commands);
     this.#options = options;
     this.#hashSeed = random.nextU32() >>> 1;
     this.shape = options.shape;
@@ -127,15 +129,15 @@ export class ShardSet {
     this.supervisor = supervisor;
     this.catalogue = new StreamCatalogue(
       metadata.catalogue,
-      propose,
+      change,
       () => settings().journal,
       () => settings().storage.remote.url,
     );
     this.tenantStreams = new TenantStreams(metadata.catalogue, propose, log);
     this.catalogueOrders = new HeldOrders((order) => supervisor.postToAll(order));
-    const streamChanges = new StreamChangeQueue(this.catalogue, propose, audit);
-    supervisor.onChangeStream = (change, done) => streamChanges.add(change, this.#afterAllShards(done));
-    supervisor.onChangeCatalogue = (changes, done) => void changeForClient(propose, audit, changes).then(this.#afterAllShards(done));
+    const streamChanges = new StreamChangeQueue(this.catalogue, change, audit);
+    supervisor.onChangeStream = (request, done) => streamChanges.add(request, done);
+    supervisor.onChangeCatalogue = (changes, done) => void changeForClient(change, audit, changes).then(done);
     supervisor.onShardDown = (shard, hasDied) => {
       this.quotas.onShardDown(shard);
       this.counters.onShardDown(shard);
@@ -221,13 +223,6 @@ export class ShardSet {
     if (level === undefined) return;
     markLevel?.(level);
     this.#markedLevel = level;
-  }
-
-  /** Holds back the answer to a client's change until all shards know the change, because any of them may serve its next request. */
-  #afterAllShards<Answer>(done: (answer: Answer) => void): (answer: Answer) => void {
-    const { cells, ordersDone } = this.#options;
-    if (ordersDone === undefined) return done;
-    return (answer) => void Promise.all(Array.from({ length: cells.shardCount }, (_, shard) => ordersDone(shard))).then(() => done(answer));
   }
 
   /** The shards hear of a higher feature level only after this. A failure is no reason to end: the level keeps older versions out too. */

@@ -1,14 +1,13 @@
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import { CATCH_ALL } from '../../broker/topics/streams/definition.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
-import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { catchAllCommand } from '../../metadata/catch-all-streams.js';
 import type { Propose } from '../operators/stream-catalogue.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
 /**
- * Sees to it that each tenant has a catch-all stream like that of the default tenant: what its clients publish goes there, and shards know the
- * tenant by the stream's number. On the main thread of every node; the second node to ask is refused, which does no harm.
+ * Creates the catch-all stream of each tenant that lacks one: older nodes create a tenant without it, and the limit of streams can refuse
+ * it. It runs on the main thread of every node. The second node to ask is refused, which does no harm.
  */
 export class TenantStreams {
   readonly #catalogue: ThreadCatalogue;
@@ -43,12 +42,6 @@ export class TenantStreams {
   }
 
   #missing(): readonly Command[] {
-    const pattern = this.#catalogue.find(CATCH_ALL);
-    if (pattern === undefined) return [];
-    const numbers = this.#catalogue.tenantNumbers;
-    const { id: _id, ...wish } = pattern;
-    return this.#catalogue.tenants
-      .filter((tenant) => tenant !== TENANT_DEFAULT && !numbers.has(tenant))
-      .map((tenant): Command => ({ kind: 'create-stream', stream: { ...wish, tenant, filters: [], origin: 'system' } }));
+    return this.#catalogue.tenants.flatMap((tenant) => catchAllCommand(this.#catalogue.reader, tenant) ?? []);
   }
 }

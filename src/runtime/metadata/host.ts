@@ -14,6 +14,7 @@ import { faultOf } from '../threads/fault.js';
 import { deltaNotice, fullNotice } from './catalogue-notices.js';
 import { catchUp, snapshotOf } from './catalogue-snapshot.js';
 import { answerCluster } from './cluster-answers.js';
+import { Confirmations } from './confirmations.js';
 import { addressOf, type GrpcPort, openGrpcPort } from './grpc-port.js';
 import { askToJoin, faultOfGoingOnAlone, faultOfJoining, type Joined } from './joining.js';
 import type { ClusterQuestion, MetadataHandOver, MetadataNotice, MetadataOrder } from './orders.js';
@@ -41,6 +42,7 @@ export class MetadataHost {
   readonly #parts: MetadataParts;
   readonly #grpc: GrpcPort;
   readonly #calls: OutsideCalls;
+  readonly #confirmations: Confirmations;
   readonly #timer: NodeJS.Timeout;
   readonly #access: NodeAccess;
   #node: MetadataNode;
@@ -60,15 +62,17 @@ export class MetadataHost {
       const parts = await openMetadata(handOver, post);
       const access = new NodeAccess(buildNode(parts, handOver, parts.joinedPeers ?? firstPeersOf(handOver.settings.metadata)));
       const calls = new OutsideCalls(post);
+      const confirmations = new Confirmations(access, post);
       const isAudited = handOver.settings.roles.some((role) => role !== 'meta'); // Others have no audit log. Whether it is written now main knows.
       const witnessed = new WitnessedAccess(
         access,
         parts.clock,
         isAudited ? (changes) => post({ kind: 'changed', changes }) : null,
         handOver.settings.storage.remote.url,
+        confirmations,
       );
       const grpc = await openGrpcPort(handOver, parts.tls, { access: witnessed, peerExchange: access.peerExchange, mqtt: calls }, parts);
-      const host = new MetadataHost(handOver, post, parts, access, grpc, calls);
+      const host = new MetadataHost(handOver, post, parts, access, grpc, calls, confirmations);
       host.#begin();
       return host;
     } catch (error) {
@@ -84,6 +88,7 @@ export class MetadataHost {
     access: NodeAccess,
     grpc: GrpcPort,
     calls: OutsideCalls,
+    confirmations: Confirmations,
   ) {
     this.#handOver = handOver;
     this.#post = post;
@@ -91,6 +96,7 @@ export class MetadataHost {
     this.#hasJoined = parts.joinedPeers !== null;
     this.#grpc = grpc;
     this.#calls = calls;
+    this.#confirmations = confirmations;
     this.#access = access;
     this.#node = access.node;
     this.#encryptionKeys = encryptionKeysIn(handOver.settings.encryption.key);
@@ -114,6 +120,9 @@ export class MetadataHost {
         return;
       case 'mqtt-word':
         this.#calls.onWord(order.ticket, order.word);
+        return;
+      case 'confirmed':
+        this.#confirmations.onConfirmed(order.ticket);
         return;
       case 'tls':
         this.#parts.tls = peerTlsOf(order.files);

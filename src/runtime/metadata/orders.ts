@@ -23,6 +23,8 @@ import type { PeerFiles } from '../tls/read-material.js';
       <------------------------- outcome, answer  (ticket)
       <----------------------------- mqtt-call    (ticket) what gRPC asks about MQTT
       mqtt-word (ticket), tls ----------------->
+      <------------------------------- confirm    (ticket) a change over gRPC waits until it is in force
+      confirmed (ticket) ---------------------->
 */
 
 export interface MetadataHandOver {
@@ -72,6 +74,8 @@ export type MetadataOrder =
   | { readonly kind: 'snapshot'; readonly ticket: number; readonly isLinearizable: boolean }
   /** To `mqtt-call`. */
   | { readonly kind: 'mqtt-word'; readonly ticket: number; readonly word: MqttWord }
+  /** The response to `confirm`. */
+  | { readonly kind: 'confirmed'; readonly ticket: number }
   /** Certificates of the gRPC port, for connections that begin from now on. */
   | { readonly kind: 'tls'; readonly files: PeerFiles }
   /** The token that gRPC calls need after a reload; empty: none. */
@@ -108,6 +112,8 @@ export type MetadataNotice =
   /** Changes that came by gRPC, for the audit log. */
   | { readonly kind: 'changed'; readonly changes: readonly WitnessedChange[] }
   | { readonly kind: 'mqtt-call'; readonly ticket: number; readonly call: MqttCall }
+  /** Asks the main thread to respond when all earlier deltas are in force. */
+  | { readonly kind: 'confirm'; readonly ticket: number }
   | { readonly kind: 'status'; readonly status: NodeStatus }
   | { readonly kind: 'encryption'; readonly status: EncryptionStatus }
   /** The node cannot go on; its process ends. */

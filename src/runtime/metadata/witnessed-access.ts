@@ -17,9 +17,17 @@ export class WitnessedAccess implements MetadataAccess {
   readonly #clock: Clock;
   readonly #note: ((changes: readonly WitnessedChange[]) => void) | null;
   readonly #remoteUrl: string;
+  readonly #proposer: Pick<MetadataAccess, 'propose'>;
 
-  /** @param note null: there is no audit log. */
-  constructor(access: MetadataAccess, clock: Clock, note: ((changes: readonly WitnessedChange[]) => void) | null, remoteUrl = '') {
+  /** @param note null: there is no audit log. @param proposer takes the changes that have passed the checks. */
+  constructor(
+    access: MetadataAccess,
+    clock: Clock,
+    note: ((changes: readonly WitnessedChange[]) => void) | null,
+    remoteUrl = '',
+    proposer: Pick<MetadataAccess, 'propose'> = access,
+  ) {
+    this.#proposer = proposer;
     this.#remoteUrl = remoteUrl;
     this.#access = access;
     this.#clock = clock;
@@ -49,7 +57,7 @@ export class WitnessedAccess implements MetadataAccess {
       tell({ kind: 'invalid', why });
       return;
     }
-    this.#access.propose(envelopes, deadlineMs, tell, by);
+    this.#proposer.propose(envelopes, deadlineMs, tell, by);
   }
 
   read(deadlineMs: number, done: (answer: ReadAnswer) => void): void {

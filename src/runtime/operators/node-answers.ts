@@ -2,6 +2,7 @@ import type { NodeSample } from '../../admin/ports.js';
 import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
+import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import type { SessionPosition, SessionSummary, SessionsAsk } from '../../broker/operator/inspection.js';
 import type { LoggedIn, LogInAsk } from '../../broker/operator/log-in.js';
@@ -18,10 +19,11 @@ import type { AboutNode } from './about-node.js';
 import type { SampleSource } from './answers/all-samples.js';
 import type { AskedNode } from './answers/answerer.js';
 import { BrokerShards } from './broker-shards.js';
+import { CatalogueChanges } from './catalogue-changes.js';
 import type { Enquiries } from './enquiries.js';
 import { OtherNodes } from './other-nodes.js';
 import type { ChangedStream, PartitionRow, SessionPage, SessionRow, Silent, StreamExtent, StreamRow, Waiting } from './questions.js';
-import { answerRequest } from './requests.js';
+import { answerRequest, auditedRequest } from './requests.js';
 import { noShards, ShardPoll } from './shard-poll.js';
 import type { StreamCatalogue } from './stream-catalogue.js';
 
@@ -45,6 +47,11 @@ export interface AnsweringNode {
   readonly clock: Clock;
   readonly watch: AskedNode['watch'];
   readonly dashboardLink: AskedNode['dashboardLink'];
+  /** See `CatalogueChangeParts`. Absent on a node that has only the role meta. */
+  readonly authCaughtUp?: () => Promise<boolean>;
+  /** Whether the catalogue is one that the node has given up to join a cluster. */
+  readonly isJoining?: () => boolean;
+  readonly log?: Logger;
   about(): AboutNode;
   propose(commands: readonly Command[]): Promise<readonly CommandOutcome[]>;
   askCluster(question: ClusterQuestion): Promise<object>;
@@ -52,6 +59,7 @@ export interface AnsweringNode {
 
 /** Puts together what the catalogue and the shards know. On the main thread; the answers are plain data. */
 export class NodeAnswers {
+  readonly changes: CatalogueChanges;
   readonly #node: AnsweringNode;
   readonly #shards: BrokerShards;
   readonly #poll: ShardPoll;
@@ -61,13 +69,23 @@ export class NodeAnswers {
     const cluster = node.cluster ?? null;
     const shards = new BrokerShards(node.shardCount, () => node.shape, cluster);
     const poll = new ShardPoll(shards, node.enquiries);
+    const others = new OtherNodes(cluster, shards);
+    this.changes = new CatalogueChanges({
+      reader: node.reader,
+      propose: (commands) => node.propose(commands),
+      shards,
+      others,
+      enquiries: node.enquiries,
+      authCaughtUp: node.authCaughtUp ?? (() => Promise.resolve(true)),
+      log: node.log ?? SILENT_LOGGER,
+    });
     this.#node = node;
     this.#shards = shards;
     this.#poll = poll;
     this.#asked = {
       shards,
       cluster,
-      others: new OtherNodes(cluster, shards),
+      others,
       storage: node.storage ?? null,
       connectors: node.connectors ?? null,
       backups: node.backups,
@@ -108,12 +126,7 @@ export class NodeAnswers {
       askAny: (name, ask) => poll.mqttOfAny(name, ask),
       askCluster: (question) => node.askCluster(question),
       answer: (question, ask) => this.answer({ verb: 'ask', question, ask }),
-      propose: async (commands) => {
-        const outcomes = await node.propose(commands);
-        // A client may connect to another node as soon as the operator has the answer.
-        if (shards.plan !== null && outcomes.some(({ isOk }) => isOk)) await this.#asked.others.catchUp(node.reader.revision);
-        return outcomes;
-      },
+      changeCatalogue: (commands) => this.changes.change(commands),
     };
     cluster?.serveNodes(async (request) => {
       const { answerPeer } = await import('./answers/peer-requests.js');
@@ -150,7 +163,14 @@ export class NodeAnswers {
 
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
   async answer(question: NodeQuestion): Promise<object> {
+    const name = question.verb === 'ask' ? question.question : question.verb;
+    if (this.#node.isJoining?.() === true && !name.startsWith('cluster-'))
+      throw new BrokerError('RMQ-1029', '(this node is joining a cluster, and does not have its catalogue yet)');
+    const { confirmations } = this.changes;
     const answer = await answerRequest(this.#asked, question);
+    const { silent } = this.changes;
+    if (this.changes.confirmations > confirmations && silent.length > 0 && 'text' in answer && (await auditedRequest(question)) !== null)
+      return { ...answer, text: `${answer.text}. The change is not yet confirmed by ${this.#shards.text(silent)}` };
     if (this.#shards.plan === null || !('silent' in answer) || !Array.isArray(answer.silent) || answer.silent.length === 0) return answer;
     return { ...answer, silentNames: this.#shards.namesOf(answer.silent) };
   }
@@ -189,18 +209,14 @@ export class NodeAnswers {
     return { definition, partitions, silent };
   }
 
-  /** Every shard that runs knows it when this is answered. */
-  async #changed(definition: StreamDefinition): Promise<ChangedStream> {
-    const silent = await Promise.all([this.#threadsDone(), this.#asked.others.catchUp(this.#node.reader.revision)]);
-    return { definition, silent: silent.flat() };
+  /** `StreamCatalogue` has just made the change through `changes`. */
+  #changed(definition: StreamDefinition): ChangedStream {
+    return { definition, silent: this.changes.silent };
   }
 
-  /** Waits until the shard threads of this node have carried out their orders. @returns the shards that did not answer. */
-  async #threadsDone(): Promise<readonly ShardId[]> {
-    const { threads, own } = this.#shards;
-    if (threads.length === 0) throw noShards();
-    const areDone = await Promise.all(threads.map((thread) => this.#node.enquiries.ordersDone(thread)));
-    return own.filter((_, thread) => !areDone[thread]);
+  /** @returns the shards of this node that did not confirm their orders. @throws BrokerError RMQ-1024 if it has no shards. */
+  #threadsDone(): Promise<readonly ShardId[]> {
+    return this.#shards.threads.length === 0 ? Promise.reject(noShards()) : this.changes.threadsDone();
   }
 
   async #read(

@@ -18,11 +18,11 @@ import type { AskedNode } from './answers/answerer.js';
 /** The outcomes of a write that another node was ahead of. */
 const RACES: readonly string[] = ['conflict', 'exists', 'not-found'];
 
-export function sessionTable(node: Pick<AskedNode, 'catalogue' | 'propose'>, hasLeader: () => boolean): SessionTable {
+export function sessionTable(node: Pick<AskedNode, 'catalogue' | 'changeCatalogue'>, hasLeader: () => boolean): SessionTable {
   const { catalogue } = node;
   const propose = async (commands: readonly Command[]): Promise<void> => {
     if (!hasLeader()) throw new BrokerError('RMQ-1029', '(no metadata leader)'); // A sign-in must not wait for an election.
-    for (const outcome of await node.propose(commands))
+    for (const outcome of await node.changeCatalogue(commands))
       if (!outcome.isOk && !RACES.includes(outcome.code)) throw new BrokerError('RMQ-1031', `(session: ${outcome.detail})`);
   };
   return {

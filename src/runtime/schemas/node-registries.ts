@@ -1,13 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { allowsLevel, faultOfCommandLevel, LEVEL_SCHEMA_TIMES } from '../../metadata/feature-level.js';
 import type { CatalogueCommand, CatalogueOutcome } from '../../metadata/ports.js';
 import { Registry } from '../../schemas/registry/registry.js';
 import { RegistryError } from '../../schemas/registry/registry-error.js';
 import type { AskedNode } from '../operators/answers/answerer.js';
 import { SchemaThread } from './schema-thread.js';
-
-const CATCH_UP_STEP_MS = 10;
-const CATCH_UP_STEPS_MAX = 500;
 
 /** The registries are made at their first use, so that a node without schemas has nothing of them. */
 const OF_NODES = new WeakMap<AskedNode, { readonly thread: SchemaThread; readonly tenants: Map<string, Registry> }>();
@@ -35,12 +31,6 @@ export function shareSchemaThread(node: AskedNode, copy: AskedNode): void {
 async function propose(node: AskedNode, command: CatalogueCommand): Promise<CatalogueOutcome> {
   const fault = faultOfCommandLevel(node.catalogue, command);
   if (fault !== null) throw new RegistryError('notPermitted', fault);
-  const [outcome] = await node.propose([command]);
-  const revision = outcome.isOk ? outcome.revision : outcome.currentRevision;
-  for (let step = 0; node.catalogue.revision < revision; step += 1) {
-    if (step === CATCH_UP_STEPS_MAX) throw new RegistryError('busy', "This node is behind the cluster's catalogue; try again");
-    await sleep(CATCH_UP_STEP_MS);
-  }
-  await node.ordersDone(); // A producer uses the id at once, so the shards must know it.
+  const [outcome] = await node.changeCatalogue([command]);
   return outcome;
 }

@@ -115,6 +115,10 @@ export class AuthLink implements Authenticator {
     return this.#loginRulesOf(listener).takesAnonymous;
   }
 
+  hasTenant(tenant: string): boolean {
+    return this.#options.users.hasTenant(tenant);
+  }
+
   hasUser(tenant: string, name: string): boolean {
     return this.#options.users.find(tenant, name) !== null;
   }

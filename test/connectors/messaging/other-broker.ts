@@ -26,8 +26,14 @@ export function localhostAuthority(): TestAuthority {
   return authority;
 }
 
+const SERVER_BUSY = 0x89;
+
+/** Returns false only if the broker is busy. Any other refusal fails the test. */
 async function canLogIn(url: string, username: string): Promise<boolean> {
-  const client = await connectAsync(url, { username, password: PASSWORD, reconnectPeriod: 0 }, false).catch(() => null);
+  const options = { username, password: PASSWORD, protocolVersion: 5, reconnectPeriod: 0 } as const;
+  const client = await connectAsync(url, options, false).catch((error: { code?: number }) =>
+    error.code === SERVER_BUSY ? null : Promise.reject(error),
+  );
   await client?.endAsync();
   return client !== null;
 }

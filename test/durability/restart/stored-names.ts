@@ -27,16 +27,8 @@ export const STORED_NAMES: readonly Scene[] = [
       const ask = { name: 'plant', quotas: {}, comment: '' };
       await askControl(lives.broker.dataPath, { verb: 'ask', question: 'mqtt-tenant-put', ask }, 5_000);
       const ofPlant = { ...KEPT, ...PLANT };
-      const connect = async (clientId: string, properties: object, fields: object = {}): Promise<RawClient> => {
-        for (let tries = 0; ; tries += 1) {
-          try {
-            return await RawClient.connect(context, lives.url, { clientId, clean: false, properties, ...fields });
-          } catch (error) {
-            if (tries === 50) throw error; // The tenant's stream is made a moment after it.
-            await new Promise((resolve) => setTimeout(resolve, 100));
-          }
-        }
-      };
+      const connect = (clientId: string, properties: object, fields: object = {}): Promise<RawClient> =>
+        RawClient.connect(context, lives.url, { clientId, clean: false, properties, ...fields });
       const will = { topic: LONG, payload: Buffer.from('gone'), qos: 1 as const, retain: true };
       for (const properties of [ofPlant, KEPT]) {
         const watcher = await connect('long-watcher', properties);

@@ -3,7 +3,6 @@ import { USER_PUT } from '../../../src/admin/questions/mqtt-access.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../../src/protocols/kafka/messages/connection.js';
 import type { RunningNode } from '../../../src/runtime/main/node.js';
 import { Operator } from '../../auth/operator.js';
-import { eventually } from '../../resilience/deadline.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';
 import { KafkaClient } from './kafka-client.js';
@@ -36,13 +35,6 @@ export async function login(client: KafkaClient, user: string, password = 'secre
 
 export async function loggedIn(port: number, user: string): Promise<KafkaClient> {
   const client = await KafkaClient.connect(port);
-  // A new user is known everywhere a moment later.
-  await eventually(`${user} is let in`, async () => {
-    const trial = await KafkaClient.connect(port);
-    const code = await login(trial, user);
-    trial.close();
-    return code === 0;
-  });
   assert.equal(await login(client, user), 0);
   return client;
 }

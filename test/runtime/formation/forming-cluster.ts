@@ -77,6 +77,7 @@ export class FormingNode {
       metadata: {
         catalogue,
         identity: { ...this.identity },
+        isJoining: false,
         propose: async (commands) => {
           if (this.formation !== formation || !this.#cluster.hasLeader) throw new BrokerError('RMQ-1029', '(no-leader)');
           return this.#cluster.apply(...commands);

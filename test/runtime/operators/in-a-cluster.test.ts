@@ -14,6 +14,7 @@ import { STREAM_SHOW } from '../../../src/admin/questions/streams.js';
 import { TENANT_USAGE_LIST } from '../../../src/admin/questions/tenant-usage.js';
 import type { BridgeReport } from '../../../src/connectors/mqtt/bridge.js';
 import { groupOf } from '../../../src/journal/placement.js';
+import { withTenantStreams } from '../../../src/metadata/catch-all-streams.js';
 import { COUNT } from '../../../src/telemetry/metrics/slots.js';
 import { eventually } from '../../resilience/deadline.js';
 import { copyOf, type Reply } from '../fake-cluster-view.js';
@@ -106,15 +107,15 @@ test('cluster answers: a change is confirmed when the threads of the other linke
   const [first, second] = members;
   views.down.add(3);
   let isConfirmed = false;
-  const change = first.ask(TENANTS.put, { name: 'plant' }).then(() => {
+  const change = first.ask(TENANTS.put, { name: 'plant' }).finally(() => {
     isConfirmed = true;
   });
   await eventually('the second node is asked', () => views.nodeCalls === 1);
   await second.ask(OVERVIEW);
   assert.deepEqual([isConfirmed, second.lastOrder('query')], [false, undefined]);
   const { revision: _, ...value } = first.catalogue.copy.reader.get('tenant', { name: 'plant' }) ?? assert.fail();
-  second.catalogue.apply([{ kind: 'put-tenant', value, expected: null }]);
-  await change;
+  second.catalogue.apply(withTenantStreams(second.catalogue.copy.reader, [{ kind: 'put-tenant', value, expected: null }]));
+  assert.equal((await change).text, 'saved tenant "plant". The change is not yet confirmed by node n3');
   assert.equal(second.lastOrder('query')?.question.kind, 'orders-done');
 });
 

@@ -51,11 +51,6 @@ test('WebSocket: anonymous access is for this machine', { timeout: DEADLINE_MS }
       context.after(() => client.end(true));
       return client;
     };
-    // The shard learns of a change a moment after the main thread.
-    const connectSoon = async (headers: Record<string, string>, login = {}): Promise<mqtt.MqttClient> => {
-      await eventually('the client is admitted', () => connect('auto', headers, login).then(Boolean, () => false), DEADLINE_MS);
-      return connect('auto', headers, login);
-    };
 
     for (const listener of [...ENGINES, 'secure']) {
       await context.test(`${listener}: local clients are admitted, but foreign pages and remote clients are not`, async () => {
@@ -88,9 +83,9 @@ test('WebSocket: anonymous access is for this machine', { timeout: DEADLINE_MS }
 
     await context.test('a user is always admitted, and an anonymous outsider only while the profile is open', async () => {
       await node.query({ verb: 'ask', question: 'mqtt-user-put', ask: { name: ALICE.username, password: ALICE.password } });
-      const user = await connectSoon({ ...FOREIGN, ...REMOTE }, ALICE);
+      const user = await connect('auto', { ...FOREIGN, ...REMOTE }, ALICE);
       await node.takeSettings({ ...settings, security: { profile: 'open' } }, new Set(['shards']));
-      const outsiders = [await connectSoon(FOREIGN), await connect('auto', REMOTE)];
+      const outsiders = [await connect('auto', FOREIGN), await connect('auto', REMOTE)];
       await node.takeSettings(settings, new Set(['shards']));
       await eventually('the outsiders are disconnected', () => outsiders.every(({ connected }) => !connected));
       await user.publishAsync('still/here', '', { qos: 1 });

@@ -23,7 +23,7 @@ export interface TenantChoice {
 /** The parts of a shard that know the tenants and users. */
 export interface Directory {
   readonly tenants: { readonly facts: ReadonlyMap<string, unknown> };
-  readonly authenticator: Pick<Authenticator, 'hasUser'>;
+  readonly authenticator: Pick<Authenticator, 'hasTenant' | 'hasUser'>;
 }
 
 export interface MqttTenantChoice extends TenantChoice {
@@ -78,15 +78,24 @@ export function chooseVhost(directory: Directory, said: Introduction, origin: Or
 }
 
 function namedBy(directory: Directory, home: string, { clientId, username: userName, tenant }: Introduction): NamedTenant | null {
-  const { facts } = directory.tenants;
   if (tenant !== null) return { tenant, clientId, userName };
-  if (facts.size <= 1) return null;
-  const ofUser = splitUserName(knownIn(directory), home, userName ?? '');
+  const known = knownIn(directory);
+  if (directory.tenants.facts.size <= 1 && !namesOtherTenant(known, clientId) && !namesOtherTenant(known, userName ?? '')) return null;
+  const ofUser = splitUserName(known, home, userName ?? '');
   if (ofUser !== null) return { tenant: ofUser.tenant, clientId, userName: ofUser.name };
   const ofClient = splitAtTenant(clientId);
-  return ofClient !== null && facts.has(ofClient.tenant) ? { tenant: ofClient.tenant, clientId: ofClient.name, userName } : null;
+  return ofClient !== null && known.hasTenant(ofClient.tenant) ? { tenant: ofClient.tenant, clientId: ofClient.name, userName } : null;
 }
 
+function namesOtherTenant(known: KnownNames, name: string): boolean {
+  const tenant = splitAtTenant(name)?.tenant ?? DEFAULT_TENANT;
+  return tenant !== DEFAULT_TENANT && known.hasTenant(tenant);
+}
+
+/** A tenant without a stream counts too, so that its clients are refused and do not land in the default tenant. */
 function knownIn({ tenants, authenticator }: Directory): KnownNames {
-  return { hasTenant: (tenant) => tenants.facts.has(tenant), hasUser: (tenant, name) => authenticator.hasUser(tenant, name) };
+  return {
+    hasTenant: (tenant) => tenants.facts.has(tenant) || authenticator.hasTenant(tenant),
+    hasUser: (tenant, name) => authenticator.hasUser(tenant, name),
+  };
 }

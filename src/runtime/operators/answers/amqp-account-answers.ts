@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   AMQP_USER_DELETE,
   AMQP_USER_HASHES,
@@ -34,9 +33,6 @@ import { isOpenToAnonymous, newCredentials, noteOfNewUser } from './user-answers
 /* Vhosts and users as RabbitMQ has them. */
 
 const CONFLICTS_MAX = 20;
-/** A new tenant gets its catch-all stream with a second command. */
-const NEW_VHOST_WAIT_MS = 10_000;
-const LOOK_EVERY_MS = 5;
 
 /** The built-in guest must not come back when a real user of that name is deleted. */
 const RETIRE_GUEST: Command = {
@@ -53,13 +49,11 @@ export function missing(what: string): BrokerError {
   return new BrokerError('RMQ-1023', `(${what} does not exist)`);
 }
 
-/** Repeats a change that reads a record and writes it back, if another change came in between. It returns when the shards have it. */
-export async function untilSaved<Answer>(node: AskedNode, attempt: () => Promise<Answer>): Promise<Answer> {
+/** Repeats a change that reads a record and writes it back, if another change came in between. */
+export async function untilSaved<Answer>(attempt: () => Promise<Answer>): Promise<Answer> {
   for (let conflicts = 0; ; conflicts += 1)
     try {
-      const answer = await attempt();
-      await node.ordersDone();
-      return answer;
+      return await attempt();
     } catch (error) {
       const isConflict = error instanceof BrokerError && (error.code === 'RMQ-1030' || error.message.includes(': already exists)'));
       if (!isConflict || conflicts >= CONFLICTS_MAX) throw error;
@@ -119,9 +113,7 @@ async function putVhost(node: AskedNode, ask: VhostPutAsk): Promise<Saved> {
   if (ask.anonymous === 'deny' && !isClosed) await change(node, denyAnonymous(tenant), what);
   if (ask.anonymous === 'allow' && isClosed)
     await change(node, { kind: 'delete-permission', key: { tenant, user: ANONYMOUS, vhostTenant: tenant }, expected: null }, what);
-  const accounts = accountsOf(node);
-  for (const untilMs = node.clock.monotonicMs() + NEW_VHOST_WAIT_MS; !accounts.isVhost(tenant); await sleep(LOOK_EVERY_MS))
-    if (node.clock.monotonicMs() > untilMs) throw new BrokerError('RMQ-1029', `(${what} has no stream yet, so clients cannot enter it)`);
+  if (!accountsOf(node).isVhost(tenant)) throw new BrokerError('RMQ-1029', `(${what} has no stream yet, so clients cannot enter it)`);
   await change(node, command, what);
   return { text: `${known === null ? 'created' : 'changed'} ${what}`, isNew: known === null };
 }
@@ -190,7 +182,7 @@ async function putUser(node: AskedNode, ask: AmqpUserPutAsk): Promise<Saved> {
 async function createUser(node: AskedNode, { tenant, name }: Account, isClosed: boolean, putTags: Command, what: string): Promise<void> {
   const user = { tenant, name, passwordHash: '', scram: [], isSuperuser: false, comment: '' };
   const closed = { tenant, user: name, vhostTenant: tenant, isGranted: false, configure: '', write: '', read: '', topics: [] };
-  const outcomes = await node.propose([
+  const outcomes = await node.changeCatalogue([
     { kind: 'put-user', value: user, expected: 0 },
     ...(isClosed ? [{ kind: 'put-permission', value: closed, expected: 0 } as const] : []),
     putTags,
@@ -206,9 +198,9 @@ function raise(error: Error): never {
 
 export const AMQP_ACCOUNT_ANSWERS: readonly Answerer[] = [
   answerer(VHOST_LIST, listVhosts),
-  answerer(VHOST_PUT, (node, ask) => untilSaved(node, () => putVhost(node, ask))),
+  answerer(VHOST_PUT, (node, ask) => untilSaved(() => putVhost(node, ask))),
   answerer(VHOST_DELETE, (node, { name }) =>
-    untilSaved(node, async () => {
+    untilSaved(async () => {
       await change(node, { kind: 'clear-tenant', key: { name: tenantOfVhost(name) }, expected: null }, `vhost "${name}"`);
       return { text: `deleted vhost "${name}" and all its data` };
     }),
@@ -218,9 +210,9 @@ export const AMQP_ACCOUNT_ANSWERS: readonly Answerer[] = [
     return { ...page, items: items.map(({ passwordHash: _, ...row }) => row) };
   }),
   answerer(AMQP_USER_HASHES, async (node, ask) => listUsers(node, ask)),
-  answerer(AMQP_USER_PUT, (node, ask) => untilSaved(node, () => putUser(node, ask))),
+  answerer(AMQP_USER_PUT, (node, ask) => untilSaved(() => putUser(node, ask))),
   answerer(AMQP_USER_DELETE, (node, { name }) =>
-    untilSaved(node, async () => {
+    untilSaved(async () => {
       const key = accountsOf(node).parse(name);
       await change(node, key === BUILT_IN_GUEST ? RETIRE_GUEST : { kind: 'delete-user', key, expected: null }, `user "${name}"`);
       return { text: `deleted user "${name}"` };

@@ -50,7 +50,7 @@ function listRows<Row>(node: AskedNode, ask: PageAsk & UserInVhost, rowsOf: (gra
 
 /** Stores what `edit` makes of the user's permission. @returns the permission as it was. */
 function editGrant(node: AskedNode, { user, vhost }: UserInVhost, edit: (before: Grant) => Partial<PermissionValue>): Promise<Grant> {
-  return untilSaved(node, async () => {
+  return untilSaved(async () => {
     const accounts = accountsOf(node);
     const account = accounts.find(user);
     const vhostTenant = tenantOfVhost(vhost);

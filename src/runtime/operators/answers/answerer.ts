@@ -66,8 +66,8 @@ export interface AskedNode {
   askCluster(question: ClusterQuestion): Promise<object>;
   /** Answers another question of the registry, without an audit entry. */
   answer(question: string, ask: object): Promise<object>;
-  /** In a cluster it also waits until the linked nodes have the change. @throws BrokerError RMQ-1029, RMQ-1031. */
-  propose(commands: readonly Command[]): Promise<readonly CommandOutcome[]>;
+  /** Returns when the change is in force on all threads and nodes that respond. @throws BrokerError RMQ-1029, RMQ-1031. */
+  changeCatalogue(commands: readonly Command[]): Promise<readonly CommandOutcome[]>;
 }
 
 /** A question with its answer. What is asked was checked by the question's form. */

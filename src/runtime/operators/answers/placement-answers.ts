@@ -50,7 +50,7 @@ export const PLACEMENT_ANSWERS: readonly Answerer[] = [
 
 async function record(node: AskedNode, commandOf: (current: Current) => Command): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
-    const [outcome] = await node.propose([commandOf(currentOf(node))]);
+    const [outcome] = await node.changeCatalogue([commandOf(currentOf(node))]);
     if (outcome.isOk) return;
     if (attempt === ATTEMPTS_MAX) throw new BrokerError('RMQ-1031', `(${outcome.detail})`);
   }

@@ -36,10 +36,10 @@ export const RECOVERY_ANSWERS: readonly Answerer[] = [
     if (chosen === undefined) throw refusal(`node ${wanted} is unreachable or has no readable copy`);
     const generation = nextGeneration([...survey.copies, ...recoveriesOf(catalogue, plan.lanes.length)]);
     if (generation > GENERATION_MAX) throw refusal(`a cluster can have at most ${GENERATION_MAX} recoveries`);
-    const [outcome] = await asked.propose([putRecovery(catalogue, { lane, generation, node: chosen.node })]);
+    const [outcome] = await asked.changeCatalogue([putRecovery(catalogue, { lane, generation, node: chosen.node })]);
     if (!outcome.isOk) throw refusal(outcome.detail);
     const fences = unbornLanesOf(plan, chosen).map((unborn) => putRecovery(catalogue, { lane: unborn, generation, node: 0 }));
-    if (fences.length > 0) await asked.propose(fences);
+    if (fences.length > 0) await asked.changeCatalogue(fences);
     return { text: `lane ${lane} continues from the copy on ${nameOfNode(plan, chosen.node)}` };
   }),
 ];

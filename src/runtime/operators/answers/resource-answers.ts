@@ -58,7 +58,7 @@ function withPrefixInAnyTenant<K extends ResourceKind>(
 export async function change(node: AskedNode, command: Command, what: string, inSameEntry: readonly Command[] = []): Promise<void> {
   const fault = faultOfCommand(command, node.clock.nowMs()) ?? faultOfCommandLevel(node.catalogue, command);
   if (fault !== null) throw new BrokerError('RMQ-1031', `(${what}: ${fault})`);
-  const outcome = (await node.propose([command, ...inSameEntry])).find(({ isOk }) => !isOk);
+  const outcome = (await node.changeCatalogue([command, ...inSameEntry])).find(({ isOk }) => !isOk);
   if (outcome === undefined || outcome.isOk) return;
   if (outcome.code === 'not-found') throw new BrokerError('RMQ-1023', `(${what}: ${outcome.detail})`);
   if (outcome.code === 'in-use' && command.kind === 'delete-tenant' && command.key.name !== DEFAULT_TENANT)

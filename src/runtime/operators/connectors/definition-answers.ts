@@ -88,7 +88,7 @@ async function remove(node: AskedNode, kind: ConnectorKind, { withDeadLetters = 
     throw refused(`the ${kind} "${key.name}" has dead letters that wait`, 'Retry or discard them first, or pass --with-dead-letters');
   await change(node, { kind: 'delete-connector', key, expected: record.revision }, `${kind} "${key.name}"`);
   await deleteOrphanedSecrets(node, key.tenant);
-  if (ownsStream()) await node.propose([{ kind: 'delete-stream', key: stream, expected: null }]);
+  if (ownsStream()) await node.changeCatalogue([{ kind: 'delete-stream', key: stream, expected: null }]);
   return { text: `deleted ${kind} "${key.name}"` };
 }
 

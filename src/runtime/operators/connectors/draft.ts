@@ -96,14 +96,14 @@ export async function deleteOrphanedSecrets(ground: ConnectorGround, tenant: str
   const commands = recordsOf(ground.catalogue, 'secret', tenant)
     .filter(({ owner, name }) => owner !== '' && !used.has(name))
     .map(({ name, revision }): Command => ({ kind: 'delete-secret', key: { tenant, name }, expected: revision }));
-  if (commands.length > 0) await ground.propose(commands);
+  if (commands.length > 0) await ground.changeCatalogue(commands);
 }
 
 /** @returns the revision of each command. */
 async function propose(ground: ConnectorGround, commands: readonly Command[]): Promise<number[]> {
   const fault = faultOfLevel(ground.catalogue, LEVEL_CONNECTORS);
   if (fault !== null) throw refused(fault, 'Upgrade all nodes to version 0.9 or later');
-  return (await ground.propose(commands)).map((outcome) => {
+  return (await ground.changeCatalogue(commands)).map((outcome) => {
     if (outcome.isOk) return outcome.revision;
     if (outcome.code === 'invalid' || outcome.code === 'limit') throw new BrokerError('RMQ-1031', `(${outcome.detail})`);
     throw new BrokerError('RMQ-1030', '(another request made a change at the same time)', { cure: 'Try again' });

@@ -10,7 +10,7 @@ import { noShards } from '../shard-poll.js';
 
 /* The look-ups and refusals that commands and settings share when they change connectors, rules and secrets. */
 
-export interface ConnectorGround extends Pick<AskedNode, 'catalogue' | 'clock' | 'propose' | 'connectors'> {
+export interface ConnectorGround extends Pick<AskedNode, 'catalogue' | 'clock' | 'changeCatalogue' | 'connectors'> {
   readonly streams: Pick<AskedNode['streams'], 'create'>;
 }
 

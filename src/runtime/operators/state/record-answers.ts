@@ -45,7 +45,6 @@ async function putRules(node: AskedNode, ask: AskOf<typeof STATE_RULES>): Promis
     .map(({ expected, ...key }): Command => ({ kind: 'delete-acl-rule', key, expected }));
   const [first, ...others] = [...puts, ...deletions];
   if (first !== undefined) await change(node, first, 'one of the access rules', others);
-  await node.ordersDone();
   return { text: `saved ${puts.length} and deleted ${deletions.length} access rules` };
 }
 
@@ -67,7 +66,6 @@ async function putTopicConfigs(node: AskedNode, { tenant, stream: name, configs 
   const { id: _id, revision: expected, ...stream } = record;
   const topicConfigs = [...stream.topicConfigs.filter((config) => isStreamSetting(config.name)), ...parsed.topicConfigs];
   await change(node, { kind: 'change-stream', stream: { ...stream, topicConfigs }, expected }, `stream "${name}"`);
-  await node.ordersDone();
   return { text: `changed stream "${name}"` };
 }
 
@@ -80,14 +78,12 @@ export const STATE_RECORD_ANSWERS: readonly Answerer[] = [
         ? { kind: 'delete-permission', key, expected: null }
         : { kind: 'put-permission', value: { ...key, ...permission }, expected: null };
     await change(node, command, 'permission');
-    await node.ordersDone();
     return { text: `${permission === null ? 'deleted' : 'saved'} the permission` };
   }),
   answerer(STATE_USER_TAGS, async (node, ask) => {
     const before = node.catalogue.get('amqp-user', ask);
     const { connectionsMax = before?.connectionsMax ?? NO_LIMIT, channelsMax = before?.channelsMax ?? NO_LIMIT } = ask;
     await change(node, { kind: 'put-amqp-user', value: { ...ask, connectionsMax, channelsMax }, expected: null }, 'tags');
-    await node.ordersDone();
     return { text: 'saved the tags and limits' };
   }),
 ];

@@ -1,11 +1,12 @@
-import { CATCH_ALL, type StreamDefinition } from '../../../broker/topics/streams/definition.js';
+import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import type { NodeConnectors } from '../../../connectors/control/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import { Edit } from '../../../metadata/catalogue/edit.js';
 import { RESOURCE_KINDS } from '../../../metadata/catalogue/record-forms.js';
 import { ResourceTables } from '../../../metadata/catalogue/resource-tables.js';
-import { MEMORY_STREAMS_FROM, type ResourceRecord, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
+import { MEMORY_STREAMS_FROM, type ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { applyCommand } from '../../../metadata/catalogue/rules.js';
+import { catchAllCommand } from '../../../metadata/catch-all-streams.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import { plansOf } from '../../connectors/plans.js';
 import { definitionOf } from '../../threads/thread-catalogue.js';
@@ -40,10 +41,8 @@ class ScratchCatalogue {
 
   apply(command: Command): CommandOutcome {
     const outcome = applyCommand(this.#edit, command.kind, command);
-    const catchAll = this.reader.get('stream', { tenant: TENANT_DEFAULT, name: CATCH_ALL });
-    // `TenantStreams` does this for the real catalogue.
-    if (command.kind === 'put-tenant' && catchAll !== null)
-      this.apply({ kind: 'create-stream', stream: { ...catchAll, tenant: command.value.name, filters: [] } });
+    const stream = command.kind === 'put-tenant' ? catchAllCommand(this.reader, command.value.name) : null;
+    if (stream !== null) this.apply(stream);
     return outcome;
   }
 }
@@ -52,7 +51,7 @@ class ScratchCatalogue {
 export function scratchNodeOf(node: AskedNode): AskedNode {
   const catalogue = new ScratchCatalogue(node.catalogue);
   const { journal, storage } = node.about().settings;
-  const propose: AskedNode['propose'] = async (commands) => commands.map((command) => catalogue.apply(command));
+  const propose: AskedNode['changeCatalogue'] = async (commands) => commands.map((command) => catalogue.apply(command));
   const streams = new StreamCatalogue(
     catalogue,
     propose,
@@ -62,7 +61,7 @@ export function scratchNodeOf(node: AskedNode): AskedNode {
   return {
     ...node,
     catalogue: catalogue.reader,
-    propose,
+    changeCatalogue: propose,
     ordersDone: async () => {},
     answer: forbidden,
     askCluster: forbidden,

@@ -87,7 +87,8 @@ test('amqp 1.0: an open that cannot be granted gets an open and a close with the
 });
 
 test('amqp 1.0: a long frame before the login ends the connection as soon as its size is known', async (context) => {
-  const peer = await RawPeer.connect(context);
+  // The handshake's timeout would close the connection too, so it is longer than the test may take.
+  const peer = await RawPeer.connect(context, (await amqpBroker('amqp.handshake_timeout=10m')).port);
   peer.socket.write(Buffer.concat([SASL_HEADER, Buffer.from('0000200102010000', 'hex')]));
   await peer.closed;
 });

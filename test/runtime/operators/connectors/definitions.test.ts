@@ -78,7 +78,8 @@ test("drafts: simultaneous commits cannot pass a tenant's limit, and an old node
     clock: new SystemClock(),
     connectors: null,
     streams: { create: () => assert.fail('no stream is needed') },
-    propose: (commands) => Promise.resolve().then(() => machine.applyBatch(commands.map((command) => ({ command, requestId: null })))),
+    changeCatalogue: (commands) =>
+      Promise.resolve().then(() => machine.applyBatch(commands.map((command) => ({ command, requestId: null })))),
   };
   const commit = (name: string, tenant = 'acme'): Promise<void> => {
     const draft = new Draft(ground, tenant);

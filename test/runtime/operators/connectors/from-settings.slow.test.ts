@@ -70,8 +70,6 @@ test(
     assert.equal(receiver.rows.length, 1);
     assert.doesNotMatch(JSON.stringify(await first.status()) + first.output, /a-password/);
 
-    // A node that has just joined may not have the sink in its copy of the catalogue yet, and then lists nothing.
-    await eventually('the metadata node knows the sink', async () => (await run(meta, 'sink', 'list')).err !== '', DEADLINE_MS);
     assert.match((await run(meta, 'sink', 'list')).err, /only the role meta/);
     assert.equal((await read(meta, 'secret', 'list')).items.length, 1);
     await said(second, 'sink', 'pause', 'hook');

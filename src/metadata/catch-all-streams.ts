@@ -1,0 +1,27 @@
+import type { Command } from './catalogue/commands.js';
+import { TENANT_DEFAULT } from './catalogue/resources.js';
+import type { CatalogueReader } from './ports.js';
+
+/*
+  Each tenant has a catch-all stream like that of the default tenant. It stores what the tenant's clients publish, and the shards know the
+  tenant by its number, so a tenant without one admits no clients.
+*/
+
+/** CATCH_ALL of broker/topics/streams/definition.ts. */
+const CATCH_ALL = 'mqtt';
+
+/** Returns the command that creates the catch-all stream of a tenant, or null if it has one. */
+export function catchAllCommand(reader: CatalogueReader, tenant: string): Command | null {
+  const pattern = reader.get('stream', { tenant: TENANT_DEFAULT, name: CATCH_ALL });
+  if (pattern === null || reader.get('stream', { tenant, name: CATCH_ALL }) !== null) return null;
+  const { id: _id, revision: _revision, ...stream } = pattern;
+  return { kind: 'create-stream', stream: { ...stream, tenant, filters: [], origin: 'system' } };
+}
+
+/** Returns the same commands, with the catch-all stream of each new tenant directly after the command that creates the tenant. */
+export function withTenantStreams(reader: CatalogueReader, commands: readonly Command[]): readonly Command[] {
+  return commands.flatMap((command) => {
+    const stream = command.kind === 'put-tenant' ? catchAllCommand(reader, command.value.name) : null;
+    return stream === null ? [command] : [command, stream];
+  });
+}
