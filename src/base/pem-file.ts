@@ -14,10 +14,15 @@ export interface PemFile {
   /** As people write it: `mqtt.tls.key`. */
   readonly setting: string;
   readonly path: string;
+  /** The blocks of the wanted kind, in the strict form of RFC 7468. */
   readonly text: string;
+  /** Whether a block of that kind begins and never ends. It is not in `text`. */
+  readonly isCutOff: boolean;
 }
 
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/g;
+/** The body ends at the next marker, so that a block which is cut off does not swallow the next one. */
+const OPENED_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----([\s\S]*?)(?:(-----END \1-----)|(?=-----BEGIN )|$)/g;
 const LABELS: Readonly<Record<PemKind, RegExp>> = {
   certificate: /^(?:TRUSTED |X509 )?CERTIFICATE$/,
   key: /PRIVATE KEY$/,
@@ -45,7 +50,32 @@ export function readPem(setting: string, path: string, kind: PemKind, read: (pat
   const text = isPem ? textOf(bytes) : '';
   const fault = isPem ? faultOfText(text, kind, path) : faultOfDer(bytes, kind, path);
   if (fault !== null) throw new BrokerError('RMQ-1038', `(${setting} = "${path}": ${fault})`);
-  return { setting, path, text };
+  const file: PemFile = { setting, path, ...normalize(text, kind) };
+  if (file.text === '') throw new BrokerError('RMQ-1038', `(${setting} = "${path}": other text stands before each BEGIN on its line)`);
+  // OpenSSL would stop at a damaged CA certificate without an error, and ignore those after it.
+  if (kind === 'certificate') for (const block of blocksOf(file.text, kind)) parsed(file, () => new X509Certificate(block));
+  return file;
+}
+
+/**
+ * OpenSSL skips a block whose markers do not stand alone on their lines, as in files that were joined without a line end or indented.
+ * Writing the blocks again gives every engine the same ones.
+ */
+function normalize(text: string, kind: PemKind): Pick<PemFile, 'text' | 'isCutOff'> {
+  const blocks: string[] = [];
+  let isCutOff = false;
+  let previousEnd = 0;
+  for (const { 0: block, 1: label, 2: body, 3: endMarker, index } of text.matchAll(OPENED_BLOCK)) {
+    const linesBefore = text.slice(previousEnd, index).split(/[\r\n]/);
+    previousEnd = index + block.length;
+    // A certificate behind a "#" or other text must not become trusted. A revocation list applies even there, which is the safe side.
+    const isCommentedOut = kind !== 'revoked-list' && linesBefore[linesBefore.length - 1].trim() !== '';
+    if (isCommentedOut || !LABELS[kind].test(label)) continue;
+    const lines = body.replace(/\s+/g, '').replace(/.{1,64}/g, '$&\n');
+    if (endMarker === undefined) isCutOff = true;
+    else blocks.push(`-----BEGIN ${label}-----\n${lines}${endMarker}\n`);
+  }
+  return { text: blocks.join(''), isCutOff };
 }
 
 /** PEM blocks of such things, in their order. */

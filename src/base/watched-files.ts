@@ -41,8 +41,12 @@ export class WatchedFiles {
   #mark(): string {
     return this.#paths
       .map((path) => {
-        const stat = statSync(path, { throwIfNoEntry: false });
-        return stat === undefined ? '-' : `${stat.mtimeMs}:${stat.size}:${stat.ino}`;
+        try {
+          const { mtimeMs, size, ino } = statSync(path);
+          return `${mtimeMs}:${size}:${ino}`;
+        } catch {
+          return '-'; // The file is missing or out of reach, which `load` will report.
+        }
       })
       .join(' ');
   }

@@ -26,7 +26,7 @@ export interface RunningListener {
 /** Certificates and keys of TLS listeners. */
 export interface RunningCertificates {
   /** Reads those again whose files changed. Where something is wrong with them, the old ones stay. */
-  reload(): readonly { readonly listener: string; readonly fault: BrokerError | null }[];
+  reload(): Promise<readonly { readonly listener: string; readonly fault: BrokerError | null }[]>;
   /** Of the authority that clients can be told to trust; empty: every listener has a certificate of its own. */
   readonly authorityPath: string;
 }

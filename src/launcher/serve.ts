@@ -297,7 +297,7 @@ export class ServerProcess {
     this.#waiting = changes.filter(({ isHot }) => !isHot).map(shownChange);
     const applied = live.map(({ path }) => path);
     const refused: string[] = [];
-    for (const { listener, fault } of this.#node?.certificates.reload() ?? []) {
+    for (const { listener, fault } of (await this.#node?.certificates.reload()) ?? []) {
       if (fault === null) applied.push(`certificates of ${listener}`);
       else refused.push(`${listener}: ${fault.line}`);
     }

@@ -96,7 +96,7 @@ export const TLS_FIELDS = {
     ),
   version_min: z.enum(['1.2', '1.3']).default('1.2').describe('Lowest TLS version'),
   version_max: z.enum(['1.2', '1.3']).default('1.3').describe('Highest TLS version'),
-  ciphers: z.string().max(4096).default('').describe('Ciphers in OpenSSL notation; empty: those of Node.js'),
+  ciphers: z.string().max(4096).default('').describe('Ciphers in OpenSSL notation or by IANA name; empty: those of Node.js without DHE'),
   sni: z
     .array(
       z.strictObject({

@@ -16,7 +16,7 @@ function bannerOf(listeners: readonly RunningListener[], shardCount = 1, ...assi
     webSocketEngine: 'uws',
     tlsEngine: 'node:tls',
     grpcAddress: '127.0.0.1:1228',
-    certificates: { authorityPath: '', reload: () => [] },
+    certificates: { authorityPath: '', reload: async () => [] },
     httpAddress: '127.0.0.1:58080',
     managementUrl: 'http://127.0.0.1:15672',
     dashboardUrl: () => 'http://127.0.0.1:58080/dashboard/',

@@ -20,7 +20,7 @@ async function startStub(settings: Settings): Promise<RunningNode> {
     webSocketEngine: 'ws',
     tlsEngine: 'node:tls',
     grpcAddress: '127.0.0.1:1228',
-    certificates: { authorityPath: '', reload: () => [] },
+    certificates: { authorityPath: '', reload: async () => [] },
     httpAddress: '127.0.0.1:58080',
     dashboardUrl: () => 'http://127.0.0.1:58080/dashboard/',
     connections: () => 3,

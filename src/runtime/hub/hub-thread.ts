@@ -47,6 +47,7 @@ export class HubThread implements Hub<MessagePort> {
   readonly #sessionCounter = new SharedArrayBuffer(4);
   /** The hub's ends of ports that were opened while no thread ran, by thread. */
   readonly #waitingPorts = new Map<number, MessagePort>();
+  #peerFiles: PeerFiles | undefined;
   #run: Run | null = null;
   #lastPort = 0;
 
@@ -99,8 +100,9 @@ export class HubThread implements Hub<MessagePort> {
     return port2;
   }
 
-  /** New connections use these certificates. A thread that starts later reads the files itself. */
+  /** New connections use these certificates. A thread that starts later gets them too, because the files may be invalid by then. */
   renew(files: PeerFiles): void {
+    this.#peerFiles = files;
     this.#run?.thread.post({ kind: 'tls', files });
   }
 
@@ -124,6 +126,7 @@ export class HubThread implements Hub<MessagePort> {
         listen: listenAddressOf(settings, this.#lastPort),
         token: settings.metadata.token,
         tls: settings.grpc.tls,
+        peerFiles: this.#peerFiles,
         cells: run.cells.memory,
         sessionCounter: this.#sessionCounter,
       },

@@ -18,8 +18,10 @@ export interface HubHandOver {
   readonly plan: ClusterPlan;
   readonly listen: ListenAddress;
   readonly token: string;
-  /** The paths of the certificates. The thread reads them when it starts. */
+  /** The paths of the certificates. The thread reads them if it gets no `peerFiles`. */
   readonly tls: GrpcTlsSettings;
+  /** The certificates that the main thread has checked. */
+  readonly peerFiles?: PeerFiles | undefined;
   /** Memory of ThreadCells, for the log level. */
   readonly cells: SharedArrayBuffer;
   /** One 32-bit counter. It outlives the thread, so that a replacement never repeats a session number. */

@@ -23,7 +23,7 @@ export async function runHub(handOver: HubHandOver, port: MessagePort): Promise<
   const switchboard = new Switchboard(plan.self, () => Atomics.add(counter, 0, 1) + 1, log);
   let mesh: Mesh;
   try {
-    mesh = new Mesh({ plan, token, files: readPeerFiles(handOver.tls), switchboard, log });
+    mesh = new Mesh({ plan, token, files: handOver.peerFiles ?? readPeerFiles(handOver.tls), switchboard, log });
     report({ kind: 'listening', port: await mesh.listen(listen) });
   } catch (error) {
     report({ kind: 'fatal', fault: faultOf(error, 'RMQ-1003') });

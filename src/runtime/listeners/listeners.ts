@@ -113,6 +113,7 @@ export class Listeners {
       settings.data_path,
       log,
       settings.grpc.enabled ? settings.grpc.tls : undefined,
+      this.#tlsEngine.kind,
     );
     this.#acceptor = transportKind === 'native' ? NativeAcceptor.open(this.#arrivals.onAccepted, this.#counters) : new NodeAcceptor();
   }

@@ -163,9 +163,15 @@ export class MetadataLink {
     });
   }
 
-  /** Certificates of the gRPC port were renewed; a thread that is started again reads them by itself. */
+  /** New connections use these certificates. A replacement of the thread gets them too, because the files may be invalid by then. */
   renew(files: PeerFiles): void {
+    this.#handOver = { ...this.#handOver, peerFiles: files };
     this.#thread.post({ kind: 'tls', files });
+  }
+
+  /** Resolves when the thread has carried out its earlier orders, or has ended. Any request shows that, whatever its response is. */
+  async ordersDone(): Promise<void> {
+    await this.ask({ verb: 'cluster-members' }).catch(() => {});
   }
 
   /**

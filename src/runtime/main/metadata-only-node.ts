@@ -85,7 +85,8 @@ export class MetadataOnlyNode {
     this.#answers = answersWithoutShards(metadata, () => this.#about(), settings.storage.remote.url);
     this.certificates = certificates;
     certificates.onChanged = (_tag, material) => this.#http?.secure(material);
-    certificates.onPeersChanged = (files) => metadata.renew(files);
+    certificates.followPeerFiles((files) => metadata.renew(files));
+    certificates.untilPeersApplied = () => metadata.ordersDone();
     let ticks = 0;
     this.#metadata = metadata;
     this.#http = http;

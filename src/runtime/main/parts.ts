@@ -271,10 +271,11 @@ function wireThreads(parts: NodeParts): void {
     if (tag === HTTP_TAG || tag === MANAGEMENT_TAG) listeners.secureHttp();
     else supervisor.postToAll({ kind: 'tls', tag, material });
   };
-  listeners.certificates.onPeersChanged = (files) => {
+  listeners.certificates.followPeerFiles((files) => {
     metadata.renew(files);
     membership.hub.renew(files);
-  };
+  });
+  listeners.certificates.untilPeersApplied = () => metadata.ordersDone();
   metadata.onChanged = (changes) => audit.onChanged(changes);
   metadata.onConfirm = () => answers.changes.confirm();
   metadata.onFull = (chunks) => {
@@ -294,6 +295,8 @@ function wireThreads(parts: NodeParts): void {
 function wireShards(parts: NodeParts): void {
   const { supervisor, enquiries, watch, auth, audit, bans, descriptors, shards, listeners, dealer } = parts;
   supervisor.onAnswer = (ticket, answer) => enquiries.onAnswer(ticket, answer);
+  listeners.certificates.untilShardsApplied = () =>
+    Promise.all(Array.from({ length: parts.cells.shardCount }, (_, shard) => enquiries.ordersDone(shard)));
   supervisor.onTraced = (traced) => watch.onTraced(traced);
   supervisor.onEvents = (part) => watch.events.onShard(part);
   supervisor.onAccessReport = ({ refusals, connects, missing }) => {

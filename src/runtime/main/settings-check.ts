@@ -10,8 +10,10 @@ import { httpTlsOf, isTlsKind, listenersOf, managementTlsOf, tableOfListener } f
 import { namedFilesIn } from '../../settings/named-files.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
+import { chooseTlsEngine } from '../../transport/tls/choose-engine.js';
 import { storeOptionsOf } from '../storage/config.js';
-import { doubtsOfCertificates } from '../tls/certificate-doubts.js';
+import { doubtsOfCertificates, doubtsOfHandshakes } from '../tls/certificate-doubts.js';
+import { readPeerFiles } from '../tls/read-material.js';
 import { TlsFiles } from '../tls/tls-files.js';
 import { refusalOfAuthSource } from './check-auth-sources.js';
 import { faultsOfPorts } from './check-ports.js';
@@ -41,7 +43,8 @@ export async function faultsOfWorld(settings: Settings, running: number | null):
   for (const fault of [...faultsOfTls(settings, missing), ...(await faultsOfPasswordFiles(settings, missing))]) faults.push(fault);
   if (!missing.has(DEFINITIONS)) faults.push(...(await faultsOfDefinitions(settings)));
   faults.push(...(await faultsOfAuthSources(settings, missing)), ...(await faultsOfConnectors(settings)));
-  for (const [path, what] of doubtsOfCertificates(settings, Date.now())) faults.push([path, what, 'warning']);
+  for (const [path, what] of [...doubtsOfCertificates(settings, Date.now()), ...(await doubtsOfHandshakes(settings))])
+    faults.push([path, what, 'warning']);
   return faults;
 }
 
@@ -145,7 +148,8 @@ function faultsOfData(dataPath: string): WorldFault[] {
 
 /** Certificates, keys, lists of revoked ones and pre-shared keys, as a start reads them. */
 function faultsOfTls(settings: Settings, missing: ReadonlySet<string>): WorldFault[] {
-  const { tls, mqtt, grpc, http, data_path } = settings;
+  const { tls, mqtt, grpc, http, runtime, data_path } = settings;
+  const engine = chooseTlsEngine(runtime.tls_engine, runtime.transport === 'node' ? 'node' : 'native').kind;
   const faults: WorldFault[] = [];
   const tryAt = (table: string, read: () => unknown): void => {
     if ([...missing].some((path) => path.startsWith(`${table}.`) && !path.endsWith('.port'))) return; // Said already.
@@ -163,12 +167,13 @@ function faultsOfTls(settings: Settings, missing: ReadonlySet<string>): WorldFau
     if (faults.length > 0 || [...missing].some((path) => path.startsWith('tls.'))) return faults;
   }
   for (const listener of listenersOf(settings))
-    if (isTlsKind(listener.kind)) tryAt(tableOfListener(mqtt, listener), () => new TlsFiles([listener], data_path, SILENT_LOGGER));
+    if (isTlsKind(listener.kind))
+      tryAt(tableOfListener(mqtt, listener), () => new TlsFiles([listener], data_path, SILENT_LOGGER, undefined, engine));
   if (http.tls.enabled) tryAt('http.tls', () => new TlsFiles(httpTlsOf(http), data_path, SILENT_LOGGER));
   tryAt('amqp.management.tls', () => new TlsFiles(managementTlsOf(settings), data_path, SILENT_LOGGER));
-  const pairs = [['grpc.tls', grpc.tls] as const, ...mqtt.bridges.map((bridge, index) => [`mqtt.bridges.${index}`, bridge] as const)];
-  for (const [table, { cert, key, ca }] of pairs)
-    tryAt(table, () => createSecureContext({ cert: read(cert), key: read(key), ca: read(ca) }));
+  tryAt('grpc.tls', () => readPeerFiles(grpc.tls));
+  for (const [index, { cert, key, ca }] of mqtt.bridges.entries())
+    tryAt(`mqtt.bridges.${index}`, () => createSecureContext({ cert: read(cert), key: read(key), ca: read(ca) }));
   return faults;
 }
 

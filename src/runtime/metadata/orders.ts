@@ -39,6 +39,8 @@ export interface MetadataHandOver {
   /** Streams of a data directory that had no catalogue yet. */
   readonly legacy: LegacyStreams | null;
   readonly streamDefaults: StreamDefaults;
+  /** The checked files of `grpc.tls`. The first thread starts before they are read, and reads them itself. */
+  readonly peerFiles?: PeerFiles;
 }
 
 export type ClusterQuestion =

@@ -43,7 +43,7 @@ export interface MetadataParts {
 export async function openMetadata(handOver: MetadataHandOver, post: (notice: MetadataNotice) => void): Promise<MetadataParts> {
   const { settings, legacy, cells } = handOver;
   const log = new PortLogger(post, new ThreadCells(cells));
-  const files = readPeerFiles(settings.grpc.tls);
+  const files = handOver.peerFiles ?? readPeerFiles(settings.grpc.tls);
   const tls = files === null ? null : peerTlsOf(files);
   const store = openStore(settings.data_path, settings.journal.flush_deadline);
   store.queue.onFull = (isFull) => {

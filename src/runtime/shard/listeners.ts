@@ -22,7 +22,7 @@ import { BY_ADDRESS, BY_OTHERS, MESSAGE_BYTES_MAX } from '../../transport/websoc
 import { type UpgradeRules, upgradeRulesOf } from '../../transport/websocket/upgrade.js';
 import { WebSocketListener } from '../../transport/websocket/websocket-listener.js';
 import type { ListenerCells } from '../threads/listener-cells.js';
-import { rulesOf } from '../tls/tls-files.js';
+import { rulesOf } from '../tls/check-material.js';
 import { AcceptLimits } from './accept-limits.js';
 import type { ListenerHandOver, ShardHandOver } from './orders.js';
 import { originOf } from './origins.js';
@@ -178,7 +178,13 @@ export class ShardListeners {
   /** The material may be that of a listener which has given way to another program, and which the shard does not have. */
   setMaterial(tag: number, material: TlsMaterial): void {
     const listener = this.#byTag[tag];
-    (listener?.native ?? listener?.gate)?.setMaterial(material);
+    try {
+      (listener?.native ?? listener?.gate)?.setMaterial(material);
+    } catch (error) {
+      // The main thread has checked the material. If it missed a fault, ending this shard would end its successors too.
+      const fields = { listener: listener?.definition.name, error };
+      this.#parts.log.error('tls.refused', 'a shard cannot use the new certificates or keys; it keeps those that it has', fields);
+    }
   }
 
   /** The connection's number is given back. */

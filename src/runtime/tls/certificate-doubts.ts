@@ -6,7 +6,10 @@ import { httpTlsOf, isTlsKind, type ListenerDefinition, listenersOf, managementT
 import type { Settings } from '../../settings/schema.js';
 import type { TlsMaterial } from '../../transport/tls/material.js';
 import { faultOfTerm, termsOf } from './certificate-terms.js';
-import { readMaterial } from './read-material.js';
+import { checkMaterial } from './check-material.js';
+import { doubtsOfCiphers } from './cipher-doubts.js';
+import type { FileFlaw } from './file-flaws.js';
+import { readMaterial, readPeerFiles } from './read-material.js';
 
 type Doubt = readonly [path: string, what: string];
 
@@ -46,11 +49,40 @@ export function doubtsOfCertificates(settings: Settings, nowMs: number): Doubt[]
   return Array.from(pathsByText, ([what, path]) => [path, what]);
 }
 
+/** Finds ciphers, CA certificates and revocation lists with which the server starts, but refuses its clients. */
+export async function doubtsOfHandshakes(settings: Settings): Promise<Doubt[]> {
+  const { tls, http, mqtt, grpc } = settings;
+  const pathsByText = new Map<string, string>();
+  for (const listener of [...listenersOf(settings), ...httpTlsOf(http), ...managementTlsOf(settings)]) {
+    if (!isTlsKind(listener.kind)) continue;
+    const pathOf = (key: 'cert' | 'ca' | 'crl' | 'ciphers'): string =>
+      `${listener[key] === tls[key] ? 'tls' : tableOfListener(mqtt, listener)}.${key}`;
+    const flaws: FileFlaw[] = [];
+    unlessRefused(() => readMaterial(listener, { cert: '', key: '' }, flaws));
+    for (const { setting, sentence } of flaws) {
+      const key = (['cert', 'ca', 'crl'] as const).find((one) => setting === `${listener.name}.${one}`);
+      const path = key === undefined ? setting : pathOf(key);
+      pathsByText.set(`${path}${sentence.slice(setting.length)}`, path);
+    }
+    const material = listener.ciphers === '' ? null : materialOf(listener);
+    if (material !== null && unlessRefused(() => checkMaterial(listener, material, 'node')) === null) continue;
+    for (const doubt of await doubtsOfCiphers(listener, material)) pathsByText.set(`${pathOf('ciphers')}: ${doubt}`, pathOf('ciphers'));
+  }
+  const peerFlaws: FileFlaw[] = [];
+  if (grpc.enabled) unlessRefused(() => readPeerFiles(grpc.tls, peerFlaws));
+  for (const { setting, sentence } of peerFlaws) pathsByText.set(sentence, setting);
+  return Array.from(pathsByText, ([what, path]) => [path, what]);
+}
+
 /** Returns null for a listener without a certificate of its own, and for unusable files, which are reported as problems. */
 function materialOf(listener: ListenerDefinition): TlsMaterial | null {
   if (!isTlsKind(listener.kind) || listener.cert === '') return null;
+  return unlessRefused(() => readMaterial(listener, null));
+}
+
+function unlessRefused<T>(read: () => T): T | null {
   try {
-    return readMaterial(listener, null);
+    return read();
   } catch (error) {
     if (error instanceof BrokerError) return null;
     throw error;

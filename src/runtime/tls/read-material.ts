@@ -8,6 +8,7 @@ import type { ListenerDefinition } from '../../settings/listeners.js';
 import type { GrpcTlsSettings } from '../../settings/metadata-schema.js';
 import type { KeyPair, TlsMaterial } from '../../transport/tls/material.js';
 import { parsePskFile } from '../../transport/tls/psk-file.js';
+import { type FileFlaw, flawsOfAuthorities, flawsOfBlocks } from './file-flaws.js';
 
 /* Files of certificates and keys, read and checked one by one, so that the operator hears which of them is wrong, and how. */
 
@@ -20,42 +21,49 @@ export interface PeerFiles extends KeyPair {
   readonly peerName?: string | undefined;
 }
 
-/** @throws BrokerError RMQ-1038. */
-export function readMaterial(definition: ListenerDefinition, development: KeyPair | null): TlsMaterial {
-  const { name, cert, key, ca, crl, psk_file, sni } = definition;
-  const own = cert === '' ? development : readPair(name, { cert, key });
+/** @param flaws receives the flaws of the files. @throws BrokerError RMQ-1038. */
+export function readMaterial(definition: ListenerDefinition, development: KeyPair | null, flaws: FileFlaw[] = []): TlsMaterial {
+  const { name, cert, key, ca, crl, psk_file, sni, verify } = definition;
+  const own = cert === '' ? development : readPair(name, { cert, key }, flaws);
   if (own === null) throw new BrokerError('RMQ-1038', `(${name}: the development CA has not issued a certificate yet)`);
+  const flawsInEffect = verify === 'none' ? [] : flaws;
   return {
     ...own,
-    ca: readOptional(`${name}.ca`, ca, 'certificate'),
-    crl: readOptional(`${name}.crl`, crl, 'revoked-list'),
-    byServerName: sni.map((pair) => ({ host: pair.host, ...readPair(`${name}.sni[${pair.host}]`, pair) })),
+    ca: readOptional(`${name}.ca`, ca, 'certificate', flawsInEffect),
+    crl: readOptional(`${name}.crl`, crl, 'revoked-list', flawsInEffect),
+    byServerName: sni.map((pair) => ({ host: pair.host, ...readPair(`${name}.sni[${pair.host}]`, pair, flaws) })),
     preSharedKeys: psk_file === '' ? new Map() : parsePskFile(readText(`${name}.psk_file`, psk_file), psk_file),
     ticketKeys: randomBytes(TICKET_KEYS_BYTES),
   };
 }
 
 /** null: the settings name none. @throws BrokerError RMQ-1038. */
-export function readPeerFiles(settings: GrpcTlsSettings): PeerFiles | null {
+export function readPeerFiles(settings: GrpcTlsSettings, flaws: FileFlaw[] = []): PeerFiles | null {
   if (settings.cert === '') return null;
-  const files = { ...readPair('grpc.tls', settings), ca: readOptional('grpc.tls.ca', settings.ca, 'certificate') };
+  const files = { ...readPair('grpc.tls', settings, flaws), ca: readOptional('grpc.tls.ca', settings.ca, 'certificate', flaws) };
   try {
     createSecureContext(files);
   } catch (error) {
-    throw new BrokerError('RMQ-1038', `(grpc.tls: ${error instanceof Error ? error.message : String(error)})`, { cause: error });
+    throw new BrokerError('RMQ-1038', `(grpc.tls.cert = "${settings.cert}": ${error instanceof Error ? error.message : String(error)})`, {
+      cause: error,
+    });
   }
   return { ...files, peerName: settings.peer_name };
 }
 
-function readPair(name: string, { cert, key }: { readonly cert: string; readonly key: string }): KeyPair {
+function readPair(name: string, { cert, key }: { readonly cert: string; readonly key: string }, flaws: FileFlaw[]): KeyPair {
   const certFile = readPem(`${name}.cert`, cert, 'certificate', readFileSync);
   const keyFile = readPem(`${name}.key`, key, 'key', readFileSync);
   checkPair(certFile, keyFile);
+  flaws.push(...flawsOfBlocks(certFile));
   return { cert: certFile.text, key: keyFile.text };
 }
 
-function readOptional(setting: string, path: string, kind: PemKind): string {
-  return path === '' ? '' : readPem(setting, path, kind, readFileSync).text;
+function readOptional(setting: string, path: string, kind: PemKind, flaws: FileFlaw[]): string {
+  if (path === '') return '';
+  const file = readPem(setting, path, kind, readFileSync);
+  flaws.push(...flawsOfBlocks(file), ...(kind === 'certificate' ? flawsOfAuthorities(file) : []));
+  return file.text;
 }
 
 function readText(setting: string, path: string): string {

@@ -1,11 +1,14 @@
-import { BrokerError } from '../../base/errors.js';
+import { BrokerError, describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { WatchedFiles } from '../../base/watched-files.js';
-import { isTlsKind, type ListenerDefinition } from '../../settings/listeners.js';
+import { HTTP_TAG, isTlsKind, type ListenerDefinition, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { GrpcTlsSettings } from '../../settings/metadata-schema.js';
-import { checkMaterial, type KeyPair, type TlsMaterial, type TlsRules } from '../../transport/tls/material.js';
+import type { TlsEngineChoice } from '../../transport/tls/choose-engine.js';
+import type { KeyPair, TlsMaterial } from '../../transport/tls/material.js';
 import { type CertificateTerm, termsOf, warnOf } from './certificate-terms.js';
+import { checkMaterial } from './check-material.js';
 import { authorityPathOf, developmentPair, renewalOf } from './development-authority.js';
+import type { FileFlaw } from './file-flaws.js';
 import { type PeerFiles, readMaterial, readPeerFiles } from './read-material.js';
 
 /** Name of the listener in `reload` and metrics. */
@@ -25,11 +28,8 @@ interface Entry {
   material: TlsMaterial | null;
   /** Expiry of the material: alarms look at it each second. */
   terms: readonly CertificateTerm[];
-}
-
-export function rulesOf(definition: ListenerDefinition): TlsRules {
-  const { verify, version_min, version_max, ciphers } = definition;
-  return { verify, versionMin: version_min, versionMax: version_max, ciphers };
+  /** The flaws of the files in use; null before the first are read. */
+  flaws: readonly FileFlaw[] | null;
 }
 
 /**
@@ -39,18 +39,31 @@ export function rulesOf(definition: ListenerDefinition): TlsRules {
 export class TlsFiles {
   /** New material is in force; the shards are to be told. */
   onChanged: (tag: number, material: TlsMaterial) => void = () => {};
-  /** Called when files of the port changed by which nodes reach each other: for the metadata thread. */
-  onPeersChanged: (files: PeerFiles) => void = () => {};
+  /** Resolves when each shard has carried out its orders. A shard that is down starts with the material in force. */
+  untilShardsApplied: () => Promise<unknown> = async () => {};
+  /** Resolves when the metadata thread has carried out its orders. */
+  untilPeersApplied: () => Promise<unknown> = async () => {};
   readonly #dataPath: string;
   readonly #log: Logger;
+  readonly #engine: TlsEngineChoice['kind'];
   #entries: readonly Entry[];
   readonly #peers: WatchedFiles | null;
   #peerTerms: readonly CertificateTerm[] = [];
+  #peerFlaws: readonly FileFlaw[] | null = null;
+  #peerFiles: PeerFiles | null = null;
+  #onPeersChanged: (files: PeerFiles) => void = () => {};
   /** The pair of the development authority; null until it is needed and there. */
   #development: KeyPair | null = null;
 
   /** @throws BrokerError RMQ-1038 if a file that the settings name is not good. */
-  constructor(definitions: readonly ListenerDefinition[], dataPath: string, log: Logger, grpc: GrpcTlsSettings = NO_FILES) {
+  constructor(
+    definitions: readonly ListenerDefinition[],
+    dataPath: string,
+    log: Logger,
+    grpc: GrpcTlsSettings = NO_FILES,
+    engine: TlsEngineChoice['kind'] = 'node',
+  ) {
+    this.#engine = engine;
     this.#dataPath = dataPath;
     this.#log = log;
     this.#entries = [];
@@ -84,6 +97,12 @@ export class TlsFiles {
     return new Map(this.#entries.flatMap(({ definition, material }) => (material === null ? [] : [[definition.tag, material]])));
   }
 
+  /** Calls `onFiles` with the files of `grpc.tls` that are in use, now and after each renewal. */
+  followPeerFiles(onFiles: (files: PeerFiles) => void): void {
+    this.#onPeersChanged = onFiles;
+    if (this.#peerFiles !== null) onFiles(this.#peerFiles);
+  }
+
   /** Where the development authority is; empty: it is not needed. */
   get authorityPath(): string {
     return this.#needsDevelopment ? authorityPathOf(this.#dataPath) : '';
@@ -108,9 +127,12 @@ export class TlsFiles {
     }
   }
 
-  /** Reads what changed, at once. */
-  reload(): readonly TlsReload[] {
-    return this.#renewable.flatMap(([name, files]) => (files.haveChanged ? [this.#renew(name, files)] : []));
+  /** Reads the files that changed, and resolves when the shards and the gRPC port use them. */
+  async reload(): Promise<readonly TlsReload[]> {
+    const reloads = this.#renewable.flatMap(([name, files]) => (files.haveChanged ? [this.#renew(name, files)] : []));
+    // The wait is needed even without a changed file: new settings or an automatic renewal may just have sent material.
+    await Promise.all([this.untilShardsApplied(), this.#peers === null ? null : this.untilPeersApplied()]);
+    return reloads;
   }
 
   /** Every few seconds. Files that changed are read when they have rested from one look to the next: they are written one by one. */
@@ -133,8 +155,9 @@ export class TlsFiles {
       files.load();
       this.#log.info('tls.reloaded', 'certificates and keys were reloaded', { listener });
       return { listener, fault: null };
-    } catch (error) {
-      if (!(error instanceof BrokerError)) throw error;
+    } catch (cause) {
+      // No content of a file may end a running broker, even if the checks did not foresee it.
+      const error = cause instanceof BrokerError ? cause : new BrokerError('RMQ-1038', `(${listener}: ${describeError(cause)})`, { cause });
       this.#log.error('tls.refused', 'new certificates or keys are invalid; the previous ones stay in use', { listener, error });
       return { listener, fault: error };
     }
@@ -143,26 +166,42 @@ export class TlsFiles {
   #entryOf(definition: ListenerDefinition): Entry {
     const { cert, key, ca, crl, psk_file, sni } = definition;
     const paths = [cert, key, ca, crl, psk_file, ...sni.flatMap((pair) => [pair.cert, pair.key])];
-    const entry: Entry = { definition, files: new WatchedFiles(paths, () => this.#load(entry)), material: null, terms: [] };
+    const entry: Entry = { definition, files: new WatchedFiles(paths, () => this.#load(entry)), material: null, terms: [], flaws: null };
     return entry;
   }
 
   #load(entry: Entry): void {
     const { definition } = entry;
-    const material = readMaterial(definition, this.#development);
-    checkMaterial(material, rulesOf(definition), definition.name);
-    entry.material = material;
+    const flaws: FileFlaw[] = [];
+    const material = readMaterial(definition, this.#development, flaws);
+    const isHttp = definition.tag === HTTP_TAG || definition.tag === MANAGEMENT_TAG;
+    checkMaterial(definition, material, isHttp ? 'node' : this.#engine);
+    this.#judgeFlaws(flaws, entry.flaws);
     entry.terms = termsOf(definition.name, material);
+    entry.material = material;
+    entry.flaws = flaws;
     warnOf(entry.terms, Date.now(), this.#log);
     if (this.#entries.includes(entry)) this.onChanged(definition.tag, material); // Else the shards do not know the listener yet.
   }
 
   #loadPeers(settings: GrpcTlsSettings): void {
-    const files = readPeerFiles(settings);
+    const flaws: FileFlaw[] = [];
+    const files = readPeerFiles(settings, flaws);
     if (files === null) return;
+    this.#judgeFlaws(flaws, this.#peerFlaws);
     this.#peerTerms = termsOf(GRPC, files);
+    this.#peerFiles = files;
+    this.#peerFlaws = flaws;
     warnOf(this.#peerTerms, Date.now(), this.#log);
-    this.onPeersChanged(files);
+    this.#onPeersChanged(files);
+  }
+
+  /** @throws BrokerError RMQ-1038 if a file has a severe flaw, and the file that it would replace has none. */
+  #judgeFlaws(flaws: readonly FileFlaw[], inUse: readonly FileFlaw[] | null): void {
+    const wasSound = (setting: string): boolean => inUse?.every((flaw) => !flaw.isSevere || flaw.setting !== setting) ?? false;
+    const added = flaws.find(({ setting, isSevere }) => isSevere && wasSound(setting));
+    if (added !== undefined) throw new BrokerError('RMQ-1038', `(${added.sentence})`);
+    for (const { sentence } of flaws) this.#log.warn('tls.flawed', sentence);
   }
 }
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:crypto';
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext, type SecureContextOptions } from 'node:tls';
-import { BrokerError } from '../../base/errors.js';
 import { blocksOf } from '../../base/pem-file.js';
+import { withOpenSslNames } from './ciphers.js';
 
 export type TlsVersion = '1.2' | '1.3';
 
@@ -30,7 +30,7 @@ export interface TlsRules {
   readonly verify: 'none' | 'optional' | 'required';
   readonly versionMin: TlsVersion;
   readonly versionMax: TlsVersion;
-  /** OpenSSL's notation; empty: Node's choice. */
+  /** OpenSSL's notation or IANA names; empty: Node's choice. */
   readonly ciphers: string;
 }
 
@@ -42,8 +42,9 @@ export const NO_AUTHORITIES: string[] = [];
  * Offered when there are pre-shared keys and nobody chose: before the others, as a client that has a key offers those as well, and would not be
  * asked for its key. In TLS 1.3 a key goes with the first of these alone.
  */
-const PSK_CIPHERS =
-  'ECDHE-PSK-CHACHA20-POLY1305:DHE-PSK-AES256-GCM-SHA384:DHE-PSK-AES128-GCM-SHA256:PSK-AES256-GCM-SHA384:PSK-AES128-GCM-SHA256';
+const PSK_CIPHERS = 'ECDHE-PSK-CHACHA20-POLY1305:PSK-AES256-GCM-SHA384:PSK-AES128-GCM-SHA256';
+/** Neither engine sets parameters for finite-field Diffie-Hellman, so these ciphers of Node's list could never be chosen. */
+const WITHOUT_DHE = '!kDHE:!kDHEPSK';
 
 /**
  * Options of a context, for `setSecureContext` and `createSecureContext`.
@@ -75,9 +76,9 @@ export function contextOptionsOf(
 
 /** Returns the ciphers of TLS 1.2 and 1.3 in one list, as Node takes them. */
 export function ciphersOf(material: TlsMaterial, rules: TlsRules): string {
-  if (rules.ciphers !== '') return rules.ciphers;
-  if (material.preSharedKeys.size === 0) return `${CIPHER_FIRST}:${DEFAULT_CIPHERS}`;
-  return `${CIPHER_FIRST}:${PSK_CIPHERS}:${DEFAULT_CIPHERS.replace(':!PSK', '')}`;
+  if (rules.ciphers !== '') return withOpenSslNames(rules.ciphers);
+  if (material.preSharedKeys.size === 0) return `${CIPHER_FIRST}:${DEFAULT_CIPHERS}:${WITHOUT_DHE}`;
+  return `${CIPHER_FIRST}:${PSK_CIPHERS}:${DEFAULT_CIPHERS.replace(':!PSK', '')}:${WITHOUT_DHE}`;
 }
 
 /** Contexts by server name, exact or with a wildcard for its first label. */
@@ -97,17 +98,5 @@ export class ServerNames {
     if (exact !== undefined) return exact;
     const dot = name.indexOf('.');
     return dot < 0 ? undefined : this.#contexts.get(`*${name.slice(dot)}`);
-  }
-}
-
-/** Everything that OpenSSL can say of the files before a client comes. @param name of the listener. @throws BrokerError RMQ-1038. */
-export function checkMaterial(material: TlsMaterial, rules: TlsRules, name: string): void {
-  try {
-    createSecureContext(contextOptionsOf(material, rules));
-    new ServerNames(material, rules).contextOf('');
-  } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    const where = /cipher/i.test(why) && rules.ciphers !== '' ? `${name}.ciphers = "${rules.ciphers}"` : name;
-    throw new BrokerError('RMQ-1038', `(${where}: ${why})`, { cause: error });
   }
 }

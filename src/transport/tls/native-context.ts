@@ -2,17 +2,17 @@ import { hkdfSync } from 'node:crypto';
 import { assert } from '../../base/assert.js';
 import type { NativeTlsContext } from '../../native/arrivals.js';
 import { loadNative } from '../../native/binding.js';
+import { isOfTls13 } from './ciphers.js';
 import { ciphersOf, type TlsMaterial, type TlsRules } from './material.js';
 
 /** OpenSSL takes a name of 16 bytes and two keys of 32, where node:tls takes 48 bytes in all. */
 const TICKET_KEYS_BYTES = 80;
 
-/** Makes the reactor's equivalent of `contextOptionsOf`. It throws for material that `checkMaterial` would refuse. */
+/** Makes the reactor's equivalent of `contextOptionsOf`. @throws Error with OpenSSL's reason. */
 export function nativeContextOf(material: TlsMaterial, rules: TlsRules, alpn: readonly string[]): NativeTlsContext {
   const binding = loadNative();
   assert(!('unavailable' in binding), 'native TLS is chosen only with the addon');
   const ciphers = ciphersOf(material, rules).split(':');
-  const isOfTls13 = (cipher: string): boolean => /^!?TLS_/.test(cipher);
   return binding.createTlsContext({
     keyPairs: [
       { host: '', cert: material.cert, key: material.key },

@@ -38,7 +38,7 @@ test('https: people sign in over TLS with a cookie that no plain page gets, and 
       /^__Host-robustmq-\d+=\S+; Path=\/; HttpOnly; SameSite=Strict; Secure; Max-Age=43200$/,
     );
     put('two');
-    assert.deepEqual(node.certificates.reload(), [{ listener: 'http.tls', fault: null }]);
+    assert.deepEqual(await node.certificates.reload(), [{ listener: 'http.tls', fault: null }]);
     assert.equal((await ask('GET')).shown, 'two');
     assert.equal(node.certificates.expiries.length, 1, 'and its end is watched');
   });

@@ -103,6 +103,24 @@ test('settings check: a fault of the certificate in [tls] is reported once', asy
   assert.match(doubtsOfCertificates(settings, nextYearMs).join('\n'), /^tls\.cert,tls\.cert: a certificate expired at .*$/);
 });
 
+test('settings check: ciphers and CA certificates with which no client can connect are named', async () => {
+  const root = new TestAuthority('root');
+  root.issue('server', '/CN=broker');
+  const pair = [`mqtt.tls.cert=${root.path('server.pem')}`, `mqtt.tls.key=${root.path('server.key')}`];
+  const withCiphers = (ciphers: string, ...more: string[]): Promise<Record<string, string>> =>
+    faultsOf([...pair, `mqtt.tls.ciphers=${ciphers}`, ...more]);
+  for (const usable of ['TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256', 'TLS_AES_128_GCM_SHA256'])
+    assert.deepEqual(await withCiphers(usable), {});
+  assert.match((await withCiphers('ECDHE-RSA-AES128-GCM-SHA256'))['mqtt.tls.ciphers'], /no client can connect with TLS 1\.2/);
+  assert.match((await withCiphers('HIGH:TLS_AES_128_GCM_SHA256:TLS_AES'))['mqtt.tls.ciphers'], /TLS_AES is not a known cipher/);
+  const mismatched = await withCiphers('TLS_AES_128_GCM_SHA256', 'mqtt.tls.version_max=1.2');
+  assert.match(mismatched['mqtt.tls.ciphers'], /no client can connect with TLS 1\.2/);
+  const verifying = [...pair, 'mqtt.tls.verify=required'];
+  assert.deepEqual(await faultsOf([...verifying, `mqtt.tls.ca=${root.path('ca.pem')}`]), {});
+  const rootless = await faultsOf([...verifying, `mqtt.tls.ca=${new TestAuthority('issuing', root).path('ca.pem')}`]);
+  assert.match(rootless['mqtt.tls.ca'], /"CN=issuing" is not a root CA.*every client certificate is refused/);
+});
+
 test('settings check: every invalid rule, connector and authentication source is named', async () => {
   const url = 'postgres://localhost/plant';
   const sink = { url, filters: ['a/#'], options: { table: 'readings' } };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { RecordingLogger } from '../../../src/base/logger.js';
@@ -11,7 +11,6 @@ import { TlsFiles } from '../../../src/runtime/tls/tls-files.js';
 import { listenersOf } from '../../../src/settings/listeners.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 import { parsePskFile } from '../../../src/transport/tls/psk-file.js';
-import { eventually } from '../../resilience/deadline.js';
 import { settingsWith } from '../listener-rig.js';
 import { DEADLINE_MS, withNode } from '../running-node.js';
 import { TestAuthority } from '../test-authority.js';
@@ -30,7 +29,7 @@ function read(where: 'mqtt.tls' | 'grpc.tls', files: Files, log = new RecordingL
   if (where === 'grpc.tls') return new TlsFiles([], '/nowhere', log, { ca: files.cert, ...files });
   const tls = { ...files, ...(files.ca === undefined ? {} : { verify: 'required' }) };
   const settings = SETTINGS_SCHEMA.parse({ mqtt: { tls, wss: { enabled: false } } });
-  return new TlsFiles(listenersOf(settings), '/nowhere', log);
+  return new TlsFiles(listenersOf(settings), '/nowhere', log, undefined, 'native');
 }
 
 test('tls files: one that OpenSSL does not take is refused with its setting, its name, the cause and what to do', () => {
@@ -84,6 +83,58 @@ test('tls files: one that OpenSSL does not take is refused with its setting, its
     () => read('mqtt.tls', { ...good, ca: at('ca.pem'), crl: at('ca.pem') }),
     /mqtt\.tls\.crl = .*is a certificate, not a certificate revocation list/,
   );
+});
+
+test('tls files: joined, indented and annotated files give the engines every block, but none that is commented out', () => {
+  const [first, second] = [new TestAuthority('first'), new TestAuthority('second')];
+  const server = first.issue('server', '/CN=server');
+  for (const authority of [first, second]) authority.revoke();
+  const both = (name: string): string[] => [first, second].map((authority) => String(authority.read(name)));
+  const blocks = { cert: [server.cert, first.pair('ca').cert], key: [server.key], ca: both('ca.pem'), crl: both('crl.pem') };
+  const forms: readonly ((texts: string[]) => string)[] = [
+    (texts) => texts.map((text) => text.trim()).join(''),
+    (texts) => texts.join('').replace(/^/gm, '  '),
+    (texts) => texts.map((text) => `\ufeff${text}`).join(''),
+    (texts) => texts.join('').replaceAll('\n', '\r\n'),
+    (texts) => texts.map((text) => `subject=plant\n${text}\n`).join(''),
+    (texts) => `${texts.join('')}${second.pair('ca').cert.replace(/^/gm, '# ')}`,
+  ];
+  const paths = { cert: first.path('a'), key: first.path('b'), ca: first.path('c'), crl: first.path('d') };
+  const keys = ['cert', 'key', 'ca', 'crl'] as const;
+  for (const form of forms) {
+    for (const key of keys) writeFileSync(paths[key], form(blocks[key]));
+    const [material] = read('mqtt.tls', paths).all.values();
+    for (const key of keys) assert.equal(material[key], blocks[key].join(''), `${key}: ${form}`);
+  }
+});
+
+test('tls files: a damaged, incomplete or rootless renewal is refused with the name of its file, and the old one stays', async () => {
+  const root = new TestAuthority('root');
+  root.issue('server', '/CN=server');
+  root.revoke();
+  const good = { ca: root.pair('ca').cert, crl: String(root.read('crl.pem')) };
+  const paths = { cert: root.path('server.pem'), key: root.path('server.key'), ca: root.path('ca.pem'), crl: root.path('crl.pem') };
+  const table: readonly (readonly ['ca' | 'crl', string, RegExp])[] = [
+    ['crl', good.crl + good.crl.replace(/\n.{8}/, '\n'), /./],
+    ['crl', good.crl + good.crl.slice(0, 100), /incomplete/],
+    ['ca', good.ca + good.ca.replace(/\n.{8}/, '\n'), /damaged/],
+    ['ca', good.ca.slice(0, 100).concat('\n', good.ca), /damaged|incomplete/],
+    ['ca', new TestAuthority('issuing', root).pair('ca').cert, /"CN=issuing" is not a root CA, and its issuer "CN=root" is missing/],
+  ];
+  const files = read('mqtt.tls', paths);
+  for (const [key, text, cause] of table) {
+    const before = files.all;
+    writeFileSync(paths[key], text);
+    const [{ fault }] = await files.reload();
+    assert.match(fault?.message ?? '', new RegExp(`mqtt\\.tls\\.${key} = "${paths[key]}": `));
+    assert.match(fault?.message ?? '', cause);
+    assert.deepEqual(files.all, before);
+    writeFileSync(paths[key], good[key]);
+  }
+  rmSync(paths.crl);
+  symlinkSync(paths.crl, paths.crl);
+  files.look(Date.now());
+  assert.match((await files.reload())[0].fault?.message ?? '', /mqtt\.tls\.crl = .*ELOOP/);
 });
 
 test('tls files: pre-shared keys are read whatever ends their lines', () => {
@@ -144,11 +195,10 @@ test('tls files: gRPC shows a certificate that was renewed in place, by itself a
   await withNode({ ...settings, grpc: { ...settings.grpc, enabled: true, port: 0, tls } }, async (node) => {
     assert.equal(await shownBy(node), 'one');
     put('two');
-    assert.deepEqual(node.certificates.reload(), [{ listener: 'grpc.tls', fault: null }]);
-    // The thread that has the port hears of it a moment later.
-    await eventually('it shows the other', async () => (await shownBy(node)) === 'two', DEADLINE_MS);
+    assert.deepEqual(await node.certificates.reload(), [{ listener: 'grpc.tls', fault: null }]);
+    assert.equal(await shownBy(node), 'two');
     writeFileSync(authority.path('node.key'), 'no key');
-    const [{ fault }] = node.certificates.reload();
+    const [{ fault }] = await node.certificates.reload();
     assert.match(fault?.message ?? '', /grpc\.tls\.key = /);
     assert.equal(await shownBy(node), 'two');
   });

@@ -168,25 +168,27 @@ for (const transport of TRANSPORTS) {
           found.push(await shownBy(port, { servername }));
         return found;
       };
-      // A shard hears of new ones a moment later.
-      const shows = async (name: string): Promise<void> => {
-        await eventually(`it shows ${name}`, async () => (await shownBy(port, {})) === name, DEADLINE_MS / 2);
-      };
       assert.deepEqual(await names(), ['one', 'sni', 'sni', 'wild', 'one', 'one']);
       const before = await open(url, { rejectUnauthorized: false });
-      assert.deepEqual(node.certificates.reload(), [], 'nothing changed');
+      assert.deepEqual(await node.certificates.reload(), [], 'nothing changed');
       put('two');
-      assert.deepEqual(node.certificates.reload(), [{ listener: 'mqtt.tls', fault: null }]);
-      await shows('two');
+      assert.deepEqual(await node.certificates.reload(), [{ listener: 'mqtt.tls', fault: null }]);
       assert.deepEqual(await names(), ['two', 'sni', 'sni', 'wild', 'two', 'two']);
       writeFileSync(authority.path('server.pem'), 'no certificate');
-      const [{ fault }] = node.certificates.reload();
+      const [{ fault }] = await node.certificates.reload();
       assert.equal(fault?.code, 'RMQ-1038');
       assert.equal((await names())[0], 'two');
       // Without being told: it looks at the files by itself.
       put('one');
-      await shows('one');
+      await eventually('it shows the first again', async () => (await shownBy(port, {})) === 'one', DEADLINE_MS / 2);
       assert.equal(log.records.filter(({ event }) => event === 'tls.reloaded').length, 2);
+      // Material that the checks of the main thread missed ends no shard.
+      const [[tag, material]] = node.certificates.all;
+      node.certificates.onChanged(tag, { ...material, key: 'no key' });
+      await node.certificates.reload();
+      assert.equal((await names())[0], 'one');
+      const refusals = (): number => log.records.filter(({ sentence }) => sentence.startsWith('a shard cannot use')).length;
+      await eventually('each shard has logged its refusal', () => refusals() === node.shardCount);
       await roundTrip(before);
       assert.equal(node.certificates.expiries.length, 3);
       await before.endAsync();

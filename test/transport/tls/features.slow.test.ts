@@ -158,6 +158,16 @@ scene("ALPN selects the listener's protocol, and a listener without one ignores 
   assert.equal((await listen().visit({ ALPNProtocols: ['mqtt'] })).socket.alpnProtocol, false);
 });
 
+scene('ciphers of TLS 1.2 may have their IANA names, separated by commas', async (listen, version) => {
+  const gate = listen(
+    {},
+    { ciphers: 'TLS_DHE_RSA_WITH_RC9, TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256, TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256' },
+  );
+  const { standardName } = (await gate.visit({ ciphers: 'TLS_AES_128_GCM_SHA256:HIGH' })).socket.getCipher();
+  assert.equal(standardName, version === '1.2' ? 'TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256' : 'TLS_AES_128_GCM_SHA256');
+  if (version === '1.2') assert.match(await gate.refuse({ ciphers: 'ECDHE-ECDSA-AES256-GCM-SHA384' }), /^nothing-in-common/);
+});
+
 scene("the listener's order of ciphers wins, and other ciphers, versions and signatures are refused", async (listen, version) => {
   const [first, next, other] =
     version === '1.2'
