@@ -5,6 +5,7 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { withoutGit } from './harness/requirements.js';
 import { HUNTS } from './simulation/broker/hunts.js';
 import { ROOT } from './source-files.js';
 
@@ -70,7 +71,7 @@ test('runner: a failed test is printed with the last log lines of its broker', (
   assert.match(stderr, /when "it fails" failed:\nwarn disk\.full: no room\n/);
 });
 
-const WITH_GIT = { skip: spawnSync('git', ['--version']).status !== 0 && 'git is not installed' };
+const WITH_GIT = { skip: withoutGit() };
 
 test('runner: the seed follows the committed src, and the change is that of the last four hours', WITH_GIT, (context) => {
   const root = temporaryFolder(context);

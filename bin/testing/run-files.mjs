@@ -8,7 +8,7 @@
 */
 
 import { subscribe } from 'node:diagnostics_channel';
-import { after, afterEach, describe } from 'node:test';
+import { after, afterEach, describe, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { childrenCpuMs } from './processor-time.js';
 
@@ -35,7 +35,11 @@ for (const file of files.filter((name) => !name.endsWith('.test.js'))) await loa
 for (const file of files.filter((name) => name.endsWith('.test.js'))) {
   const name = file.slice('dist/'.length, -'.js'.length);
   describe(name, async () => {
-    await load(file);
+    await load(file).catch((error) => {
+      // `skipFileIf` of test/harness/requirements.ts throws this.
+      if (error?.code !== 'SKIP_TEST_FILE') throw error;
+      test('all tests of this file', { skip: error.message }, () => {});
+    });
     after(() => {
       reportTimes(name);
       logLines.length = 0;

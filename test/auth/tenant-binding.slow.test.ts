@@ -12,6 +12,7 @@ import { checksTenant } from '../../src/auth/sources/checks-tenant.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/protocols/kafka/messages/connection.js';
 import { METADATA } from '../../src/protocols/kafka/messages/topics.js';
 import { AUTH_SOURCE_SCHEMA } from '../../src/settings/auth-source-schema.js';
+import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { metadataOf } from '../protocols/kafka/requests.js';
 import { login } from '../protocols/kafka/users.js';
@@ -22,6 +23,8 @@ import { TestAuthority } from '../runtime/test-authority.js';
 import { Operator } from './operator.js';
 
 /* Every kind of credential, over MQTT and Kafka, against each tenant that the client can name. The listeners belong to the tenant `house`. */
+
+skipFileIf(withoutOpenssl());
 
 const TENANT_NAMES = ['house', 'acme', 'globex'] as const;
 const SECRET = 'of a test and of nothing else, 32 bytes';

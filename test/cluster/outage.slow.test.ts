@@ -4,10 +4,14 @@ import { said } from '../clients/run-ctl.js';
 import { peersOf } from '../harness/cluster.js';
 import { TOKEN } from '../harness/cluster-node.js';
 import { canMakeNamespaces, makeHosts } from '../harness/hosts.js';
+import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { eventually, pass } from '../resilience/deadline.js';
 import { Stretch } from '../resilience/stretch.js';
 import { CatalogueScene, get, put, settingsOf, statusOf } from './catalogue-scene.js';
 import { Writers } from './writers.js';
+
+// In network namespaces the nodes use TLS.
+if (canMakeNamespaces()) skipFileIf(withoutOpenssl());
 
 /** How long the leader stands still. */
 const PAUSE_MS = Number(process.env.CLUSTER_PAUSE_MS ?? 4000);

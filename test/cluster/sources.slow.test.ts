@@ -7,7 +7,10 @@ import { asAdmin, startOtherRabbitmq } from '../connectors/rabbitmq/other-rabbit
 import { PASSWORD } from '../connectors/suite/stored-reading.js';
 import { Cluster } from '../harness/cluster.js';
 import type { ClusterNode } from '../harness/cluster-node.js';
+import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { eventually, pass } from '../resilience/deadline.js';
+
+skipFileIf(withoutOpenssl());
 
 const CHUNK = 50;
 const CHUNKS_OF_ROUND = 20;

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
 import { examineSettings } from '../../src/settings/parse.js';
+import { withoutOpenssl } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { blocksOf, type CodeBlock, userPages } from './code-blocks.js';
 import { writeFilesOfOldBrokers } from './old-brokers.js';
@@ -81,6 +82,10 @@ describe('docs', { concurrency: true }, () => {
 });
 
 async function follow(pages: readonly string[], context: TestContext): Promise<void> {
+  // Later commands need the passwords that openssl makes, so one block cannot be skipped alone.
+  const usesOpenssl = pages.flatMap((page) => blocksOf(page)).some(({ language, text }) => language === 'sh' && text.includes('openssl '));
+  const reason = usesOpenssl && withoutOpenssl();
+  if (reason !== false) return context.skip(reason);
   const shell = await Shell.open(!pages.includes('docs/clients.md'));
   context.after(() => shell.close());
   if (pages.includes('docs/moving.md')) writeFilesOfOldBrokers(shell.folder);

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
+import { withoutOpenssl } from '../harness/requirements.js';
 import { TestAuthority } from '../runtime/test-authority.js';
 import { blocksOf } from './code-blocks.js';
 import { ROOT } from './pages.js';
@@ -15,7 +16,9 @@ test('production settings: the checklist shows the file as it is', () => {
   assert.equal(blocksOf('docs/production.md').find(({ language }) => language === 'toml')?.text, SETTINGS);
 });
 
-test('production settings: with a certificate beside the file, robust-server check finds no problem and no warning', (context) => {
+test('production settings: with a certificate beside the file, robust-server check finds no problem and no warning', {
+  skip: withoutOpenssl(),
+}, (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'robustmq-production-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const { cert, key } = new TestAuthority('plant').issue('server', '/CN=broker', 'DNS:broker.example');

@@ -12,12 +12,15 @@ import { promisify } from 'node:util';
 import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
 import { NO_SHEDDING } from '../harness/broker-process.js';
+import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { TestAuthority } from '../runtime/test-authority.js';
 import { blocksOf } from './code-blocks.js';
 import { ROOT } from './pages.js';
 
 /* Runs the settings file that docs/clients.md shows for TLS. Only the host name and the ports differ from the page. */
+
+skipFileIf(withoutOpenssl());
 
 /** A listener on 127.0.0.1 does not answer at this address, just as it does not answer other machines. */
 const HOST = '127.0.0.2';

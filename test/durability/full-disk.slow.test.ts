@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test';
 import type { IPublishPacket, Packet } from 'mqtt-packet';
 import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
+import { withoutMounts } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { mountSmall } from './mounts.js';
 
@@ -13,7 +14,7 @@ const FILLER_BYTES = 80 * 2 ** 20;
 const PAYLOAD_BYTES = 60_000;
 const WINDOW = 20;
 const QUOTA_EXCEEDED = 0x97;
-const skip: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts file systems';
+const skip: string | false = withoutMounts();
 
 /** Publishes numbers until it is told to stop, and notes what was taken. */
 class Counter {

@@ -2,13 +2,14 @@ import { cpSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import type { BrokerProcess } from '../harness/broker-process.js';
+import { withoutMounts } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { mountSmall } from './mounts.js';
 
 /** Settings of a broker for `fillLane`. */
 // Two shards: one lane is full, and the other is not.
 export const TWO_LANES: readonly string[] = ['runtime.shards=2', 'journal.free_space_min=64MiB'];
-export const NEEDS_ROOT: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts file systems';
+export const NEEDS_ROOT: string | false = withoutMounts();
 
 /** Starts the broker again with one lane on a disk of its own, which is full. @returns what makes room there. */
 export async function fillLane(context: TestContext, broker: BrokerProcess, lane: number): Promise<() => void> {

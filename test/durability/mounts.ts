@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { withoutMounts } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { TEST_DISK } from './run-options.js';
 
@@ -29,7 +30,8 @@ function run(command: string, ...args: string[]): void {
 
 /** Why power cannot be cut here; false if it can. Tried out with a file system that is thrown away. */
 export async function powerGate(): Promise<string | false> {
-  if (process.getuid?.() !== 0) return 'needs root: it mounts file systems';
+  const reason = withoutMounts();
+  if (reason !== false) return reason;
   try {
     const disk = Disk.create();
     try {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
+import { withoutMounts } from '../harness/requirements.js';
 import { mountSmall } from './mounts.js';
 
 const MEBIBYTES = 160;
@@ -11,7 +12,7 @@ const QUOTA_EXCEEDED = 0x97;
 const MESSAGES_MAX = 500;
 const TOPIC_BYTES = 60_000;
 const KEPT = { clean: false, properties: { sessionExpiryInterval: 3600 } };
-const skip: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts file systems';
+const skip: string | false = withoutMounts();
 
 /** Writes until not one byte more goes in. */
 function fill(path: string): void {

@@ -19,6 +19,11 @@ basicConstraints = critical, CA:true
 keyUsage = critical, keyCertSign, cRLSign
 `;
 
+const folders: string[] = [];
+process.on('exit', () => {
+  for (const folder of folders) rmSync(folder, { recursive: true, force: true });
+});
+
 interface IssueOptions {
   readonly keyType?: 'ecdsa' | 'rsa';
   /** One more extension, as a line of OpenSSL's configuration. */
@@ -32,7 +37,7 @@ export class TestAuthority {
 
   /** @param parent makes it an intermediate authority. */
   constructor(name: string, parent?: TestAuthority) {
-    process.on('exit', () => rmSync(this.folder, { recursive: true, force: true }));
+    folders.push(this.folder);
     writeFileSync(this.path('openssl.cnf'), CONFIG);
     writeFileSync(this.path('index.txt'), '');
     this.#newKey('ca');

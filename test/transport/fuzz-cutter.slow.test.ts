@@ -5,6 +5,7 @@ import { loadNative } from '../../src/native/binding.js';
 import { NativeTransport } from '../../src/transport/native/native-transport.js';
 import { NodeTransport } from '../../src/transport/node/node-transport.js';
 import { CLOSE, type ConnectionId, EVENT, type Transport } from '../../src/transport/ports.js';
+import { withoutOpenssl } from '../harness/requirements.js';
 import { TEST_SEED } from '../seed.js';
 import { expectedLines } from './frame-oracle.js';
 import { GateRig } from './gate-rig.js';
@@ -63,10 +64,11 @@ for (const [name, open, skip] of SUBJECTS) {
   });
 }
 
-for (const [name, listener] of Object.entries(streamListeners())) {
+for (const name of ['TLS', 'WebSocket', 'WSS'] as const) {
   test(`fuzz of native ${name}: rows do not depend on the cuts, and end at damage (TEST_SEED=${TEST_SEED})`, {
-    skip: nativeMissing(),
+    skip: nativeMissing() || withoutOpenssl(),
   }, async (context) => {
+    const listener = streamListeners()[name];
     const rig = new GateRig({ ...listener, transport: OPEN_OPTIONS });
     context.after(() => rig.close());
     const probe = new Probe(rig.transport);

@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { CLOSE, COUNTER, type ConnectionOptions, EVENT, FRAMING } from '../../src/transport/ports.js';
+import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { GateRig, type GateRigOptions, STEP_TIMEOUT_MS } from './gate-rig.js';
 import { CONNECT, PINGREQ, publish, u16 } from './mqtt-bytes.js';
 import { Probe } from './probe.js';
 import { clientFrame } from './websocket/client-frame.js';
 import { FRAME, streamListeners, UPGRADE_REQUEST, WireClient } from './wire-client.js';
+
+skipFileIf(withoutOpenssl());
 
 const MIB = 1 << 20;
 const LISTENERS = streamListeners();

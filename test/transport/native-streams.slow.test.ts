@@ -3,12 +3,15 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 import { createWebSocketStream, WebSocket } from 'ws';
+import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { streamConformance } from './conformance.js';
 import { fileConformance } from './conformance-files.js';
 import { GateRig, type GateRigOptions } from './gate-rig.js';
 import type { CreateUnderTest } from './under-test.js';
 import { streamListeners } from './wire-client.js';
+
+skipFileIf(withoutOpenssl());
 
 /** The clients are node:tls and the package `ws`, which share no code with the reactor's framing. */
 async function openStream(tcp: Socket, { material, hasWebSocket }: GateRigOptions): Promise<Duplex> {

@@ -8,6 +8,7 @@ import type { MqttClient } from 'mqtt';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { connectClient, disconnectOf, settle, startBroker, urlOf } from '../../clients/running-broker.js';
 import { freePort } from '../../harness/free-port.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import {
   certificateFor,
   directoryFor,
@@ -41,7 +42,7 @@ async function openDatabase(context: TestContext, port: number): Promise<Db> {
   return client.db('mqtt');
 }
 
-test('a real server of documents lets in, refuses and gives rules', { skip: SKIP }, async (context) => {
+test('a real server of documents lets in, refuses and gives rules', { skip: SKIP || withoutOpenssl() }, async (context) => {
   const port = await freePort();
   const tlsPort = await freePort();
   const { cert, key, ca } = certificateFor(context);

@@ -6,6 +6,7 @@ import { createConnection, type RowDataPacket } from 'mysql2/promise';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { AUTH_SOURCE_SCHEMA } from '../../../src/settings/auth-source-schema.js';
 import { freePort } from '../../harness/free-port.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import {
   certificateFor,
@@ -18,6 +19,8 @@ import {
   startServer,
   VERIFIED,
 } from './real-server.js';
+
+skipFileIf(withoutOpenssl());
 
 const mariadbd = programPath('mariadbd');
 

@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import pg from 'pg';
 import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { freePort } from '../../harness/free-port.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import {
   certificateFor,
@@ -19,6 +20,8 @@ import {
   startServer,
   VERIFIED,
 } from './real-server.js';
+
+skipFileIf(withoutOpenssl());
 
 const postgres = programPath('postgres', 'postgresql-15');
 

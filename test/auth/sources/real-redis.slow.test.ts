@@ -6,6 +6,7 @@ import { makeCredentials } from '../../../src/auth/passwords/credentials.js';
 import { RunningNode } from '../../../src/runtime/main/node.js';
 import { connectClient, disconnectOf, settle, startBroker, urlOf } from '../../clients/running-broker.js';
 import { freePort } from '../../harness/free-port.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import {
   certificateFor,
   directoryFor,
@@ -25,7 +26,7 @@ function argsFor(directory: string, port: number): string[] {
   return ['--port', String(port), '--bind', '127.0.0.1', '--dir', directory, '--save', '', '--requirepass', 'pw'];
 }
 
-test('a real Redis lets in, refuses and gives rules', { skip: SKIP }, async (context) => {
+test('a real Redis lets in, refuses and gives rules', { skip: SKIP || withoutOpenssl() }, async (context) => {
   const port = await freePort();
   const { cert, key, ca } = certificateFor(context);
   const tlsPort = await freePort();

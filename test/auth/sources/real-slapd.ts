@@ -4,10 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { freePort } from '../../harness/free-port.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { certificateFor, directoryFor, programPath, startServer } from './real-server.js';
 
 const slapd = programPath('slapd');
-export const NO_SLAPD: string | false = slapd === '' && 'slapd is not installed';
+export const NO_SLAPD: string | false = slapd === '' ? 'slapd is not installed' : withoutOpenssl();
 
 function ssha(password: string): string {
   return `{SSHA}${Buffer.concat([createHash('sha1').update(`${password}NaCl`).digest(), Buffer.from('NaCl')]).toString('base64')}`;

@@ -4,8 +4,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { CASSANDRA_SINK } from '../../../src/connectors/cassandra/cassandra-sink.js';
 import { certificateFor } from '../../auth/sources/real-server.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { DrivenWriter, RECORD_MS } from '../databases/driven-writer.js';
 import { CASSANDRA_RIG, startCassandra } from '../suite/rigs/cassandra.js';
+
+skipFileIf(withoutOpenssl());
 
 /** A type, JSON that fits in the spelling of the server's toJson, and JSON that must be refused. */
 const TYPES = [

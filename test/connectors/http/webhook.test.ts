@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { signatureHeaders } from '../../../src/connectors/http/signature.js';
 import { HTTP_SINK } from '../../../src/connectors/http/webhook-type.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { RECORD_MS, rowOf } from '../databases/driven-writer.js';
@@ -116,7 +117,9 @@ test('webhook: each connect asks the allow list, also for an address', async (co
   assert.deepEqual([asked[1], receiver.requests.length], [`127.0.0.1:${receiver.port}`, 1]);
 });
 
-test('webhook: TLS verifies the name in the URL and not the address, and shows a client certificate', async (context) => {
+test('webhook: TLS verifies the name in the URL and not the address, and shows a client certificate', {
+  skip: withoutOpenssl(),
+}, async (context) => {
   const authority = new TestAuthority('webhooks');
   authority.issue('both', '/CN=hook.test', 'DNS:hook.test,IP:127.0.0.1');
   const [ca, cert, key] = ['ca.pem', 'both.pem', 'both.key'].map((name) => authority.read(name).toString());

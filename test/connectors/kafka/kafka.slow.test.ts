@@ -11,6 +11,7 @@ import { CREATE_PARTITIONS } from '../../../src/protocols/kafka/messages/topics.
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
 import { programPath } from '../../auth/sources/real-server.js';
 import { freePort } from '../../harness/free-port.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { batchOf, produceOf, transactional } from '../../protocols/kafka/requests.js';
 import { eventually } from '../../resilience/deadline.js';
 import type { OtherBroker } from '../messaging/other-broker.js';
@@ -18,6 +19,8 @@ import { DEADLINE_MS, headersOf, MemoryInlet, NOW_MS, openAt, plainBatch, refuse
 import { PASSWORD } from '../suite/stored-reading.js';
 import { KafkaAdmin, untilNoError } from './kafka-admin.js';
 import { startOtherKafka } from './other-kafka.js';
+
+skipFileIf(withoutOpenssl());
 
 const WITH_KCAT = { skip: programPath('kcat') === '' && 'kcat is not installed' };
 

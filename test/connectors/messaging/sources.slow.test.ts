@@ -4,6 +4,7 @@ import { said } from '../../clients/run-ctl.js';
 import { connectInbox } from '../../clients/running-broker.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { freePort } from '../../harness/free-port.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { KafkaAdmin } from '../kafka/kafka-admin.js';
 import { startOtherKafka } from '../kafka/other-kafka.js';
@@ -12,6 +13,8 @@ import { PASSWORD } from '../suite/stored-reading.js';
 import { DEADLINE_MS } from './port-rig.js';
 
 /* All three sources feed one broker, while it and the other sides are killed. */
+
+skipFileIf(withoutOpenssl());
 
 const MESSAGES = Number(process.env.SOURCE_MESSAGES ?? 6000);
 const OWN_KILLS = Number(process.env.SOURCE_KILLS ?? 2);

@@ -6,6 +6,7 @@ import { Decimal128 } from 'mongodb';
 import { MONGODB_SINK } from '../../../src/connectors/mongodb/mongodb-sink.js';
 import { seedsOf } from '../../../src/connectors/mongodb/seeds.js';
 import { certificateFor } from '../../auth/sources/real-server.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { DrivenWriter, RECORD_MS } from '../databases/driven-writer.js';
 import { MONGODB_RIG, startMongodb } from '../suite/rigs/mongodb.js';
@@ -22,7 +23,7 @@ test('mongodb+srv takes servers only from its own domain, and DNS cannot turn TL
   await assert.rejects(seedsOf(new URL('mongodb+srv://db.other.test/x'), []), /outside its domain/);
 });
 
-test('the sink for MongoDB, on a real replica set', { skip: MONGODB_RIG.missing() ?? false }, async (context) => {
+test('the sink for MongoDB, on a real replica set', { skip: MONGODB_RIG.missing() ?? withoutOpenssl() }, async (context) => {
   const { cert, key, ca } = certificateFor(context);
   appendFileSync(key, readFileSync(cert));
   const tls = ['--tlsMode=allowTLS', `--tlsCertificateKeyFile=${key}`, `--tlsCAFile=${ca}`, '--tlsAllowConnectionsWithoutCertificates'];

@@ -7,9 +7,12 @@ import { Refused, Unavailable } from '../../../src/connectors/ports.js';
 import { startMosquitto, WITHOUT_MOSQUITTO } from '../../clients/mosquitto.js';
 import { connectClient, connectInbox } from '../../clients/running-broker.js';
 import { freePort } from '../../harness/free-port.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { localhostAuthority } from '../messaging/other-broker.js';
 import { NOW_MS, openAt, plainBatch, refusedRows, wrongSetup } from '../messaging/port-rig.js';
+
+skipFileIf(withoutOpenssl());
 
 const WITH_MOSQUITTO = { skip: WITHOUT_MOSQUITTO };
 

@@ -4,9 +4,12 @@ import { test } from 'node:test';
 import { MYSQL_SINK } from '../../../src/connectors/mysql/mysql-sink.js';
 import { certificateFor } from '../../auth/sources/real-server.js';
 import { freePort } from '../../harness/free-port.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { DrivenWriter, raceWriters } from '../databases/driven-writer.js';
 import { LossyProxy } from '../suite/lossy-proxy.js';
 import { MYSQL_RIG, MYSQLD, startMysql } from '../suite/rigs/mysql.js';
+
+skipFileIf(withoutOpenssl());
 
 /** A type, JSON that fits, the text of the stored value, and JSON that must be refused. */
 const TYPES = [

@@ -5,10 +5,13 @@ import { test } from 'node:test';
 import { Unavailable } from '../../../src/connectors/ports.js';
 import { POSTGRESQL_SINK } from '../../../src/connectors/postgresql/postgresql-sink.js';
 import { directoryFor, ownerOf } from '../../auth/sources/real-server.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { DrivenWriter } from '../databases/driven-writer.js';
 import { POSTGRESQL_RIG, startPostgresql } from '../suite/rigs/postgresql.js';
 import { PASSWORD } from '../suite/stored-reading.js';
+
+skipFileIf(withoutOpenssl());
 
 /** The user `sink` can log in only over TLS, and `holder` only with a certificate. */
 const ACCESS = `host all admin 127.0.0.1/32 trust

@@ -4,12 +4,15 @@ import { test } from 'node:test';
 import { Refused, Unavailable } from '../../../src/connectors/ports.js';
 import { POSTGRESQL_SINK } from '../../../src/connectors/postgresql/postgresql-sink.js';
 import { certificateFor, ownerOf } from '../../auth/sources/real-server.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { DrivenWriter, raceWriters } from '../databases/driven-writer.js';
 import { outcomeOf } from '../http/web-writer.js';
 import { LossyProxy } from '../suite/lossy-proxy.js';
 import { POSTGRESQL_RIG, startPostgresql } from '../suite/rigs/postgresql.js';
 import { PASSWORD } from '../suite/stored-reading.js';
+
+skipFileIf(withoutOpenssl());
 
 /** A type, JSON that fits, the text of the stored value, and JSON that must be refused. */
 const TYPES = [

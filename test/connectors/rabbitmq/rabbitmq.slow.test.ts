@@ -4,10 +4,13 @@ import type { TlsOptions } from '../../../src/connectors/options/tls.js';
 import { type Target, Unavailable } from '../../../src/connectors/ports.js';
 import { AmqpLink } from '../../../src/connectors/rabbitmq/amqp-link.js';
 import { RABBITMQ_SINK, RABBITMQ_SOURCE } from '../../../src/connectors/rabbitmq/rabbitmq-types.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import type { OtherBroker } from '../messaging/other-broker.js';
 import { DEADLINE_MS, headersOf, MemoryInlet, NOW_MS, openAt, plainBatch, refusedRows, wrongSetup } from '../messaging/port-rig.js';
 import { asAdmin, drain, startOtherRabbitmq } from './other-rabbitmq.js';
+
+skipFileIf(withoutOpenssl());
 
 describe('rabbitmq connectors', () => {
   let server: OtherBroker;

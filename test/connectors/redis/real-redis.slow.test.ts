@@ -5,13 +5,14 @@ import { Unavailable } from '../../../src/connectors/ports.js';
 import { REDIS_SINK } from '../../../src/connectors/redis/redis-sink.js';
 import { certificateFor } from '../../auth/sources/real-server.js';
 import { freePort } from '../../harness/free-port.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { DrivenWriter, raceWriters } from '../databases/driven-writer.js';
 import { REDIS_RIG, startRedis } from '../suite/rigs/redis.js';
 
 const skip = REDIS_RIG.missing() ?? false;
 
-test('the sink for Redis, on a real server', { skip }, async (context) => {
+test('the sink for Redis, on a real server', { skip: skip || withoutOpenssl() }, async (context) => {
   const { cert, key, ca } = certificateFor(context);
   const tlsPort = await freePort();
   const rig = await startRedis(['--tls-port', String(tlsPort), '--tls-cert-file', cert, '--tls-key-file', key, '--tls-auth-clients', 'no']);

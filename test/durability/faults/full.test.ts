@@ -6,6 +6,7 @@ import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { mountSmall } from '../../durability/mounts.js';
+import { withoutMounts } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { FaultyStore } from '../../storage/faulty-store.js';
 import { LedgerRig } from './ledger-rig.js';
@@ -14,7 +15,7 @@ import { LedgerRig } from './ledger-rig.js';
   Row 7 of the fault catalogue: a full disk.
 */
 
-const needsRoot: string | false = process.getuid?.() === 0 ? false : 'needs root: it mounts a file system';
+const needsRoot: string | false = withoutMounts();
 const MIB = 2 ** 20;
 
 test('fault 7: with a full disk the journal is full, reads go on, and it writes again when there is room, without a start', async () => {

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { withoutOpenssl } from '../../harness/requirements.js';
 
 export interface Pair {
   readonly cert: Buffer;
@@ -18,7 +19,7 @@ export interface Certificates {
 
 /** Fresh ones, for localhost and 127.0.0.1. null: openssl is not here. */
 export function makeCertificates(): Certificates | null {
-  if (spawnSync('openssl', ['version']).status !== 0) return null;
+  if (withoutOpenssl() !== false) return null;
   const folder = mkdtempSync(join(tmpdir(), 'robustmq-certificates-'));
   try {
     makeAuthority(folder, 'ca');

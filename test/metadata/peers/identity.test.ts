@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { ManualClock } from '../../../src/base/clock.js';
 import { decodeRefusal, encodeHello, FRAME, PING } from '../../../src/metadata/peers/frames.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { BadWire } from './bad-wire.js';
@@ -66,7 +67,9 @@ test('peer identity: a call that was meant for another node does not replace the
   assert.equal(two.transport.acceptor.guestOf(1)?.caller?.to, 2);
 });
 
-test('peer identity: a certificate without the IP address counts only if it has the peer name', async (context) => {
+test('peer identity: a certificate without the IP address counts only if it has the peer name', {
+  skip: withoutOpenssl(),
+}, async (context) => {
   const authority = new TestAuthority('ours');
   authority.issue('node', '/CN=node', 'DNS:*.nodes.example');
   const [cert, key, ca] = ['node.pem', 'node.key', 'ca.pem'].map((name) => readFileSync(authority.path(name)));

@@ -7,13 +7,14 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { HOST_LOOKUPS } from '../../../src/base/host-lookups.js';
 import type { ForwardOutcome } from '../../../src/metadata/peers/forwards.js';
 import type { PeerTls } from '../../../src/metadata/peers/peer-transport.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { type Certificates, makeCertificates } from '../grpc/certificates.js';
 import { BadWire } from './bad-wire.js';
 import { numbered, PeerNode, RawPeer } from './peer-node.js';
 
 const certificates: Certificates | null = makeCertificates();
-const options = { skip: certificates === null ? 'there is no openssl here' : false };
+const options = { skip: withoutOpenssl() };
 
 function tlsOf(pair: 'server' | 'client' | 'stranger'): PeerTls {
   assert.ok(certificates !== null);

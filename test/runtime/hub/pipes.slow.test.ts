@@ -11,6 +11,7 @@ import { ALL_THREADS } from '../../../src/runtime/hub/packet.js';
 import { greetingOf } from '../../../src/runtime/hub/pipe-greeting.js';
 import { pipedPortOf } from '../../../src/runtime/hub/piped-port.js';
 import type { HubRequest } from '../../../src/runtime/hub/ports.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../test-authority.js';
 import { planOf, startPair, TestHub } from './hub-rig.js';
@@ -107,27 +108,25 @@ async function startEnds(context: TestContext, isSecure = false) {
 }
 
 for (const way of ['its own thread', 'a ring', 'TCP', 'TLS'])
-  test(
-    `pipes: a busy route through ${way} bypasses the hub, and keeps its order when it opens and closes`,
-    NEEDS_ADDON,
-    async (context) => {
-      const { one, sender, receiver: remote, proxy } = await startEnds(context, way === 'TLS');
-      const receiver = way === 'its own thread' ? sender : way === 'a ring' ? new End(context, one, 1, 1) : remote;
-      await sender.openPipeTo(receiver);
-      sender.hubBytes = 0;
-      for (let at = 0; at < 400; at += 1) sender.send(receiver, at % 100 === 50 ? 3_000_001 : at);
-      sender.send({ node: receiver.node, thread: ALL_THREADS }, 8);
-      await receiver.hasAllOf(sender);
-      await eventually('nothing waits', () => sender.channel.bytesWaitingFor(receiver.node, receiver.thread) === 0);
-      assert.ok(sender.hubBytes < 100, `${sender.hubBytes} bytes went through the hub`);
-      assert.equal(proxy.hasSeenText, way === 'TCP');
-      for (let second = 0; second < 40; second += 1) sender.channel.onSecond();
-      assert.equal(sender.channel.isDirect(receiver.node, receiver.thread), receiver === sender);
-      sender.send(receiver, 1);
-      await receiver.hasAllOf(sender);
-      assert.deepEqual([sender.unlinked, receiver.unlinked], [[], []]);
-    },
-  );
+  test(`pipes: a busy route through ${way} bypasses the hub, and keeps its order when it opens and closes`, {
+    skip: NEEDS_ADDON.skip || (way === 'TLS' && withoutOpenssl()),
+  }, async (context) => {
+    const { one, sender, receiver: remote, proxy } = await startEnds(context, way === 'TLS');
+    const receiver = way === 'its own thread' ? sender : way === 'a ring' ? new End(context, one, 1, 1) : remote;
+    await sender.openPipeTo(receiver);
+    sender.hubBytes = 0;
+    for (let at = 0; at < 400; at += 1) sender.send(receiver, at % 100 === 50 ? 3_000_001 : at);
+    sender.send({ node: receiver.node, thread: ALL_THREADS }, 8);
+    await receiver.hasAllOf(sender);
+    await eventually('nothing waits', () => sender.channel.bytesWaitingFor(receiver.node, receiver.thread) === 0);
+    assert.ok(sender.hubBytes < 100, `${sender.hubBytes} bytes went through the hub`);
+    assert.equal(proxy.hasSeenText, way === 'TCP');
+    for (let second = 0; second < 40; second += 1) sender.channel.onSecond();
+    assert.equal(sender.channel.isDirect(receiver.node, receiver.thread), receiver === sender);
+    sender.send(receiver, 1);
+    await receiver.hasAllOf(sender);
+    assert.deepEqual([sender.unlinked, receiver.unlinked], [[], []]);
+  });
 
 test('pipes: a broken connection resets the session only if it has lost a packet', NEEDS_ADDON, async (context) => {
   const { sender, receiver, proxy } = await startEnds(context);

@@ -7,6 +7,7 @@ import { headOf, PacketReader } from '../../../src/runtime/hub/link-format.js';
 import { GUESTS_MAX } from '../../../src/runtime/hub/mesh.js';
 import { readPeerFiles } from '../../../src/runtime/tls/read-material.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../test-authority.js';
 import { frameOf, planOf, startPair, TestHub, TOKEN } from './hub-rig.js';
@@ -128,7 +129,9 @@ test('hub: a new connection replaces the session, and a half-open peer gets ping
   assert.deepEqual(thread.changes, ['linked 2', 'linked 1', 'unlinked 1', 'linked 1', 'unlinked 1']);
 });
 
-test('hub: with mTLS only certificates of the authority get a link, and renewed ones are used', async (context) => {
+test('hub: with mTLS only certificates of the authority get a link, and renewed ones are used', {
+  skip: withoutOpenssl(),
+}, async (context) => {
   const [ours, foreign] = [new TestAuthority('ours'), new TestAuthority('foreign')];
   ours.issue('node', '/CN=node');
   ours.issue('elsewhere', '/CN=elsewhere', 'DNS:elsewhere.example');
@@ -168,7 +171,9 @@ test('hub: a second process with the identity of a linked node is refused until 
   await eventually('it is admitted', async () => (await two.greet(context, { incarnation: 'second' })).outcome.kind === 'open');
 });
 
-test('hub: a node that is reached by IP address may have a certificate for grpc.tls.peer_name', async (context) => {
+test('hub: a node that is reached by IP address may have a certificate for grpc.tls.peer_name', {
+  skip: withoutOpenssl(),
+}, async (context) => {
   const authority = new TestAuthority('ours');
   authority.issue('node', '/CN=node', 'DNS:*.nodes.example');
   const [cert, key, ca] = ['node.pem', 'node.key', 'ca.pem'].map((name) => authority.path(name));

@@ -5,8 +5,11 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { test } from 'node:test';
 import { TLSSocket } from 'node:tls';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { settingsFor, withNode } from '../running-node.js';
 import { TestAuthority } from '../test-authority.js';
+
+skipFileIf(withoutOpenssl());
 
 test('https: people sign in over TLS with a cookie that no plain page gets, and a new certificate needs no restart', async () => {
   const authority = new TestAuthority('ours');

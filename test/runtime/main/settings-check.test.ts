@@ -10,6 +10,7 @@ import { FREE_PORTS } from '../../../bench/robust-bench/free-ports.js';
 import { faultsOfWorld } from '../../../src/runtime/main/settings-check.js';
 import { doubtsOfCertificates } from '../../../src/runtime/tls/certificate-doubts.js';
 import { loadSettings } from '../../../src/settings/parse.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { TestAuthority } from '../test-authority.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-check-'));
@@ -87,7 +88,7 @@ test('settings check: two listeners on one port are named, also across protocols
   assert.match(faults['http.port'], /is the same as mqtt\.tcp\.port/);
 });
 
-test('settings check: a fault of the certificate in [tls] is reported once', async () => {
+test('settings check: a fault of the certificate in [tls] is reported once', { skip: withoutOpenssl() }, async () => {
   const authority = new TestAuthority('plant');
   authority.issue('server', '/CN=broker', 'DNS:*.plant.example');
   const shared = [`tls.cert=${authority.path('server.pem')}`, `tls.key=${authority.path('server.key')}`];
@@ -103,7 +104,7 @@ test('settings check: a fault of the certificate in [tls] is reported once', asy
   assert.match(doubtsOfCertificates(settings, nextYearMs).join('\n'), /^tls\.cert,tls\.cert: a certificate expired at .*$/);
 });
 
-test('settings check: ciphers and CA certificates with which no client can connect are named', async () => {
+test('settings check: ciphers and CA certificates with which no client can connect are named', { skip: withoutOpenssl() }, async () => {
   const root = new TestAuthority('root');
   root.issue('server', '/CN=broker');
   const pair = [`mqtt.tls.cert=${root.path('server.pem')}`, `mqtt.tls.key=${root.path('server.key')}`];

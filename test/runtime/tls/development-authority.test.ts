@@ -7,6 +7,9 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { authorityPathOf, developmentPair, renewalOf, secretsPathOf } from '../../../src/runtime/tls/development-authority.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
+
+skipFileIf(withoutOpenssl());
 
 const DAY_MS = 86_400_000;
 const EARLIER = fileURLToPath(new URL('../../../../test/runtime/tls/', import.meta.url));

@@ -11,9 +11,12 @@ import { TlsFiles } from '../../../src/runtime/tls/tls-files.js';
 import { listenersOf } from '../../../src/settings/listeners.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 import { parsePskFile } from '../../../src/transport/tls/psk-file.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { settingsWith } from '../listener-rig.js';
 import { DEADLINE_MS, withNode } from '../running-node.js';
 import { TestAuthority } from '../test-authority.js';
+
+skipFileIf(withoutOpenssl());
 
 const DAY_MS = 86_400_000;
 

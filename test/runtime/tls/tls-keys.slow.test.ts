@@ -3,9 +3,12 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { closed, listenerOf, settingsWith } from '../listener-rig.js';
 import { DEADLINE_MS, TRANSPORTS, withNode } from '../running-node.js';
 import { TestAuthority } from '../test-authority.js';
+
+skipFileIf(withoutOpenssl());
 
 /** MQTT 3.1.1, clean session, no client identifier. */
 const CONNECT: Buffer = Buffer.from('100c00044d5154540402003c0000', 'hex');

@@ -11,10 +11,13 @@ import { promisify } from 'node:util';
 import mqtt from 'mqtt';
 import { RecordingLogger } from '../../../src/base/logger.js';
 import { type RunningNode, startNode } from '../../../src/runtime/main/node.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { closed, listenerOf, settingsWith } from '../listener-rig.js';
 import { DEADLINE_MS, nextMessage, open, settingsWithAllPorts, TRANSPORTS, withNode } from '../running-node.js';
 import { TestAuthority } from '../test-authority.js';
+
+skipFileIf(withoutOpenssl());
 
 async function roundTrip(client: mqtt.MqttClient, bytes = 10): Promise<void> {
   await client.subscribeAsync('t/#', { qos: 1 });

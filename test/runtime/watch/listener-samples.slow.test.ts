@@ -6,6 +6,7 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import type { RunningNode } from '../../../src/runtime/main/node.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { closed, listenerOf, settingsWith } from '../listener-rig.js';
 import { DEADLINE_MS, open, TRANSPORTS, withNode } from '../running-node.js';
@@ -38,6 +39,7 @@ function dial(node: RunningNode, name: string, bytes: string): Socket {
 
 for (const transport of TRANSPORTS) {
   test(`metrics, ${transport}: TLS handshakes are counted by listener, and those that fail by their reason`, {
+    skip: withoutOpenssl(),
     timeout: DEADLINE_MS,
   }, async () => {
     const authority = new TestAuthority('ours');

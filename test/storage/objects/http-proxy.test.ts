@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import https from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { makeCertificates } from '../../metadata/grpc/certificates.js';
 import { failsWith, mockServer, openStore, patient, read, temporaryFolder } from './store-calls.js';
 
@@ -19,7 +20,7 @@ test('proxy: a plain request goes to it with the whole URL and the credentials',
   assert.deepEqual([url, headers.host, headers['proxy-authorization']], [`${direct.endpoint}/bucket/a`, direct.host, CREDENTIALS]);
 });
 
-test("proxy: TLS goes through one tunnel, and the store's certificate is checked", { skip: certificates === null }, async (t) => {
+test("proxy: TLS goes through one tunnel, and the store's certificate is checked", { skip: withoutOpenssl() }, async (t) => {
   assert.ok(certificates !== null);
   const secure = https.createServer(certificates.server, (request, response) => {
     request.resume().on('end', () => response.end(request.headers['proxy-authorization'] ?? 'no password'));

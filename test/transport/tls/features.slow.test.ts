@@ -6,12 +6,15 @@ import type { ConnectionOptions } from 'node:tls';
 import { chooseTlsEngine } from '../../../src/transport/tls/choose-engine.js';
 import type { TlsMaterial } from '../../../src/transport/tls/material.js';
 import type { TlsGateOptions } from '../../../src/transport/tls/tls-gate.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../../runtime/test-authority.js';
 import { materialOf, TLS_ENGINES } from '../gate-rig.js';
 import { EchoGate, expectEcho, type Visit } from './echo-gate.js';
 
 /* Both TLS engines must offer the same. CI also runs this folder on the newer versions of Node.js, whose OpenSSL differs. */
+
+skipFileIf(withoutOpenssl());
 
 const root = new TestAuthority('root');
 const second = new TestAuthority('second');

@@ -4,11 +4,14 @@ import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { HANDSHAKE_FAILURE } from '../../../src/telemetry/metrics/way-in.js';
 import { HEADER_MS_MAX } from '../../../src/transport/proxy-gate.js';
+import { skipFileIf, withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { type GateRigOptions, STEP_TIMEOUT_MS, TLS_ENGINES } from '../gate-rig.js';
 import { CONNECT } from '../mqtt-bytes.js';
 import { clientHello, streamListeners } from '../wire-client.js';
 import { EchoGate, expectEcho } from './echo-gate.js';
+
+skipFileIf(withoutOpenssl());
 
 const LISTENER = streamListeners().TLS;
 const HELLO = await clientHello();

@@ -1,3 +1,4 @@
+import { withoutOpenssl } from '../../../harness/requirements.js';
 import { KafkaAdmin } from '../../kafka/kafka-admin.js';
 import { startOtherKafka } from '../../kafka/other-kafka.js';
 import { rowOfMessage } from '../../messaging/json-readings.js';
@@ -9,7 +10,7 @@ export const KAFKA_RIG: RigType = {
   promise: 'at-least-once',
   keepsAsSent: ['time', 'boolean'],
   refusedFields: { note: 'x'.repeat(200_000) },
-  missing: () => null,
+  missing: () => withoutOpenssl() || null,
   async start() {
     const server = await startOtherKafka();
     const admin = new KafkaAdmin(server.port);

@@ -1,4 +1,5 @@
 import { said } from '../../../clients/run-ctl.js';
+import { withoutOpenssl } from '../../../harness/requirements.js';
 import { KafkaAdmin } from '../../kafka/kafka-admin.js';
 import { rowOfMessage } from '../../messaging/json-readings.js';
 import { startSecondRobustmq } from '../../messaging/other-broker.js';
@@ -11,7 +12,7 @@ export const MQTT_RIG: RigType = {
   promise: 'at-least-once',
   keepsAsSent: ['time', 'boolean'],
   refusedFields: { big: '#' },
-  missing: () => null,
+  missing: () => withoutOpenssl() || null,
   async start() {
     const server = await startSecondRobustmq('mqtt', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
     return {

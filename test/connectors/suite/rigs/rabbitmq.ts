@@ -1,3 +1,4 @@
+import { withoutOpenssl } from '../../../harness/requirements.js';
 import { rowOfMessage } from '../../messaging/json-readings.js';
 import { asAdmin, drain, startOtherRabbitmq } from '../../rabbitmq/other-rabbitmq.js';
 import type { RigType, StoredRow } from '../rig.js';
@@ -8,7 +9,7 @@ export const RABBITMQ_RIG: RigType = {
   promise: 'at-least-once',
   keepsAsSent: ['time', 'boolean'],
   refusedFields: { val: null }, // The routing key needs it.
-  missing: () => null,
+  missing: () => withoutOpenssl() || null,
   async start() {
     const server = await startOtherRabbitmq();
     const taken = new Map<string, readonly StoredRow[]>();

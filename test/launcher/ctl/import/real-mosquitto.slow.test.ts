@@ -10,6 +10,7 @@ import { SETTINGS_SCHEMA } from '../../../../src/settings/schema.js';
 import { startMosquitto, WITHOUT_MOSQUITTO } from '../../../clients/mosquitto.js';
 import { said } from '../../../clients/run-ctl.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
+import { withoutOpenssl } from '../../../harness/requirements.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { isSampled } from '../../../seed.js';
 import { CONFIGURATIONS } from './configurations.js';
@@ -25,7 +26,7 @@ import { type Answers, observerBridges, Survey, usersOf } from './survey.js';
 */
 
 const FURTHER = process.env.MOSQUITTO_CONFIGURATIONS;
-const OPTIONS = { skip: WITHOUT_MOSQUITTO, timeout: 900_000 };
+const OPTIONS = { skip: WITHOUT_MOSQUITTO || withoutOpenssl(), timeout: 900_000 };
 
 async function withMosquitto<T>({ folder, isLocalOnly, endpoints }: LocalCopy, use: () => Promise<T>): Promise<T> {
   const args = ['-c', 'mosquitto.conf', ...(isLocalOnly ? ['-p', String(endpoints[0].port)] : [])];

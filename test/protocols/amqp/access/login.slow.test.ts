@@ -8,11 +8,14 @@ import { SignJWT } from 'jose';
 import { AMQP_USER_PUT, PERMISSION_PUT } from '../../../../src/admin/questions/amqp-access.js';
 import { USER_DELETE, USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
 import { readAmqplain, readPlain } from '../../../../src/protocols/amqp/access/credentials.js';
+import { skipFileIf, withoutOpenssl } from '../../../harness/requirements.js';
 import { TestAuthority } from '../../../runtime/test-authority.js';
 import { KafkaClient } from '../../kafka/kafka-client.js';
 import { login } from '../../kafka/users.js';
 import { closeQuietly } from '../connections.js';
 import { ALL, attempt, endOf, PASSWORD, Rig } from './rig.js';
+
+skipFileIf(withoutOpenssl());
 
 const REFUSED = /403 \(ACCESS-REFUSED\).*Login was refused using authentication mechanism/;
 const NOT_OPENED = /Expected ConnectionOpenOk; got <ConnectionClose/;
