@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -9,8 +9,11 @@ import { LEVEL_MAX } from '../../../src/metadata/feature-level.js';
 import { MetadataLink } from '../../../src/runtime/main/metadata-link.js';
 import { type SpawnMetadata, spawnMetadata } from '../../../src/runtime/metadata/spawn.js';
 import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
+import { readPeerFiles } from '../../../src/runtime/tls/read-material.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
+import { TestAuthority } from '../test-authority.js';
 
 const SILENCE_MS_MAX = 3000;
 const BACK_MS_MAX = 30_000;
@@ -54,6 +57,33 @@ test('metadata link: a thread that falls silent is ended, and the next one has w
   );
   assert.equal(threads, 2);
   assert.equal(link.nodeId, nodeId);
+});
+
+test('metadata link: a replaced thread starts with the certificates in use, though the key file is invalid', {
+  skip: withoutOpenssl(),
+}, async (context) => {
+  const authority = new TestAuthority('nodes');
+  authority.issue('node', '/CN=node');
+  const tls = { cert: authority.path('node.pem'), key: authority.path('node.key'), ca: authority.path('ca.pem') };
+  const settings = SETTINGS_SCHEMA.parse({ data_path: authority.folder, roles: ['meta'], grpc: { port: 0, tls } });
+  const threads: ReturnType<SpawnMetadata>[] = [];
+  const spawn: SpawnMetadata = (handOver, events) => {
+    const thread = spawnMetadata(handOver, events);
+    threads.push(thread);
+    return thread;
+  };
+  const handOver = { settings, cells: ThreadCells.create(1).memory, shape: null, hasJournal: false, legacy: null };
+  const link = new MetadataLink(handOver, new RecordingLogger(), spawn);
+  context.after(() => link.stop());
+  link.renew(readPeerFiles(tls) ?? assert.fail('the settings name files'));
+  await link.ready();
+  writeFileSync(tls.key, 'no key');
+  await new Promise<void>((resolve, reject) => {
+    link.onServing = resolve;
+    link.onFatal = reject;
+    threads[0].terminate();
+  });
+  assert.equal(threads.length, 2);
 });
 
 test('metadata link: a build below the feature level of its cluster ends, and refuses to start again', async (context) => {
