@@ -5,6 +5,7 @@ import { openAuthenticator } from '../../src/auth/open.js';
 import { ArrivalClock, anchorClock } from '../../src/base/arrival-clock.js';
 import { assert } from '../../src/base/assert.js';
 import { SystemClock } from '../../src/base/clock.js';
+import { needsCluster } from '../../src/base/features.js';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { SystemRandom } from '../../src/base/random.js';
 import { BrokerEngine } from '../../src/broker/engine.js';
@@ -160,10 +161,8 @@ export class MqttStage {
       nodeName: 'stage',
       replayLogs: () => [],
       storageUse: () => new Map(),
-      countsHeldBytes: () => false,
-      storesConsumers: () => true,
-      storesAllFlights: () => true,
-      retained: { resolve: unused, targets: () => [], allowsBatches: () => true },
+      features: { has: (feature) => feature !== 'held-bytes' && !needsCluster(feature) },
+      retained: { resolve: unused, targets: () => [] },
     });
     this.#engine = new MqttEngine(engine, { limits: LIMITS, connectionsOfNode: () => 0, clientEvents: null });
     engine.start();

@@ -86,12 +86,6 @@ export interface BrokerEngineParts extends BrokerParts {
   readonly registry: StreamRegistry;
   readonly checkers: PayloadCheckers;
   readonly nodeName: string;
-  /** Whether all nodes know ordered writes. */
-  readonly hasOrderedWrites?: () => boolean;
-  /** Whether all nodes take client events at the homes of sessions. */
-  readonly hasOrderedEvents?: () => boolean;
-  /** Whether all nodes can store the consumers of queues with the messages that they hold. */
-  readonly storesConsumers: () => boolean;
 }
 
 /**
@@ -122,7 +116,7 @@ export class BrokerEngine {
     const context: ShardContext = new ShardContext(
       parts,
       (session, message) => isKeptFrom(context, session, message),
-      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group), parts.countsHeldBytes),
+      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group)),
     );
     this.context = context;
     this.#retained = parts.retained.targets;
@@ -166,15 +160,14 @@ export class BrokerEngine {
     leadQueues(context);
     broker.queues.onStreamsChanged(); // Their parts in memory are new.
 
-    this.streams = new ShardStreams(context, resolver, parts.registry, () => parts.routesByLane?.() === true);
+    this.streams = new ShardStreams(context, resolver, parts.registry);
     this.reader = new CommittedReader(context, this.streams);
     serveReads(context, this.reader);
-    this.writes = new ShardWrites(context, context.random, () => parts.hasOrderedWrites?.() === true);
+    this.writes = new ShardWrites(context, context.random);
     this.records = new ShardRecords(context, this.streams, resolver, this.writes);
-    const { hasOrderedEvents = () => false } = parts;
-    context.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName, hasOrderedEvents });
+    context.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName });
     this.topics = topicsPortOf(context);
-    this.queues = new ShardQueues(context, this.writes, parts.storesConsumers);
+    this.queues = new ShardQueues(context, this.writes);
     this.relays = new ShardRelays(context, this.topics, this.records, this.queues, this.writes);
   }
 

@@ -2,13 +2,13 @@ import type { NodeId } from '../raft/messages.js';
 import { isBrokerOnly } from './catalogue/apply-nodes.js';
 import type { NodeValue } from './catalogue/resources.js';
 import { hasStopped, liveNodes } from './cluster-records.js';
-import { LEVEL_SCALE_OUT, levelOf } from './feature-level.js';
+import { hasFeature } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 /** Whether the node is a broker without state, which is a member only while it runs. A first voter votes whatever its roles are. */
 export function hasLease(reader: CatalogueReader, node: NodeValue, voters: readonly NodeId[]): boolean {
   if (node.state === 'leaving' || node.state === 'removed') return false;
-  return isBrokerOnly(node) && !voters.includes(node.id) && levelOf(reader) >= LEVEL_SCALE_OUT;
+  return isBrokerOnly(node) && !voters.includes(node.id) && hasFeature(reader, 'broker-leases');
 }
 
 /** The leader's view of the leases. A broker renews its lease by staying connected, so renewals write nothing. */

@@ -7,7 +7,7 @@ import type { CatalogueReader } from './ports.js';
   What the catalogue says about nodes that form one broker. The records are JSON in the kind `setting`, under reserved keys that only nodes
   may write. Every version can apply and store such a record, so a node that is not upgraded yet keeps running.
 
-    of the cluster    formation.level      see feature-level.ts
+    of the cluster    formation.level      see base/features.ts
                       formation.union      the nodes are one broker
                       formation.placement  where the lanes are; see runtime/formation/placement-record.ts
                       formation.census     `cluster unite` asks what the nodes have stored

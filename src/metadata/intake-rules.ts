@@ -1,7 +1,7 @@
 import { INVALID_PREFIX } from '../base/stream-intake.js';
 import type { StreamWish } from './catalogue/resources.js';
 import { intakeOf, mayDivert } from './catalogue/stream-intake.js';
-import { faultOfLevel, LEVEL_CONNECTORS } from './feature-level.js';
+import { faultOfFeature } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 const BOUND_NAME_LENGTH_MAX = 249 - INVALID_PREFIX.length;
@@ -21,5 +21,5 @@ export function faultOfIntake(reader: CatalogueReader, stream: StreamWish): stri
   // Earlier versions allowed a filter below $events/, and such a stream must stay changeable during an upgrade.
   const before = reader.get('stream', { tenant, name });
   const isAsBefore = !intake.storesOrigin && intake.binding === null && before !== null && intakeOf(before)?.storesEvents === true;
-  return isAsBefore ? null : faultOfLevel(reader, LEVEL_CONNECTORS);
+  return isAsBefore ? null : faultOfFeature(reader, 'connectors');
 }

@@ -4,7 +4,7 @@ import type { RaftStatus } from '../raft/status.js';
 import type { Command, CommandEnvelope } from './catalogue/commands.js';
 import type { ResourceRecord } from './catalogue/resources.js';
 import { dataNodes, isDraining, liveNodes, unionOf, zoneOf } from './cluster-records.js';
-import { LEVEL_SCALE_OUT, levelOf, raiseOfLevel } from './feature-level.js';
+import { hasFeature, raiseOfLevel } from './feature-level.js';
 import type { CatalogueDriver } from './node-status.js';
 import type { CatalogueReader } from './ports.js';
 import type { ProposeAnswer } from './requests.js';
@@ -79,7 +79,7 @@ function chosenVoters(catalogue: CatalogueReader, status: RaftStatus, { votersMa
     .filter(({ id, roles, state }) => roles.includes('meta') && state !== 'leaving' && learners.includes(id) && isReachable(id))
     .map(({ id }) => id);
   const preferred = new Set([status.id, ...voters.filter(isReachable), ...voters, ...eligible]);
-  const usesZones = levelOf(catalogue) >= LEVEL_SCALE_OUT;
+  const usesZones = hasFeature(catalogue, 'zones');
   const candidates = [...preferred].map((id) => ({ id, zone: usesZones ? zoneOf(catalogue, id) : '' }));
   return chooseVoters(candidates, votersMax);
 }

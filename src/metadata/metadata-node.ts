@@ -11,7 +11,7 @@ import type { CommandEnvelope, CommandOutcome } from './catalogue/commands.js';
 import type { Delta } from './catalogue/delta.js';
 import { isDrawnFrom } from './cluster-id.js';
 import { SecretEncryption } from './encryption/secret-encryption.js';
-import { LEVEL_PEER_TOKEN, levelOf } from './feature-level.js';
+import { hasFeature } from './feature-level.js';
 import { faultOfLeaving, takeMembershipStep } from './membership.js';
 import { type MemberRow, membersOf, type NodeStatus, statusOf } from './node-status.js';
 import type { Refusal } from './peers/frames.js';
@@ -111,7 +111,7 @@ export class MetadataNode {
       onForward: (_from, bytes, answer) => this.requests.onForwarded(bytes, answer),
       tls,
       token: options.token,
-      demandsToken: () => levelOf(this.reader) >= LEVEL_PEER_TOKEN,
+      demandsToken: () => hasFeature(this.reader, 'peer-token'),
       clock,
       drawBelow,
       log,

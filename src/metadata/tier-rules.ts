@@ -1,7 +1,8 @@
+import { FEATURES, levelHas, levelOfVersion } from '../base/features.js';
 import type { StreamWish } from './catalogue/resources.js';
 import { tierOf, wasEverTiered } from './catalogue/stream-tier.js';
 import { liveNodes } from './cluster-records.js';
-import { LEVEL_TIERING, levelOf, levelOfVersion } from './feature-level.js';
+import { levelOf } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 /*
@@ -29,7 +30,7 @@ export function faultOfTier(reader: CatalogueReader, stream: StreamWish, remoteU
 /** The level may not be recorded yet. Then the versions decide, and `faultOfVersion` keeps older nodes out from here on. */
 function faultOfLevel(reader: CatalogueReader): string | null {
   const nodes = liveNodes(reader);
-  if (nodes.length < 2 || levelOf(reader) >= LEVEL_TIERING) return null;
-  const old = nodes.filter(({ version }) => levelOfVersion(version) < LEVEL_TIERING).map(({ name }) => name);
-  return old.length === 0 ? null : `a tier needs feature level ${LEVEL_TIERING}; upgrade these nodes first: ${old.join(', ')}`;
+  if (nodes.length < 2 || levelHas(levelOf(reader), 'tiering')) return null;
+  const old = nodes.filter(({ version }) => !levelHas(levelOfVersion(version), 'tiering')).map(({ name }) => name);
+  return old.length === 0 ? null : `a tier needs feature level ${FEATURES.tiering.level}; upgrade these nodes first: ${old.join(', ')}`;
 }

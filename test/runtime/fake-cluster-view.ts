@@ -1,6 +1,6 @@
+import { LEVEL_MAX } from '../../src/base/features.js';
 import { frontNumber, isClusterFront, nodeOfFront } from '../../src/base/shard-numbers.js';
 import type { NodeFault } from '../../src/journal/replication/node-faults.js';
-import { LEVEL_MAX } from '../../src/metadata/feature-level.js';
 import { type Frame, packValue, unpackValue } from '../../src/runtime/cluster/frames.js';
 import type { ClusterView, CopyReport, LaneReport } from '../../src/runtime/cluster/ports.js';
 import type { ClusterPlan } from '../../src/runtime/formation/ports.js';

@@ -1,5 +1,6 @@
 import type { BufferPool } from '../../base/buffer-pool.js';
 import type { Clock } from '../../base/clock.js';
+import type { Features } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { GroupLog, JournalView } from '../../journal/ports.js';
 import type { Leadership } from './leadership/leadership.js';
@@ -22,6 +23,7 @@ export interface ShardCore {
   readonly leadership: Leadership;
   readonly peers: Peers;
   readonly outbox: Outboxes;
+  readonly features: Features;
   readonly clock: Clock;
   /** The start of the current turn, in milliseconds since the epoch. It is exact enough for expiry. */
   readonly nowMs: number;

@@ -8,14 +8,11 @@ export class FrontConsumers implements ConsumerRegistry {
   readonly attached: Map<number, FrontConsumer> = new Map();
   readonly resumableIds: Set<number> = new Set();
   readonly #context: ShardCore;
-  readonly #storesConsumers: () => boolean;
 
-  /** @param storesConsumers tells whether all nodes of the cluster know resumable attachments. */
-  constructor(context: ShardCore, storesConsumers: () => boolean) {
+  constructor(context: ShardCore) {
     const { peers } = context;
     const { attached, resumableIds } = this;
     this.#context = context;
-    this.#storesConsumers = storesConsumers;
     peers.serveFront(DELIVER, ({ attachment, packed, isUncommitted }, answer) => {
       const consumer = attached.get(attachment);
       if (consumer === undefined) answer(true);
@@ -41,6 +38,6 @@ export class FrontConsumers implements ConsumerRegistry {
   }
 
   mayResume(): boolean {
-    return isClusterFront(this.#context.peers.self) && this.#storesConsumers();
+    return isClusterFront(this.#context.peers.self) && this.#context.features.has('stored-consumers');
   }
 }

@@ -41,7 +41,7 @@ export class ShardQueues implements Queues {
   readonly #groups: ReadonlyMap<GroupId, GroupQueues>;
   readonly #consumers: FrontConsumers;
 
-  constructor(context: ShardCore, writes: Writes, storesConsumers: () => boolean) {
+  constructor(context: ShardCore, writes: Writes) {
     this.#context = context;
     // Shared values need the same feature level as ordered writes.
     this.#groups = serveQueues(
@@ -51,7 +51,7 @@ export class ShardQueues implements Queues {
     );
     this.#publishes = new Publishes(context, writes, this.#groups);
     this.admin = new ShardQueueAdmin(context, this, this.#groups);
-    this.#consumers = new FrontConsumers(context, storesConsumers);
+    this.#consumers = new FrontConsumers(context);
   }
 
   /** Whether an orderly stop should wait for the leaders of closed consumers. */

@@ -42,11 +42,11 @@ export class ShardStreams implements Streams {
   #indexed: Iterable<StreamDefinition> = [];
 
   /** @param hasBundles whether all nodes of the cluster know bundles of batches. */
-  constructor(context: ShardContext, resolver: StreamResolver, registry: StreamRegistry, hasBundles: () => boolean) {
+  constructor(context: ShardContext, resolver: StreamResolver, registry: StreamRegistry) {
     this.#context = context;
     this.#resolver = resolver;
     this.#registry = registry;
-    this.#bundles = new OutgoingBundles(context, hasBundles);
+    this.#bundles = new OutgoingBundles(context);
     context.extensions.push(this.#bundles);
   }
 

@@ -5,6 +5,7 @@ import { BufferPool } from '../../base/buffer-pool.js';
 import type { Clock } from '../../base/clock.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import { describeError } from '../../base/errors.js';
+import { type Features, LEVEL_MAX } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import type { GroupId, GroupLog, Journal, JournalView } from '../../journal/ports.js';
@@ -101,12 +102,8 @@ export interface BrokerParts {
   readonly delayed: Delayed;
   readonly replayLogs: ReplayLogs;
   readonly storageUse: StorageUse;
-  /** Whether all nodes count held messages to the storage quotas. */
-  readonly countsHeldBytes: () => boolean;
-  /** Whether all nodes can resume QoS 1 deliveries, and deliveries of messages that no log has. */
-  readonly storesAllFlights: () => boolean;
-  /** Whether the shard is in a cluster whose nodes can all route exact filters by lane. Absent: it is not. */
-  readonly routesByLane?: () => boolean;
+  /** `possibleLevel`: see `PeersParts`. */
+  readonly features: Features & { readonly possibleLevel?: number };
   /** Where the retained message of a topic is kept, and all those places. */
   readonly retained: RetainedStream;
   readonly limits: ShardLimits;
@@ -237,7 +234,7 @@ export class ShardContext implements ShardCore {
   readonly streamChanges: StreamChanges;
   readonly heldRuns: Map<TopicConnection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
   readonly resolveRetained: (topic: string) => LogTarget;
-  readonly storesAllFlights: () => boolean;
+  readonly features: Features;
   readonly retainedBatches: OutgoingBatches;
   readonly pulls: Pulls = new Pulls(this);
   readonly largeDeliveries: LargeDeliveries;
@@ -283,7 +280,7 @@ export class ShardContext implements ShardCore {
     this.delayed = parts.delayed;
     this.storageUse = parts.storageUse;
     this.resolveRetained = parts.retained.resolve;
-    this.storesAllFlights = parts.storesAllFlights;
+    this.features = parts.features;
     this.memberChoice = new MemberChoice(isKeptFrom);
     const { journal, broker, clock, random } = parts;
     this.leadership = new Leadership(journal.groups);
@@ -295,6 +292,8 @@ export class ShardContext implements ShardCore {
       journal,
       send: (to, message) => broker.sendRequestMessage(to, message),
       takeTicket: () => this.takeTicket(),
+      possibleLevel: () => parts.features.possibleLevel ?? LEVEL_MAX,
+      onUnknownKind: (name, from) => parts.log.error('shard.unknown-request', 'a request of an unknown kind was refused', { name, from }),
     });
     this.doneLines = new DoneLines(this.peers);
     this.endedSessions = new EndedSessions(this.peers);
@@ -302,7 +301,13 @@ export class ShardContext implements ShardCore {
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
     const { inFlight } = broker.retained;
-    this.retainedBatches = new OutgoingBatches({ stream: parts.retained, outbox: this.outbox, peers: this.peers, inFlight });
+    this.retainedBatches = new OutgoingBatches({
+      stream: parts.retained,
+      outbox: this.outbox,
+      peers: this.peers,
+      inFlight,
+      features: parts.features,
+    });
     this.routes = new ClusterRoutes({
       peers: this.peers,
       broker,
@@ -312,7 +317,7 @@ export class ShardContext implements ShardCore {
       clock,
       topicsMax: parts.transport.topicsMax,
       topicGenerations: parts.transport.topicGenerations,
-      hasLevel: () => parts.routesByLane?.() === true,
+      features: parts.features,
       onUnheard: (count) => {
         this.counts[DROP.noSubscriber] += count;
       },

@@ -14,10 +14,10 @@ import { SessionHolder } from './sessions/holder.js';
 import { GroupPartitions } from './streams/group-partitions.js';
 
 /** Makes the parts of the context that need the context themselves. The plans come first, because they must hear of every filter. */
-export function openFeatures(context: ShardContext, leaderOf: (group: GroupId) => number, countsHeldBytes: () => boolean): ContextFeatures {
+export function openFeatures(context: ShardContext, leaderOf: (group: GroupId) => number): ContextFeatures {
   return {
     plans: new ShardPlans(context),
-    gate: new ShardGate(context, countsHeldBytes),
+    gate: new ShardGate(context),
     deliveries: new BatchedDeliveries(context),
     receiverLag: new LaggingReceivers(context),
     homes: new SessionHomes(context),

@@ -6,7 +6,7 @@ import type { ChangesDelta, Delta } from '../catalogue/delta.js';
 import type { Change } from '../catalogue/resource-tables.js';
 import type { ResourceKind, ResourceRecord } from '../catalogue/resources.js';
 import { keyIdsOf, liveNodes, putKeyIds } from '../cluster-records.js';
-import { faultOfLevel, LEVEL_ENCRYPTION } from '../feature-level.js';
+import { faultOfFeature } from '../feature-level.js';
 import type { EncryptionStatus } from '../ports.js';
 import { KeyRing } from './key-ring.js';
 import { contextOf, kindOf, mapSecrets, plainLengthMaxOf, type SecretHolder, secretsIn } from './secret-fields.js';
@@ -114,7 +114,7 @@ export class SecretEncryption {
     );
     if (faults.length > 0) return faults.join('; ');
     if (writeKeyId !== null || this.#ring.ids.length === 0) return null;
-    const why = faultOfLevel(this.#catalogue.reader, LEVEL_ENCRYPTION) ?? 'the nodes have no encryption.key in common';
+    const why = faultOfFeature(this.#catalogue.reader, 'encryption') ?? 'the nodes have no encryption.key in common';
     return `secrets are not encrypted yet: ${why}`;
   }
 
@@ -130,7 +130,7 @@ export class SecretEncryption {
    */
   #writeKeyId(): string | null {
     const { ids } = this.#ring;
-    if (ids.length === 0 || faultOfLevel(this.#catalogue.reader, LEVEL_ENCRYPTION) !== null) return null;
+    if (ids.length === 0 || faultOfFeature(this.#catalogue.reader, 'encryption') !== null) return null;
     const nodes = this.#nodes();
     const shared = ids.find((id) => nodes.every(({ keyIds }) => keyIds?.includes(id) ?? true));
     return shared ?? ids.find((id) => this.#usedKeyIds().includes(id)) ?? null;

@@ -42,9 +42,14 @@ interface Part {
  * The answer is the response, or null if the connection is to be ended. Then the client tries again. In a cluster, where leads move all the
  * time, the front sends the part to the next leader itself. That is safe, because a client would do the same.
  */
-const PART: RequestKind<Part, Uint8Array | null> = { name: 'kafka-part', whenLeadEnds: 'stay-open', failsWhenDown: true };
+const PART: RequestKind<Part, Uint8Array | null> = {
+  name: 'kafka-part',
+  feature: 'one-broker',
+  whenLeadEnds: 'stay-open',
+  failsWhenDown: true,
+};
 /** Another leader has answered its part, so this one is wanted as it is. */
-const HURRY: RequestKind<Part['id'], never> = { name: 'kafka-hurry', whenLeadEnds: 'unknown' };
+const HURRY: RequestKind<Part['id'], never> = { name: 'kafka-hurry', feature: 'one-broker', whenLeadEnds: 'unknown' };
 
 /** A request that outlasts so many leaders may be what ends them. */
 const REPEATS_MAX = 3;

@@ -1,4 +1,5 @@
 import type { Identity, Origin } from '../../auth/ports.js';
+import type { Features } from '../../base/features.js';
 import type { Random } from '../../base/random.js';
 import type { Leads } from '../../broker/core/leadership/ports.js';
 import type { FrontRequests, GroupRequests } from '../../broker/core/peers/ports.js';
@@ -64,8 +65,7 @@ export interface RocketMqParts {
   settings(): RocketMqSettings;
   brokerAddress(): BrokerAddress;
   isGrpc(listenerTag: number): boolean;
-  /** Whether all nodes know the requests and topic settings of feature level 6. */
-  hasLevel6(): boolean;
+  readonly features: Features;
   /** The file system of this node's data directory, or null if it cannot be measured. */
   disk(): { readonly freeBytes: number; readonly totalBytes: number } | null;
   /** A sentence while older nodes of the cluster would not understand RocketMQ's requests. */

@@ -1,4 +1,4 @@
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
+import { levelHas } from '../../base/features.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Directory } from './directory.js';
 import { LaneOutages, reachesMajority } from './lane-outages.js';
@@ -40,7 +40,7 @@ export class Availability {
     outages.look(directory, plan, nowMs);
     const { leaderless } = outages;
     const down = leaderless.filter((lane) => outages.isDown(lane));
-    const failsByLane = plan.level >= LEVEL_SCALE_OUT;
+    const failsByLane = levelHas(plan.level, 'lane-outages');
     const lacksMajority = leaderless.some((lane) => !reachesMajority(directory, plan, lane));
     const isMinority = lacksMajority && (!failsByLane || isCutOff(directory, plan));
     this.#minoritySinceMs = isMinority ? (this.#minoritySinceMs ?? nowMs) : null;

@@ -1,4 +1,4 @@
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
+import { levelHas } from '../../base/features.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 
@@ -25,5 +25,5 @@ export type SendStep = (step: number, route: number, id: number, packets?: numbe
 
 /** The host:port at which a node accepts pipes, or null while the cluster may have nodes that know none. */
 export function pipeAddressOf({ level, nodes }: ClusterPlan, node: NodeId): string | null {
-  return level < LEVEL_SCALE_OUT ? null : (nodes.find(({ id }) => id === node)?.linkAddress ?? null);
+  return levelHas(level, 'pipes') ? (nodes.find(({ id }) => id === node)?.linkAddress ?? null) : null;
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
+import { levelHas } from '../../base/features.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { Message } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Directory } from './directory.js';
@@ -59,7 +59,7 @@ export class GenerationFence {
   #wouldKnowOfRecovery(): boolean {
     const { directory, clock, plan, isPlanConfirmed } = this.#parts;
     const { self, level, nodes } = plan();
-    if (level < LEVEL_SCALE_OUT || isPlanConfirmed()) return true;
+    if (!levelHas(level, 'lane-outages') || isPlanConfirmed()) return true;
     const journalNodes = nodes.filter(({ roles }) => roles.includes('journal'));
     const heard = journalNodes.filter(({ id }) => id === self || directory.threadsOf(id).length > 0).length;
     if (2 * heard <= journalNodes.length) return false;

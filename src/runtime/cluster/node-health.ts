@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.js';
+import { levelHas } from '../../base/features.js';
 import type { NodeFault } from '../../journal/replication/node-faults.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Vitals } from './forms.js';
@@ -55,7 +55,7 @@ export class NodeHealth {
   faultOf(node: NodeId): NodeFault | null {
     const plan = this.#plan();
     const heard = this.#heard.get(node);
-    if (plan === null || plan.level < LEVEL_SCALE_OUT || heard === undefined) return null;
+    if (plan === null || !levelHas(plan.level, 'placement') || heard === undefined) return null;
     const clockFault = this.#clockFaultOf(plan, heard);
     if (clockFault === 'clock-wrong') return clockFault;
     if (heard.roomBytes === 0) return 'disk-full';

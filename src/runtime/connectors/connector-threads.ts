@@ -18,7 +18,7 @@ import type {
   TypeDescription,
 } from '../../connectors/control/ports.js';
 import type { NewMessage } from '../../connectors/ports.js';
-import { allowsLevel, faultOfLevel, LEVEL_CONNECTORS } from '../../metadata/feature-level.js';
+import { faultOfFeature, hasFeature } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
@@ -143,7 +143,7 @@ export class ConnectorThreads implements NodeConnectors {
     }
     if (!this.#arePlansStale) return;
     this.#arePlansStale = false;
-    const plans = allowsLevel(catalogue.reader, LEVEL_CONNECTORS) ? plansOf(catalogue.reader) : [];
+    const plans = hasFeature(catalogue.reader, 'connectors') ? plansOf(catalogue.reader) : [];
     this.#plans = plans.filter(({ definition }) => definition.id !== '');
     this.#postToAll({ kind: 'plans', plans: this.#plans });
     for (const plan of this.#plans) this.#threadAt(threadOfConnector(plan, this.#count));
@@ -153,7 +153,7 @@ export class ConnectorThreads implements NodeConnectors {
     name: K,
     ...args: Parameters<ConnectorCalls[K]>
   ): Promise<Awaited<ReturnType<ConnectorCalls[K]>>> {
-    const fault = this.#isStopped ? 'the node is stopping' : faultOfLevel(this.#options.catalogue.reader, LEVEL_CONNECTORS);
+    const fault = this.#isStopped ? 'the node is stopping' : faultOfFeature(this.#options.catalogue.reader, 'connectors');
     if (fault !== null) throw new BrokerError('RMQ-1046', `(${fault})`);
     this.#follow();
     // Both threads run the same build, so the answer has the type of the call.

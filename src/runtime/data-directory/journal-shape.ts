@@ -2,9 +2,9 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import { FEATURES, formatOfLevel, LEVEL_MAX } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { JournalShape } from '../../journal/placement.js';
-import { LEVEL_BATCHES, LEVEL_CONNECTORS, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import { readJsonFile, writeJsonFile } from './json-file.js';
 
@@ -28,15 +28,8 @@ const FORMAT = 9;
 const FORMAT_OF_MEMBER = 10;
 /** Format 9 or 10 whose history may be in a remote store. A directory gets it when it is opened with `storage.remote.url`, and keeps it. */
 const FORMAT_WITH_REMOTE = 11;
-/** Format 9, 10 or 11 that may have queues and exchanges. A directory gets it once its node may serve AMQP, and keeps it. */
-const FORMAT_WITH_AMQP = 12;
-/** Format 12 that may have leases and held records. A directory gets it once its node may serve RocketMQ, and keeps it. */
-const FORMAT_WITH_ROCKETMQ = 13;
-/** Format 13 that may have the positions of connectors, secrets and registered schemas. It is noted in the same way. */
-const FORMAT_WITH_CONNECTORS = 14;
-/** Format 14 whose outboxes may have batches of retained messages. It is noted in the same way. */
-const FORMAT_WITH_BATCHES = 15;
-export const FORMAT_NEWEST: number = FORMAT_WITH_BATCHES;
+/** Later formats belong to feature levels (base/features.ts). A directory gets one when its node may use the level, and keeps it. */
+export const FORMAT_NEWEST: number = formatOfLevel(LEVEL_MAX);
 const FORMAT_WITH_LANE_GROUPS = 8;
 /** The first that said its number. */
 const FORMAT_SAID_FIRST = 7;
@@ -66,7 +59,7 @@ export function readShape(dataPath: string): (JournalShape & { readonly member?:
 /** Whether the format keeps out the versions that cannot read a Raft log with borrowed files. An unreadable shape does not. */
 export function allowsBorrowedFiles(dataPath: string): boolean {
   try {
-    return (readJsonFile(pathOf(dataPath), SHAPE)?.format ?? 0) >= FORMAT_WITH_BATCHES;
+    return (readJsonFile(pathOf(dataPath), SHAPE)?.format ?? 0) >= formatOfLevel(FEATURES['borrowed-files'].level);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     return false;
@@ -139,12 +132,6 @@ function formatOf({ data_path, storage }: Settings, local: number): number {
   const stored = readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0;
   if (stored >= FORMAT_WITH_REMOTE) return stored;
   return storage.remote.url === '' ? local : FORMAT_WITH_REMOTE;
-}
-
-function formatOfLevel(level: number): number {
-  if (level >= LEVEL_BATCHES) return FORMAT_WITH_BATCHES;
-  if (level >= LEVEL_CONNECTORS) return FORMAT_WITH_CONNECTORS;
-  return level >= LEVEL_ROCKETMQ ? FORMAT_WITH_ROCKETMQ : FORMAT_WITH_AMQP;
 }
 
 function pathOf(dataPath: string): string {

@@ -2,10 +2,10 @@ import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { flushPath, renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
+import { FEATURES } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import { isFormerLaneGroup, type JournalShape } from '../../journal/placement.js';
 import { forkStore } from '../../journal/split/fork-store.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import { isNoRoom } from '../../storage/lmdb/files.js';
 import { QUARANTINE_FILE } from '../../storage/lmdb/names.js';
@@ -37,7 +37,7 @@ export interface LaneFork {
  */
 export async function splitJournal(settings: Settings, shape: JournalShape, to: number, log: Logger): Promise<JournalShape> {
   const from = shape.groupLanes;
-  markLevel(settings.data_path, LEVEL_SCALE_OUT);
+  markLevel(settings.data_path, FEATURES['lane-splits'].level);
   try {
     await forkLanes(settings, { from, to, lanes: Array.from({ length: to - from }, (_, at) => from + at) }, log);
   } catch (error) {

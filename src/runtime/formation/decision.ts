@@ -1,6 +1,7 @@
+import { levelHas, levelOfVersion } from '../../base/features.js';
 import type { NodeRole, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { dataNodes, liveNodes, profileOf, type Union, unionOf } from '../../metadata/cluster-records.js';
-import { LEVEL_ONE_BROKER, LEVEL_SCALE_OUT, levelOf, levelOfVersion } from '../../metadata/feature-level.js';
+import { hasFeature, levelOf } from '../../metadata/feature-level.js';
 import { recoveriesOf } from '../../metadata/lane-recoveries.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { NodeId } from '../../raft/messages.js';
@@ -49,7 +50,7 @@ export function decide(reader: CatalogueReader, self: OwnFacts): Decision {
     return separate(hasBothRoles ? '' : `no node has the role ${lacking}; join this node to a cluster with \`robust-ctl cluster join\``);
   }
 
-  const old = liveNodes(reader).filter(({ id, version }) => id !== self.id && levelOfVersion(version) < LEVEL_ONE_BROKER);
+  const old = liveNodes(reader).filter(({ id, version }) => id !== self.id && !levelHas(levelOfVersion(version), 'one-broker'));
   if (old.length > 0) return separate(`the nodes cannot form one broker until these are upgraded: ${namesOf(old)}`);
   const owners = nodes.filter(({ id }) => (id === self.id ? self.journal === 'own' : profileOf(reader, id)?.ownJournal));
   if (owners.length > 1) return separate(`${namesOf(owners)} are separate brokers; \`robust-ctl cluster unite\` makes them one`);
@@ -60,7 +61,7 @@ export function decide(reader: CatalogueReader, self: OwnFacts): Decision {
   const mode = self.journal === 'own' && hasBothRoles ? ALONE : WAITING;
   const silent = nodes.filter(({ id }) => profileOf(reader, id) === null);
   if (silent.length > 0) return forming(mode, `waiting to hear from ${namesOf(silent)}`);
-  const founds = founder.id === self.id && levelOf(reader) >= LEVEL_ONE_BROKER;
+  const founds = founder.id === self.id && hasFeature(reader, 'one-broker');
   return { ...forming(mode, `waiting for ${founder.name} to form the cluster`), founds };
 }
 
@@ -82,7 +83,7 @@ function decideInUnion(reader: CatalogueReader, self: OwnFacts, union: Union): D
     nodes,
     lanes,
     replicas: union.replicas,
-    isPlanning: levelOf(reader) >= LEVEL_SCALE_OUT && basis !== basisOf(nodes, union.lanes, union.replicas),
+    isPlanning: hasFeature(reader, 'placement') && basis !== basisOf(nodes, union.lanes, union.replicas),
     pinned,
     drained,
   };

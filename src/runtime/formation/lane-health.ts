@@ -1,4 +1,4 @@
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
+import { levelHas } from '../../base/features.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { CopyReport, LaneReport } from '../cluster/ports.js';
 import { isSplitDue } from './lane-splits.js';
@@ -48,7 +48,7 @@ export function laneHealth(plan: ClusterPlan, reportOf: (lane: number) => LaneRe
     if (report === null || !report.isServing) verdict = 'no-leader';
     else if (inSync.length < replicas.length) verdict = 'under-replicated';
     else if (surplus.length > 0 || report.leader !== leader || next !== undefined || willChange) verdict = 'moving';
-    else if (replicas.length === 2 && plan.level >= LEVEL_SCALE_OUT && copies.every(({ isVoter }) => isVoter)) verdict = 'moving';
+    else if (replicas.length === 2 && levelHas(plan.level, 'placement') && copies.every(({ isVoter }) => isVoter)) verdict = 'moving';
     return {
       lane,
       verdict,

@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
+import { levelHas } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import { lanesAfterSplit } from '../../journal/split/lane-count.js';
 import { putUnion, unionOf } from '../../metadata/cluster-records.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { ClusterView } from '../cluster/ports.js';
 import type { Propose } from '../operators/stream-catalogue.js';
@@ -27,7 +27,7 @@ export interface LaneSplitOptions {
 
 /** The number of lanes after the next split. It is the present number if every thread that can lead has a lane. */
 export function nextLaneCount({ level, splitsLanes, nodes, lanes, groups, replicas }: ClusterPlan): number {
-  if (level < LEVEL_SCALE_OUT || splitsLanes !== true) return lanes.length;
+  if (!levelHas(level, 'lane-splits') || splitsLanes !== true) return lanes.length;
   const hosts = nodes.filter(takesCopies);
   // Of two nodes with copies, only the first leads.
   const leaders = hosts.length === 2 && replicas > 1 ? hosts.slice(0, 1) : hosts;

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
+import { levelHas } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import { unionOf } from '../../metadata/cluster-records.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterView, LaneReport } from '../cluster/ports.js';
@@ -50,7 +50,7 @@ export class PlacementDriver {
   tick(): void {
     const { cluster, reader, clock } = this.#options;
     const plan = this.#options.plan();
-    if (plan === null || plan.level < LEVEL_SCALE_OUT) return;
+    if (plan === null || !levelHas(plan.level, 'placement')) return;
     const nowMs = clock.monotonicMs();
     if (this.#isProposing || (plan === this.#lookedAt && nowMs - this.#lookedMs < LOOK_MS)) return;
     if (unionOf(reader)?.state !== 'founded') return;

@@ -1,8 +1,8 @@
+import { FEATURES, levelHas } from '../../base/features.js';
 import { frontNumber, nodeOfFront } from '../../base/shard-numbers.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
 import type { CopyFacts } from '../../journal/replication/forced-recovery.js';
 import { newLanesOf } from '../../journal/replication/split-row.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterView } from '../cluster/ports.js';
 import type { ShardAnswers } from '../shard/questions.js';
@@ -28,7 +28,7 @@ export type SurveyedCluster = Pick<ClusterView, 'isLinked' | 'fronts' | 'askShar
 
 export async function surveyCopies(cluster: SurveyedCluster, plan: ClusterPlan): Promise<CopySurvey> {
   const nodes = plan.nodes.filter(({ id, roles }) => roles.includes('journal') && cluster.isLinked(id));
-  if (plan.level < LEVEL_SCALE_OUT) return { copies: [], silent: nodes.map(({ id }) => id) };
+  if (!levelHas(plan.level, 'lane-outages')) return { copies: [], silent: nodes.map(({ id }) => id) };
   const expected = nodes.flatMap(({ id, threads = 1 }) => Array.from({ length: threads }, (_, thread) => frontNumber(id, thread)));
   const announced = cluster.fronts().filter((front) => nodes.some(({ id }) => id === nodeOfFront(front)));
   const fronts = [...new Set([...expected, ...announced])];
@@ -44,7 +44,7 @@ export async function surveyCopies(cluster: SurveyedCluster, plan: ClusterPlan):
 
 /** Returns the reason why a lane without a leader must not be recovered now, or null. @param chosen defaults to the best copy. */
 export function obstacleToRecovery(plan: ClusterPlan, survey: CopySurvey, lane: number, chosen?: SurvivingCopy): string | null {
-  if (plan.level < LEVEL_SCALE_OUT) return `the cluster needs feature level ${LEVEL_SCALE_OUT}`;
+  if (!levelHas(plan.level, 'lane-outages')) return `the cluster needs feature level ${FEATURES['lane-outages'].level}`;
   const silent = plan.nodes.filter(({ id }) => survey.silent.includes(id)).map(({ name }) => name);
   if (silent.length > 0) return `${silent.join(', ')} did not respond, and may have a better copy`;
   const copies = survey.copies.filter((copy) => copy.lane === lane);

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { type JournalShape, shapeOfLanes } from '../../journal/placement.js';
-import { allowsLevel, LEVEL_AMQP, LEVEL_BATCHES, LEVEL_CONNECTORS, LEVEL_ROCKETMQ } from '../../metadata/feature-level.js';
+import { usableLevel } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
 import { MainView } from '../cluster/main-view.js';
@@ -217,10 +217,8 @@ export class ShardSet {
 
   #markLevel(): void {
     const { metadata, markLevel } = this.#options;
-    const level = [LEVEL_BATCHES, LEVEL_CONNECTORS, LEVEL_ROCKETMQ, LEVEL_AMQP].find(
-      (one) => one > this.#markedLevel && allowsLevel(metadata.catalogue.reader, one),
-    );
-    if (level === undefined) return;
+    const level = usableLevel(metadata.catalogue.reader);
+    if (level <= this.#markedLevel) return;
     markLevel?.(level);
     this.#markedLevel = level;
   }

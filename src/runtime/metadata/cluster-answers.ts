@@ -1,7 +1,8 @@
 import { BrokerError } from '../../base/errors.js';
+import { LEVEL_MAX } from '../../base/features.js';
 import type { ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { liveNodes, unionOf } from '../../metadata/cluster-records.js';
-import { LEVEL_MAX, levelOf } from '../../metadata/feature-level.js';
+import { levelOf } from '../../metadata/feature-level.js';
 import type { ClusterAnswer } from '../../metadata/grpc/ports.js';
 import { lossByLeaving } from '../../metadata/membership.js';
 import type { NodeAccess } from '../../metadata/node-access.js';

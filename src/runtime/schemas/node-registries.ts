@@ -1,4 +1,4 @@
-import { allowsLevel, faultOfCommandLevel, LEVEL_SCHEMA_TIMES } from '../../metadata/feature-level.js';
+import { faultOfCommandLevel, hasFeature } from '../../metadata/feature-level.js';
 import type { CatalogueCommand, CatalogueOutcome } from '../../metadata/ports.js';
 import { Registry } from '../../schemas/registry/registry.js';
 import { RegistryError } from '../../schemas/registry/registry-error.js';
@@ -16,7 +16,7 @@ export function registryOf(node: AskedNode, tenant: string): Registry {
   const known = tenants.get(tenant);
   if (known !== undefined) return known;
   for (const name of tenants.keys()) if (reader.get('tenant', { name }) === null) tenants.delete(name);
-  const changeTimeMs = (): number => (allowsLevel(reader, LEVEL_SCHEMA_TIMES) ? Math.floor(node.clock.nowMs()) : 0);
+  const changeTimeMs = (): number => (hasFeature(reader, 'schema-times') ? Math.floor(node.clock.nowMs()) : 0);
   const registry = new Registry({ reader, changeTimeMs, run: thread.newRunner(), propose: (command) => propose(node, command) }, tenant);
   OF_NODES.set(node, { thread, tenants: tenants.set(tenant, registry) });
   return registry;

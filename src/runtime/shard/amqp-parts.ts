@@ -1,9 +1,9 @@
+import { FEATURES, type Features } from '../../base/features.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Login } from '../../broker/admission/ports.js';
 import type { ObservedQueue } from '../../broker/core/observed.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Connection } from '../../broker/topics/clients/connection.js';
-import { allowsLevel, LEVEL_AMQP, LEVEL_QUEUE_ADMIN } from '../../metadata/feature-level.js';
 import type { AmqpLogin } from '../../protocols/amqp/access/ports.js';
 import type { ShardAccess } from '../../protocols/amqp/access/shard-access.js';
 import { openClassic } from '../../protocols/amqp/classic/connection.js';
@@ -21,7 +21,7 @@ import type { AccessBooks } from './access-books.js';
 import { countQueueStorage, openAmqpAccess } from './amqp-access.js';
 import { openAmqpTopology } from './amqp-topology.js';
 
-/** The largest message that the queues of nodes below `LEVEL_QUEUE_ADMIN` take. */
+/** The largest message that the queues of nodes without the feature `queue-admin` take. */
 const EARLIER_MESSAGE_BYTES_MAX = 16 * 2 ** 20;
 
 /** What AMQP is built on. */
@@ -45,7 +45,6 @@ export class AmqpParts implements WireParts {
   readonly queueLooks: OperatorSite['queueLooks'] = new Map();
   readonly #ground: AmqpGround;
   readonly #crossing: ShardCrossing;
-  #isEnabled = false;
   #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
 
   constructor(ground: AmqpGround) {
@@ -79,7 +78,8 @@ export class AmqpParts implements WireParts {
 
   settings(): AmqpSettings {
     const from = this.#ground.settings();
-    if (this.#converted?.from !== from) this.#converted = { from, settings: amqpSettingsOf(from, this.#ground.catalogue) };
+    if (this.#converted?.from !== from)
+      this.#converted = { from, settings: amqpSettingsOf(from, this.#ground.catalogue, this.#ground.broker.context.features) };
     return this.#converted.settings;
   }
 
@@ -89,17 +89,18 @@ export class AmqpParts implements WireParts {
 
   /** Until this is true, no shard may send a request or a message of AMQP: an older node would end on it. It never falls back. */
   isEnabled(): boolean {
-    this.#isEnabled ||= allowsLevel(this.#ground.catalogue.reader, LEVEL_AMQP);
-    return this.#isEnabled;
+    return this.#ground.broker.context.features.has('amqp');
   }
 
   hasQueueAdmin(): boolean {
-    return allowsLevel(this.#ground.catalogue.reader, LEVEL_QUEUE_ADMIN);
+    return this.#ground.broker.context.features.has('queue-admin');
   }
 
   whyUnavailable(): string | null {
     if (this.topology.isUnavailable) return 'the nodes that store the exchanges and queues of AMQP are down, and this node has no copy';
-    return this.isEnabled() ? null : `AMQP needs feature level ${LEVEL_AMQP}; upgrade all nodes of the cluster to version 0.6 or later`;
+    return this.isEnabled()
+      ? null
+      : `AMQP needs feature level ${FEATURES.amqp.level}; upgrade all nodes of the cluster to version 0.6 or later`;
   }
 
   onTick(): void {
@@ -124,16 +125,14 @@ export class AmqpParts implements WireParts {
   }
 }
 
-function amqpSettingsOf({ amqp, node }: Settings, catalogue: ThreadCatalogue): AmqpSettings {
-  let isSizeAllowed = amqp.message_bytes_max <= EARLIER_MESSAGE_BYTES_MAX;
+function amqpSettingsOf({ amqp, node }: Settings, catalogue: ThreadCatalogue, features: Features): AmqpSettings {
   return {
     channelMax: amqp.channel_max,
     frameMax: amqp.frame_max,
     heartbeatSeconds: Math.ceil(amqp.heartbeat / 1000),
     handshakeMs: amqp.handshake_timeout,
     get messageBytesMax(): number {
-      isSizeAllowed ||= allowsLevel(catalogue.reader, LEVEL_QUEUE_ADMIN);
-      return isSizeAllowed ? amqp.message_bytes_max : EARLIER_MESSAGE_BYTES_MAX;
+      return features.has('queue-admin') ? amqp.message_bytes_max : Math.min(amqp.message_bytes_max, EARLIER_MESSAGE_BYTES_MAX);
     },
     product: amqp.product,
     version: amqp.version,

@@ -5,7 +5,6 @@ import { DiskWatch } from '../../broker/host/disk-watch.js';
 import { ShardHost } from '../../broker/host/shard-host.js';
 import { ShardShares } from '../../broker/queues/shares/shard-shares.js';
 import { PartitionDirectory } from '../../broker/streams/partitions/partition-directory.js';
-import { allowsLevel, LEVEL_SHARE_GROUPS } from '../../metadata/feature-level.js';
 import { AmqpEngine } from '../../protocols/amqp/engine.js';
 import type { WireParts } from '../../protocols/amqp/ports.js';
 import { KafkaEngine } from '../../protocols/kafka/engine.js';
@@ -36,7 +35,7 @@ export function openEngines({ broker, mqttRules, connectionsOfNode, kafkaNode, k
     nameOf: (stream) => catalogue.reader.streamOfId(stream)?.name ?? null,
     isDeleted: (stream) => catalogue.isDeleted(stream),
   });
-  const shares = new ShardShares(directory, () => allowsLevel(catalogue.reader, LEVEL_SHARE_GROUPS));
+  const shares = new ShardShares(directory);
   const disks = new DiskWatch(context);
   return {
     mqtt: new MqttEngine(broker, { ...mqttRules, connectionsOfNode }),

@@ -1,5 +1,5 @@
 import { hostname, networkInterfaces } from 'node:os';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
+import { levelHas } from '../../base/features.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { KafkaAddress, KafkaCluster, KafkaNode, KafkaNodeSettings, ZoneReads } from '../../protocols/kafka/ports.js';
 import type { KafkaSettings } from '../../settings/kafka-schema.js';
@@ -43,7 +43,7 @@ export class AdvertisedNode implements KafkaNode {
   get fileHost(): number | undefined {
     if (this.#directory === null) return 0;
     const { level, self } = this.#directory.plan;
-    return level < LEVEL_SCALE_OUT ? undefined : self;
+    return levelHas(level, 'zones') ? self : undefined;
   }
 
   get settings(): KafkaNodeSettings {

@@ -1,5 +1,5 @@
+import { levelHas } from '../../base/features.js';
 import { durableSiblingOf } from '../../journal/placement.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { KafkaCluster, ReadSource, ZoneReads } from '../../protocols/kafka/ports.js';
 import type { ClusterDirectory } from '../cluster/directory-port.js';
 
@@ -7,7 +7,7 @@ export function zoneReadsOf(directory: ClusterDirectory, clusterFor: (listener: 
   return {
     sourcesFor: (listener, rack) => {
       const { level, nodes, lanes } = directory.plan;
-      if (level < LEVEL_SCALE_OUT || !nodes.some(({ zone }) => zone === rack)) return null;
+      if (!levelHas(level, 'zones') || !nodes.some(({ zone }) => zone === rack)) return null;
       const cluster = clusterFor(listener);
       return (group) => sourceOf(directory, cluster, durableSiblingOf(group) % lanes.length, rack);
     },

@@ -1,4 +1,5 @@
 import type { MessagePort } from 'node:worker_threads';
+import { levelHas } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import { frontNumber } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/core/model.js';
@@ -7,7 +8,6 @@ import { shapeOfLanes } from '../../journal/placement.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { CopyStatus } from '../../journal/replication/ports.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';
-import { LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import type { NodeId } from '../../raft/messages.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { Availability } from '../cluster/availability.js';
@@ -229,7 +229,7 @@ export class Member implements ClusterDirectory {
       channel: this.#channel,
       shards,
       limits,
-      needsTopicNumbers: () => this.plan.level < LEVEL_SCALE_OUT,
+      needsTopicNumbers: () => !levelHas(this.plan.level, 'routing-by-lane'),
     });
   }
 

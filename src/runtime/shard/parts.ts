@@ -12,7 +12,6 @@ import { DelayedMessages } from '../../broker/topics/delayed/delayed-messages.js
 import { ShardBroker } from '../../broker/topics/shard-broker.js';
 import { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
-import { allowsLevel, LEVEL_ALL_FLIGHTS, LEVEL_BATCHES, LEVEL_EVENT_ORDER, LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import { CONNECT_BYTES_MAX } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
@@ -51,6 +50,7 @@ import { retainedLimits } from './retained-limits.js';
 import { retainedStream } from './retained-stream.js';
 import { RocketMqListeners } from './rocketmq-parts.js';
 import { brokerLimits, delayedMax, mqttRules } from './settings.js';
+import { ShardFeatures } from './shard-features.js';
 import { sharedPolicies } from './shared-policies.js';
 import { type StreamRequests, streamRegistry } from './stream-requests.js';
 
@@ -196,7 +196,7 @@ export function buildShard(
   const connections: Connections = new Connections([...Object.values(engines), ...others]);
   const parts: ShardParts = { ...base, broker, engine, engines, amqp, connectors, connections };
   wire(parts, post);
-  connectOtherLanes(journal.tiering, context.peers, catalogue);
+  connectOtherLanes(journal.tiering, context, catalogue);
   return parts;
 }
 
@@ -260,14 +260,9 @@ function openEngine(
     registry: streamRegistry(parts.streamRequests, catalogue, () => handOver.settings.journal),
     checkers: payloadCheckersOf(catalogue.reader, clock),
     nodeName: handOver.settings.node.id,
-    hasOrderedWrites: () => parts.directory === null || parts.directory.plan.level >= LEVEL_SCALE_OUT,
-    storesConsumers: () => allowsLevel(catalogue.reader, LEVEL_SCALE_OUT),
+    features: new ShardFeatures(catalogue, parts.directory),
     storageUse: storageUse(journal, resolver),
-    hasOrderedEvents: () => allowsLevel(catalogue.reader, LEVEL_EVENT_ORDER),
-    countsHeldBytes: () => allowsLevel(catalogue.reader, LEVEL_BATCHES),
-    routesByLane: () => (parts.directory?.plan.level ?? 0) >= LEVEL_SCALE_OUT,
-    storesAllFlights: () => allowsLevel(catalogue.reader, LEVEL_ALL_FLIGHTS),
-    retained: retainedStream(resolver, catalogue),
+    retained: retainedStream(resolver),
   });
 }
 

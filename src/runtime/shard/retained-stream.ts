@@ -1,11 +1,9 @@
 import type { LogTarget } from '../../broker/core/model.js';
 import type { RetainedStream } from '../../broker/topics/retained/outgoing-batches.js';
 import type { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
-import { allowsLevel, LEVEL_BATCHES } from '../../metadata/feature-level.js';
-import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
 /** Describes `mqtt.retained` to the broker. Its partitions are listed again only when the streams have changed. */
-export function retainedStream(resolver: StreamResolver, catalogue: ThreadCatalogue): RetainedStream {
+export function retainedStream(resolver: StreamResolver): RetainedStream {
   let listed: StreamResolver['streams'] | null = null;
   let targets: readonly LogTarget[] = [];
   return {
@@ -17,6 +15,5 @@ export function retainedStream(resolver: StreamResolver, catalogue: ThreadCatalo
       }
       return targets;
     },
-    allowsBatches: () => allowsLevel(catalogue.reader, LEVEL_BATCHES),
   };
 }

@@ -2,6 +2,7 @@ import { isIPv4 } from 'node:net';
 import { unzipSync } from 'node:zlib';
 import type { Identity, Origin } from '../../auth/ports.js';
 import { authorityOf } from '../../base/authority.js';
+import { FEATURES } from '../../base/features.js';
 import { partitionOfKey } from '../../base/murmur2.js';
 import { secretKeyIn } from '../../base/secret-keys.js';
 import type { BrokerEngine } from '../../broker/engine.js';
@@ -15,7 +16,6 @@ import { ShardPartitions } from '../../broker/streams/partitions/shard-partition
 import { BatchError } from '../../journal/batch/batch-error.js';
 import { inflateRecords } from '../../journal/batch/inflate.js';
 import { CODEC } from '../../journal/batch/layout.js';
-import { allowsLevel, LEVEL_ROCKETMQ, LEVEL_SCALE_OUT } from '../../metadata/feature-level.js';
 import { RocketMqEngine } from '../../protocols/rocketmq/engine.js';
 import { FilteringCodec } from '../../protocols/rocketmq/model/filters.js';
 import { RocketMqModel } from '../../protocols/rocketmq/model/shard-model.js';
@@ -75,7 +75,6 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     if (converted?.from !== from) converted = { from, settings: rocketMqSettingsOf(from) };
     return converted.settings;
   };
-  const hasLevel6 = (): boolean => allowsLevel(catalogue.reader, LEVEL_SCALE_OUT);
   const partitions = new ShardPartitions(directory, codec, broker.writes, () => context.broker.knowsLiveInterest);
   const checker: OutcomeChecker = {
     get intervalMs(): number {
@@ -92,7 +91,7 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     streams,
     partitions,
     intake: topics.intake,
-    leases: new ShardLeases(directory, partitions.pages, () => groupsOf(context).offsets, hasLevel6),
+    leases: new ShardLeases(directory, partitions.pages, () => groupsOf(context).offsets),
     held: new ShardHeld(directory, topics, checker, broker.writes),
     peers: context.peers,
     leads: context.leadership,
@@ -106,12 +105,12 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     settings,
     brokerAddress: () => listeners.address,
     isGrpc: (tag) => listeners.isGrpc(tag),
-    hasLevel6,
+    features: context.features,
     disk: () => diskOf(ground.settings().data_path),
     whyUnavailable: () =>
-      allowsLevel(catalogue.reader, LEVEL_ROCKETMQ)
+      context.features.has('rocketmq')
         ? null
-        : `RocketMQ needs feature level ${LEVEL_ROCKETMQ}; upgrade all nodes of the cluster to version 0.7 or later`,
+        : `RocketMQ needs feature level ${FEATURES.rocketmq.level}; upgrade all nodes of the cluster to version 0.7 or later`,
     openCompanion: ground.openCompanion,
   };
   const model = new RocketMqModel(parts, codec);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_SCALE_OUT } from '../../../src/metadata/feature-level.js';
+import { FEATURES } from '../../../src/base/features.js';
 import { Availability } from '../../../src/runtime/cluster/availability.js';
 import type { Directory } from '../../../src/runtime/cluster/directory.js';
 import type { ClusterPlan } from '../../../src/runtime/formation/ports.js';
@@ -35,7 +35,7 @@ test('availability: a thread that was busy while another node died keeps its cli
 });
 
 /** Node 1 of five has reached only these nodes for a while. Each lane is on three neighbours, and is led if two of them are reached. */
-function amongFive(reached: readonly number[], forMs: number, level: number = LEVEL_SCALE_OUT): Availability {
+function amongFive(reached: readonly number[], forMs: number, level: number = FEATURES['lane-outages'].level): Availability {
   const ids = [1, 2, 3, 4, 5];
   const lanes = ids.map((_, lane) => ({ replicas: [0, 1, 2].map((step) => ids[(lane + step) % 5]) }));
   const plan = { self: 1, level, nodes: ids.map((id) => ({ id })), lanes } as unknown as ClusterPlan;
@@ -56,14 +56,14 @@ test('availability: three nodes of five serve without the lanes that lack a majo
 });
 
 test('availability: two nodes of five send their clients away, and so do three in a cluster with older nodes', () => {
-  for (const { reason, downLanes } of [amongFive([1, 2], 10_000), amongFive([1, 2, 3], 10_000, LEVEL_SCALE_OUT - 1)]) {
+  for (const { reason, downLanes } of [amongFive([1, 2], 10_000), amongFive([1, 2, 3], 10_000, FEATURES['lane-outages'].level - 1)]) {
     assert.match(reason ?? '', /cannot reach a majority/);
     assert.deepEqual(downLanes, []);
   }
 });
 
 test('availability: after all lanes were down, clients wait a second for the lanes that return later', () => {
-  const plan = { ...PLAN, level: LEVEL_SCALE_OUT, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
+  const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
   const takesClients = (ledLanes: number[], afterMs: number): boolean => {
     const availability = new Availability();
     const ledBy = (lanes: number[]) => ({ ...linkedTo(2, 3), lanes: new Map(lanes.map((lane) => [lane, {}])) }) as unknown as Directory;

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { levelOfVersion } from '../../../src/base/features.js';
 import { PRODUCT_VERSION } from '../../../src/base/version.js';
 import { unionOf } from '../../../src/metadata/cluster-records.js';
-import { allowsLevel, faultOfVersion, levelOf, levelOfVersion } from '../../../src/metadata/feature-level.js';
+import { faultOfVersion, levelOf, usableLevel } from '../../../src/metadata/feature-level.js';
 import type { NodeAccess } from '../../../src/metadata/node-access.js';
 import { lanesOnDisk } from '../../../src/runtime/data-directory/journal-check.js';
 import { unite } from '../../../src/runtime/metadata/uniting.js';
@@ -224,13 +225,13 @@ for (const [protocol, level, first, before] of [
   test(`feature level: ${protocol} waits for the last old node, and a node that is alone keeps old ones out`, async (context) => {
     const mixed = new FormingCluster(context);
     for (const version of [first, before]) mixed.add({ version });
-    assert.deepEqual([allowsLevel(mixed.reader, level), faultOfVersion(mixed.reader, before)], [false, null]);
+    assert.deepEqual([usableLevel(mixed.reader) >= level, faultOfVersion(mixed.reader, before)], [false, null]);
     const alone = new FormingCluster(context);
     alone.add({ version: first });
-    assert.ok(allowsLevel(alone.reader, level));
+    assert.ok(usableLevel(alone.reader) >= level);
     assert.match(
       faultOfVersion(alone.reader, before) ?? '',
       new RegExp(`level ${level}, and version ${before} supports only level ${level - 1}`),
     );
-    assert.ok(allowsLevel((await formed(context)).reader, level));
+    assert.ok(usableLevel((await formed(context)).reader) >= level);
   });

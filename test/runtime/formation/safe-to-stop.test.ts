@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_MAX } from '../../../src/metadata/feature-level.js';
+import { LEVEL_MAX } from '../../../src/base/features.js';
 import type { CopyReport } from '../../../src/runtime/cluster/ports.js';
 import type { PlanNode } from '../../../src/runtime/formation/ports.js';
 import { riskOfStopping } from '../../../src/runtime/formation/safe-to-stop.js';

@@ -1,4 +1,4 @@
-import { LEVEL_MAX } from '../../../src/metadata/feature-level.js';
+import { LEVEL_MAX } from '../../../src/base/features.js';
 import type { ClusterPlan } from '../../../src/runtime/formation/ports.js';
 
 /** A plan with one lane, whose copies belong on the nodes 1 to 3 and which node 1 should lead. @param zones one for each node. */

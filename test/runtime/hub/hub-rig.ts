@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
+import { LEVEL_MAX } from '../../../src/base/features.js';
 import { RecordingLogger } from '../../../src/base/logger.js';
-import { LEVEL_MAX } from '../../../src/metadata/feature-level.js';
 import type { ClusterPlan } from '../../../src/runtime/formation/ports.js';
 import { splitAddress } from '../../../src/runtime/hub/address.js';
 import { Handshake, type HandshakeOptions, type HandshakeOutcome } from '../../../src/runtime/hub/handshake.js';

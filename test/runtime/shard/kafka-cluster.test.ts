@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LEVEL_MAX } from '../../../src/base/features.js';
 import { memoryGroupsOf } from '../../../src/journal/placement.js';
-import { LEVEL_MAX } from '../../../src/metadata/feature-level.js';
 import type { ClusterDirectory } from '../../../src/runtime/cluster/directory-port.js';
 import type { PlanNode } from '../../../src/runtime/formation/ports.js';
 import { bridgeHostOf } from '../../../src/runtime/shard/bridge-host.js';

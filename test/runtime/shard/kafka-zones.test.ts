@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_SCALE_OUT } from '../../../src/metadata/feature-level.js';
+import { FEATURES } from '../../../src/base/features.js';
 import type { ReadSource } from '../../../src/protocols/kafka/ports.js';
 import type { ClusterDirectory } from '../../../src/runtime/cluster/directory-port.js';
 import type { PlanNode } from '../../../src/runtime/formation/ports.js';
@@ -13,7 +13,7 @@ const ALL = [1, 2, 3];
 function sourceAt(
   self: number,
   rack: string,
-  { inSync = ALL, brokers = ALL, leaving = 0, level = LEVEL_SCALE_OUT } = {},
+  { inSync = ALL, brokers = ALL, leaving = 0, level = FEATURES.zones.level } = {},
 ): ReadSource | null {
   const nodes = ALL.map((id): PlanNode => {
     const state = id === leaving ? 'leaving' : 'active';
@@ -40,5 +40,5 @@ test('kafka zones: a copy is not used if it is behind, leaving or no broker, nor
   for (const change of [{ inSync: [1, 3] }, { leaving: 2 }, { brokers: [1, 3] }]) assert.equal(sourceAt(1, 'z2', change), 'leader');
   assert.equal(sourceAt(2, 'z2', { inSync: [1, 3] }), 'leader');
   assert.equal(sourceAt(1, 'elsewhere'), null);
-  assert.equal(sourceAt(1, 'z2', { level: LEVEL_SCALE_OUT - 1 }), null);
+  assert.equal(sourceAt(1, 'z2', { level: FEATURES.zones.level - 1 }), null);
 });

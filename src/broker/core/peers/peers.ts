@@ -1,17 +1,19 @@
 import { assert } from '../../../base/assert.js';
+import { type Feature, LEVEL_MAX } from '../../../base/features.js';
 import { isClusterFront } from '../../../base/shard-numbers.js';
 import type { GroupId, GroupLog, Journal } from '../../../journal/ports.js';
 import type { ShardId } from '../model.js';
+import { KnownKinds } from './known-kinds.js';
 import { LaneFences } from './lane-fences.js';
 import type { Call, Front, FrontKind, FrontRequests, GroupRequests, PeerRequestMessage, RequestKind } from './ports.js';
 
 type RequestMessage = Extract<PeerRequestMessage, { kind: 'request' }>;
 type Policy = RequestKind<never, unknown>['whenLeadEnds'];
 type LeaderHooks = Parameters<GroupRequests['onNewLeader']>[0];
-type FrontServer = (request: unknown, answer: (answer: unknown) => void) => void;
 
 /** The ticket of a request that wants no answer. */
 const NO_ANSWER = 0;
+const UNKNOWN_KINDS_MAX = 100;
 
 export interface PeersParts {
   readonly self: ShardId;
@@ -22,6 +24,10 @@ export interface PeersParts {
   readonly isLinked?: (shard: ShardId) => boolean;
   readonly isDown?: (shard: ShardId) => boolean;
   readonly takeTicket: () => number;
+  /** The highest feature level that all nodes may support. Without it, all run this build. */
+  readonly possibleLevel?: () => number;
+  /** Another shard has sent a request that this build does not know. Its caller hears that the outcome is unknown. */
+  readonly onUnknownKind?: (name: string, from: ShardId) => void;
 }
 
 interface Asked {
@@ -33,7 +39,13 @@ interface Asked {
   readonly mayRepeat: (() => boolean) | undefined;
 }
 
+interface FrontServer {
+  readonly feature: Feature;
+  readonly take: (request: unknown, answer: (answer: unknown) => void) => void;
+}
+
 interface Server {
+  readonly feature: Feature;
   readonly policy: Policy;
   readonly take: (request: unknown, call: Call<unknown>) => void;
 }
@@ -77,6 +89,9 @@ export class Peers implements GroupRequests, FrontRequests {
   readonly fences: LaneFences;
   leaders: readonly GroupId[] = [];
   readonly #parts: PeersParts;
+  readonly #knownKinds: KnownKinds;
+  /** The unknown kinds that were reported, so that a sender which repeats one does not fill the log. */
+  readonly #unknownKinds = new Set<string>();
   /** The first group of each shard, which is on the disk. */
   readonly #firstGroups = new Map<ShardId, GroupId>();
   readonly #servers = new Map<string, Server>();
@@ -92,6 +107,7 @@ export class Peers implements GroupRequests, FrontRequests {
 
   constructor(parts: PeersParts) {
     this.#parts = parts;
+    this.#knownKinds = new KnownKinds(parts.possibleLevel ?? (() => LEVEL_MAX));
     this.self = parts.self;
     this.fences = new LaneFences(this);
     this.#listLeaders();
@@ -135,7 +151,7 @@ export class Peers implements GroupRequests, FrontRequests {
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void {
     assert(!this.#servers.has(kind.name), 'a kind of request has one server');
     // Both ends are of one build, so the name tells the types.
-    this.#servers.set(kind.name, { policy: kind.whenLeadEnds, take: take as Server['take'] });
+    this.#servers.set(kind.name, { feature: kind.feature, policy: kind.whenLeadEnds, take: take as Server['take'] });
   }
 
   ask<Request, Answer>(
@@ -148,6 +164,7 @@ export class Peers implements GroupRequests, FrontRequests {
     const { journal, send, takeTicket } = this.#parts;
     const ticket = takeTicket();
     const leader = journal.ownerOf(group);
+    this.#assertKnown(kind, leader);
     const failsWhenDown = kind.failsWhenDown === true;
     if (failsWhenDown && this.isDown(group)) {
       done(null);
@@ -162,7 +179,9 @@ export class Peers implements GroupRequests, FrontRequests {
 
   tell<Request>(kind: RequestKind<Request, unknown>, group: GroupId, body: Request): void {
     const { journal, send } = this.#parts;
-    send(journal.ownerOf(group), { kind: 'request', ticket: NO_ANSWER, name: kind.name, group, body });
+    const leader = journal.ownerOf(group);
+    this.#assertKnown(kind, leader);
+    send(leader, { kind: 'request', ticket: NO_ANSWER, name: kind.name, group, body });
   }
 
   forget(ticket: number): void {
@@ -190,7 +209,7 @@ export class Peers implements GroupRequests, FrontRequests {
 
   serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void {
     assert(!this.#frontServers.has(kind.name), 'a kind of request has one server');
-    this.#frontServers.set(kind.name, take as FrontServer); // The name tells the types.
+    this.#frontServers.set(kind.name, { feature: kind.feature, take: take as FrontServer['take'] }); // The name tells the types.
   }
 
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, body: Request, done?: (answer: Answer | null) => void): void {
@@ -198,6 +217,7 @@ export class Peers implements GroupRequests, FrontRequests {
       done?.(null);
       return;
     }
+    this.#assertKnown(kind, front);
     const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
     const request = { kind: 'front-request', ticket, name: kind.name, body } as const;
     const message: Asked['message'] = kind.isBulk === true ? { ...request, isBulk: true } : request;
@@ -223,9 +243,13 @@ export class Peers implements GroupRequests, FrontRequests {
     else if (message.kind === 'runs-dropped') for (const hook of this.#dropHooks) hook(this.#groupsOf(from));
     else {
       const { name, ticket, body } = message;
-      const take = this.#frontServers.get(name);
-      assert(take !== undefined, 'every shard serves every kind of request');
-      take(body, (answer) => {
+      const server = this.#frontServers.get(name);
+      if (server === undefined) {
+        this.#refuse(from, message);
+        return;
+      }
+      this.#knownKinds.onReceived(server.feature);
+      server.take(body, (answer) => {
         if (ticket !== NO_ANSWER) this.#parts.send(from, { kind: 'response', ticket, body: answer });
       });
     }
@@ -307,9 +331,30 @@ export class Peers implements GroupRequests, FrontRequests {
   }
 
   #take(from: ShardId, message: RequestMessage): void {
+    const server = this.#servers.get(message.name);
+    if (server === undefined) {
+      this.#refuse(from, message);
+      return;
+    }
     const log = this.#parts.journal.group(message.group);
     assert(log !== undefined, 'a request goes to the leader of its group');
-    this.#serverOf(message).take(message.body, new OpenCall(log, from, message, this.#open, this.#parts));
+    this.#knownKinds.onReceived(server.feature);
+    server.take(message.body, new OpenCall(log, from, message, this.#open, this.#parts));
+  }
+
+  /** A newer node has sent the request too early. That is its bug, and must not end a shard of this node. */
+  #refuse(from: ShardId, { name, ticket }: Asked['message'] & { readonly name: string }): void {
+    assert(from !== this.self, 'a shard serves every kind of request that it sends');
+    if (this.#unknownKinds.size < UNKNOWN_KINDS_MAX && !this.#unknownKinds.has(name)) {
+      this.#unknownKinds.add(name);
+      this.#parts.onUnknownKind?.(name, from);
+    }
+    if (ticket !== NO_ANSWER) this.#parts.send(from, { kind: 'response', ticket, body: null });
+  }
+
+  /** Outside a cluster, all shards run this build. */
+  #assertKnown(kind: Pick<RequestKind<never, unknown>, 'name' | 'feature'>, receiver: ShardId): void {
+    if (receiver !== this.self && this.isClustered) this.#knownKinds.assertKnown(kind);
   }
 
   #settle(ticket: number, answer: unknown): void {
@@ -320,7 +365,7 @@ export class Peers implements GroupRequests, FrontRequests {
 
   #serverOf({ name }: RequestMessage): Server {
     const server = this.#servers.get(name);
-    assert(server !== undefined, 'every shard serves every kind of request');
+    assert(server !== undefined, 'an open call has a server');
     return server;
   }
 }

@@ -10,21 +10,17 @@ import { WRITES_TABLE, WriteRows } from './write-rows.js';
 export class ShardWrites implements Writes {
   readonly #core: ShardCore;
   readonly #random: Random;
-  readonly #hasLevel: () => boolean;
   readonly #rows: ReadonlyMap<GroupId, WriteRows>;
   readonly #writers: Pick<FrontWriter<never, never>, 'isIdle' | 'abandon'>[] = [];
-  #isEnabled = false;
 
-  constructor(core: ShardCore, random: Random, hasLevel: () => boolean) {
+  constructor(core: ShardCore, random: Random) {
     this.#core = core;
     this.#random = random;
-    this.#hasLevel = hasLevel;
     this.#rows = core.leadership.add((log) => new WriteRows(() => log.table(WRITES_TABLE)));
   }
 
   get isEnabled(): boolean {
-    this.#isEnabled ||= this.#hasLevel();
-    return this.#isEnabled;
+    return this.#core.features.has('ordered-writes');
   }
 
   /** Whether every write of this front has its result. */

@@ -23,22 +23,31 @@ type PrepareRequest = readonly [PreparedName, NewRecord, checkAfterMs: number];
 /** Ordered writes take the place of `DELAY` and `PREPARE` from feature level 6. */
 const DELAY: RequestKind<DelayRequest, 'stored' | 'no-room'> = {
   name: 'held-delay',
+  feature: 'rocketmq',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
-const RECALL: RequestKind<DelayedName, RecallOutcome> = { name: 'held-recall', whenLeadEnds: 'ask-again', failsWhenDown: true };
+const RECALL: RequestKind<DelayedName, RecallOutcome> = {
+  name: 'held-recall',
+  feature: 'rocketmq',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 const PREPARE: RequestKind<PrepareRequest, Position | 'no-room'> = {
   name: 'held-prepare',
+  feature: 'rocketmq',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
 const FIND: RequestKind<readonly [tenant: string, number: Offset], PreparedRecord | null> = {
   name: 'held-find',
+  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 const RESOLVE: RequestKind<readonly [number: Offset, Resolution], ResolveOutcome> = {
   name: 'held-resolve',
+  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

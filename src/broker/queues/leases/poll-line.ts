@@ -37,8 +37,6 @@ export interface PollParts<Message extends PlacedMessage> {
   readonly directory: PartitionDirectory;
   readonly codec: MessageCodec<Message>;
   readonly takeKind: RequestKind<TakeRequest, TakenMessages<Message> | null>;
-  /** Whether all leaders know `UNDO_TAKE`. */
-  readonly mayUndoTakes: () => boolean;
 }
 
 /** The polls of one shard that wait for the same partitions in the same consumer group. They share one watch on each partition. */
@@ -210,9 +208,9 @@ export class PollLine<Message extends PlacedMessage> {
 
   /** If the answer is lost with a leader, its successor gets the leases back. Otherwise they would hide their messages until they end. */
   #askToTake(home: GroupId, request: TakeRequest, done: (answer: TakenMessages<Message> | null) => void): void {
-    const { directory, takeKind, mayUndoTakes } = this.#parts;
+    const { directory, takeKind } = this.#parts;
     const { context } = directory;
-    const named = context.peers.isClustered && mayUndoTakes() ? { ...request, id: context.takeTicket() } : null;
+    const named = context.peers.isClustered && context.features.has('lease-recovery') ? { ...request, id: context.takeTicket() } : null;
     context.peers.ask(takeKind, home, named ?? request, (answer) => {
       if (answer === null && named !== null) context.peers.ask(UNDO_TAKE, home, named, () => {});
       done(answer);

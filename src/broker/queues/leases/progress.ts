@@ -31,12 +31,16 @@ export interface ProgressReport extends CursorName {
 /** `gone`: the consumer group has no offset for the partition. */
 export type ProgressVerdict = 'current' | 'gone' | { readonly epoch: number; readonly offset: Offset };
 
-export const REPORT_PROGRESS: RequestKind<ProgressReport, ProgressVerdict> = { name: 'lease-progress', whenLeadEnds: 'ask-again' };
+export const REPORT_PROGRESS: RequestKind<ProgressReport, ProgressVerdict> = {
+  name: 'lease-progress',
+  feature: 'rocketmq',
+  whenLeadEnds: 'ask-again',
+};
 
 /** @param storesSettled whether all nodes can read a mark with the number of settled messages. */
-export function serveProgress(context: ShardCore, offsets: () => OffsetsOfShard, storesSettled: () => boolean): void {
+export function serveProgress(context: ShardCore, offsets: () => OffsetsOfShard): void {
   context.peers.serve(REPORT_PROGRESS, (report, call) => {
-    const verdict = takeReport(offsets(), storesSettled() ? report : { ...report, settledAhead: 0 }, context.nowMs);
+    const verdict = takeReport(offsets(), context.features.has('lease-recovery') ? report : { ...report, settledAhead: 0 }, context.nowMs);
     if (verdict === 'current') call.answer(verdict);
     else answerWhenCommitted(context.leadership, call, verdict);
   });

@@ -27,10 +27,10 @@ export class ShardLeases<Message extends PlacedMessage> implements Leases<Messag
   readonly #deadlines = new DeadlineHeap<() => void>();
   #watchedPartitions = 0;
 
-  constructor(directory: PartitionDirectory, pages: MessagePages<Message>, offsets: () => OffsetsOfShard, hasLevel6: () => boolean) {
+  constructor(directory: PartitionDirectory, pages: MessagePages<Message>, offsets: () => OffsetsOfShard) {
     const { context } = directory;
     const { peers, leadership, clock } = context;
-    this.#parts = { directory, codec: pages.codec, takeKind: takeKind(), mayUndoTakes: hasLevel6 };
+    this.#parts = { directory, codec: pages.codec, takeKind: takeKind() };
     const unsaved = new Set<LedCursor<Message>>();
     const groups = leadership.add((log) => new GroupLeases(directory, pages, log, unsaved), 'on-disk');
     peers.serve(WATCH_LEASES, (request, call) => groups.get(call.log.id)?.watch(request, call));
@@ -38,7 +38,7 @@ export class ShardLeases<Message extends PlacedMessage> implements Leases<Messag
     peers.serve(UNDO_TAKE, (request, call) => groups.get(call.log.id)?.undoTake(request, call));
     peers.serve(CHANGE_LEASES, (request, call) => groups.get(call.log.id)?.change(request, call));
     peers.serve(SYNCHRONIZE_CURSOR, (name, call) => groups.get(call.log.id)?.synchronize(name, call));
-    serveProgress(context, offsets, hasLevel6);
+    serveProgress(context, offsets);
     context.extensions.push({
       onTick: () => {
         for (const group of groups.values()) group.onTick();

@@ -21,7 +21,7 @@ import { GroupRelay } from './group-relay.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAY, RELAYED } from './parcels.js';
 import type { Forwarder, RelayRouter, Relays } from './ports.js';
 
-const ARM: RequestKind<null, true> = { name: 'relay-arm', whenLeadEnds: 'ask-again', failsWhenDown: true };
+const ARM: RequestKind<null, true> = { name: 'relay-arm', feature: 'amqp', whenLeadEnds: 'ask-again', failsWhenDown: true };
 /** Unlogged messages are dropped while a shard has so many bytes of them on their way. */
 const UNLOGGED_BYTES_MAX = 16 * 1024 * 1024;
 /** One reason for dropping messages is logged once in this time. */

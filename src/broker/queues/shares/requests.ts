@@ -45,7 +45,7 @@ export interface HomeVerdict {
 }
 
 function kindOf<Request, Answer>(name: string, whenLeadEnds: 'ask-again' | 'unknown'): RequestKind<Request, Answer> {
-  return { name, whenLeadEnds, failsWhenDown: true };
+  return { name, feature: 'share-groups', whenLeadEnds, failsWhenDown: true };
 }
 
 export const SURVEY_SHARES: RequestKind<SurveyRequest, Survey> = kindOf('share-survey', 'unknown');

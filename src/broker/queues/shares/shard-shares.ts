@@ -24,13 +24,11 @@ const REPEATS_MAX = 8;
 
 /** Both halves of the port on one shard. Every shard must open it before it starts. */
 export class ShardShares implements Shares {
-  readonly isOffered: () => boolean;
   readonly #directory: PartitionDirectory;
 
-  constructor(directory: PartitionDirectory, isOffered: () => boolean) {
+  constructor(directory: PartitionDirectory) {
     const { peers, leadership, extensions } = directory.context;
     this.#directory = directory;
-    this.isOffered = isOffered;
     const groups = leadership.add((log) => new GroupShares(directory, log), 'on-disk');
     const surveys = new Surveys(directory, groups);
     peers.serve(SURVEY_SHARES, (request, call) => surveys.serve(request, call));
@@ -42,6 +40,10 @@ export class ShardShares implements Shares {
       for (const group of groups.values()) group.onTick();
     };
     extensions.push({ onTick, endTurn: () => false });
+  }
+
+  isOffered(): boolean {
+    return this.#directory.context.features.has('share-groups');
   }
 
   serveHomes(homes: ShareHomes): void {

@@ -28,15 +28,18 @@ const EVENT_FIELDS: Omit<NewRecord, 'key' | 'value'> = {
 type ClientEvent = readonly [tenant: string, topic: string, clientId: string, json: string];
 type Outcome = 'stored' | 'failed' | 'no-stream';
 
-const STORE_EVENT: RequestKind<ClientEvent, Outcome> = { name: 'store-client-event', whenLeadEnds: 'stay-open', failsWhenDown: true };
+const STORE_EVENT: RequestKind<ClientEvent, Outcome> = {
+  name: 'store-client-event',
+  feature: 'ordered-events',
+  whenLeadEnds: 'stay-open',
+  failsWhenDown: true,
+};
 
 export interface EventParts {
   readonly context: ShardContext;
   readonly resolver: StreamResolver;
   readonly records: Pick<ShardRecords, 'appendAt'>;
   readonly nodeName: string;
-  /** Whether all nodes serve `STORE_EVENT`. */
-  readonly hasOrderedEvents: () => boolean;
 }
 
 /**
@@ -54,7 +57,7 @@ export class StoredEvents {
   }
 
   store(tenant: string, topic: string, clientId: string, fields: object): void {
-    const { context, resolver, nodeName, hasOrderedEvents } = this.#parts;
+    const { context, resolver, nodeName } = this.#parts;
     if (resolver.boundTo(tenant, topic) === null) return;
     if (this.#unstoredBytes >= UNSTORED_BYTES_MAX) {
       context.counts[DROP.eventNotStored] += 1;
@@ -69,7 +72,7 @@ export class StoredEvents {
       context.counts[outcome === 'stored' ? COUNT.eventsStored : DROP.eventNotStored] += 1;
     };
     const home = homeOf(context.journal, sessionKey(tenant, clientId));
-    if (!hasOrderedEvents() || !context.peers.isReachable(home)) this.#append(event, done);
+    if (!context.features.has('ordered-events') || !context.peers.isReachable(home)) this.#append(event, done);
     // The home may not have heard of a new stream yet.
     else context.peers.ask(STORE_EVENT, home, event, (outcome) => (outcome === 'no-stream' ? this.#append(event, done) : done(outcome)));
   }

@@ -20,6 +20,7 @@ export type BatchPlace = readonly [offset: Offset, sequence?: Sequence];
 /** Finds the sequence of a committed record. */
 export const FIND_SEQUENCE: RequestKind<readonly [PartitionAddress, Offset], Sequence | null> = {
   name: 'partition-sequence',
+  feature: 'ordered-writes',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -81,7 +81,7 @@ function fetchLogged(context: ShardContext, session: Session, flights: readonly 
     askAll(answer?.large ?? [], load, done);
   };
   const [{ group }] = flights;
-  if (context.storesAllFlights()) context.peers.ask(FETCH_IN_FLIGHT, group, { sequences, takesReferences: true }, onAnswer);
+  if (context.features.has('stored-flights')) context.peers.ask(FETCH_IN_FLIGHT, group, { sequences, takesReferences: true }, onAnswer);
   else context.peers.ask(FETCH_RECORDS, group, sequences, onAnswer);
 }
 

@@ -83,17 +83,26 @@ export type SurveyedSession = readonly [at: number, filters: FilterPositions, fr
 export type SurveyFinding = readonly [at: number, waiting: number, oldestMs: number];
 
 /** Asks for what the indexes of the filters have. */
-export const PULL: RequestKind<PullRequest, Pulled> = { name: 'pull', whenLeadEnds: 'unknown', failsWhenDown: true };
+export const PULL: RequestKind<PullRequest, Pulled> = { name: 'pull', feature: 'one-broker', whenLeadEnds: 'unknown', failsWhenDown: true };
 
 /** Asks for the records with exactly these sequences, which must rise. */
-export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = { name: 'fetch-records', whenLeadEnds: 'ask-again' };
+export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = {
+  name: 'fetch-records',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+};
 
 /** Like `FETCH_RECORDS`, but includes expired messages, because their delivery has begun (MQTT-4.3.3-7). It needs feature level 6. */
-export const FETCH_IN_FLIGHT: RequestKind<InFlightRequest, Pulled> = { name: 'fetch-in-flight', whenLeadEnds: 'ask-again' };
+export const FETCH_IN_FLIGHT: RequestKind<InFlightRequest, Pulled> = {
+  name: 'fetch-in-flight',
+  feature: 'stored-flights',
+  whenLeadEnds: 'ask-again',
+};
 
 /** Asks how much waits at most. */
 export const COUNT_WAITING: RequestKind<CountRequest, readonly CountedGroup[]> = {
   name: 'count-waiting',
+  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
@@ -101,6 +110,7 @@ export const COUNT_WAITING: RequestKind<CountRequest, readonly CountedGroup[]> =
 /** Asks exactly how much waits, and how large the newest messages are, up to the limits. */
 export const WEIGH_WAITING: RequestKind<WeighRequest, readonly WeighedGroup[]> = {
   name: 'weigh-waiting',
+  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
@@ -108,6 +118,7 @@ export const WEIGH_WAITING: RequestKind<WeighRequest, readonly WeighedGroup[]> =
 /** Asks about how much waits for several sessions, and since when. The answer has those for which something does. */
 export const SURVEY: RequestKind<readonly SurveyedSession[], readonly SurveyFinding[]> = {
   name: 'survey',
+  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };

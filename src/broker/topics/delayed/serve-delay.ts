@@ -26,9 +26,19 @@ export interface DelayRequest {
 }
 
 /** The answer is the reason of a refusal, or CAUSE.none when the message is durable. */
-export const DELAY: RequestKind<DelayRequest, Cause> = { name: 'delay', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const DELAY: RequestKind<DelayRequest, Cause> = {
+  name: 'delay',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 /** For QoS 2 without a persistent session: the group could not recognise a repetition. */
-export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = { name: 'delay-once', whenLeadEnds: 'unknown', failsWhenDown: true };
+export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = {
+  name: 'delay-once',
+  feature: 'one-broker',
+  whenLeadEnds: 'unknown',
+  failsWhenDown: true,
+};
 /** The frame is of MQTT 5. */
 export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array]> = {
   name: 'delay-will',

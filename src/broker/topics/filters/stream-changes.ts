@@ -15,11 +15,13 @@ import type { Watches } from './watches.js';
 /** The answer is the revision that the home has prepared: the one that was asked for, or a later one. */
 const PREPARE: RequestKind<{ readonly revision: number }, number> = {
   name: 'prepare-streams',
+  feature: 'one-broker',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 const DESCRIBE_ACTIVE: RequestKind<{ readonly revision: number }, ActiveVersion | null> = {
   name: 'describe-active-streams',
+  feature: 'lane-outages',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -52,10 +52,16 @@ export interface WatchedPage {
   readonly next: number | null;
 }
 
-export const WATCH: RequestKind<Watch, Watched> = { name: 'watch', whenLeadEnds: 'ask-again', failsWhenDown: true };
-export const UNWATCH: RequestKind<Unwatch, true> = { name: 'unwatch', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const WATCH: RequestKind<Watch, Watched> = { name: 'watch', feature: 'one-broker', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const UNWATCH: RequestKind<Unwatch, true> = {
+  name: 'unwatch',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 export const LIST_WATCHED: RequestKind<ListWatched, WatchedPage> = {
   name: 'list-watched',
+  feature: 'one-broker',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

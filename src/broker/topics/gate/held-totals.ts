@@ -20,26 +20,24 @@ const ROW_BYTES = 12;
 const DUE_MS_MAX: number = 2 ** 48 - 1;
 const OVERDUE_MS_MAX = 3_600_000;
 
-type Host = Pick<ShardContext, 'leadership' | 'tenants' | 'nowMs'>;
+type Host = Pick<ShardContext, 'features' | 'leadership' | 'tenants' | 'nowMs'>;
 
 export class HeldTotals implements HeldBytes {
   readonly #host: Host;
   readonly #logs: ReadonlyMap<GroupId, GroupLog>;
-  readonly #isEnabled: () => boolean;
 
-  /** @param isEnabled false while an older node could lead a log group, and release messages without subtracting them. */
-  constructor(host: Host, isEnabled: () => boolean) {
+  constructor(host: Host) {
     this.#host = host;
     this.#logs = host.leadership.addLasting((log) => log, 'on-disk');
-    this.#isEnabled = isEnabled;
   }
 
   get isCounting(): boolean {
-    return this.#isEnabled();
+    return this.#host.features.has('held-bytes');
   }
 
   add(log: GroupLog, tenant: string | number, bytes: number, untilMs: number): void {
-    if (this.#isEnabled()) this.#change(log, tenant, bytes, Math.min(DUE_MS_MAX, Math.ceil(Math.max(untilMs, this.#host.nowMs))));
+    if (this.#host.features.has('held-bytes'))
+      this.#change(log, tenant, bytes, Math.min(DUE_MS_MAX, Math.ceil(Math.max(untilMs, this.#host.nowMs))));
   }
 
   remove(log: GroupLog, tenant: string | number, bytes: number): void {

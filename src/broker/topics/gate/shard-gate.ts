@@ -21,10 +21,9 @@ export class ShardGate implements Gate {
   readonly #heldUntilMs = new Map<number, number>();
   readonly #releases = new DeadlineHeap<number>();
 
-  /** @param countsHeld whether all nodes keep the totals of held messages. */
-  constructor(context: ShardContext, countsHeld: () => boolean) {
+  constructor(context: ShardContext) {
     this.#context = context;
-    this.held = new HeldTotals(context, countsHeld);
+    this.held = new HeldTotals(context);
   }
 
   banOf({ tenant, clientId, user, address, loggedInAs, account = loggedInAs }: Caller): BanVerdict | null {

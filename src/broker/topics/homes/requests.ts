@@ -100,19 +100,39 @@ export interface Restore extends Hold {
   readonly progress: Uint8Array | null;
 }
 
-export const CLAIM: RequestKind<Claim, Grant | typeof REFUSED> = { name: 'claim-session', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const CLAIM: RequestKind<Claim, Grant | typeof REFUSED> = {
+  name: 'claim-session',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 /** The answer comes after the commit, and lists the places of the changes that were refused. */
-export const SAVE: RequestKind<readonly Change[], readonly number[]> = { name: 'save-sessions', whenLeadEnds: 'ask-again' };
+export const SAVE: RequestKind<readonly Change[], readonly number[]> = {
+  name: 'save-sessions',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+};
 /** Gives up a session without a change of rows. */
-export const RELEASE: RequestKind<Hold, never> = { name: 'release-session', whenLeadEnds: 'unknown' };
-export const FOLLOW: RequestKind<Follow, Followed | typeof REFUSED> = { name: 'follow-filters', whenLeadEnds: 'ask-again' };
+export const RELEASE: RequestKind<Hold, never> = { name: 'release-session', feature: 'one-broker', whenLeadEnds: 'unknown' };
+export const FOLLOW: RequestKind<Follow, Followed | typeof REFUSED> = {
+  name: 'follow-filters',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+};
 /** What a front holds, for a new leader. An empty list ends the report. */
-export const REPORT: RequestKind<readonly ReportedHold[], never> = { name: 'report-sessions', whenLeadEnds: 'unknown' };
+export const REPORT: RequestKind<readonly ReportedHold[], never> = {
+  name: 'report-sessions',
+  feature: 'one-broker',
+  whenLeadEnds: 'unknown',
+};
 
-export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-session' };
+export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-session', feature: 'one-broker' };
 /** The epoch is over. The front drops its copy and saves nothing. */
-export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session' };
+export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session', feature: 'one-broker' };
 /** The front holds the session from now on, offline. The answer is false if the rows cannot be read. */
-export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session' };
+export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session', feature: 'one-broker' };
 /** A change of streams has brought topics of these sessions to groups in which they have no cursor. They start at these sequences. */
-export const PLACE: FrontKind<readonly (readonly [key: string, starts: GroupPositions])[], true> = { name: 'place-sessions' };
+export const PLACE: FrontKind<readonly (readonly [key: string, starts: GroupPositions])[], true> = {
+  name: 'place-sessions',
+  feature: 'one-broker',
+};

@@ -1,3 +1,4 @@
+import type { Features } from '../../../base/features.js';
 import { partitionOfKey } from '../../../base/murmur2.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { behindTopicOf, topicOffsetOf } from '../../../wire/frame/frame.js';
@@ -20,6 +21,7 @@ export type Refusals = readonly (readonly [index: number, status: RetainStatus])
 export const RETAIN_BATCH: OutboxKind<Uint8Array> = { name: 'retain-batch' };
 export const RETAIN_BATCH_DIRECTLY: RequestKind<Uint8Array, Refusals> = {
   name: 'retain-batch',
+  feature: 'retained-batches',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -30,12 +32,11 @@ export interface RetainedStream {
   resolve(topic: string): LogTarget;
   /** Lists all partitions in order. It is called for every message. */
   targets(): readonly LogTarget[];
-  /** Whether every node can read batches. */
-  allowsBatches(): boolean;
 }
 
 export interface OutgoingBatchesParts {
   readonly stream: RetainedStream;
+  readonly features: Features;
   readonly outbox: Outbox;
   readonly peers: Pick<GroupRequests, 'ask'>;
   readonly inFlight: RetainedInFlight;
@@ -110,11 +111,11 @@ export class OutgoingBatches {
 
   /** Adds a change to the open entry of `source`. @returns null if the cluster has no batches yet. Nothing was written then. */
   addLogged(source: GroupLog, { group, partition }: LogTarget, change: ChangeView, nowMs: number): OutgoingBatch | null {
-    const { outbox, stream, inFlight } = this.#parts;
+    const { outbox, features, inFlight } = this.#parts;
     const draft = outbox.draftOf(source, group);
     let batch = draft instanceof OutgoingBatch && nowMs - draft.beganAtMs < BATCH_AGE_MS_MAX ? draft : null;
     if (batch === null) {
-      if (!stream.allowsBatches()) return null;
+      if (!features.has('retained-batches')) return null;
       batch = new OutgoingBatch(inFlight, nowMs);
       outbox.beginDraft(source, group, RETAIN_BATCH, batch);
     }
@@ -125,12 +126,12 @@ export class OutgoingBatches {
 
   /** Adds a change that is made in memory alone if the disk is full. @returns null if the cluster has no batches yet. */
   addDirect(change: ChangeView, nowMs: number): OutgoingBatch | null {
-    const { stream, inFlight } = this.#parts;
+    const { features, inFlight } = this.#parts;
     const { group, partition } = this.targetOf(change);
     if ((this.#direct.get(group)?.changes.length ?? 0) >= BATCH_BYTES_MAX) this.sendDirect(group);
     let batch = this.#direct.get(group);
     if (batch === undefined) {
-      if (!stream.allowsBatches()) return null;
+      if (!features.has('retained-batches')) return null;
       batch = new OutgoingBatch(inFlight, nowMs);
       this.#direct.set(group, batch);
     }

@@ -32,7 +32,12 @@ interface DirectChange extends RetainedChange {
 }
 
 const RETAIN: OutboxKind<PackedChange> = { name: 'retain' };
-const RETAIN_DIRECTLY: RequestKind<DirectChange, RetainStatus> = { name: 'retain', whenLeadEnds: 'ask-again', failsWhenDown: true };
+const RETAIN_DIRECTLY: RequestKind<DirectChange, RetainStatus> = {
+  name: 'retain',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 /**
  * The ways of direct changes, for `WriteOrder`, count down from here, where no log group has its number. Each front has its own, because
  * its batch leaves at the end of the turn, behind later runs that another shard may retain first.

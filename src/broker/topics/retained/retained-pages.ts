@@ -21,7 +21,12 @@ interface PageAnswer extends RetainedPage {
   readonly large?: readonly Reference[];
 }
 
-const READ_PAGE: RequestKind<PageRequest, PageAnswer> = { name: 'retained-page', whenLeadEnds: 'ask-again', failsWhenDown: true };
+const READ_PAGE: RequestKind<PageRequest, PageAnswer> = {
+  name: 'retained-page',
+  feature: 'one-broker',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 /** Large loads limit their requests, so they can wait for a lane that is down. */
 const READ_LARGE: typeof READ_PAGE = { ...READ_PAGE, failsWhenDown: false };
 

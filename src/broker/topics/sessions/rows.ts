@@ -121,7 +121,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
     newestLeadMs: durable.newestLeadMs,
   };
-  return pack(sentRetained.length > 0 && context.storesAllFlights() ? { ...row, sentRetained } : row);
+  return pack(sentRetained.length > 0 && context.features.has('stored-flights') ? { ...row, sentRetained } : row);
 }
 
 /** Null if the row has another form than any version gave it. */

@@ -20,7 +20,7 @@ const view = new PublishView();
 
 /** QoS 1 deliveries are stored only while the client is offline. They go into the row that every disconnection writes anyway. */
 export function storesQos1(context: ShardContext, session: Session): boolean {
-  return session.slot < 0 && context.storesAllFlights();
+  return session.slot < 0 && context.features.has('stored-flights');
 }
 
 /** Lists the deliveries in flight for the session's progress row, in the order in which they were sent. */
@@ -28,7 +28,7 @@ export function flightsToStore(context: ShardContext, session: Session): Restore
   const { outbound } = session;
   const flights: RestoredFlight[] = [];
   if (outbound === null || outbound.inFlight === 0) return flights;
-  const storesAll = context.storesAllFlights();
+  const storesAll = context.features.has('stored-flights');
   let roomBytes = COPIES_BYTES_MAX;
   for (const { packetId, state, delivery, offset, group: place, sequence } of outbound.list(storesQos1(context, session))) {
     if (state === AWAITS_PUBACK && isShared(place)) continue; // Its queue delivers it again.

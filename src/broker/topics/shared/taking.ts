@@ -39,10 +39,10 @@ interface Recall {
   readonly ticket: number;
 }
 
-const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', whenLeadEnds: 'unknown' };
-const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front' };
+const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', feature: 'one-broker', whenLeadEnds: 'unknown' };
+const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front', feature: 'one-broker' };
 /** The answer proves that the front has read what was given to it before. */
-const CATCH_UP: FrontKind<null, true> = { name: 'shared-catch-up' };
+const CATCH_UP: FrontKind<null, true> = { name: 'shared-catch-up', feature: 'one-broker' };
 
 /** Opens the queues of each group when its lead begins, drops them when it ends, and answers their requests. Once, before the shard starts. */
 export function leadQueues(context: ShardContext): void {

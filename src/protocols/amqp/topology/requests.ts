@@ -71,13 +71,17 @@ export interface Update {
   readonly rows: readonly RowChange[];
 }
 
-export const CHANGE: RequestKind<ChangeRequest, ChangeAnswer> = { name: 'amqp-topology-change', whenLeadEnds: 'ask-again' };
-export const LOAD: RequestKind<LoadRequest, Page> = { name: 'amqp-topology-load', whenLeadEnds: 'ask-again' };
-export const UPDATE: FrontKind<Update, true> = { name: 'amqp-topology-update' };
+export const CHANGE: RequestKind<ChangeRequest, ChangeAnswer> = {
+  name: 'amqp-topology-change',
+  feature: 'amqp',
+  whenLeadEnds: 'ask-again',
+};
+export const LOAD: RequestKind<LoadRequest, Page> = { name: 'amqp-topology-load', feature: 'amqp', whenLeadEnds: 'ask-again' };
+export const UPDATE: FrontKind<Update, true> = { name: 'amqp-topology-update', feature: 'amqp' };
 /** Every front has this revision, or knows that it is not ready. */
-export const SETTLED: FrontKind<number, never> = { name: 'amqp-topology-settled' };
+export const SETTLED: FrontKind<number, never> = { name: 'amqp-topology-settled', feature: 'amqp' };
 /** The answer is the text with which the ids of the front's owners begin. */
-export const INCARNATION: FrontKind<null, string> = { name: 'amqp-topology-incarnation' };
+export const INCARNATION: FrontKind<null, string> = { name: 'amqp-topology-incarnation', feature: 'amqp' };
 
 /** A page or an update ends when it has so many rows or bytes, so that a front applies it in a few milliseconds. */
 export const MESSAGE_ROWS_MAX = 512;

@@ -31,10 +31,14 @@ interface Changed {
 }
 
 const POLICY = { whenLeadEnds: 'ask-again', failsWhenDown: true } as const;
-const READ_CONFIGS: RequestKind<string, ConfigValues> = { name: 'share-configs', ...POLICY };
-const CHANGE_CONFIGS: RequestKind<GroupConfigChange & { readonly key: string }, Changed> = { name: 'share-configure', ...POLICY };
+const READ_CONFIGS: RequestKind<string, ConfigValues> = { name: 'share-configs', feature: 'share-groups', ...POLICY };
+const CHANGE_CONFIGS: RequestKind<GroupConfigChange & { readonly key: string }, Changed> = {
+  name: 'share-configure',
+  feature: 'share-groups',
+  ...POLICY,
+};
 /** Lists the groups of a tenant that have settings, in all log groups of one leader. */
-const LIST_CONFIGURED: RequestKind<string, readonly string[]> = { name: 'share-configured', ...POLICY };
+const LIST_CONFIGURED: RequestKind<string, readonly string[]> = { name: 'share-configured', feature: 'share-groups', ...POLICY };
 
 const UNAVAILABLE = refusal(ERROR.requestTimedOut, 'the coordinator of the group is not available');
 

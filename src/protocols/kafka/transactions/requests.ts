@@ -27,6 +27,7 @@ interface TransactionRequest {
 
 const TRANSACTION_STEP: RequestKind<TransactionRequest, ErrorCode> = {
   name: 'transaction-step',
+  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };

@@ -20,6 +20,7 @@ export interface ListedGroup {
 
 export const ASK_HOME: RequestKind<readonly [key: string, operation: HomeOperation, request: unknown], unknown> = {
   name: 'rocketmq-group',
+  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -27,6 +28,7 @@ export const ASK_HOME: RequestKind<readonly [key: string, operation: HomeOperati
 /** With a topic id, only the groups that have an offset in that topic. */
 export const LIST_GROUPS: RequestKind<readonly [tenant: string, topicId: string | null], readonly ListedGroup[]> = {
   name: 'rocketmq-list-groups',
+  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -54,8 +54,8 @@ export interface TrafficFigures extends Totals {
   readonly details?: TrafficDetails;
 }
 
-const FIGURES: FrontKind<null, TrafficFigures> = { name: 'rocketmq-traffic' };
-const READ_METERS: FrontKind<readonly string[], Reading> = { name: 'rocketmq-meters' };
+const FIGURES: FrontKind<null, TrafficFigures> = { name: 'rocketmq-traffic', feature: 'rocketmq' };
+const READ_METERS: FrontKind<readonly string[], Reading> = { name: 'rocketmq-meters', feature: 'rocketmq-admin' };
 
 /** Names the meter of a consumer group in a topic. The meter of a topic's sends is named by the topic's id. */
 export function groupMeterOf(kind: 'sent' | 'sent-back', { topicId }: StreamTopic, group: string): string {
@@ -117,7 +117,7 @@ export class Traffic {
 
   /** Adds up these meters of all shards. The result is zero below feature level 6. */
   *read(meterNames: readonly string[]): Task<Reading> {
-    const answers = this.#parts.hasLevel6() ? yield* askEveryFront(this.#parts, READ_METERS, meterNames) : [];
+    const answers = this.#parts.features.has('rocketmq-admin') ? yield* askEveryFront(this.#parts, READ_METERS, meterNames) : [];
     return sumOfReadings(answers.map(([, reading]) => reading));
   }
 

@@ -6,9 +6,10 @@ import {
   CLUSTER_UNPIN,
 } from '../../../admin/questions/cluster-placement.js';
 import { BrokerError } from '../../../base/errors.js';
+import { FEATURES, levelHas } from '../../../base/features.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { putUnion, type Union, unionOf } from '../../../metadata/cluster-records.js';
-import { faultOfLevel, LEVEL_SCALE_OUT } from '../../../metadata/feature-level.js';
+import { faultOfFeature } from '../../../metadata/feature-level.js';
 import type { ClusterView } from '../../cluster/ports.js';
 import { drainNode, moveLane, undrainNode, unpinLane } from '../../formation/placement-changes.js';
 import { placementOfPlan, putPlacement, type StoredPlacement } from '../../formation/placement-record.js';
@@ -63,10 +64,10 @@ function currentOf({ cluster, catalogue }: AskedNode): Current {
     throw new BrokerError('RMQ-1031', '(this node has no replicated lanes)', {
       cure: 'Ask a member of a cluster that has the role broker or journal',
     });
-  if (plan.level < LEVEL_SCALE_OUT)
+  if (!levelHas(plan.level, 'placement'))
     throw new BrokerError(
       'RMQ-1031',
-      `(${faultOfLevel(catalogue, LEVEL_SCALE_OUT) ?? `this change needs feature level ${LEVEL_SCALE_OUT}`})`,
+      `(${faultOfFeature(catalogue, 'placement') ?? `this change needs feature level ${FEATURES.placement.level}`})`,
     );
   return { cluster, plan, union, placement: placementOfPlan(catalogue, plan) };
 }

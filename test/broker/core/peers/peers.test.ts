@@ -6,15 +6,17 @@ import { ClusterStorage } from '../../../../src/broker/topics/gate/cluster-stora
 
 const SELF = 10_000;
 const OTHER = 20_001;
-const AGAIN: RequestKind<string, string> = { name: 'again', whenLeadEnds: 'ask-again' };
-const ONCE: RequestKind<string, string> = { name: 'once', whenLeadEnds: 'unknown' };
-const OF_FRONT: FrontKind<string, string> = { name: 'of-front' };
+const AGAIN: RequestKind<string, string> = { name: 'again', feature: 'one-broker', whenLeadEnds: 'ask-again' };
+const ONCE: RequestKind<string, string> = { name: 'once', feature: 'one-broker', whenLeadEnds: 'unknown' };
+const OF_FRONT: FrontKind<string, string> = { name: 'of-front', feature: 'one-broker' };
 
 /** A shard of a cluster with two lanes, each of which has the group of its number. */
 class Shard {
   members: readonly number[] = [0, 1, SELF, OTHER];
   readonly sent: { readonly to: number; readonly message: PeerRequestMessage }[] = [];
   readonly peers: Peers;
+  readonly unknown: string[] = [];
+  level = 5;
 
   constructor(self: number = SELF) {
     let ticket = 0;
@@ -24,6 +26,8 @@ class Shard {
       journal: { allGroups: [0, 1], ownerOf: (group) => group, group: () => undefined },
       send: (to, message) => (to === self ? this.peers.onMessage(self, message) : void this.sent.push({ to, message })),
       takeTicket: () => ++ticket,
+      possibleLevel: () => this.level,
+      onUnknownKind: (name) => this.unknown.push(name),
     });
   }
 
@@ -82,4 +86,31 @@ test('peers: the storage of a tenant is the sum of the last reports of all lanes
   report(1, 7);
   report(0, 2);
   assert.deepEqual([sum.kibOf('acme'), sum.kibOf('other')], [9, 0]);
+});
+
+test('peers: a request of an unknown kind gets null and is reported once, and the shard goes on', () => {
+  const shard = new Shard(0);
+  shard.peers.onMessage(OTHER, { kind: 'request', ticket: 7, name: 'of-tomorrow', group: 0, body: 1 });
+  shard.peers.onMessage(OTHER, { kind: 'front-request', ticket: 8, name: 'of-tomorrow', body: 1 });
+  shard.peers.onMessage(OTHER, { kind: 'front-request', ticket: 0, name: 'of-tomorrow', body: 1 });
+  assert.deepEqual(
+    shard.sent,
+    [7, 8].map((ticket) => ({ to: OTHER, message: { kind: 'response', ticket, body: null } })),
+  );
+  assert.deepEqual(shard.unknown, ['of-tomorrow']);
+});
+
+test('peers: a kind is not sent while a node is too old for it, unless another shard has shown that the level has risen', () => {
+  const kind: RequestKind<string, string> = { name: 'new', feature: 'bundles', whenLeadEnds: 'unknown' };
+  const [upgraded, told] = [new Shard(), new Shard()];
+  assert.throws(() => upgraded.peers.ask(kind, 0, 'early', () => {}), /feature bundles/);
+  assert.throws(() => upgraded.peers.tell(kind, 0, 'early'), /feature bundles/);
+  assert.throws(() => upgraded.peers.askFront(kind, OTHER, 'early'), /feature bundles/);
+  upgraded.level = 6;
+  told.peers.serveFront(kind, () => {});
+  told.peers.onMessage(OTHER, { kind: 'front-request', ticket: 0, name: 'new', body: '' });
+  for (const shard of [upgraded, told]) {
+    shard.peers.tell(kind, 0, 'in time');
+    assert.deepEqual(shard.takeBodies(), ['in time']);
+  }
 });

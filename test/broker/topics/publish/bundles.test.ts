@@ -49,7 +49,12 @@ class Rig {
       });
     this.#front = peersOf(front);
     this.#leader = peersOf(LEADER);
-    this.outgoing = new OutgoingBundles({ peers: this.#front, buffers: new BufferPool(), takeTicket }, () => this.hasLevel);
+    this.outgoing = new OutgoingBundles({
+      peers: this.#front,
+      buffers: new BufferPool(),
+      takeTicket,
+      features: { has: () => this.hasLevel },
+    });
     this.incoming = new IncomingBundles(
       { peers: this.#leader, buffers: new BufferPool() },
       { inOrder: (take) => take(), take: (request, call) => void this.arrived.push({ request, call }) },

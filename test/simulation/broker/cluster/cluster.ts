@@ -1,5 +1,5 @@
 import { BrokerError } from '../../../../src/base/errors.js';
-import { LEVEL_MAX } from '../../../../src/metadata/feature-level.js';
+import { LEVEL_MAX } from '../../../../src/base/features.js';
 import type { LaneRecovery } from '../../../../src/metadata/lane-recoveries.js';
 import { laneHealth } from '../../../../src/runtime/formation/lane-health.js';
 import { takesCopies } from '../../../../src/runtime/formation/placement.js';

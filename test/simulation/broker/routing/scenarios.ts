@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { LEVEL_SCALE_OUT } from '../../../../src/metadata/feature-level.js';
+import { FEATURES } from '../../../../src/base/features.js';
 import { PRODUCE } from '../../../../src/protocols/kafka/messages/records.js';
 import { STREAM_SCHEMA } from '../../../../src/settings/journal-schema.js';
 import { produceOf } from '../../../protocols/kafka/requests.js';
@@ -236,6 +236,6 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
       await scene.record(() => subscriber.endSession());
       for (const { broker } of scene.shards.values()) assert.deepEqual([...broker.knownFilters()], []);
     },
-    { level: LEVEL_SCALE_OUT - 1 },
+    { level: FEATURES['routing-by-lane'].level - 1 },
   ),
 };

@@ -14,7 +14,7 @@ const BUNDLE_BATCHES_MAX = 256;
 const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
 
 type Producer = Pick<Connection, 'isOpen' | 'phase'>;
-type BundleParts = Pick<ShardContext, 'peers' | 'buffers' | 'takeTicket'>;
+type BundleParts = Pick<ShardContext, 'peers' | 'features' | 'buffers' | 'takeTicket'>;
 
 interface UnansweredBatch {
   /** A copy from the shard's pool. */
@@ -26,16 +26,13 @@ interface UnansweredBatch {
 /** Collects the batches of a front's producers for other shards. It repeats them by the same rules as `publishBatch`. */
 export class OutgoingBundles implements Extension {
   readonly #parts: BundleParts;
-  readonly #hasLevel: () => boolean;
   readonly #open = new Map<GroupId, { readonly bundle: Bundle; bytes: number }>();
   readonly #unanswered = new Map<number, UnansweredBatch>();
   /** Each definition of a stream has its own `StreamTopics`. */
   readonly #streams = new WeakMap<StreamTopics, string>();
 
-  /** @param hasLevel whether all nodes of the cluster know bundles. */
-  constructor(parts: BundleParts, hasLevel: () => boolean) {
+  constructor(parts: BundleParts) {
     this.#parts = parts;
-    this.#hasLevel = hasLevel;
     parts.peers.serveFront(EARLY_RESULTS, (results) => this.#onResults(results));
   }
 
@@ -47,7 +44,7 @@ export class OutgoingBundles implements Extension {
     // Lanes of a cluster can split. A repeated request keeps its order only if all its batches follow one log group.
     const addressee = peers.isClustered ? target.group : peers.leaderOf(target.group);
     const fits = target.intake === undefined && request.bytes.length <= BUNDLE_BYTES_MAX;
-    if (!fits || !peers.isAvailable(target.group) || (peers.isClustered && !this.#hasLevel())) {
+    if (!fits || !peers.isAvailable(target.group) || (peers.isClustered && !this.#parts.features.has('bundles'))) {
       this.#send(addressee);
       return false;
     }

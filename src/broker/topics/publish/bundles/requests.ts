@@ -29,11 +29,12 @@ export type ResultRow = readonly [id: number, outcome: Appended, baseOffset: num
 
 export const STORE_BUNDLE: RequestKind<Bundle, readonly ResultRow[]> = {
   name: 'store-bundle',
+  feature: 'bundles',
   whenLeadEnds: 'stay-open',
   failsWhenDown: true,
   isBulk: true,
 };
-export const EARLY_RESULTS: FrontKind<readonly ResultRow[], never> = { name: 'bundle-results' };
+export const EARLY_RESULTS: FrontKind<readonly ResultRow[], never> = { name: 'bundle-results', feature: 'bundles' };
 
 /** The fields that all batches of a stream share. Each row replaces the partition and log group of the target. */
 export type StreamFields = Pick<BatchRequest, 'tenant' | 'target' | 'topics'>;

@@ -1,5 +1,6 @@
 import { askAll } from '../../../../base/ask-all.js';
 import type { Clock } from '../../../../base/clock.js';
+import type { Features } from '../../../../base/features.js';
 import { isClusterFront } from '../../../../base/shard-numbers.js';
 import { routingName } from '../../../../base/tenant-names.js';
 import type { GroupId } from '../../../../journal/ports.js';
@@ -43,8 +44,7 @@ export interface ClusterRoutesParts {
   readonly clock: Clock;
   readonly topicsMax: number;
   readonly topicGenerations: Int32Array;
-  /** Whether this shard has heard that the cluster has feature level 6. */
-  hasLevel(): boolean;
+  readonly features: Features;
   onUnheard(count: number): void;
 }
 
@@ -113,7 +113,7 @@ export class ClusterRoutes implements InterestScope {
   /** The retained messages must have been loaded. */
   start(): void {
     this.#retainedPartitions = this.#parts.retained.targets().length;
-    if (this.#parts.hasLevel()) this.enable();
+    if (this.#parts.features.has('routing-by-lane')) this.enable();
   }
 
   /** A peer may prove that the level has risen before this shard's own node hears of it. */
@@ -220,7 +220,7 @@ export class ClusterRoutes implements InterestScope {
   }
 
   onTick(): void {
-    if (!this.isEnabled && this.#retainedPartitions > 0 && this.#parts.hasLevel()) this.enable();
+    if (!this.isEnabled && this.#retainedPartitions > 0 && this.#parts.features.has('routing-by-lane')) this.enable();
     if (!this.isEnabled) return;
     for (const part of [this.#calls, this.#cache, this.#homes, this.unlogged]) part.onTick();
     this.#answerRevisions();

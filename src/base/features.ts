@@ -1,0 +1,121 @@
+/*
+  The feature level of a cluster says what its nodes may store and send. It rises when all nodes have registered a version that supports the
+  next level, and it never falls. A node that is alone does not record one. At level 0, nodes share the catalogue and each is a separate broker.
+
+  A level is closed once it has been released. Anything new that is stored or crosses between nodes gets a feature of the next level.
+*/
+
+export interface Level {
+  /** The first version that supports the level, as major and minor number. */
+  readonly firstVersion: readonly [major: number, minor: number];
+  /** The format that a data directory gets when its node may use the level. Null if the level alone does not change the format. */
+  readonly format: number | null;
+}
+
+/** The first entry is level 1. src/ARCHITECTURE.md describes the formats. */
+export const LEVELS: readonly Level[] = [
+  { firstVersion: [0, 4], format: null },
+  { firstVersion: [0, 5], format: null },
+  { firstVersion: [0, 6], format: 12 },
+  { firstVersion: [0, 7], format: 13 },
+  { firstVersion: [0, 9], format: 14 },
+  { firstVersion: [0, 10], format: 15 },
+];
+
+/** The highest level that this build supports. */
+export const LEVEL_MAX: number = LEVELS.length;
+
+export interface FeatureRule {
+  readonly level: number;
+  /** The feature coordinates nodes, so it waits until the level is recorded. A node that is alone has all other features. */
+  readonly needsCluster?: true;
+}
+
+const RULES = {
+  /** Nodes form one broker, with copies of its lanes. */
+  'one-broker': { level: 1, needsCluster: true },
+  /** Lanes have manifests, and records that are only in the remote store. */
+  tiering: { level: 2 },
+  /** Lanes have queues and exchanges, and the catalogue has permissions, tags and vhosts. */
+  amqp: { level: 3 },
+  /** Lanes have leases, held records and RocketMQ's consumer groups. */
+  rocketmq: { level: 4 },
+  /** Lanes have the positions of sinks and sources, and the catalogue has secrets and the schema registry. */
+  connectors: { level: 5 },
+
+  /** Retained messages travel in batches, in outboxes and in requests. */
+  'retained-batches': { level: 6 },
+  /** Log groups count the delayed and prepared bytes of each tenant. */
+  'held-bytes': { level: 6 },
+  /** Sessions can resume QoS 1 deliveries, and deliveries of messages that no log has. */
+  'stored-flights': { level: 6 },
+  /** The writes of a front are numbered, so that they can be repeated after a change of leader. */
+  'ordered-writes': { level: 6 },
+  /** Client events pass through the home of their session. */
+  'ordered-events': { level: 6 },
+  /** Queues store their consumers with the messages that they hold. */
+  'stored-consumers': { level: 6 },
+  /** Operators can inspect queues and move their messages, and a message may be larger than 16 MiB. */
+  'queue-admin': { level: 6 },
+  /** Lanes have the members, settings and record locks of Kafka's share groups. */
+  'share-groups': { level: 6 },
+  /** A take of leases can be undone, and offsets count the messages that were settled after them. */
+  'lease-recovery': { level: 6 },
+  /** RocketMQ has ordered topics and topics without queues, and fronts tell each other their meters and producers. */
+  'rocketmq-admin': { level: 6 },
+  /** The secrets of the catalogue may be encrypted. */
+  encryption: { level: 6 },
+  /** Schema versions have the times of their registration and deletion, and may be longer. */
+  'schema-times': { level: 6 },
+  /** Users have roles, and access rules can name them. */
+  roles: { level: 6 },
+  /** An operator can make a sink skip a record. */
+  'sink-skip': { level: 6 },
+  /** A lane can split into two that share its files. */
+  'lane-splits': { level: 6 },
+  /** The Raft log of a lane may write into the data files of segments. */
+  'borrowed-files': { level: 6 },
+  /** The catalogue's stream between nodes needs the cluster's token beside a certificate. */
+  'peer-token': { level: 6, needsCluster: true },
+  /** Brokers without state are retired when their lease ends. */
+  'broker-leases': { level: 6, needsCluster: true },
+  /** Voters are spread over zones, and Kafka's consumers read from a copy in their zone. */
+  zones: { level: 6, needsCluster: true },
+  /** The catalogue records where the copies of each lane belong, and nodes report their health for that. */
+  placement: { level: 6, needsCluster: true },
+  /** The shards go on without a lane that is down, and an operator can recover it from a surviving copy. */
+  'lane-outages': { level: 6, needsCluster: true },
+  /** Subscriptions go only to the lanes that need them, and runs name their topics. */
+  'routing-by-lane': { level: 6, needsCluster: true },
+  /** Kafka's batches for one lane travel together. */
+  bundles: { level: 6, needsCluster: true },
+  /** Busy threads of different nodes connect to each other directly. */
+  pipes: { level: 6, needsCluster: true },
+} as const satisfies Readonly<Record<string, FeatureRule>>;
+
+export type Feature = keyof typeof RULES;
+export const FEATURES: Readonly<Record<Feature, FeatureRule>> = RULES;
+
+/** The features that a shard may use. Once it has a feature, it keeps it. */
+export interface Features {
+  has(feature: Feature): boolean;
+}
+
+export function levelHas(level: number, feature: Feature): boolean {
+  return level >= FEATURES[feature].level;
+}
+
+export function needsCluster(feature: Feature): boolean {
+  return FEATURES[feature].needsCluster === true;
+}
+
+/** The highest level that a version supports, as far as this build knows levels. */
+export function levelOfVersion(version: string): number {
+  const [major, minor] = version.split('.').map(Number);
+  return LEVELS.filter(({ firstVersion: first }) => major > first[0] || (major === first[0] && minor >= first[1])).length;
+}
+
+/** The format that a data directory needs at this level, or 0 if the level does not decide that. */
+export function formatOfLevel(level: number): number {
+  return Math.max(0, ...LEVELS.slice(0, level).map(({ format }) => format ?? 0));
+}
