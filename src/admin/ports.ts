@@ -35,6 +35,8 @@ export interface Grant {
   readonly tenant: string | null;
   /** Of the password or token: it changes with it, and tells nothing of it. */
   readonly proof: string;
+  /** The caller has an API token with the compatibility 0.9, which lacks the rights that later versions gave to tokens. */
+  readonly isTokenOf09?: boolean;
 }
 
 /** Operators and API tokens of the cluster. */

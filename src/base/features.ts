@@ -20,6 +20,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 7], format: 13 },
   { firstVersion: [0, 9], format: 14 },
   { firstVersion: [0, 10], format: 15 },
+  { firstVersion: [0, 11], format: 16 },
 ];
 
 /** The highest level that this build supports. */
@@ -91,6 +92,9 @@ const RULES = {
   bundles: { level: 6, needsCluster: true },
   /** Busy threads of different nodes connect to each other directly. */
   pipes: { level: 6, needsCluster: true },
+
+  /** Sinks and API tokens record the version whose behaviour they keep. */
+  compatibility: { level: 7 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

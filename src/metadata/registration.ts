@@ -1,10 +1,11 @@
 import type { Logger } from '../base/logger.js';
-import type { CommandEnvelope } from './catalogue/commands.js';
+import type { Command, CommandEnvelope } from './catalogue/commands.js';
 import type { NodeRole } from './catalogue/resources.js';
 import { putZone, zoneOf } from './cluster-records.js';
 import type { CatalogueReader } from './ports.js';
 import type { ProposeAnswer } from './requests.js';
 import type { NodeIdentity } from './store/identity.js';
+import { upgradeCommand } from './stored-compatibility.js';
 
 const REGISTER_MS_MAX = 5000;
 
@@ -47,17 +48,19 @@ export class Registration {
     const { nodeId: id, uuid } = identity;
     if (this.#isUnderWay || leader === 0 || reader.get('cluster', {}) === null) return;
     const known = reader.get('node', { id });
-    if (known === null) this.#register({ command: { kind: 'register-node', id, uuid, ...self }, requestId: null });
+    if (known === null) this.#register([{ kind: 'register-node', id, uuid, ...self }]);
     if (known?.uuid !== uuid || known.state === 'removed') return;
+    const upgrade = [upgradeCommand(reader) ?? []].flat();
     if (!isSame(known, self))
-      this.#register({ command: { kind: 'change-node', id, ...self, state: known.state, expected: known.revision }, requestId: null });
-    else if (self.roles.every((role) => role === 'meta') && zoneOf(reader, id) !== this.#zone)
-      this.#register({ command: putZone(id, this.#zone), requestId: null });
+      this.#register([{ kind: 'change-node', id, ...self, state: known.state, expected: known.revision }, ...upgrade]);
+    else if (upgrade.length > 0) this.#register(upgrade);
+    else if (self.roles.every((role) => role === 'meta') && zoneOf(reader, id) !== this.#zone) this.#register([putZone(id, this.#zone)]);
   }
 
-  #register(envelope: CommandEnvelope): void {
+  #register(commands: readonly Command[]): void {
     this.#isUnderWay = true;
-    this.#node.propose([envelope], REGISTER_MS_MAX, (answer) => {
+    const envelopes = commands.map((command) => ({ command, requestId: null }));
+    this.#node.propose(envelopes, REGISTER_MS_MAX, (answer) => {
       this.#isUnderWay = false;
       if (answer.kind !== 'applied') return; // The next tick tries again.
       const [outcome] = answer.result;

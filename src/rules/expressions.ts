@@ -1,3 +1,4 @@
+import type { Compatibility } from '../base/compatibility.js';
 import { nearest } from '../base/nearest.js';
 import { BadValue, isFields, ownField, type Value } from '../base/values.js';
 import { type Evaluate, type Evaluation, PENDING, WORK_MIN } from './evaluation.js';
@@ -22,6 +23,12 @@ interface Alias {
   readonly depth: number;
 }
 
+/** In version 0.9, a key with dots was no path, as is still true of `mget` and `mput`. */
+const FUNCTIONS_OF_0_9: ReadonlyMap<string, string> = new Map([
+  ['map_get', 'mget'],
+  ['map_put', 'mput'],
+]);
+
 /** Turns the expressions of one rule into closures. An expression sees the aliases that were defined before it. @throws RuleMistake. */
 export class ExpressionCompiler {
   readonly patterns: Patterns = new Patterns();
@@ -31,13 +38,15 @@ export class ExpressionCompiler {
   slotCount = 0;
   nodeCount = 0;
   readonly #sql: string;
+  readonly #compatibility: Compatibility;
   readonly #aliases = new Map<string, Alias>();
   readonly #budget = new Budget(WORK_MIN);
   #depth = 0;
   #deepest = 0;
   #openCalls = 0;
 
-  constructor(sql: string) {
+  constructor(sql: string, compatibility: Compatibility) {
+    this.#compatibility = compatibility;
     this.#sql = sql;
   }
 
@@ -181,7 +190,8 @@ export class ExpressionCompiler {
   }
 
   #call({ name, operands, at }: ExpressionOf<'call'>): Evaluate {
-    const { parameters, apply } = this.#checked(at, () => signatureOf(name, operands.length));
+    const meant = (this.#compatibility === '0.9' ? FUNCTIONS_OF_0_9.get(name) : undefined) ?? name;
+    const { parameters, apply } = this.#checked(at, () => signatureOf(meant, operands.length));
     this.calledFunctions.add(name);
     operands.forEach((operand, place) => {
       if (operand.kind === 'literal')

@@ -42,14 +42,14 @@ async function expectWhole(context: TestContext, archive: string, format: number
   context.after(() => broker.dispose());
   await broker.start();
   await expectContent(broker.url);
-  if (format >= 5) await expectAccounts(dataPath);
+  if (format >= 5) await expectAccounts(dataPath, format);
   if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
   if (format >= 13) await expectRocketMq(broker.portOf('rocketmq.broker'));
-  if (format >= 14) await expectConnectors(context, dataPath);
+  if (format >= 14) await expectConnectors(context, dataPath, format);
   assert.deepEqual(broker.alarms(), []);
   const shape = JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8'));
   if (shape.member === undefined) assert.ok(shape.groupLanes > 1, 'the one lane was split');
-  assert.equal(shape.format, 15, 'older versions keep their hands off');
+  assert.equal(shape.format, 16, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -59,7 +59,7 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
   await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', MAIN, archive]);
-  await expectWhole(context, archive, 15);
+  await expectWhole(context, archive, 16);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -108,6 +108,11 @@ function Connector({ kind, rest, query }: PlaceProps & { readonly kind: Kind }):
               class={connector.withoutReading.isRecent ? 'notice warning' : 'quiet'}
             />
           )}
+          {connector.upgradeAdvice && (
+            <p class="notice warning">
+              {connector.upgradeAdvice.text} <code>{connector.upgradeAdvice.command}</code>
+            </p>
+          )}
           <Figures of={connector} />
           <Tabs label={t.connectors.sections} current={tab} tabs={tabs} />
           {tab === 'definition' && <Definition of={connector} />}

@@ -9,7 +9,7 @@ import type { VerbRequest } from '../questions/socket-verbs.js';
 import { STREAM_RECORDS } from '../questions/stream-records.js';
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../questions/streams.js';
 import type { Caller } from './callers.js';
-import { ADMIN_OF_ALL, askOfCaller, checkNeed } from './roles.js';
+import { ADMIN_OF_ALL, askOfCaller, checkLaterRight, checkNeed } from './roles.js';
 
 /**
  * Checks a verb of the control socket that came over HTTP. It needs the rights of the API's operation that does the same. Every other verb
@@ -60,6 +60,7 @@ export function verbOfCaller(request: VerbRequest, caller: Caller, streams: Pick
       return request;
     default:
       checkNeed(ADMIN_OF_ALL, caller);
+      if (request.verb.startsWith('cluster-')) checkLaterRight(caller, 'change the members of the cluster');
       return request;
   }
 }

@@ -22,6 +22,9 @@ const TEXTS = z.array(z.string());
 const KIND = z.enum(['sink', 'source']);
 const SENTENCE = openObject({ text: z.string(), atMs: z.number() }).nullable();
 
+const advice = openObject({ text: z.string(), command: z.string().describe('Command that solves the problem; empty if there is none') });
+export type Advice = Infer<typeof advice>;
+
 export const CONNECTOR_ROW = openObject({
   tenant: z.string(),
   name: z.string(),
@@ -52,6 +55,8 @@ export const CONNECTOR_ROW = openObject({
   })
     .optional()
     .describe('Number of written rows that carried no reading, and the last of them; absent if there were none'),
+  compatibility: z.string().optional().describe('The version whose rows a sink writes, such as `0.9`'),
+  upgradeAdvice: advice.optional().describe('Present if an upgrade may have changed the rows of the sink'),
 });
 /** A connector that no node reports is `starting`, and its numbers are 0. */
 export type ConnectorRow = Infer<typeof CONNECTOR_ROW>;
@@ -66,7 +71,7 @@ const PARTITIONS = z.array(
   }),
 );
 
-export const CONNECTOR_REPORT = CONNECTOR_ROW.omit({ url: true, origin: true }).extend({
+export const CONNECTOR_REPORT = CONNECTOR_ROW.omit({ url: true, origin: true, compatibility: true, upgradeAdvice: true }).extend({
   epoch: z.number().describe('Rises each time the connector starts; if two nodes report a connector, the higher epoch counts'),
   partitions: PARTITIONS,
 });
@@ -84,9 +89,6 @@ export const CONNECTOR_DETAILS = CONNECTOR_ROW.extend({
   partitions: PARTITIONS,
 });
 export type ConnectorDetails = Infer<typeof CONNECTOR_DETAILS>;
-
-const advice = openObject({ text: z.string(), command: z.string().describe('Command that solves the problem; empty if there is none') });
-export type Advice = Infer<typeof advice>;
 
 export const FINDINGS = {
   mistake: openObject({

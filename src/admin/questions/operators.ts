@@ -78,7 +78,11 @@ export const OPERATOR_DELETE = defineQuestion({
   isAudited: true,
 });
 
-const tokenRow = openObject({ ...rowFields, endsAtMs: z.number().describe('Expiry, in milliseconds since the epoch; 0: never') });
+const tokenRow = openObject({
+  ...rowFields,
+  endsAtMs: z.number().describe('Expiry, in milliseconds since the epoch; 0: never'),
+  compatibility: z.string().optional().describe('The version whose rights the token has; see `compatibility` of a new token'),
+});
 export type TokenRow = Infer<typeof tokenRow>;
 
 export const TOKEN_LIST = defineQuestion({
@@ -101,6 +105,7 @@ export const TOKEN_ADD = defineQuestion({
     tenant: tenant.default(null),
     endsAtMs: z.int().min(0).default(0).describe('Expiry, in milliseconds since the epoch; 0: never'),
     comment,
+    compatibility: z.literal('0.9').optional().describe('With 0.9 the token may not take backups or change the members of the cluster'),
   }),
   answers: openObject({ text: z.string(), token: z.string() }),
   http: { method: 'POST', path: '/tokens' },

@@ -53,21 +53,24 @@ class ColumnFiller {
   readonly #isOrigin: readonly boolean[];
   readonly #takesRecordTime: readonly boolean[];
 
-  constructor(columns: readonly ColumnShape[], keyPlaces: readonly number[]) {
+  constructor(columns: readonly ColumnShape[], keyPlaces: readonly number[], isOf09: boolean) {
     const names = columns.map(({ name }) => name);
     const folded = names.map((name) => name.toLowerCase());
     const tracksLog = folded.includes('partition') && folded.includes('offset');
-    this.matcher = new FieldMatcher(names);
+    this.matcher = new FieldMatcher(names, isOf09);
     this.#isOrigin = folded.map(isOriginName);
     this.#unwanted = folded.map((name, place) =>
-      LOG_NAMES.has(name) && !tracksLog && (isUpdated(place, keyPlaces) || columns[place].isFloat) ? recordFieldOf(name) : undefined,
+      !isOf09 && LOG_NAMES.has(name) && !tracksLog && (isUpdated(place, keyPlaces) || columns[place].isFloat)
+        ? recordFieldOf(name)
+        : undefined,
     );
     this.#standIns = folded.map((name, place) => {
       if (this.#unwanted[place] !== undefined) return undefined;
       return recordFieldOf(names.includes(name) ? names[place] : name);
     });
     this.#takesRecordTime = columns.map(
-      ({ name, isRequired, isTime }, place) => isRequired && isTime && (!isUpdated(place, keyPlaces) || UPDATE_TIME_NAME.test(name)),
+      ({ name, isRequired, isTime }, place) =>
+        isRequired && isTime && (isOf09 || !isUpdated(place, keyPlaces) || UPDATE_TIME_NAME.test(name)),
     );
   }
 
@@ -86,6 +89,17 @@ class ColumnFiller {
   }
 }
 
+/** With the compatibility 0.9, only top-level fields fill columns, and an upsert takes the record's time and facts as an insert does. */
+function fillerChooser(columns: readonly ColumnShape[], keyPlaces: readonly number[]): (row: Row) => ColumnFiller {
+  const current = new ColumnFiller(columns, keyPlaces, false);
+  let former: ColumnFiller | undefined;
+  return ({ compatibility }) => {
+    if (compatibility !== '0.9') return current;
+    former ??= new ColumnFiller(columns, keyPlaces, true);
+    return former;
+  };
+}
+
 function isUpdated(place: number, keyPlaces: readonly number[]): boolean {
   return keyPlaces.length > 0 && !keyPlaces.includes(place);
 }
@@ -95,9 +109,10 @@ function isUpdated(place: number, keyPlaces: readonly number[]): boolean {
  * @param keyPlaces the key of an upsert. Then even a required column may stay undefined, because the stored row may have its value.
  */
 export function cellsReader<Cell>(columns: readonly Column<Cell>[], keyPlaces: readonly number[] = []): (row: Row) => Cells<Cell> {
-  const filler = new ColumnFiller(columns, keyPlaces);
+  const fillerOf = fillerChooser(columns, keyPlaces);
   const checkReading = readingCheck(columns, keyPlaces);
   return (row) => {
+    const filler = fillerOf(row);
     if (!filler.matcher.match(row) && !filler.matcher.keepsPayload) throw withoutColumn(row);
     const cells: Cells<Cell> = new Array(columns.length);
     for (let place = 0; place < columns.length; place += 1) {
@@ -111,9 +126,10 @@ export function cellsReader<Cell>(columns: readonly Column<Cell>[], keyPlaces: r
 
 /** Explains what `cellsReader` does with a row: one source for each column. The result does not throw. */
 export function sourcesReader(columns: readonly ColumnShape[], keyPlaces: readonly number[] = []): (row: Row) => ColumnSource[] {
-  const filler = new ColumnFiller(columns, keyPlaces);
-  const { matcher } = filler;
+  const fillerOf = fillerChooser(columns, keyPlaces);
   return (row) => {
+    const filler = fillerOf(row);
+    const { matcher } = filler;
     matcher.match(row);
     return matcher.paths.map((path, place): ColumnSource => {
       const value = filler.valueAt(place, row);

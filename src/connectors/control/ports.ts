@@ -1,3 +1,4 @@
+import type { Compatibility } from '../../base/compatibility.js';
 import type { GateRefusal } from '../../base/entries.js';
 import type { MappedCell, NewMessage } from '../ports.js';
 
@@ -45,6 +46,8 @@ export interface ConnectorDefinition {
   readonly skips?: number | undefined;
   /** A restore has paused it, and no operator has paused or resumed it since. `robust-ctl node resume` resumes it. */
   readonly isPausedByRestore?: boolean | undefined;
+  /** The version under which a sink was made. A plan has the implied one if none is stored. Read it with `compatibilityOf`. */
+  readonly compatibility?: Compatibility | undefined;
 }
 
 /** A connector with everything that its definition refers to. */

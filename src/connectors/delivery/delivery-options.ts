@@ -1,5 +1,6 @@
 import * as z from 'zod';
-import { bytesOption, durationOption, integerOption } from '../options/forms.js';
+import { COMPATIBILITIES, CURRENT_COMPATIBILITY } from '../../base/compatibility.js';
+import { bytesOption, choiceOption, durationOption, integerOption } from '../options/forms.js';
 import type { BatchLimits } from '../ports.js';
 
 /** The options that every sink has. */
@@ -9,7 +10,7 @@ export interface DeliveryOptions {
   readonly refusalsMax: number;
 }
 
-export const DELIVERY_OPTION_NAMES: readonly string[] = ['batch_rows', 'batch_bytes', 'linger', 'timeout', 'refusals_max'];
+export const DELIVERY_OPTION_NAMES: readonly string[] = ['batch_rows', 'batch_bytes', 'linger', 'timeout', 'refusals_max', 'compatibility'];
 
 const HOUR_MS = 3_600_000;
 
@@ -21,6 +22,11 @@ export function deliveryForm({ rowsMax, bytesMax, lingerMs }: BatchLimits): z.Zo
       linger: durationOption(lingerMs, 0, HOUR_MS, 'How long a batch that is not full waits for more rows'),
       timeout: durationOption(60_000, 100, HOUR_MS, 'How long connecting, or writing one batch, may take before it is tried again'),
       refusals_max: integerOption(1000, 0, 1_000_000_000, 'The sink waits after this many refusals in a row from many topics; 0: never'),
+      compatibility: choiceOption(
+        COMPATIBILITIES,
+        CURRENT_COMPATIBILITY,
+        'The version whose rows the sink writes; without this option, the version that created the sink',
+      ),
     })
     .transform((options) => ({
       batch: { rowsMax: options.batch_rows, bytesMax: options.batch_bytes, lingerMs: options.linger },

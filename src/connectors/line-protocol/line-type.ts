@@ -8,7 +8,7 @@ import { POINT_FORMS, type PointOptions } from './points.js';
 export interface LineOptions extends PointOptions, TlsOptions {
   readonly table: string;
   readonly integers: readonly string[];
-  readonly same_time: 'separate' | 'refuse' | 'overwrite';
+  readonly same_time: 'separate' | 'merge-equal' | 'refuse' | 'overwrite';
   readonly token: string;
   readonly org: string;
   readonly retention_policy: string;
@@ -23,7 +23,11 @@ export const LINE_PROTOCOL_SINK: SinkType<LineOptions> = {
     table: requiredOption('The measurement'),
     ...POINT_FORMS,
     integers: listOption([], 'The fields that are written as 64-bit integers; other numbers are floats'),
-    same_time: choiceOption(['separate', 'refuse', 'overwrite'], 'separate', 'What happens to points with the same tags and millisecond'),
+    same_time: choiceOption(
+      ['separate', 'merge-equal', 'refuse', 'overwrite'],
+      'separate',
+      'What happens to points with the same tags and millisecond',
+    ),
     token: textOption('', 'The API token of InfluxDB 2 or 3'),
     org: textOption('', 'The organization in InfluxDB 2'),
     retention_policy: textOption('', 'The retention policy in InfluxDB 1'),

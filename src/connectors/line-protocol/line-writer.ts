@@ -7,7 +7,7 @@ import { convertRows } from '../rows/row.js';
 import { GreptimeTable } from './greptime-table.js';
 import type { LineOptions } from './line-type.js';
 import { LINE_TARGET, type Line, lineReader, textOfLine } from './lines.js';
-import { RecentPoints } from './recent-points.js';
+import { claimsOf, RecentPoints } from './recent-points.js';
 import { faultOfWrite } from './write-errors.js';
 
 export class LineWriter implements SinkWriter {
@@ -66,7 +66,7 @@ export class LineWriter implements SinkWriter {
   async write({ rows }: Batch): Promise<readonly Refusal[]> {
     await this.#readPlaces();
     this.#recent.beginBatch();
-    const lines = convertRows(rows, (row) => this.#claim(this.#lineOf(row)));
+    const lines = convertRows(rows, (row) => this.#claim(this.#lineOf(row), row));
     const answer = await this.#post(lines.map(textOfLine).join(''));
     // The server may have written some lines. They replace themselves when they are sent again.
     if (answer.status !== 204) throw faultOfWrite(this.#endpoint, answer, lines);
@@ -86,10 +86,13 @@ export class LineWriter implements SinkWriter {
     return places;
   }
 
-  #claim(line: Line): Line {
+  #claim(line: Line, row: Row): Line {
     const { series, fields, time, spareTime = time } = line;
-    if (this.#options.same_time === 'overwrite' || this.#recent.maybeClaim(`${time} ${series}`, fields)) return line;
-    this.#recent.claim(`${spareTime} ${series}`, fields);
+    const { same_time: sameTime } = this.#options;
+    if (sameTime === 'overwrite') return line;
+    const claims = claimsOf(fields, row, sameTime);
+    if (this.#recent.maybeClaim(`${time} ${series}`, claims)) return line;
+    this.#recent.claim(`${spareTime} ${series}`, claims);
     return { series, fields, time: spareTime };
   }
 

@@ -46,7 +46,7 @@ export function lineReader(options: LineOptions, places = 9): (row: Row) => Line
   const pointOf = pointReader(options, LINE_TARGET);
   const integers = new Set(options.integers);
   const stepNanos = 10 ** (9 - places);
-  const separates = options.same_time === 'separate' && places > 3;
+  const separates = (options.same_time === 'separate' || options.same_time === 'merge-equal') && places > 3;
   return (row) => {
     const point = pointOf(row);
     const { tags, time } = point;
@@ -57,7 +57,8 @@ export function lineReader(options: LineOptions, places = 9): (row: Row) => Line
     const start = BigInt(time.seconds) * 1_000_000_000n + BigInt(time.nanos - (time.nanos % stepNanos));
     if (!separates || !isCoarse(point, options)) return { series, fields, time: String(start) };
     const timeOfPlace = timeInSlot(start, slotOf(row), stepNanos);
-    if (point.ownTime === undefined) return { series, fields, time: timeOfPlace };
+    const mergesEqual = options.same_time === 'merge-equal' || row.compatibility === '0.10';
+    if (point.ownTime === undefined || !mergesEqual) return { series, fields, time: timeOfPlace };
     // A reading that a device sends twice has two places in the stream, so its values choose the slot.
     const slot = murmur2(Buffer.from(fields.toSorted(([one], [other]) => (one < other ? -1 : 1)).join())) >>> 0;
     return { series, fields, time: timeInSlot(start, slot, stepNanos), spareTime: timeOfPlace };

@@ -1,4 +1,5 @@
 import { BadValue } from '../../base/values.js';
+import type { Row } from '../ports.js';
 
 /** Two generations of points are remembered. One ends with the batch that takes it beyond this size. */
 const GENERATION_CHARACTERS_MAX = 512 * 1024;
@@ -7,6 +8,17 @@ export type WrittenFields = readonly (readonly [name: string, value: string])[];
 
 /** The values of fields, by series and time. */
 type Points = Map<string, Map<string, string>>;
+
+/**
+ * Returns what a row claims of its series and time. Unless `same_time` allows it, equal values of two rows are a conflict too, because the
+ * server would store one point for two messages. Sinks from before version 0.11 did not notice that.
+ */
+export function claimsOf(fields: WrittenFields, row: Row, sameTime: string): WrittenFields {
+  if (sameTime === 'merge-equal' || row.compatibility === '0.9' || row.compatibility === '0.10') return fields;
+  const { record, index } = row;
+  const owner = `${record.stream} ${record.partition} ${record.offset} ${index}`;
+  return fields.map(([name, value]) => [name, `${value} ${owner}`]);
+}
 
 /** A server keeps only one value for each series, field and time, and does not say so. This finds such conflicts among recent points. */
 export class RecentPoints {
@@ -23,7 +35,9 @@ export class RecentPoints {
   /** Claims the fields of one row, all or none. @param place the series and the time. @throws BadValue if a field has another value. */
   claim(place: string, fields: WrittenFields): void {
     if (this.maybeClaim(place, fields)) return;
-    throw new BadValue('it would overwrite a value with the same tags and time; add a tag, or set the option same_time=overwrite');
+    throw new BadValue(
+      'it would overwrite a value with the same tags and time; add a tag, or set the option same_time=overwrite or merge-equal',
+    );
   }
 
   /** @returns false, and claims nothing, if a field has another value. */

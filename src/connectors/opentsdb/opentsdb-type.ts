@@ -7,7 +7,7 @@ import type { SinkType } from '../ports.js';
 
 export interface OpenTsdbOptions extends PointOptions, TlsOptions {
   readonly table: string;
-  readonly same_time: 'refuse' | 'overwrite';
+  readonly same_time: 'refuse' | 'merge-equal' | 'overwrite';
   readonly tag_characters: 'refuse' | 'escape';
 }
 
@@ -19,7 +19,7 @@ export const OPENTSDB_SINK: SinkType<OpenTsdbOptions> = {
   options: z.strictObject({
     table: requiredOption('The prefix of the metrics; each field becomes the metric TABLE.FIELD'),
     ...POINT_FORMS,
-    same_time: choiceOption(['refuse', 'overwrite'], 'refuse', 'What happens to points with the same tags and millisecond'),
+    same_time: choiceOption(['refuse', 'merge-equal', 'overwrite'], 'refuse', 'What happens to points with the same tags and millisecond'),
     tag_characters: choiceOption(['refuse', 'escape'], 'refuse', 'What happens to characters that OpenTSDB forbids in a tag or field'),
     ...TLS_FORMS,
   }),

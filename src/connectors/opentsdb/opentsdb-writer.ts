@@ -6,7 +6,7 @@ import { integerConversion, toFloat } from '../columns/numbers.js';
 import { Endpoint, jsonOfAnswer } from '../http/endpoint.js';
 import { originOf, prefixOf } from '../http/server-url.js';
 import { type Point, pointReader } from '../line-protocol/points.js';
-import { RecentPoints, type WrittenFields } from '../line-protocol/recent-points.js';
+import { claimsOf, RecentPoints, type WrittenFields } from '../line-protocol/recent-points.js';
 import { type Batch, type Refusal, Refused, type Row, type RowMapping, type SinkWriter, type Target, Unavailable } from '../ports.js';
 import { pointMapping } from '../preview/point-mapping.js';
 import { convertRows } from '../rows/row.js';
@@ -76,7 +76,8 @@ export class OpenTsdbWriter implements SinkWriter {
       const { place, metrics } = this.#valuesOf(row);
       for (const [metric] of metrics) characters += place.length + metric.length;
       if (characters > REQUEST_CHARACTERS_MAX) throw new Refused(`the points take more than ${REQUEST_CHARACTERS_MAX} characters`);
-      if (this.#options.same_time === 'refuse') this.#recent.claim(place, metrics);
+      const { same_time: sameTime } = this.#options;
+      if (sameTime !== 'overwrite') this.#recent.claim(place, claimsOf(metrics, row, sameTime));
       return metrics.map(([metric, value]) => `{"metric":"${metric}",${place},"value":${value}}`);
     }).flat();
     const answer = await this.#put(points);

@@ -225,6 +225,13 @@ export function optionalList<T>(item: Form<T>): Form<readonly T[] | undefined> {
   };
 }
 
+/** Like `optionalList`, for a text. */
+export const optionalText: Form<string | undefined> = {
+  bytesMax: (value) => (value === undefined ? 0 : text.bytesMax(value)),
+  write: (writer, value) => text.write(writer, value ?? ''),
+  read: (reader) => text.read(reader),
+};
+
 class RecordForm<T extends object> implements Form<T> {
   readonly #names: readonly (keyof T)[];
   readonly #forms: readonly Form<T[keyof T]>[];

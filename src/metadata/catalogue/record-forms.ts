@@ -2,7 +2,21 @@ import type { AccessAction } from '../../base/access-actions.js';
 import type { WireReader } from '../../wire/reader.js';
 import type { WireWriter } from '../../wire/writer.js';
 import { NO_LIMIT, type TopicPermission } from './amqp-resources.js';
-import { choice, type Form, flag, keysOf, list, optionalList, record, secret, sparseRecord, text, whole, wholeFrom } from './forms.js';
+import {
+  choice,
+  type Form,
+  flag,
+  keysOf,
+  list,
+  optionalList,
+  optionalText,
+  record,
+  secret,
+  sparseRecord,
+  text,
+  whole,
+  wholeFrom,
+} from './forms.js';
 import type {
   KeyByKind,
   NodeState,
@@ -232,7 +246,10 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
   setting: record({ scope: whole, key: text, value: secret(text) }),
   'client-quota': record({ tenant: text, user: text, client: text, bytesPerSecond: whole, bytesOutPerSecond: whole }),
   operator: record({ name: text, passwordHash: secret(text), role: operatorRole, tenant: text, comment: text }),
-  'api-token': record({ name: text, hash: secret(text), role: operatorRole, tenant: text, endsAtMs: whole, comment: text }),
+  'api-token': record<ValueByKind['api-token']>(
+    { name: text, hash: secret(text), role: operatorRole, tenant: text, endsAtMs: whole, comment: text, compatibility: optionalText },
+    { compatibility: undefined },
+  ),
   vhost: record({
     tenant: text,
     defaultQueueType: choice({ classic: 0, quorum: 1, stream: 2 }),

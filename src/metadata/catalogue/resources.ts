@@ -327,6 +327,8 @@ export interface ApiTokenValue {
   /** 0: never. */
   readonly endsAtMs: number;
   readonly comment: string;
+  /** One of `COMPATIBILITIES`. If it is absent or empty, `impliedCompatibility` applies. */
+  readonly compatibility?: string | undefined;
 }
 
 export interface ValueByKind extends AmqpValueByKind, RegistryValueByKind {

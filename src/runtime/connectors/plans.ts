@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { COMPATIBILITIES, type Compatibility } from '../../base/compatibility.js';
 import { serverOf } from '../../base/connector-url.js';
 import { faultOfDecryption } from '../../base/encrypted-text.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
@@ -6,6 +7,7 @@ import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../co
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import type { ConnectorValue } from '../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
+import { impliedCompatibility } from '../../metadata/stored-compatibility.js';
 import { CONNECTOR_NAME } from '../../settings/connector-names.js';
 import { endpointOf } from './endpoint.js';
 
@@ -37,13 +39,15 @@ const DEFINITION: z.ZodType<ConnectorDefinition> = z.object({
   forceBelow: WHOLE.optional(),
   skips: WHOLE.optional(),
   isPausedByRestore: z.boolean().optional(),
+  compatibility: z.enum(COMPATIBILITIES).optional(),
 });
 
 /** The sinks and sources of all tenants, or of one. The plan of an unreadable record has a fault and an empty `definition.id`. */
 export function plansOf(reader: CatalogueReader, tenant?: string): ConnectorPlan[] {
+  const implied = impliedCompatibility(reader);
   return reader
     .list('connector', { limit: RECORDS_MAX.connector, ...(tenant === undefined ? {} : { tenant }) })
-    .flatMap((record) => (record.type === 'sink' || record.type === 'source' ? [planOf(reader, record.type, record)] : []));
+    .flatMap((record) => (record.type === 'sink' || record.type === 'source' ? [planOf(reader, record.type, record, implied)] : []));
 }
 
 /** @returns the definition as it is stored, or why it cannot be read. */
@@ -53,12 +57,23 @@ export function definitionOf({ name, settings }: ConnectorValue): ConnectorDefin
   return data ?? `its definition has no valid "${String(error?.issues[0].path[0] ?? 'id')}"; delete it and create it again`;
 }
 
-export function planOf(reader: CatalogueReader, kind: ConnectorKind, record: ConnectorValue): ConnectorPlan {
+/** @param implied the compatibility of a sink that records none. A draft does not know it, so its caller asks the catalogue. */
+export function planOf(
+  reader: CatalogueReader,
+  kind: ConnectorKind,
+  record: ConnectorValue,
+  implied: Compatibility = impliedCompatibility(reader),
+): ConnectorPlan {
   const { tenant, name, isEnabled } = record;
   const stored = definitionOf(record);
   if (typeof stored === 'string') return { tenant, name, kind, isEnabled, definition: EMPTY_DEFINITION, secretValues: {}, fault: stored };
   const rule = stored.rule === '' ? null : reader.get('rule', { tenant, name: stored.rule });
-  const definition = { ...stored, sql: rule?.sql ?? stored.sql, isRestricted: stored.isRestricted || tenant !== DEFAULT_TENANT };
+  const definition = {
+    ...stored,
+    sql: rule?.sql ?? stored.sql,
+    isRestricted: stored.isRestricted || tenant !== DEFAULT_TENANT,
+    ...(kind === 'sink' && { compatibility: stored.compatibility ?? implied }),
+  };
   const broken = (fault: string): ConnectorPlan => ({ tenant, name, kind, isEnabled, definition, secretValues: {}, fault });
   if (stored.rule !== '' && rule === null) return broken(`the rule "${stored.rule}" does not exist`);
   if (rule?.isEnabled === false) return broken(`the rule "${stored.rule}" is disabled`);

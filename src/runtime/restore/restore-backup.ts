@@ -48,6 +48,7 @@ async function restore(settings: Settings, request: BackupRestoreRequest, onProg
   const id = randomUUID();
   const catalogue = new RestoredCatalogue(archive.catalogue, { ...cluster, id, tokenHash: '' });
   catalogue.keepTopicIds(cluster.id);
+  catalogue.keepCompatibility(archive.header.version);
   if (request.isPaused) pauseContacts(catalogue);
   if (!request.isDryRun) await foundMetadata(settings, id, catalogue);
   const unchecked = base !== undefined && links.length === 1 ? ['Only this increment was checked, because it came from a pipe.'] : [];

@@ -5,6 +5,7 @@ import { ResourceTables } from '../../metadata/catalogue/resource-tables.js';
 import type { ClusterValue, ResourceKind, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { wasEverTiered, withTier } from '../../metadata/catalogue/stream-tier.js';
 import { isReservedSetting } from '../../metadata/cluster-records.js';
+import { isBefore010, UPGRADED_FROM_0_9 } from '../../metadata/stored-compatibility.js';
 import { SEED_KEY, seedSetting } from '../../metadata/topic-id-seed.js';
 import { refusal } from './find-checkpoints.js';
 
@@ -40,6 +41,11 @@ export class RestoredCatalogue {
   keepTopicIds(oldClusterId: string): void {
     if (this.tables.get('setting', SEED_KEY) === null)
       this.tables.put('setting', { ...seedSetting(oldClusterId), revision: this.#head.revision });
+  }
+
+  /** The sinks and tokens of an older backup keep the behaviour of the version that made it. */
+  keepCompatibility(version: string): void {
+    if (isBefore010(version)) this.tables.put('setting', { ...UPGRADED_FROM_0_9, revision: this.#head.revision });
   }
 
   get head(): StateHead {

@@ -23,6 +23,9 @@ test('OpenTSDB: each field is a metric, and what the server would change or over
     [{ t: 1, time: 12_345 }, /not a plausible time/],
   ] as const;
   for (const [bad, reason] of cases) assert.match((await deliver(writer, rowsOf([bad])))[0], reason);
+  const twice = rowsOf([{ t: 1 }, { t: 1 }]);
+  assert.deepEqual(Object.keys(await deliver(await open(), twice)), ['1']);
+  assert.deepEqual(await deliver(await open({ same_time: 'merge-equal' }), twice), {});
   const timed = [
     { value: 'ON', time: 1_600_000_000 },
     { value: 2, Time: '2020-09-13T14:26:41.0009' },

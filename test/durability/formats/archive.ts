@@ -25,6 +25,7 @@ const MADE_AT: Readonly<Record<string, string>> = {
   'format-13.gz': '2026-12-28T19:30Z',
   'format-14.gz': '2026-12-29T03:51Z',
   'format-15.gz': '2026-12-29T17:01Z',
+  'format-16.gz': '2026-12-31T12:18Z',
 };
 
 /** Files of a data directory, whose broker does not run, as one file. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { levelOfVersion } from '../../../src/base/features.js';
+import { LEVEL_MAX, levelOfVersion } from '../../../src/base/features.js';
 import { PRODUCT_VERSION } from '../../../src/base/version.js';
 import { unionOf } from '../../../src/metadata/cluster-records.js';
 import { faultOfVersion, levelOf, usableLevel } from '../../../src/metadata/feature-level.js';
@@ -58,7 +58,7 @@ test('formation: when a node joins, the one with the data founds, and the joiner
   await cluster.settle(false);
   assert.deepEqual([cluster.kinds, unionOf(cluster.reader)?.state], [['member', 'waiting'], 'founding']);
   await cluster.settle();
-  assert.deepEqual([cluster.kinds, unionOf(cluster.reader)?.state, levelOf(cluster.reader)], [['member', 'member'], 'founded', 6]);
+  assert.deepEqual([cluster.kinds, unionOf(cluster.reader)?.state, levelOf(cluster.reader)], [['member', 'member'], 'founded', LEVEL_MAX]);
   assert.deepEqual([first.conversions, second.conversions], [['found 2'], []]);
   assert.deepEqual(second.shape, { format: 10, groups: 8, groupLanes: 2, lanes: 2, member: { cluster: 'first', node: 'n2' } });
   assert.ok(existsSync(first.pathOf('journal/lane-0/earlier')));
@@ -181,7 +181,7 @@ test('formation: brokers of an older cluster stay separate through an upgrade, u
   assert.equal(unionOf(cluster.reader), null, 'a node that has not said what it has may have messages');
   for (const node of cluster.nodes) node.start();
   await cluster.settle();
-  assert.deepEqual([cluster.kinds, levelOf(cluster.reader)], [['alone', 'alone', 'alone'], 6]);
+  assert.deepEqual([cluster.kinds, levelOf(cluster.reader)], [['alone', 'alone', 'alone'], LEVEL_MAX]);
   assert.match(third.formation?.decision.reason ?? '', /n1, n2, n3 are separate brokers/);
 
   first.holdings = 'persistent sessions';
@@ -210,12 +210,12 @@ test('formation: two nodes of one name have different names in the plan', async 
 
 test('feature level: it follows from the version, and a version below the level of the cluster is refused', async (context) => {
   assert.deepEqual(
-    ['0.3.9', '0.4.0', '0.5.0', '0.6.0', '0.8.0', '0.9.0', '0.10.1', '1.0.0-rc.1', 'test'].map(levelOfVersion),
-    [0, 1, 2, 3, 4, 5, 6, 6, 0],
+    ['0.3.9', '0.4.0', '0.5.0', '0.6.0', '0.8.0', '0.9.0', '0.10.1', '0.11.0-dev', '1.0.0-rc.1', 'test'].map(levelOfVersion),
+    [0, 1, 2, 3, 4, 5, 6, 7, 7, 0],
   );
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
-  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 6, and version 0\.3\.0 supports only level 0/);
+  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 7, and version 0\.3\.0 supports only level 0/);
 });
 
 for (const [protocol, level, first, before] of [

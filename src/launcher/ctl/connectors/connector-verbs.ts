@@ -1,6 +1,7 @@
 import type { ConnectorDetails, ConnectorRow } from '../../../admin/questions/connector-forms.js';
 import { type ConnectorQuestions, SINK_RETRY, SINK_SKIP, SINKS, SOURCES } from '../../../admin/questions/connectors.js';
 import { PAGE_MAX } from '../../../admin/questions/question.js';
+import { CURRENT_COMPATIBILITY } from '../../../base/compatibility.js';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
 import { sections, tableText } from '../answer-text.js';
@@ -14,7 +15,7 @@ import { lines, payloadText, placeText } from './findings-text.js';
 /* The command groups `sink` and `source`. */
 
 function detailsText(details: ConnectorDetails): string {
-  const { counts, lag, fromMs, untilMs, withoutReading } = details;
+  const { counts, lag, fromMs, untilMs, withoutReading, compatibility, upgradeAdvice } = details;
   const isSink = details.kind === 'sink';
   const timed = (sentence: ConnectorDetails['lastError']): string =>
     sentence === null ? '' : `${secondText(sentence.atMs)} ${sentence.text}`;
@@ -32,6 +33,7 @@ function detailsText(details: ConnectorDetails): string {
     ['until', untilMs === null ? '' : secondText(untilMs)],
     ['defined by', details.origin === 'settings' ? 'the settings file' : ''],
     ['restricted', details.isRestricted ? 'to connectors.allow' : ''],
+    ['compatibility', compatibility === CURRENT_COMPATIBILITY ? '' : (compatibility ?? '')],
     ['state', `${details.state} since ${secondText(details.sinceMs)}`],
     ['node', details.node ?? ''],
     ['lag', `${counted(lag, 'record')}${details.lagMs > 0 ? `, ${durationText(details.lagMs)}` : ''}`],
@@ -46,13 +48,15 @@ function detailsText(details: ConnectorDetails): string {
   return sections(
     facts(rows.filter(([, value]) => value !== '')),
     lines(...details.sql.replaceAll('\t', '  ').split(/\r?\n/)),
+    upgradeAdvice !== undefined && lines(upgradeAdvice.text, upgradeAdvice.command),
     behind.length > 0 && tableText(behind, ['stream', 'partition', 'next', 'end', ['>LAG', ({ next, end }) => numberText(end - next)]]),
   );
 }
 
-function problemText({ state, lastError, withoutReading }: ConnectorRow): string {
+function problemText({ state, lastError, withoutReading, upgradeAdvice }: ConnectorRow): string {
   if (state === 'unavailable' || state === 'misconfigured') return lastError?.text ?? '-';
-  return withoutReading?.isRecent ? `${counted(withoutReading.rows, 'row')} without a reading` : '-';
+  if (withoutReading?.isRecent) return `${counted(withoutReading.rows, 'row')} without a reading`;
+  return upgradeAdvice === undefined ? '-' : 'rows may have changed with 0.10; see `sink show`';
 }
 
 function typesVerb(kind: Kind, { types }: ConnectorQuestions): Verb {

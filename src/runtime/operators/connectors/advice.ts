@@ -69,7 +69,7 @@ export async function withEventsStream<F extends InputFindings>(ground: Connecto
 /** A line that can be pasted into a POSIX shell. */
 export function commandLine(tenant: string, words: readonly string[]): string {
   const all = ['robust-ctl', ...words, ...(tenant === DEFAULT_TENANT ? [] : ['--tenant', tenant])];
-  return all.map((word) => (/^[\w.:/-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
+  return all.map((word) => (/^[\w.:/=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
 }
 
 function streamAdvice({ tenant, name, origin }: StreamValue, what: string, flags: readonly string[], setting: string): Advice {

@@ -6,6 +6,8 @@ import { RETAINED } from '../../../broker/topics/streams/definition.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../../connectors/control/ports.js';
 import { JSON_LENGTH_MAX } from '../../../metadata/catalogue/limits.js';
+import { faultOfFeature } from '../../../metadata/feature-level.js';
+import { impliedCompatibility, newCompatibility } from '../../../metadata/stored-compatibility.js';
 import { EMPTY_DEFINITION, planOf } from '../../connectors/plans.js';
 import { commandLine } from './advice.js';
 import { defineTarget } from './define-target.js';
@@ -39,11 +41,14 @@ export async function defineConnector(ground: ConnectorGround, draft: Draft, wis
     // A change by another admin does not lift the restriction, because parts of the tenant's definition remain.
     isRestricted: wish.isConfined || tenant !== DEFAULT_TENANT || (before.isRestricted && origin === 'command'),
     origin,
+    ...(kind === 'sink' && stored === null && { compatibility: newCompatibility(ground.catalogue) }),
   };
+  const levelFault = definition.options.compatibility === undefined ? null : faultOfFeature(ground.catalogue, 'compatibility');
+  if (levelFault !== null) throw refused(levelFault, 'Set the option compatibility when all nodes run version 0.11 or later');
   const isEnabled = wish.isPaused === undefined ? (stored?.isEnabled ?? true) : !wish.isPaused;
   const record = { tenant, name, type: kind, settings: JSON.stringify(definition), isEnabled };
   if (record.settings.length > DEFINITION_LENGTH_MAX) throw invalid(`it has more than ${DEFINITION_LENGTH_MAX} characters`);
-  const plan = planOf(draft.reader, kind, record);
+  const plan = planOf(draft.reader, kind, record, impliedCompatibility(ground.catalogue));
   if (plan.fault !== null) throw invalid(plan.fault);
   draft.put('connector', record);
   return plan;

@@ -3,11 +3,13 @@ import * as z from 'zod';
 import { CONNECTOR_REPORT, type ConnectorDetails } from '../../../admin/questions/connector-forms.js';
 import type { OnNode, Question } from '../../../admin/questions/question.js';
 import type { ConnectorName, ConnectorPlan, ConnectorReport } from '../../../connectors/control/ports.js';
+import { compatibilityOf } from '../../../connectors/options/compatibility.js';
 import { plansOf } from '../../connectors/plans.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import type { Silent } from '../questions.js';
 import { schemeOf } from './given-url.js';
 import { connectorsOf } from './ground.js';
+import { upgradeAdviceOf } from './upgrade-advice.js';
 
 /* Joins the definitions in the catalogue with what the nodes report about running them. */
 
@@ -76,17 +78,15 @@ function ownReports(node: AskedNode, { tenant, name }: ConnectorName): Connector
   );
 }
 
-function rowOf(
-  { tenant, name, kind, isEnabled, definition, fault }: ConnectorPlan,
-  report: NodeReport | undefined,
-  nowMs: number,
-): ConnectorDetails {
+function rowOf(plan: ConnectorPlan, report: NodeReport | undefined, nowMs: number): ConnectorDetails {
+  const { tenant, name, kind, isEnabled, definition, fault } = plan;
   const {
     resets: _resets,
     retryBelow: _retryBelow,
     discardBelow: _discardBelow,
     forceBelow: _forceBelow,
     skips: _skips,
+    compatibility: _compatibility,
     ...defined
   } = definition;
   const { epoch: _epoch, ...reported }: NodeReport = report ?? {
@@ -99,9 +99,12 @@ function rowOf(
   const state = isEnabled ? active : 'paused';
   const sinceMs = state === reported.state ? reported.sinceMs : nowMs;
   const { withoutReading } = reported;
+  const upgradeAdvice = upgradeAdviceOf(plan);
   return {
     ...reported,
     ...defined,
+    ...(kind === 'sink' && { compatibility: compatibilityOf(definition) }),
+    ...(upgradeAdvice !== null && { upgradeAdvice }),
     ...(withoutReading && { withoutReading: { ...withoutReading, isRecent: nowMs - withoutReading.atMs < RECENT_MS } }),
     state,
     sinceMs,
