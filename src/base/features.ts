@@ -95,6 +95,8 @@ const RULES = {
 
   /** Sinks and API tokens record the version whose behaviour they keep. */
   compatibility: { level: 7 },
+  /** A front renews the sessions of Kafka's group members while it does not read their heartbeats. */
+  'unread-heartbeats': { level: 7 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -39,6 +39,8 @@ export interface Audience<S> extends Pick<Route<S>, 'receivers' | 'shards' | 'sh
   readonly mayBeIndexed: boolean;
   /** Most of the shards that want the topic have announced that its receivers lag (routes/lagging-receivers.ts). */
   readonly isLagging: boolean;
+  /** They would be most if this shard were one of them. */
+  readonly lagsWithThisShard: boolean;
 }
 
 /** Where the messages of one topic go at the moment. Routes are not kept: the publish path uses plans (routes/plans.ts). */
@@ -87,8 +89,8 @@ export interface Broker<S> {
   onPeerSubscribed: (peer: ShardId) => void;
   /** Reports that a subscription has not waited for a lane that is down. */
   onLaneSkipped: (lane: ShardId) => void;
-  /** Like `Audience.isLagging`, with further shards that want the topic. */
-  isLaggingAmong(routing: string, others: readonly ShardId[]): boolean;
+  /** Like `Audience.isLagging` or `lagsWithThisShard`, with further shards that want the topic. */
+  isLaggingAmong(routing: string, others: readonly ShardId[], countsThisShard?: boolean): boolean;
   /** Sends the filters that this turn has collected. */
   endTurn(): void;
   /** Tells the other shards all filters whose receivers lag here. */

@@ -132,10 +132,10 @@ export class ShardBroker<S> implements Broker<S> {
     return this.#interest.countOf(shard) > 0 || this.#outdated.includes(shard);
   }
 
-  isLaggingAmong(routing: string, others: readonly ShardId[]): boolean {
+  isLaggingAmong(routing: string, others: readonly ShardId[], countsThisShard = false): boolean {
     const { shards, shared, receivers } = this.audienceOf(routing);
     const peers = unionOf(shards, others).filter((shard) => shard !== this.shard);
-    return this.#isLagging(routing, peers.length + shared.length, receivers);
+    return isMajority(this.#lagging.shardsOf(routing).length + Number(countsThisShard), peers.length + shared.length, receivers);
   }
 
   get members(): readonly ShardId[] {
@@ -182,11 +182,13 @@ export class ShardBroker<S> implements Broker<S> {
     const shared = this.#groups.groupsOf(routing);
     const receivers = this.#subscriptions.receiversOf(routing);
     const shards = unionOf(this.#outdated, this.#interest.shardsOf(routing));
+    const lagging = this.#lagging.shardsOf(routing).length;
     return {
       receivers,
       shards,
       shared,
-      isLagging: this.#isLagging(routing, shards.length + shared.length, receivers),
+      isLagging: isMajority(lagging, shards.length + shared.length, receivers),
+      lagsWithThisShard: isMajority(lagging + 1, shards.length + shared.length, receivers),
       indexed: this.filters.indexed.candidatesOf(routing),
       // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
       mayBeIndexed: this.#mayLackFilters || shared.length > 0 || this.filters.interest.matches(routing),
@@ -278,10 +280,6 @@ export class ShardBroker<S> implements Broker<S> {
 
   get #mayLackFilters(): boolean {
     return !this.#interest.isComplete || this.#outdated.length > 0;
-  }
-
-  #isLagging(routing: string, others: number, receivers: readonly Receiver<S>[]): boolean {
-    return this.#lagging.shardsOf(routing).length * 2 > others + Math.min(1, receivers.length);
   }
 
   #endTelling(peer: ShardId): void {
@@ -424,4 +422,9 @@ export class ShardBroker<S> implements Broker<S> {
 /** Topics are spread over the shards by hash, and so are the limits. */
 function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
   return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
+}
+
+/** This shard has one vote if it has receivers, and so has each of the `others`: the other shards and the shared subscriptions. */
+function isMajority(lagging: number, others: number, receivers: readonly unknown[]): boolean {
+  return lagging * 2 > others + Math.min(1, receivers.length);
 }

@@ -113,8 +113,8 @@ export class AmqpSocket implements Socket, HostedClient, OpenSocket {
   }
 
   get receivedAtMs(): number {
-    if (this.connection.pauses > 0) this.#receivedAtMs = this.nowMs;
-    return this.#receivedAtMs;
+    const { nowMs } = this;
+    return Math.max(this.#receivedAtMs, nowMs - this.connection.silenceMsMax(nowMs));
   }
 
   get peer(): PeerAddress {

@@ -151,6 +151,11 @@ export class KafkaConnection extends Connection implements Client {
     else this.#update();
   }
 
+  /** Whether the socket is not read for a reason of the broker's. A client that does not read its responses has only itself to blame. */
+  get isHeldByBroker(): boolean {
+    return this.pauses > 0 && !this.#isCongested && !this.isGone;
+  }
+
   /** Later requests wait from now on until `release`. */
   hold(): void {
     this.#isHeld = true;

@@ -153,6 +153,7 @@ export class KafkaEngine implements ProtocolEngine {
     this.#connections.delete(connection.id);
     this.#loginDeadlines.delete(connection);
     this.#routes.onClosed(connection);
+    this.#routes.unreadHeartbeats.onClosed(connection);
     this.#admission.leave(connection);
     this.onReleased(connection.id);
   }
@@ -276,6 +277,7 @@ export class KafkaEngine implements ProtocolEngine {
         leaveRoom?.();
         broker.transport.inputBudget.release(heldBytes);
         if (connection.isClosing) return;
+        this.#routes.unreadHeartbeats.onResponse(connection, key, request, response);
         this.#answer(connection, place, correlationId, hasTags, () =>
           api.writeResponse(this.#writer, version, meterResponse(broker, connection, key, waitMs, response)),
         );

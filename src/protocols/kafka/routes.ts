@@ -27,6 +27,7 @@ import { versionsRoute } from './answers/versions.js';
 import type { Client } from './client.js';
 import type { KafkaConnection } from './connection.js';
 import { Coordinators } from './groups/coordinators.js';
+import { UnreadHeartbeats } from './groups/unread-heartbeats.js';
 import { Peers } from './peers.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
 import { shareAcknowledgeRoute } from './shares/acknowledge.js';
@@ -41,6 +42,7 @@ import type { Draft, Fields } from './wire/fields.js';
 
 /** The routes of all APIs on one shard, and the state that they share. */
 export class Routes {
+  readonly unreadHeartbeats: UnreadHeartbeats;
   readonly #context: KafkaContext;
   readonly #fetches = new WaitingFetches();
   readonly #sessions = new FetchSessions();
@@ -58,6 +60,7 @@ export class Routes {
     this.#context = context;
     this.#coordinator = new Coordinators(broker, topics);
     broker.consumerGroups = this.#coordinator;
+    this.unreadHeartbeats = new UnreadHeartbeats(broker, this.#coordinator);
     const ask: Ask = (...asked) => this.dispatch(...asked);
     this.#transactions = new TransactionCoordinator(context);
     broker.openTransactions = () => this.#transactions.open();
@@ -140,6 +143,7 @@ export class Routes {
     // Whether anybody is connected or not: what is left open keeps readers of every protocol waiting. A new leader may lack topics at first.
     if (!peers.isClustered || broker.filters.versions.hasActive) this.#transactions.onTick(epochMs);
     if (!hasClients && !this.#peers.wereAsked && !this.#coordinator.hasGroups) return;
+    this.unreadHeartbeats.onTick();
     this.#fetches.onTick(clock.monotonicMs());
     this.#coordinator.onTick();
   }

@@ -140,7 +140,9 @@ export class MqttEngine implements ProtocolEngine, Protocol {
       return;
     }
     // A client that is reading a large message is alive. Its PINGRESP waits behind the message, so it may not ping again until then.
-    const aliveAt = Math.max(context.transport.activity[id], context.shard.largeDeliveries.downloadTickOf(id));
+    const { clock, largeDeliveries } = context.shard;
+    const readSince = context.transport.now() - Math.floor(connection.silenceMsMax(clock.monotonicMs()) / MS_PER_TICK);
+    const aliveAt = Math.max(context.transport.activity[id], largeDeliveries.downloadTickOf(id), readSince);
     const due = aliveAt + connection.silenceTicksMax;
     if (due > context.transport.now()) {
       context.silence.schedule(id, due);

@@ -181,7 +181,7 @@ function deliverAcknowledged(context: MqttContext, group: Group, run: RunView, s
     }
   }
   context.counts[COUNT.messagesSent + qos] += sent;
-  // Where most receivers lag, the publisher is too fast: it waits for the last of them. A few slow ones slow nobody down.
+  // If most receivers of the topic lag, so do most of some class. `throttle` counts all of them before it holds the publisher.
   if (heldBy !== null && held * 2 > group.sessions.length) throttle(context.shard, run.connection, heldBy);
 }
 

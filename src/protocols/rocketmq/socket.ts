@@ -206,8 +206,9 @@ export class RocketMqSocket implements SessionSocket {
   }
 
   dropSilent(nowMs: number): void {
-    if (this.connection.pauses > 0 && !this.isCongested) this.#heardAtMs = nowMs;
-    else if (nowMs > this.#heardAtMs + SILENCE_MS) this.close('');
+    // A client that does not read its responses has caused the pause itself.
+    if (!this.isCongested && this.connection.silenceMsMax(nowMs) <= SILENCE_MS) return;
+    if (nowMs > this.#heardAtMs + SILENCE_MS) this.close('');
     else
       for (const { clients } of this.logins.sessions)
         for (const client of clients.values()) if (nowMs > client.seenAtMs + SILENCE_MS) this.model.clients.remove(client);

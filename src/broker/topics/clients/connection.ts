@@ -34,6 +34,8 @@ export abstract class Connection implements ObservedConnection {
   tenant: Tenant | null = null;
   /** How many reasons there are to leave its bytes in the kernel. */
   pauses = 0;
+  /** When the last pause ended, on the monotonic clock. See `silenceMsMax`. */
+  resumedAtMs: number = Number.NEGATIVE_INFINITY;
   isHeldByMeter = false;
   /** Null: nothing of it is limited by rate. */
   meter: ConnectionMeter | null = null;
@@ -61,6 +63,11 @@ export abstract class Connection implements ObservedConnection {
 
   get isOpen(): boolean {
     return true;
+  }
+
+  /** The longest time for which the client can have been silent. The broker could not hear it during a pause, so that time does not count. */
+  silenceMsMax(monotonicMs: number): number {
+    return this.pauses > 0 ? 0 : monotonicMs - this.resumedAtMs;
   }
 
   /** Begins to record what the client does, for protocols whose messages the transport does not count. See ports.ts. */

@@ -27,6 +27,8 @@ export const EXPIRY_NEVER = 0xffffffff;
 
 /** See sessions/overflow.ts. */
 export interface Overflow {
+  /** The number of messages that wait in the log. */
+  readonly length: number;
   /** Reads the next messages into the session's queue, if that is short. */
   refill(): void;
   /** Forgets the messages. */

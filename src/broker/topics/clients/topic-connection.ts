@@ -20,6 +20,9 @@ export abstract class TopicConnection extends Connection {
   isHeldByJournal = false;
   /** The session this publisher waits for; null if none. */
   heldBy: Session | null = null;
+  /** The ticks for which it has waited for `heldBy`, and the number of messages that waited for that session at the last look. */
+  heldTicks = 0;
+  heldAtLength = 0;
   isHeldByLink = false;
   /** Its receivers on other shards lag. */
   isHeldByLag = false;

@@ -13,16 +13,25 @@ import type { ShardContext } from '../context.js';
 
 /** Other shards hear of a session whose queue has reached this share of its limits. */
 const LAGGING_SHARE = 1 / 32;
+/** A hold ends if the receiver's queue has grown in this many ticks. Others are filling it, so the wait might never end. */
+const SHRINK_TICKS = 5;
+/** A hold lasts at most this share of `silenceTicksMax`, which is half of the keep-alive, so that the client gets its PINGRESP in time. */
+const SILENCE_SHARE = 1 / 3;
 
-/** Stops reading a publisher until `session` has caught up, stalls or goes. */
+/**
+ * `session` lags in the topic of `context.run`. If most receivers of that topic do, this stops reading the publisher until `session` has
+ * caught up, stalls or goes.
+ */
 export function throttle(context: ShardContext, publisher: ConnectionId, session: Session): void {
   if (publisher < 0) {
     throttleRemote(context, session);
     return;
   }
   const connection = topicConnectionAt(context.connections, publisher);
-  if (connection === null || connection.heldBy !== null) return;
+  if (connection === null || connection.heldBy !== null || !context.receiverLag.isMajority(session)) return;
   connection.heldBy = session;
+  connection.heldTicks = 0;
+  connection.heldAtLength = backlogOf(session);
   session.waiters ??= [];
   session.waiters.push(publisher);
   session.progress = progressOf(context, session);
@@ -37,12 +46,12 @@ function throttleRemote(context: ShardContext, session: Session): void {
   const { queueMessagesMax, queueBytesMax } = context.limits;
   if (queue === null || durable !== null) return;
   if (queue.length < queueMessagesMax * LAGGING_SHARE && queue.bytes < queueBytesMax * LAGGING_SHARE) return;
+  if (!context.receiverLag.announce(session)) return;
   if (session.waiters === null) {
     session.waiters = [];
     session.progress = Number.NaN; // It has a whole tick to show progress.
     context.throttling.add(session);
   }
-  context.receiverLag.onLagging(session);
 }
 
 /** Reads the publishers again that waited for this session. */
@@ -66,11 +75,36 @@ export function releaseStalled(context: ShardContext): void {
     const progress = progressOf(context, session);
     if (progress !== session.progress) {
       session.progress = progress;
+      releaseOverdue(context, session);
       continue;
     }
     session.isStalled = true;
     releaseWaiters(context, session);
   }
+}
+
+/** Reads those publishers again that must not wait for the session any longer. Their next publish may hold them again. */
+function releaseOverdue(context: ShardContext, session: Session): void {
+  if (session.waiters === null || session.waiters.length === 0) return;
+  const backlog = backlogOf(session);
+  session.waiters = session.waiters.filter((publisher) => {
+    const connection = topicConnectionAt(context.connections, publisher);
+    if (connection === null || connection.heldBy !== session) return false;
+    connection.heldTicks += 1;
+    let isOverdue = connection.silenceTicksMax > 0 && connection.heldTicks >= connection.silenceTicksMax * SILENCE_SHARE;
+    if (connection.heldTicks % SHRINK_TICKS === 0) {
+      isOverdue ||= backlog > connection.heldAtLength;
+      connection.heldAtLength = backlog;
+    }
+    if (!isOverdue) return true;
+    connection.heldBy = null;
+    resume(context, connection);
+    return false;
+  });
+}
+
+function backlogOf({ queue, overflow }: Session): number {
+  return (queue?.length ?? 0) + (overflow?.length ?? 0);
 }
 
 /** Stops reading a publisher until the journal has caught up. */
@@ -135,7 +169,9 @@ export function pause(context: ShardContext, connection: Connection): void {
 
 export function resume(context: ShardContext, connection: Connection): void {
   connection.pauses -= 1;
-  if (connection.pauses === 0 && connection.phase !== 'closing') context.commands.resumeReading(connection.id);
+  if (connection.pauses > 0 || connection.phase === 'closing') return;
+  connection.resumedAtMs = context.clock.monotonicMs();
+  context.commands.resumeReading(connection.id);
 }
 
 /** A number that changes whenever the session's client took or acknowledged something. */

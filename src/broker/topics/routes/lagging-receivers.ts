@@ -5,6 +5,7 @@ import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
+import type { Audience } from '../ports.js';
 import { isShared, partsOfShared } from '../shared/shared-keys.js';
 import type { ReceiverLag } from './ports.js';
 
@@ -14,8 +15,9 @@ const SESSIONS_MAX = 256;
 const HOLD_TICKS = 5;
 
 /*
-  A shard pauses its own publishers when most receivers of their topic lag (flow/throttle.ts). It cannot reach those of other shards, so
-  it announces the filters that lag. A publisher's shard pauses it if most of the shards that want its topic have announced one.
+  Publishers are paused only while most receivers of their topic lag. A shard lags if most of its own receivers do, and a topic lags if most
+  of the shards that want it do. A shard pauses its own publishers for a receiver that it has (flow/throttle.ts). It cannot reach those of
+  other shards, so it announces the filters that lag.
 */
 export class LaggingReceivers implements ReceiverLag {
   readonly #context: ShardContext;
@@ -30,13 +32,20 @@ export class LaggingReceivers implements ReceiverLag {
     context.extensions.push({ onTick: () => this.#onTick(), endTurn: () => this.#announce() });
   }
 
-  onLagging(session: Session): void {
-    if (this.#filters.has(session) || this.#filters.size >= SESSIONS_MAX) return;
+  isMajority(session: Session): boolean {
+    const audience = this.#audienceOf(session);
+    return audience.lagsWithThisShard && lagsHere(audience) && this.#holdsWithUnlisted(session.tenant, true);
+  }
+
+  announce(session: Session): boolean {
+    if (this.#filters.has(session)) return true;
+    if (this.#filters.size >= SESSIONS_MAX || !lagsHere(this.#audienceOf(session))) return false;
     const { broker, run } = this.#context;
     const routing = routingName(session.tenant, run.topic);
     const filters = broker.subscriptionsOf(session).map(({ filter }) => (isShared(filter) ? partsOfShared(filter).filter : filter));
     this.#filters.set(session, filters.find((filter) => matchesFilter(filter, routing)) ?? routing);
     this.#isChanged = true;
+    return true;
   }
 
   onCaughtUp(session: Session): void {
@@ -44,7 +53,7 @@ export class LaggingReceivers implements ReceiverLag {
   }
 
   hold(connection: TopicConnection): void {
-    if (connection.isHeldByLag || !this.#isMajority(connection)) return;
+    if (connection.isHeldByLag || (connection.tenant !== null && !this.#holdsWithUnlisted(connection.tenant.name, false))) return;
     connection.isHeldByLag = true;
     this.#held.push(connection);
     this.#context.counts[COUNT.publishersPaused] += 1;
@@ -52,11 +61,16 @@ export class LaggingReceivers implements ReceiverLag {
   }
 
   /** The plan of the run in `context.run` may lack the shards with exact filters, whose receivers must not be slowed down by a few others. */
-  #isMajority({ tenant }: TopicConnection): boolean {
+  #holdsWithUnlisted(tenant: string, countsThisShard: boolean): boolean {
     const { broker, routes, run } = this.#context;
-    if (!routes.isEnabled || tenant === null) return true;
-    const unlisted = routes.unlistedOf(tenant.name, run.topic);
-    return unlisted !== null && broker.isLaggingAmong(routingName(tenant.name, run.topic), unlisted[0]);
+    if (!routes.isEnabled) return true;
+    const unlisted = routes.unlistedOf(tenant, run.topic);
+    return unlisted !== null && broker.isLaggingAmong(routingName(tenant, run.topic), unlisted[0], countsThisShard);
+  }
+
+  #audienceOf({ tenant }: Session): Audience<Session> {
+    const { plans, tenants, run } = this.#context;
+    return plans.ofFrame(tenants.of(tenant), run.bytes, run.offset).audience;
   }
 
   #onTick(): void {
@@ -77,4 +91,18 @@ export class LaggingReceivers implements ReceiverLag {
       resume(this.#context, connection);
     }
   }
+}
+
+/** Whether most of this shard's receivers lag, with the members of shared subscriptions. One that stands still does not count as lagging. */
+function lagsHere({ receivers, shared }: Audience<Session>): boolean {
+  let lead = leadOfLagging(receivers);
+  for (const { members } of shared) lead += leadOfLagging(members);
+  return lead > 0;
+}
+
+/** The number of receivers that lag, less the number of the others. */
+function leadOfLagging(receivers: Audience<Session>['receivers']): number {
+  let lead = 0;
+  for (const { subscriber } of receivers) lead += subscriber.slot >= 0 && !subscriber.isReady && !subscriber.isStalled ? 1 : -1;
+  return lead;
 }

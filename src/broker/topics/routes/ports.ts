@@ -93,10 +93,15 @@ export interface Deliveries extends RunBatchView {
   close(): void;
 }
 
-/** Slows publishers down for receivers that lag on another shard. */
+/** Decides whether most receivers of a topic lag, and slows publishers down for those on other shards. */
 export interface ReceiverLag {
-  /** Tells the other shards that the session lags in the topic of `context.run`, until `onCaughtUp`. */
-  onLagging(session: Session): void;
+  /** Whether most receivers of the topic of `context.run` lag, on all shards. `session` is one that does. */
+  isMajority(session: Session): boolean;
+  /**
+   * Tells the other shards that the topic of `context.run` lags here, until `onCaughtUp` for this session.
+   * @returns false, and tells nothing, unless most of its receivers on this shard lag.
+   */
+  announce(session: Session): boolean;
   onCaughtUp(session: Session): void;
   /** Stops reading a publisher for a while, because its plan is lagging. */
   hold(connection: TopicConnection): void;

@@ -200,6 +200,12 @@ export class Coordinator implements GroupRole {
     return this.groups.get(id)?.heartbeat(place, nowMs) ?? ERROR.unknownMemberId;
   }
 
+  /** Renews the session of a member of any kind of group, if there is such a member. */
+  keepAlive(id: string, memberId: string): void {
+    (this.groups.get(id) ?? this.consumers.get(id))?.members.get(memberId)?.keepAlive(this.#context.clock.monotonicMs());
+    this.shares.keepAlive(id, memberId);
+  }
+
   /** Turns a classic group with members into a group of KIP-848. @returns the new group, or the reason why that is not possible. */
   upgrade(classic: ClassicGroup): ConsumerGroup | string {
     const { id, generation } = classic;

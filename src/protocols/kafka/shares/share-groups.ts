@@ -98,6 +98,10 @@ export class ShareGroups {
     return member;
   }
 
+  keepAlive(id: string, memberId: string): void {
+    if (this.#groups.get(id)?.members.has(memberId) === true) this.#renewSession(id, memberId);
+  }
+
   /** @returns false if there is no such member. */
   leave(id: string, memberId: string): boolean {
     const group = this.#groups.get(id);
