@@ -72,8 +72,10 @@ export class RawClient {
   }
 
   async subscribe(topic: string, qos: 0 | 1 | 2): Promise<void> {
+    const earlier = this.count('suback');
     this.say({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic, qos }] });
-    await this.hear('suback');
+    await this.until(() => this.isClosed || this.count('suback') > earlier, 'SUBACK');
+    if (this.count('suback') === earlier) throw new Error(`closed without a suback, after ${JSON.stringify(this.packets)}`);
   }
 
   /** The first packet of a kind, heard already or yet to come. */
