@@ -30,7 +30,7 @@ function burst(device: RawClient, count: number): void {
 async function pausesAfter(broker: BrokerProcess, published: number): Promise<number> {
   const total = async (name: string): Promise<number> =>
     (await broker.counters()).node.shards.reduce((sum, { mqtt }) => sum + (mqtt?.[name] ?? 0), 0);
-  await eventually('all publishes are counted', async () => (await total('messagesReceived')) >= published);
+  await eventually('all publishes are counted', async () => (await total('publishesIn')) >= published);
   return await total('publishersPaused');
 }
 
@@ -64,6 +64,19 @@ test('slow viewer: as the only subscriber it pauses a device, whose pings are an
   }
   assert.ok(viewer.count('publish') < 1000, 'the viewer still lags');
   assert.ok((await pausesAfter(broker, 1004)) > 0);
+});
+
+test('slow viewer: as the only subscriber of many devices it gets all their messages', async (context) => {
+  const broker = await BrokerProcess.start(context, 'runtime.shards=1', 'mqtt.queue_messages_max=1000'); // The devices wait for the viewer itself.
+  const viewer = await subscriber(context, broker.url, 1);
+  const devices = [];
+  for (let number = 0; number < 50; number += 1) devices.push(await RawClient.connect(context, broker.url));
+  await Promise.all(
+    devices.map(async (device) => {
+      for (let messageId = 1; messageId <= 40; messageId += 1) await device.publish({ topic: 'devices/heat', qos: 1 }, messageId);
+    }),
+  );
+  await viewer.until(() => viewer.count('publish') === 2000, 'all messages');
 });
 
 test('paused reading: it does not count against the keep-alive of MQTT, but the silence after it does', async (context) => {

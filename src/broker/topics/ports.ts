@@ -25,6 +25,8 @@ export interface SharedGroup<S> {
   readonly policy: SharedPolicy;
   /** On this shard. */
   readonly members: readonly Receiver<S>[];
+  /** The shards that have members, which may include this one. */
+  readonly peers: readonly ShardId[];
   /** Who gets the next message: an index of `members`, or ~shard (negative) if it is for a member there, which that shard picks. */
   next(choice: SharedChoice<S>): number;
   /** What `shard` calls this group. */

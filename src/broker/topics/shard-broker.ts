@@ -134,8 +134,8 @@ export class ShardBroker<S> implements Broker<S> {
 
   isLaggingAmong(routing: string, others: readonly ShardId[], countsThisShard = false): boolean {
     const { shards, shared, receivers } = this.audienceOf(routing);
-    const peers = unionOf(shards, others).filter((shard) => shard !== this.shard);
-    return isMajority(this.#lagging.shardsOf(routing).length + Number(countsThisShard), peers.length + shared.length, receivers);
+    const voters = countVoters(this.shard, { shards: unionOf(shards, others), shared, receivers });
+    return (this.#lagging.shardsOf(routing).length + Number(countsThisShard)) * 2 > voters;
   }
 
   get members(): readonly ShardId[] {
@@ -183,12 +183,13 @@ export class ShardBroker<S> implements Broker<S> {
     const receivers = this.#subscriptions.receiversOf(routing);
     const shards = unionOf(this.#outdated, this.#interest.shardsOf(routing));
     const lagging = this.#lagging.shardsOf(routing).length;
+    const voters = countVoters(this.shard, { shards, shared, receivers });
     return {
       receivers,
       shards,
       shared,
-      isLagging: isMajority(lagging, shards.length + shared.length, receivers),
-      lagsWithThisShard: isMajority(lagging + 1, shards.length + shared.length, receivers),
+      isLagging: lagging * 2 > voters,
+      lagsWithThisShard: (lagging + 1) * 2 > voters,
       indexed: this.filters.indexed.candidatesOf(routing),
       // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
       mayBeIndexed: this.#mayLackFilters || shared.length > 0 || this.filters.interest.matches(routing),
@@ -424,7 +425,9 @@ function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedL
   return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
 }
 
-/** This shard has one vote if it has receivers, and so has each of the `others`: the other shards and the shared subscriptions. */
-function isMajority(lagging: number, others: number, receivers: readonly unknown[]): boolean {
-  return lagging * 2 > others + Math.min(1, receivers.length);
+/** Each shard that has a receiver, or a member of a shared subscription, has one vote on whether a topic lags. */
+function countVoters<S>(self: ShardId, { shards, shared, receivers }: Pick<Audience<S>, 'shards' | 'shared' | 'receivers'>): number {
+  let voters = shards;
+  for (const { peers } of shared) voters = unionOf(voters, peers);
+  return voters.length + Number(receivers.length > 0 && !voters.includes(self));
 }

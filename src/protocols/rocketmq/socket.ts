@@ -71,6 +71,7 @@ export class RocketMqSocket implements SessionSocket {
   #isStepArranged = false;
   /** gone: the transport has closed the socket, and the requests that came before are still started. */
   #state: 'open' | 'closing' | 'gone' | 'closed' = 'open';
+  #sweptAtMs = Number.NEGATIVE_INFINITY;
   #heardAtMs: number;
   /** The listener asks for credentials, and no request has had good ones yet. */
   #awaitsLogin: boolean;
@@ -206,12 +207,19 @@ export class RocketMqSocket implements SessionSocket {
   }
 
   dropSilent(nowMs: number): void {
-    // A client that does not read its responses has caused the pause itself.
-    if (!this.isCongested && this.connection.silenceMsMax(nowMs) <= SILENCE_MS) return;
-    if (nowMs > this.#heardAtMs + SILENCE_MS) this.close('');
-    else
-      for (const { clients } of this.logins.sessions)
-        for (const client of clients.values()) if (nowMs > client.seenAtMs + SILENCE_MS) this.model.clients.remove(client);
+    // The time in which the broker does not read is no silence, unless the client has caused the pause by not reading its responses.
+    const unreadMs = this.connection.pauses > 0 && !this.isCongested ? nowMs - Math.max(this.#sweptAtMs, this.#heardAtMs) : 0;
+    this.#sweptAtMs = nowMs;
+    if (unreadMs > 0) this.#heardAtMs = nowMs;
+    if (nowMs > this.#heardAtMs + SILENCE_MS) {
+      this.close('');
+      return;
+    }
+    for (const { clients } of this.logins.sessions)
+      for (const client of clients.values()) {
+        client.seenAtMs = Math.min(nowMs, client.seenAtMs + unreadMs);
+        if (nowMs > client.seenAtMs + SILENCE_MS) this.model.clients.remove(client);
+      }
   }
 
   get #mayRead(): boolean {

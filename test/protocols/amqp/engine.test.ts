@@ -4,6 +4,7 @@ import { ManualClock } from '../../../src/base/clock.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { SeededRandom } from '../../../src/base/random.js';
 import type { HostedClient, ProtocolHost, Shortage } from '../../../src/broker/host/ports.js';
+import { Connection } from '../../../src/broker/topics/clients/connection.js';
 import { AmqpEngine } from '../../../src/protocols/amqp/engine.js';
 import type { Refusal } from '../../../src/protocols/amqp/message/refusal.js';
 import type { Socket, Wire, WireParts } from '../../../src/protocols/amqp/ports.js';
@@ -28,7 +29,15 @@ class Rig implements Wire {
   readonly engine: AmqpEngine;
   readonly taken: string[] = [];
   readonly events: string[] = [];
-  readonly connection = { id: 7, pauses: 0, phase: 'waiting', identity: null, software: '' };
+  readonly connection = {
+    id: 7,
+    pauses: 0,
+    phase: 'waiting',
+    identity: null,
+    software: '',
+    resumedAtMs: Number.NEGATIVE_INFINITY,
+    silenceMsMax: Connection.prototype.silenceMsMax,
+  };
   socket!: Socket;
   client!: HostedClient;
   shortage: Shortage | null = null;

@@ -13,7 +13,7 @@ import type { ShardContext } from '../context.js';
 
 /** Other shards hear of a session whose queue has reached this share of its limits. */
 const LAGGING_SHARE = 1 / 32;
-/** A hold ends if the receiver's queue has grown in this many ticks. Others are filling it, so the wait might never end. */
+/** A hold ends if other shards have made the receiver's queue grow in this many ticks, because the wait might then never end. */
 const SHRINK_TICKS = 5;
 /** A hold lasts at most this share of `silenceTicksMax`, which is half of the keep-alive, so that the client gets its PINGRESP in time. */
 const SILENCE_SHARE = 1 / 3;
@@ -31,7 +31,7 @@ export function throttle(context: ShardContext, publisher: ConnectionId, session
   if (connection === null || connection.heldBy !== null || !context.receiverLag.isMajority(session)) return;
   connection.heldBy = session;
   connection.heldTicks = 0;
-  connection.heldAtLength = backlogOf(session);
+  connection.heldAtLength = Number.POSITIVE_INFINITY; // The queue still grows until all its publishers are held.
   session.waiters ??= [];
   session.waiters.push(publisher);
   session.progress = progressOf(context, session);
@@ -93,7 +93,7 @@ function releaseOverdue(context: ShardContext, session: Session): void {
     connection.heldTicks += 1;
     let isOverdue = connection.silenceTicksMax > 0 && connection.heldTicks >= connection.silenceTicksMax * SILENCE_SHARE;
     if (connection.heldTicks % SHRINK_TICKS === 0) {
-      isOverdue ||= backlog > connection.heldAtLength;
+      isOverdue ||= backlog > connection.heldAtLength && context.receiverLag.isAnnounced(session);
       connection.heldAtLength = backlog;
     }
     if (!isOverdue) return true;

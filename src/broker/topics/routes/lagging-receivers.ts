@@ -13,6 +13,8 @@ import type { ReceiverLag } from './ports.js';
 const SESSIONS_MAX = 256;
 /** A publisher is read at least once in this many ticks, so that its keep-alive is answered. */
 const HOLD_TICKS = 5;
+/** A larger audience that keeps up is counted only once in a tick, so that a slow receiver does not add a loop to each publish. */
+const COUNTED_ALWAYS_MAX = 64;
 
 /*
   Publishers are paused only while most receivers of their topic lag. A shard lags if most of its own receivers do, and a topic lags if most
@@ -23,6 +25,8 @@ export class LaggingReceivers implements ReceiverLag {
   readonly #context: ShardContext;
   readonly #filters = new Map<Session, string>();
   readonly #held: TopicConnection[] = [];
+  /** The large audiences that have kept up in this tick. */
+  readonly #keepingUp = new Set<Audience<Session>>();
   #isChanged = false;
   #ticks = 0;
 
@@ -34,18 +38,22 @@ export class LaggingReceivers implements ReceiverLag {
 
   isMajority(session: Session): boolean {
     const audience = this.#audienceOf(session);
-    return audience.lagsWithThisShard && lagsHere(audience) && this.#holdsWithUnlisted(session.tenant, true);
+    return audience.lagsWithThisShard && this.#lagsHere(audience) && this.#holdsWithUnlisted(session.tenant, true);
   }
 
   announce(session: Session): boolean {
     if (this.#filters.has(session)) return true;
-    if (this.#filters.size >= SESSIONS_MAX || !lagsHere(this.#audienceOf(session))) return false;
+    if (this.#filters.size >= SESSIONS_MAX || !this.#lagsHere(this.#audienceOf(session))) return false;
     const { broker, run } = this.#context;
     const routing = routingName(session.tenant, run.topic);
     const filters = broker.subscriptionsOf(session).map(({ filter }) => (isShared(filter) ? partsOfShared(filter).filter : filter));
     this.#filters.set(session, filters.find((filter) => matchesFilter(filter, routing)) ?? routing);
     this.#isChanged = true;
     return true;
+  }
+
+  isAnnounced(session: Session): boolean {
+    return this.#filters.has(session);
   }
 
   onCaughtUp(session: Session): void {
@@ -73,7 +81,22 @@ export class LaggingReceivers implements ReceiverLag {
     return plans.ofFrame(tenants.of(tenant), run.bytes, run.offset).audience;
   }
 
+  /** Whether most of this shard's receivers lag, with the members of shared subscriptions. */
+  #lagsHere(audience: Audience<Session>): boolean {
+    if (this.#keepingUp.has(audience)) return false;
+    let count = audience.receivers.length;
+    let lagging = countLagging(audience.receivers);
+    for (const { members } of audience.shared) {
+      count += members.length;
+      lagging += countLagging(members);
+    }
+    if (lagging * 2 > count) return true;
+    if (count > COUNTED_ALWAYS_MAX) this.#keepingUp.add(audience);
+    return false;
+  }
+
   #onTick(): void {
+    this.#keepingUp.clear();
     this.#ticks = this.#held.length === 0 ? 0 : this.#ticks + 1;
     if (this.#ticks >= HOLD_TICKS) this.#release();
   }
@@ -93,16 +116,9 @@ export class LaggingReceivers implements ReceiverLag {
   }
 }
 
-/** Whether most of this shard's receivers lag, with the members of shared subscriptions. One that stands still does not count as lagging. */
-function lagsHere({ receivers, shared }: Audience<Session>): boolean {
-  let lead = leadOfLagging(receivers);
-  for (const { members } of shared) lead += leadOfLagging(members);
-  return lead > 0;
-}
-
-/** The number of receivers that lag, less the number of the others. */
-function leadOfLagging(receivers: Audience<Session>['receivers']): number {
-  let lead = 0;
-  for (const { subscriber } of receivers) lead += subscriber.slot >= 0 && !subscriber.isReady && !subscriber.isStalled ? 1 : -1;
-  return lead;
+/** A receiver that stands still does not count as lagging. */
+function countLagging(receivers: Audience<Session>['receivers']): number {
+  let lagging = 0;
+  for (const { subscriber } of receivers) if (subscriber.slot >= 0 && !subscriber.isReady && !subscriber.isStalled) lagging += 1;
+  return lagging;
 }

@@ -1,12 +1,14 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
-import type { ShardCore } from '../../../broker/core/shard-core.js';
 import type { KafkaConnection } from '../connection.js';
 import { CONSUMER_GROUP_HEARTBEAT } from '../messages/consumer-groups.js';
 import { HEARTBEAT } from '../messages/groups.js';
 import { SHARE_GROUP_HEARTBEAT } from '../messages/share-groups.js';
+import type { KafkaContext } from '../route.js';
 import type { Coordinators } from './coordinators.js';
+
+type Broker = Pick<KafkaContext['broker'], 'clock' | 'features' | 'journal' | 'peers'>;
 
 const KEEP_MEMBER: RequestKind<readonly [group: string, memberId: string], never> = {
   name: 'kafka-keep-member',
@@ -33,14 +35,14 @@ interface HeartbeatFields {
  * wait in the socket, so the coordinator would remove living members and rebalance their consumer group.
  */
 export class UnreadHeartbeats {
-  readonly #core: ShardCore;
+  readonly #broker: Broker;
   /** For each connection, the session key of the consumer group of each member id. */
   readonly #members = new Map<KafkaConnection, Map<string, string>>();
   #renewAtMs = 0;
 
-  constructor(core: ShardCore, coordinators: Pick<Coordinators, 'of'>) {
-    this.#core = core;
-    core.peers.serve(KEEP_MEMBER, ([group, memberId]) => coordinators.of(group).keepAlive(group, memberId));
+  constructor(broker: Broker, coordinators: Pick<Coordinators, 'of'>) {
+    this.#broker = broker;
+    broker.peers.serve(KEEP_MEMBER, ([group, memberId]) => coordinators.of(group).keepAlive(group, memberId));
   }
 
   /** Only an accepted heartbeat shows that the client may speak for the member. */
@@ -58,7 +60,7 @@ export class UnreadHeartbeats {
 
   onTick(): void {
     if (this.#members.size === 0) return;
-    const { clock, features, journal, peers } = this.#core;
+    const { clock, features, journal, peers } = this.#broker;
     if (clock.monotonicMs() < this.#renewAtMs || !features.has('unread-heartbeats')) return;
     this.#renewAtMs = clock.monotonicMs() + RENEW_EVERY_MS;
     for (const [connection, members] of this.#members)
