@@ -184,7 +184,7 @@ export interface ShownRecord extends RecordPlace {
   readonly payloadBytes: number;
 }
 
-export interface DryRunRequest extends Pick<ConnectorDefinition, 'filters' | 'streams' | 'sql'> {
+export interface DryRunRequest extends Pick<ConnectorDefinition, 'filters' | 'streams' | 'sql' | 'compatibility'> {
   readonly tenant: string;
   /** The newest stored records that the input matches (0 to 1,000), one stored record, or a message that is made up. */
   readonly on:

@@ -4,7 +4,7 @@ import { freshen, propose } from './answers.js';
 import type { CallGate } from './call-gate.js';
 import { CatalogueWatch } from './catalogue-watch.js';
 import type { ChangeHistory } from './change-history.js';
-import { commitFromWire, deleteFromWire, envelopeOf, keepingRoles, putFromWire } from './command-conversion.js';
+import { commitFromWire, deleteFromWire, envelopeOf, keepingStoredFields, putFromWire } from './command-conversion.js';
 import { CommandSession } from './command-session.js';
 import { CallFailure, invalidRequest, notFound } from './error-status.js';
 import {
@@ -36,7 +36,7 @@ export function catalogueCalls(access: MetadataAccess, gate: CallGate, history: 
       return { records: records.map((record) => recordToWire(wanted, record)), nextPageToken, revision: access.reader.revision };
     }),
     put: gate.unary(async ({ resource, expectedRevision, requestId }, facts) => {
-      const command = keepingRoles(putFromWire(resource, expectedRevision), resource, access.reader);
+      const command = keepingStoredFields(putFromWire(resource, expectedRevision), resource, access.reader);
       const { revision, id } = await propose(access, envelopeOf(command, requestId), facts);
       return { revision, id };
     }),

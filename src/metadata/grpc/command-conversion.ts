@@ -3,6 +3,7 @@ import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
 import type { ResourceKey } from '../catalogue/resources.js';
 import { isReservedSetting } from '../cluster-records.js';
 import type { CatalogueReader } from '../ports.js';
+import { newCompatibility } from '../stored-compatibility.js';
 import { invalidRequest } from './error-status.js';
 import { type Command as CommandMessage, type OffsetCommit, type Outcome, Refusal } from './generated/robustmq/v1/catalogue.js';
 import type { Key, Resource } from './generated/robustmq/v1/resources.js';
@@ -170,8 +171,15 @@ export function outcomeToWire(outcome: CommandOutcome): Outcome {
   return { refusal: REFUSALS[outcome.code], revision: outcome.currentRevision, id: 0, detail: outcome.detail };
 }
 
+/** Completes a put with the fields that gRPC's message lacks, so that it does not erase them. */
+export function keepingStoredFields(command: Command, given: Resource | undefined, reader: CatalogueReader): Command {
+  if (command.kind !== 'put-api-token') return keepingRoles(command, given, reader);
+  const known = reader.get('api-token', command.value);
+  return { ...command, value: { ...command.value, compatibility: known === null ? newCompatibility(reader) : known.compatibility } };
+}
+
 /** A program that does not know roles must not remove them. The expected revision keeps a stale copy from restoring a revoked role. */
-export function keepingRoles(command: Command, given: Resource | undefined, reader: CatalogueReader): Command {
+function keepingRoles(command: Command, given: Resource | undefined, reader: CatalogueReader): Command {
   if (command.kind !== 'put-user' || given?.resource?.$case !== 'user' || given.resource.value.roles !== undefined) return command;
   const known = reader.get('user', command.value);
   if (known?.roles === undefined) return command;

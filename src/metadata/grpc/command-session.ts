@@ -3,7 +3,7 @@ import type { CommandEnvelope, CommandOutcome } from '../catalogue/commands.js';
 import type { ProposeAnswer, RequestFailure } from '../requests.js';
 import { callerOf } from './call-gate.js';
 import type { Checked } from './checked-definition.js';
-import { commandFromWire, envelopeOf, keepingRoles, outcomeToWire } from './command-conversion.js';
+import { commandFromWire, envelopeOf, keepingStoredFields, outcomeToWire } from './command-conversion.js';
 import { CallFailure, statusOf } from './error-status.js';
 import {
   type Command as CommandMessage,
@@ -177,7 +177,7 @@ export class CommandSession {
 function tryConvert(command: CommandMessage, envelopes: CommandEnvelope[], { reader }: MetadataAccess): Outcome | null {
   try {
     const given = command.command?.$case === 'put' ? command.command.value.resource : undefined;
-    envelopes.push(envelopeOf(keepingRoles(commandFromWire(command), given, reader), command.requestId));
+    envelopes.push(envelopeOf(keepingStoredFields(commandFromWire(command), given, reader), command.requestId));
     return null;
   } catch (error) {
     if (!(error instanceof CallFailure)) throw error;

@@ -15,8 +15,10 @@ import {
 import { BrokerError } from '../../../base/errors.js';
 import { isTopicName } from '../../../broker/topics/names/topic-syntax.js';
 import type { ConnectorName, ConnectorPlan, DryRunRequest, InputFindings } from '../../../connectors/control/ports.js';
+import { compatibilityOf } from '../../../connectors/options/compatibility.js';
 import type { ResourceRecord, RuleValue } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import { impliedCompatibility } from '../../../metadata/stored-compatibility.js';
 import { plansOf } from '../../connectors/plans.js';
 import { isFromSettings, ruleValue } from '../../connectors/settings-origin.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
@@ -117,15 +119,15 @@ async function dryRun(node: AskedNode, ask: DryRunAsk): Promise<DryRunAnswer> {
   return { ...run, results, advice: adviceFor(node.catalogue, { tenant, name: ask.name || ask.sink }, run) };
 }
 
-function inputOf(reader: CatalogueReader, ask: DryRunAsk): Pick<DryRunRequest, 'filters' | 'streams' | 'sql'> {
+function inputOf(reader: CatalogueReader, ask: DryRunAsk): Omit<DryRunRequest, 'tenant' | 'on'> {
   const { tenant, name, sink } = ask;
   if ([ask.sql, name, sink].filter((text) => text !== '').length !== 1)
     throw new BrokerError('RMQ-1036', '(give exactly one of these: SQL, the name of a rule, or the name of a sink)');
-  const { filters, streams, sql, rule } =
-    sink === ''
-      ? { filters: [], streams: [], sql: ask.sql, rule: name }
-      : storedDefinition(findConnector(reader, 'sink', { tenant, name: sink }));
-  return { filters, streams, sql: rule === '' ? sql : findRule(reader, { tenant, name: rule }).sql };
+  if (sink === '') return { filters: [], streams: [], sql: name === '' ? ask.sql : findRule(reader, { tenant, name }).sql };
+  const stored = storedDefinition(findConnector(reader, 'sink', { tenant, name: sink }));
+  const { filters, streams, sql, rule, options } = stored;
+  const compatibility = compatibilityOf({ options, compatibility: stored.compatibility ?? impliedCompatibility(reader) });
+  return { filters, streams, compatibility, sql: rule === '' ? sql : findRule(reader, { tenant, name: rule }).sql };
 }
 
 function recordsFor({ last, topic, payload, encoding, clientId, user }: DryRunAsk): DryRunRequest['on'] {
