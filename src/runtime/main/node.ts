@@ -174,7 +174,7 @@ export class RunningNode {
     await this.#connectorsOfSettings.check(given.connectors);
     await this.#parts.settings.take(given, threads, this.#parts, adminAccess(this.#facts));
     await this.#connectorsOfSettings.apply();
-    await this.#parts.answers.changes.threadsDone();
+    await this.#parts.answers.changes.confirm();
   }
 
   /** The launcher has read the settings, and knows where from. */

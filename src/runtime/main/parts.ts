@@ -110,7 +110,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     listeners: () => listeners.handOver(),
     audit: { onChanged: (changes) => audit.onChanged(changes) },
     spawn: spawnShard,
-    changeCatalogue: (commands) => answers.changes.change(commands),
+    changes: () => answers.changes,
     markLevel: (level) => markLevel(inForce().data_path, level),
     membership,
     clock,

@@ -17,6 +17,7 @@ import { hubPortOf } from '../hub/message-port.js';
 import { MAIN_THREAD } from '../hub/packet.js';
 import type { Hub, HubPort } from '../hub/ports.js';
 import { Topology } from '../links/topology.js';
+import type { CatalogueChanges } from '../operators/catalogue-changes.js';
 import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardHandOver, ShardOrder } from '../shard/orders.js';
@@ -65,8 +66,8 @@ export interface ShardSetOptions {
   readonly membership?: ClusterParts;
   /** Notes in the data directory that shards may store what this feature level has from now on. */
   readonly markLevel?: (level: number) => void;
-  /** Makes the changes that operators and clients ask for: see `CatalogueChanges`. Without it they are only proposed. */
-  readonly changeCatalogue?: Propose;
+  /** Brings the changes that clients ask for into force. Without it they are only proposed. */
+  readonly changes?: () => Pick<CatalogueChanges, 'change' | 'confirm'>;
   /** Silence after which a serving shard counts as hung. */
   readonly silenceMsMax?: number;
   readonly clock: Clock;
@@ -107,8 +108,6 @@ export class ShardSet {
   constructor(options: ShardSetOptions) {
     const { settings, cells, metadata, audit, random, log } = options;
     const propose: Propose = (commands) => metadata.propose(commands);
-    // No shard serves while the streams of the settings are created at the start, so there is nothing to wait for.
-    const change: Propose = (commands) => ((this.#mode === null ? undefined : options.changeCatalogue) ?? propose)(commands);
     this.#options = options;
     this.#hashSeed = random.nextU32() >>> 1;
     this.shape = options.shape;
@@ -129,14 +128,17 @@ export class ShardSet {
     this.supervisor = supervisor;
     this.catalogue = new StreamCatalogue(
       metadata.catalogue,
-      change,
+      propose,
       () => settings().journal,
       () => settings().storage.remote.url,
     );
     this.tenantStreams = new TenantStreams(metadata.catalogue, propose, log);
     this.catalogueOrders = new HeldOrders((order) => supervisor.postToAll(order));
-    const streamChanges = new StreamChangeQueue(this.catalogue, change, audit);
-    supervisor.onChangeStream = (request, done) => streamChanges.add(request, done);
+    // Changes of streams are made one after another, so the wait for a silent shard must come after the queue and not within it.
+    const streamChanges = new StreamChangeQueue(this.catalogue, propose, audit);
+    const confirm = async (): Promise<void> => await options.changes?.().confirm();
+    const change: Propose = (commands) => options.changes?.().change(commands) ?? propose(commands);
+    supervisor.onChangeStream = (request, done) => streamChanges.add(request, (answer) => void confirm().then(() => done(answer)));
     supervisor.onChangeCatalogue = (changes, done) => void changeForClient(change, audit, changes).then(done);
     supervisor.onShardDown = (shard, hasDied) => {
       this.quotas.onShardDown(shard);

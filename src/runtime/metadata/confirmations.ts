@@ -30,9 +30,10 @@ export class Confirmations {
     }
     const entry = envelopes.flatMap((envelope) => this.#withStream(envelope));
     const given = new Set(envelopes);
+    const endMs = performance.now() + deadlineMs;
     const onAnswer = (answer: ProposeAnswer): void => {
       if (answer.kind !== 'applied') done(answer);
-      else this.#whenInForce(deadlineMs, () => done({ ...answer, result: answer.result.filter((_, at) => given.has(entry[at])) }));
+      else this.#whenInForce(endMs, () => done({ ...answer, result: answer.result.filter((_, at) => given.has(entry[at])) }));
     };
     this.#access.propose(entry, deadlineMs, onAnswer, by);
   }
@@ -51,10 +52,10 @@ export class Confirmations {
   }
 
   /** A silent shard must not use up the caller's deadline, because the caller would then not learn that its change was committed. */
-  #whenInForce(deadlineMs: number, respond: () => void): void {
+  #whenInForce(endMs: number, respond: () => void): void {
     this.#lastTicket += 1;
     const ticket = this.#lastTicket;
-    const timer = setTimeout(() => this.onConfirmed(ticket), deadlineMs / 2);
+    const timer = setTimeout(() => this.onConfirmed(ticket), Math.max(0, endMs - performance.now()) / 2);
     this.#waiting.set(ticket, () => {
       clearTimeout(timer);
       respond();

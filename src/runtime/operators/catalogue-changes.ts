@@ -22,7 +22,7 @@ export interface CatalogueChangeParts {
 /**
  * Changes the catalogue for an operator or a client, on the main thread. A committed change reaches the other threads and nodes a moment
  * later. A client that connected in that moment would be judged by the old users and rules, or land in the wrong tenant. So `change`
- * returns only when the change is in force everywhere. Only background work may use the bare `propose`.
+ * returns only when the change is in force everywhere. Only background work may use the bare `propose` without `confirm`.
  */
 export class CatalogueChanges {
   /** The shards that did not confirm the latest change. The shards of a node also stand for its authentication thread. */

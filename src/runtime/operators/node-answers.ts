@@ -209,8 +209,9 @@ export class NodeAnswers {
     return { definition, partitions, silent };
   }
 
-  /** `StreamCatalogue` has just made the change through `changes`. */
-  #changed(definition: StreamDefinition): ChangedStream {
+  /** `StreamCatalogue` only proposes, so that a silent shard does not hold up its queue of changes. */
+  async #changed(definition: StreamDefinition): Promise<ChangedStream> {
+    await this.changes.confirm();
     return { definition, silent: this.changes.silent };
   }
 

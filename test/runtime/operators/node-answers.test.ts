@@ -4,7 +4,6 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { Enquiries } from '../../../src/runtime/operators/enquiries.js';
 import { NodeAnswers } from '../../../src/runtime/operators/node-answers.js';
-import { StreamCatalogue } from '../../../src/runtime/operators/stream-catalogue.js';
 import type { ShardAnswers, ShardQuestion } from '../../../src/runtime/shard/questions.js';
 import { Alarms } from '../../../src/runtime/watch/alarms.js';
 import { Events } from '../../../src/runtime/watch/events.js';
@@ -26,11 +25,11 @@ function setUp(reply: Reply, down: readonly number[] = []): { answers: NodeAnswe
       if (order.kind === 'query') enquiries.onAnswer(order.ticket, { fault: null, body: reply(shard, order.question) });
     },
   });
-  const answers: NodeAnswers = new NodeAnswers({
+  const answers = new NodeAnswers({
     shardCount: SHARDS,
     dashboardLink: () => ({ url: '', endsAtMs: 0 }),
     shape: { groups: 16, groupLanes: SHARDS, lanes: SHARDS },
-    catalogue: new StreamCatalogue(one.copy, (commands) => answers.changes.change(commands)),
+    catalogue: one.streams,
     enquiries,
     reader: one.copy.reader,
     clock: new SystemClock(),
