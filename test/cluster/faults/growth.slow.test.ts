@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { AmqpLoad } from '../../durability/amqp/load.js';
@@ -21,8 +21,11 @@ const READER = { clientId: 'early-reader', clean: false, properties: { sessionEx
 const EARLY_MESSAGES = Array.from({ length: 40 }, (_, at) => String(at));
 
 const hasLogged = (event: string) => (node: ClusterNode) => node.log.some((line) => line.event === event);
-const hasFolder = (pattern: RegExp) => (node: ClusterNode) =>
-  readdirSync(join(node.dataPath, 'journal')).some((name) => pattern.test(name));
+/** A joining node has no journal from the moment it gives up its own until the cluster assigns it lanes. */
+const hasFolder = (pattern: RegExp) => (node: ClusterNode) => {
+  const journal = join(node.dataPath, 'journal');
+  return existsSync(journal) && readdirSync(journal).some((name) => pattern.test(name));
+};
 
 /** Each is true once a node has reached that step of the split from four lanes to eight. */
 const SPLIT_STEPS = {
