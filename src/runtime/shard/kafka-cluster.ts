@@ -31,6 +31,10 @@ export function clusterOfNodes(directory: ClusterDirectory, listener: string, ow
   const brokers = Array.from(addresses, ([nodeId, address]): KafkaBroker => ({ nodeId, ...address, rack: rackOf(nodeId) }));
   // Only of a broker is it known here whether it is down.
   const down = nodes.filter(({ id, roles }) => roles.includes('broker') && id !== self && !linked.some(({ node }) => node === id));
+  // A leaving broker does not name itself for a lane without a leader. If the leader of a partition changes and at once changes back,
+  // librdkafka 2.0 can stay with the broker in between, which does no harm only as long as that broker passes requests on.
+  const staying = nodes.filter(({ id, state }) => state !== 'leaving' && addresses.has(id)).map(({ id }) => id);
+  const standIn = staying.length === 0 || staying.includes(self) ? self : staying[0];
   const placements = new Map<number, Placement>();
   const placementOf = (group: GroupId): Placement => {
     const lane = durableSiblingOf(group) % lanes.length;
@@ -39,7 +43,7 @@ export function clusterOfNodes(directory: ClusterDirectory, listener: string, ow
     const { leader, replicas, inSync } = directory.laneOf(lane) ?? { leader: NO_LEADER, replicas: lanes[lane].replicas, inSync: [] };
     const offline = replicas.filter((node) => down.some(({ id }) => id === node));
     const placement: Placement = {
-      leader: addresses.has(leader) ? leader : self,
+      leader: addresses.has(leader) ? leader : standIn,
       listedBy: addresses.has(leader) ? leader : Math.min(...addresses.keys()),
       replicas,
       inSync: inSync.filter((node) => !offline.includes(node)),

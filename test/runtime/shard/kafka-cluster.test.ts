@@ -40,6 +40,15 @@ test('kafka cluster: the live brokers are listed, and the leader of a group is a
   assert.deepEqual(placementOf(2), { leader: 2, ...copies, inSync: [] });
 });
 
+test('kafka cluster: a leaving broker names a broker that stays for a group whose leader is no broker or is unknown', () => {
+  const directory = directoryOf();
+  const nodes = directory.plan.nodes.map((node): PlanNode => (node.id === 2 ? { ...node, state: 'leaving' } : node));
+  const leaving = { ...directory, plan: { ...directory.plan, nodes } };
+  const { placementOf } = clusterOfNodes(leaving, 'kafka.tcp', OWN);
+  assert.deepEqual([placementOf(1).leader, placementOf(2).leader], [1, 1]);
+  assert.equal(clusterOfNodes(leaving, 'kafka.tls', OWN).placementOf(2).leader, 2, 'no other broker has the listener');
+});
+
 test('kafka cluster: a client is not sent to a node that lacks its listener', () => {
   const { brokers, placementOf } = clusterOfNodes(directoryOf(), 'kafka.tls', OWN);
   assert.deepEqual([brokers.map(({ nodeId }) => nodeId), placementOf(0).leader], [[2], 2]);
