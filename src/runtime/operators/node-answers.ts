@@ -164,12 +164,15 @@ export class NodeAnswers {
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
   async answer(question: NodeQuestion): Promise<object> {
     const name = question.verb === 'ask' ? question.question : question.verb;
-    if (this.#node.isJoining?.() === true && !name.startsWith('cluster-'))
+    const isAboutCluster = name.startsWith('cluster-');
+    if (this.#node.isJoining?.() === true && !isAboutCluster)
       throw new BrokerError('RMQ-1029', '(this node is joining a cluster, and does not have its catalogue yet)');
     const { confirmations } = this.changes;
     const answer = await answerRequest(this.#asked, question);
     const { silent } = this.changes;
-    if (this.changes.confirmations > confirmations && silent.length > 0 && 'text' in answer && (await auditedRequest(question)) !== null)
+    // The commands that repair a cluster are given because nodes are down, so they need no notice of that.
+    const isUnconfirmed = !isAboutCluster && this.changes.confirmations > confirmations && silent.length > 0;
+    if (isUnconfirmed && 'text' in answer && (await auditedRequest(question)) !== null)
       return { ...answer, text: `${answer.text}. The change is not yet confirmed by ${this.#shards.text(silent)}` };
     if (this.#shards.plan === null || !('silent' in answer) || !Array.isArray(answer.silent) || answer.silent.length === 0) return answer;
     return { ...answer, silentNames: this.#shards.namesOf(answer.silent) };
