@@ -24,6 +24,8 @@ const GUESS_MS = 1000;
 const SLOW_GUESS_MS = 20_000;
 /** These run up to five brokers under load for minutes, or add network interfaces, which makes a browser abort its requests. */
 const ALONE = /^test\/cluster\/(faults\/.*|outage)\.slow\.test\.ts$/;
+/** These change the environment of their process, which other files would see while they load. */
+const OWN_PROCESS = ['test/library/start.slow.test.ts'];
 /** A change to one of these may affect every test. */
 const FOUNDATIONS = ['package-lock.json', 'tsconfig.json', 'bin/build.js', 'bin/bundle.js'];
 /** This test reads the text of all files. */
@@ -104,7 +106,8 @@ function shareProcesses(tests, graph) {
   for (const test of tests) {
     const startsBroker = graph.reachOf(test).has(BROKER);
     const kind = `${loadOf(test)} ${startsBroker} ${isSlow(test)}`;
-    const last = open.get(kind);
+    const mayShare = !ALONE.test(test) && !OWN_PROCESS.includes(test);
+    const last = mayShare ? open.get(kind) : undefined;
     const filesMax = startsBroker ? SHARING_BROKERS_MAX : SHARING_MAX;
     const wouldShareBroker = isSlow(test) && usesSharedBroker(test) && last?.some(usesSharedBroker);
     if (last !== undefined && !wouldShareBroker && last.length < filesMax && expectedMs([...last, test]) <= SHARING_MS_MAX) {
@@ -113,7 +116,7 @@ function shareProcesses(tests, graph) {
     }
     const files = [test];
     processes.push(files);
-    if (!ALONE.test(test) && expectedMs(files) < SHARING_MS_MAX) open.set(kind, files);
+    if (mayShare && expectedMs(files) < SHARING_MS_MAX) open.set(kind, files);
   }
   return processes;
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, afterEach, beforeEach, test } from 'node:test';
+import { after, afterEach, test } from 'node:test';
 import mqtt from 'mqtt';
 import { start } from '../../src/library/start.js';
 import { eventually } from '../resilience/deadline.js';
@@ -12,13 +12,8 @@ import { ROOT } from '../source-files.js';
 
 const kept = mkdtempSync(join(tmpdir(), 'kept-'));
 const temporary = mkdtempSync(join(tmpdir(), 'library-'));
-// Other test files may share this process, so the variable is changed only while these tests run.
-const usual = tmpdir();
-beforeEach(() => {
-  process.env['TMPDIR'] = temporary;
-});
+process.env['TMPDIR'] = temporary;
 after(() => {
-  process.env['TMPDIR'] = usual;
   for (const folder of [kept, temporary]) rmSync(folder, { recursive: true });
 });
 
