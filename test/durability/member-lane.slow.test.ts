@@ -29,7 +29,7 @@ class Lives {
   }
 
   /** Kills the process after some commits. @param beforeKill runs while it still writes. @returns its error output. */
-  async run(beforeKill: (ended: Promise<unknown>) => Promise<unknown> = async () => {}): Promise<string> {
+  async run(beforeKill: (ended: Promise<unknown>, pid?: number) => Promise<unknown> = async () => {}): Promise<string> {
     const child = spawn(process.execPath, [PROGRAM, this.#dataPath]);
     const ended = once(child, 'close');
     const numbers: number[] = [];
@@ -45,7 +45,7 @@ class Lives {
       await Promise.race([hasWritten, ended]);
       assert.ok(numbers.length > commits, errors);
       this.#hasBorrowed ||= readdirSync(join(this.#dataPath, 'journal/lane-0/raft')).some((name) => parseBorrowedName(name) !== null);
-      await beforeKill(ended);
+      await beforeKill(ended, child.pid);
     } finally {
       child.kill('SIGKILL');
       await ended;
@@ -75,7 +75,8 @@ test("a member's lane keeps every acknowledged commit when the power is cut", { 
   disk.mount();
   const lives = new Lives(t, disk.dataPath);
   for (let round = 0; round < ROUNDS; round += 1) {
-    await lives.run(await disk.armCut());
+    const cut = await disk.armCut();
+    await lives.run((_, pid) => cut(pid));
     await disk.remount();
   }
   await lives.finish();

@@ -12,14 +12,24 @@ import { TEST_DISK } from './run-options.js';
 
   A power cut is FS_IOC_SHUTDOWN with NOLOGFLUSH: the file system stops at once, what no fsync or fdatasync has brought to the disk is gone
   after the next mount. The ioctl is given by a python3 that waits for a line, so that the cut comes within a millisecond.
+
+  An fdatasync that is in progress during the ioctl can report success although its data is lost. A real power cut would end the writer
+  too, so the writer is stopped first and cannot acknowledge such a write.
 */
 
 const IMAGE_BYTES = 768 * 2 ** 20;
 const CUTTER = `
-import fcntl, os, struct, sys
+import fcntl, os, signal, struct, sys
 fd = os.open(sys.argv[1], os.O_RDONLY)
 print('ready', flush=True)
-sys.stdin.readline()
+writer = int(sys.stdin.readline())
+try:
+    if writer > 0:
+        os.kill(writer, signal.SIGSTOP)
+        while open(f'/proc/{writer}/stat').read().rsplit(') ', 1)[1][0] not in 'TZ':
+            os.sched_yield()
+except (ProcessLookupError, FileNotFoundError):
+    pass
 fcntl.ioctl(fd, 0x8004587D, struct.pack('I', 2))
 `;
 
@@ -107,15 +117,15 @@ export class Disk {
     return spawnSync('losetup', ['-j', join(this.#folder, 'image')], { encoding: 'utf8' }).stdout !== '';
   }
 
-  /** @returns what cuts the power, now, and resolves when it is off. */
-  async armCut(): Promise<() => Promise<void>> {
+  /** @returns a function that stops the process `writerPid`, if one is given, and cuts the power. It resolves when the power is off. */
+  async armCut(): Promise<(writerPid?: number) => Promise<void>> {
     const cutter = spawn('python3', ['-c', CUTTER, this.mountPath]);
     this.#cutter = cutter;
     const ended = once(cutter, 'exit');
     const [word] = await Promise.race([once(cutter.stdout, 'data'), ended]);
     if (!String(word).startsWith('ready')) throw new Error(`python3 ended with ${word}`);
-    return async () => {
-      cutter.stdin.write('\n');
+    return async (writerPid = 0) => {
+      cutter.stdin.write(`${writerPid}\n`);
       const [code] = await ended;
       if (code !== 0) throw new Error(`FS_IOC_SHUTDOWN failed: python3 ended with ${code}`);
     };

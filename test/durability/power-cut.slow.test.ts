@@ -55,7 +55,7 @@ async function runCuts(context: TestContext, { settings = [], options, end }: Cu
     random: seededRandom(),
     say: (line) => context.diagnostic(line),
     crash: async () => {
-      await cut();
+      await cut(broker.pid);
       cuts += 1;
       await end(broker, cuts);
     },
@@ -83,6 +83,7 @@ test(`faults 3 and 9: after each of ${CUTS} power cuts nothing acknowledged is l
 });
 
 async function endsByItself(context: TestContext, broker: BrokerProcess): Promise<void> {
+  process.kill(broker.pid, 'SIGCONT'); // The cut has stopped it.
   const stretch = new Stretch();
   const { code, signal } = await broker.ended(END_MS_MAX);
   const { tookMs } = stretch;

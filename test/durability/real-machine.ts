@@ -30,7 +30,7 @@ export class RealMachine {
     [ORDERS.name, ORDERS.partitions],
   ]);
   #onAcknowledgement: () => void = () => {};
-  #cutPower: () => Promise<void> = async () => {};
+  #cutPower: (writerPid: number) => Promise<void> = async () => {};
 
   /** @param disk mounted; a crash cuts its power. Null: a crash is kill -9 alone. */
   constructor(disk: Disk | null, settings: readonly string[]) {
@@ -56,7 +56,7 @@ export class RealMachine {
     if (this.#disk === null) await this.broker.kill();
     else {
       const lines = this.broker.log.length;
-      await this.#cutPower();
+      await this.#cutPower(this.broker.pid);
       await this.broker.kill();
       await this.#disk.remount();
       this.broker.log.splice(lines); // The process rightly complained of a disk that was gone.

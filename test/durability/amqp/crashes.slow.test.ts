@@ -39,7 +39,7 @@ async function crashUnderLoad(context: TestContext, cycles: number, disk: Disk |
       [],
     );
     ports = [];
-    await cut?.();
+    await cut?.(broker.pid);
     await broker.kill();
     await disk?.remount();
     broker.log.length = 0; // The process may have complained of a disk that was gone.
