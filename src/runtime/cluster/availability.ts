@@ -9,6 +9,8 @@ const MINORITY_MS_MAX = 1000;
 const PAUSE_MS_MIN = 1500;
 /** After all lanes were down, they elect their leaders at about the same time. Clients wait this long for the rest, instead of getting refusals. */
 const RETURN_MS_MAX = 1000;
+/** The elections of a cluster that starts take longer. A node that has had no clients yet waits this long for lanes that have a majority. */
+const FIRST_RETURN_MS_MAX = 5000;
 
 const STARTING = 'this node has not reached the leaders of all lanes of its cluster yet';
 const MINORITY = 'this node cannot reach a majority of its cluster';
@@ -30,6 +32,7 @@ export class Availability {
   #minoritySinceMs: number | null = null;
   #lookedMs = Number.POSITIVE_INFINITY;
   #wokeMs = Number.NEGATIVE_INFINITY;
+  #hasServed = false;
   #allDownMs = Number.NEGATIVE_INFINITY;
 
   /** @returns whether the reason has changed. */
@@ -45,13 +48,15 @@ export class Availability {
     const isMinority = lacksMajority && (!failsByLane || isCutOff(directory, plan));
     this.#minoritySinceMs = isMinority ? (this.#minoritySinceMs ?? nowMs) : null;
     if (down.length === plan.lanes.length) this.#allDownMs = nowMs;
-    const isReturning = down.length > 0 && nowMs - this.#allDownMs < RETURN_MS_MAX;
+    const isElecting = !this.#hasServed && down.some((lane) => reachesMajority(directory, plan, lane));
+    const isReturning = down.length > 0 && nowMs - this.#allDownMs < (isElecting ? FIRST_RETURN_MS_MAX : RETURN_MS_MAX);
     const before = this.reason;
     if (this.#wasLeftBehind(directory, plan, nowMs)) this.reason = PAUSED;
     else if (this.#minoritySinceMs !== null && nowMs - this.#minoritySinceMs >= MINORITY_MS_MAX) this.reason = MINORITY;
     else if (down.length > 0 && !failsByLane) this.reason = LEADERLESS;
     else if (down.length === plan.lanes.length) this.reason = NO_LANE;
     else if (down.length === leaderless.length && !isMinority && !isReturning) this.reason = null;
+    this.#hasServed ||= this.reason === null;
     this.downLanes = failsByLane && !isMinority && down.length < plan.lanes.length ? down : NO_LANES;
     return this.reason !== before;
   }

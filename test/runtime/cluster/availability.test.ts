@@ -62,14 +62,16 @@ test('availability: two nodes of five send their clients away, and so do three i
   }
 });
 
-test('availability: after all lanes were down, clients wait a second for the lanes that return later', () => {
+test('availability: after all lanes were down, clients wait a second for the lanes that return later, and five at the start', () => {
   const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
-  const takesClients = (ledLanes: number[], afterMs: number): boolean => {
+  const takesClients = (ledLanes: number[], afterMs: number, hasServed = true): boolean => {
     const availability = new Availability();
     const ledBy = (lanes: number[]) => ({ ...linkedTo(2, 3), lanes: new Map(lanes.map((lane) => [lane, {}])) }) as unknown as Directory;
+    if (hasServed) availability.look(ledBy([0, 1]), plan, -100);
     for (let nowMs = 0; nowMs <= 9000; nowMs += 100) availability.look(ledBy([]), plan, nowMs);
     availability.look(ledBy(ledLanes), plan, 9000 + afterMs);
     return availability.reason === null;
   };
   assert.deepEqual([takesClients([0], 900), takesClients([0], 1000), takesClients([0, 1], 100)], [false, true, true]);
+  assert.deepEqual([takesClients([0], 4900, false), takesClients([0], 5000, false), takesClients([0, 1], 100, false)], [false, true, true]);
 });
