@@ -67,7 +67,8 @@ test('slow viewer: as the only subscriber it pauses a device, whose pings are an
 });
 
 test('slow viewer: as the only subscriber of many devices it gets all their messages', async (context) => {
-  const broker = await BrokerProcess.start(context, 'runtime.shards=1', 'mqtt.queue_messages_max=1000'); // The devices wait for the viewer itself.
+  // One shard: the devices must wait for the viewer itself.
+  const broker = await BrokerProcess.start(context, 'runtime.shards=1', 'mqtt.queue_messages_max=1000');
   const viewer = await subscriber(context, broker.url, 1);
   const devices = [];
   for (let number = 0; number < 50; number += 1) devices.push(await RawClient.connect(context, broker.url));
