@@ -36,7 +36,7 @@ interface HeartbeatFields {
  */
 export class UnreadHeartbeats {
   readonly #broker: Broker;
-  /** For each connection, the session key of the consumer group of each member id. */
+  /** The group members that sent heartbeats on each connection. The inner map gives the tenant and group of each member id. */
   readonly #members = new Map<KafkaConnection, Map<string, string>>();
   #renewAtMs = 0;
 
