@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 
 /* Where the page is: `#/clients/default/sensor-7?sort=drops` is path ['clients', 'default', 'sensor-7'] and query { sort: 'drops' }. */
 
@@ -40,7 +40,8 @@ export function replaceQuery(changes: Readonly<Record<string, string | number | 
 
 export function useRoute(): Route {
   const [route, setRoute] = useState(() => routeOf(location.hash));
-  useEffect(() => {
+  // An ordinary effect runs after the next paint, and would miss a change of the address before that.
+  useLayoutEffect(() => {
     const onHash = (): void => setRoute(routeOf(location.hash));
     window.addEventListener('hashchange', onHash);
     return () => window.removeEventListener('hashchange', onHash);

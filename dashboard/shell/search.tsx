@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useId, useRef, useState } from 'preact/hooks';
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ask } from '../api/ask.js';
 import { protocolName } from '../parts/badge.js';
 import { ForeignText } from '../parts/foreign-text.js';
@@ -27,11 +27,15 @@ export function Search(): JSX.Element {
   const id = useId();
   const field = useRef<HTMLInputElement>(null);
   const [text, setText] = useState('');
-  const [found, setFound] = useState<readonly Found[]>([]);
-  const [chosen, setChosen] = useState(0);
-  const isOpen = text !== '' && found.length > 0;
+  const [answer, setAnswer] = useState<{ readonly wanted: string; readonly known: readonly Found[] } | null>(null);
+  const [chosenRow, setChosenRow] = useState<Found | null>(null);
+  // The rows are derived while rendering. An effect runs after the next paint, so a quick Enter would open the row of a shorter text.
+  const wanted = text.trim();
+  const found = wanted === '' ? [] : [...pagesLike(wanted), ...withOffers(answer?.wanted === wanted ? answer.known : [], wanted)];
+  const chosen = placeOf(chosenRow, found);
+  const isOpen = found.length > 0;
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent): void => {
       const isTyping = event.target instanceof HTMLElement && event.target.matches('input, textarea, select');
       if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey) return;
@@ -43,32 +47,34 @@ export function Search(): JSX.Element {
   }, []);
 
   useEffect(() => {
-    const wanted = text.trim();
-    setChosen(0);
-    if (wanted === '') return setFound([]);
+    if (wanted === '') return setAnswer(null);
     const stop = new AbortController();
-    setFound([...pagesLike(wanted), ...alwaysThere(wanted)]);
     const timer = setTimeout(async () => {
       const known = await findAll(wanted, stop.signal);
-      if (!stop.signal.aborted) setFound([...pagesLike(wanted), ...withOffers(known, wanted)]);
+      if (!stop.signal.aborted) setAnswer({ wanted, known });
     }, PAUSE_MS);
     return () => {
       clearTimeout(timer);
       stop.abort();
     };
-  }, [text]);
+  }, [wanted]);
 
+  const changeText = (next: string): void => {
+    setText(next);
+    setChosenRow(null);
+  };
+  const move = (step: number): void => setChosenRow(found.at((chosen + step) % found.length) ?? null);
   const open = (row: Found | undefined): void => {
     if (row === undefined) return;
-    setText('');
+    changeText('');
     field.current?.blur();
     goTo(row.link);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key === 'Escape') setText('');
+    if (event.key === 'Escape') changeText('');
     else if (event.key === 'Enter') open(found[chosen]);
-    else if (event.key === 'ArrowDown') setChosen((chosen + 1) % Math.max(found.length, 1));
-    else if (event.key === 'ArrowUp') setChosen((chosen + found.length - 1) % Math.max(found.length, 1));
+    else if (event.key === 'ArrowDown') move(1);
+    else if (event.key === 'ArrowUp') move(-1);
     else return;
     event.preventDefault();
   };
@@ -90,9 +96,9 @@ export function Search(): JSX.Element {
         spellcheck={false}
         placeholder={t.search.placeholder}
         value={text}
-        onInput={(event) => setText(event.currentTarget.value)}
+        onInput={(event) => changeText(event.currentTarget.value)}
         onKeyDown={onKeyDown}
-        onBlur={() => setText('')}
+        onBlur={() => changeText('')}
       />
       <div id={`${id}-found`} role="listbox" aria-label={t.search.results} hidden={!isOpen}>
         {found.map((row, place) => (
@@ -114,6 +120,14 @@ export function Search(): JSX.Element {
       </div>
     </search>
   );
+}
+
+/** The chosen row stays chosen when the server's answer moves it, or replaces an offer by the client or topic of that name. */
+function placeOf(chosen: Found | null, rows: readonly Found[]): number {
+  const place = rows.findIndex(({ link }) => link === chosen?.link);
+  if (place >= 0) return place;
+  const placeOfNamesake = rows.findIndex(({ kind, text }) => kind === chosen?.kind && text === chosen.text);
+  return Math.max(placeOfNamesake, 0);
 }
 
 function pagesLike(text: string): Found[] {

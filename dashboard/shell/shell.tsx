@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useErrorBoundary, useMemo, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { whenSignedOut } from '../api/ask.js';
 import type { Operator } from '../api/operations.js';
 import { presenceNow, whenPresenceChanges } from '../api/presence.js';
@@ -45,7 +45,7 @@ export function Shell(): JSX.Element {
 
 function AwayNotice(): JSX.Element {
   const [presence, setPresence] = useState(presenceNow);
-  useEffect(() => whenPresenceChanges(setPresence), []);
+  useLayoutEffect(() => whenPresenceChanges(setPresence), []);
   return <div role="alert">{presence.isAway && <p class="away">{t.shell.away(timeOfDay(presence.sinceMs))}</p>}</div>;
 }
 

@@ -79,6 +79,22 @@ test('keyboard: why a client gets nothing is asked and told', { skip: NO_BROWSER
   await page.getByRole('status').getByText('The client does not get messages of this topic.').waitFor();
 });
 
+test('keyboard: Enter opens the whole text of a search, also before the page has been painted', { skip: NO_BROWSER }, async (context) => {
+  const { page } = await openDashboard(context, await sharedBroker(HTTP));
+  const keys = new Keyboard(page);
+  await keys.press('/');
+  await keys.type('quick-');
+  await page.getByRole('option').first().waitFor();
+  await page.evaluate(`(async () => {
+    const field = document.activeElement;
+    field.value = 'quick-1';
+    field.dispatchEvent(new Event('input'));
+    await new Promise((resolve) => queueMicrotask(resolve));
+    field.dispatchEvent(new KeyboardEvent('keydown', { key: 'Enter' }));
+  })()`);
+  await keys.heading('quick-1');
+});
+
 test('keyboard: a user is added, with rights', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker(HTTP, 'node.id=62');
   const { page } = await openDashboard(context, broker);

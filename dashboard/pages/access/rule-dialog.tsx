@@ -1,5 +1,5 @@
 import type { JSX } from 'preact';
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { AclRule } from '../../../src/admin/questions/mqtt-access.js';
 import { ask, Problem, urlOf } from '../../api/ask.js';
 import type { FieldsOf } from '../../api/fields.js';
@@ -105,7 +105,7 @@ function RuleFields({ tenant, link }: { readonly tenant: string; readonly link: 
   const widens = isClosed && ['stream', 'queue', 'exchange'].includes(resource);
   link.shownUrl = isShown ? urlOf('acl-put-test', draft) : '';
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     let timer = 0;
     link.onEdit = () => {
       clearTimeout(timer);
