@@ -12,6 +12,7 @@ import { Announcements } from './routes/announcements.js';
 import { FilterPlaces } from './routes/filter-places.js';
 import { Interest, NO_SHARDS, unionOf } from './routes/interest.js';
 import type { ExactInterest, InterestScope } from './routes/interest-scope.js';
+import { countVoters } from './routes/lagging-receivers.js';
 import { describeRoute } from './routes/route.js';
 import { BY_TURNS, SharedGroups } from './routes/shared-groups.js';
 import { NO_ANSWER, SubscribeOrder, SubscribeRounds } from './routes/subscribe-rounds.js';
@@ -423,11 +424,4 @@ export class ShardBroker<S> implements Broker<S> {
 /** Topics are spread over the shards by hash, and so are the limits. */
 function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
   return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
-}
-
-/** Each shard that has a receiver, or a member of a shared subscription, has one vote on whether a topic lags. */
-function countVoters<S>(self: ShardId, { shards, shared, receivers }: Pick<Audience<S>, 'shards' | 'shared' | 'receivers'>): number {
-  let voters = shards;
-  for (const { peers } of shared) voters = unionOf(voters, peers);
-  return voters.length + Number(receivers.length > 0 && !voters.includes(self));
 }

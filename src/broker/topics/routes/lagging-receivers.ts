@@ -1,12 +1,14 @@
 import { matchesFilter } from '../../../base/filter-match.js';
 import { routingName } from '../../../base/tenant-names.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
+import type { ShardId } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
 import type { Audience } from '../ports.js';
 import { isShared, partsOfShared } from '../shared/shared-keys.js';
+import { unionOf } from './interest.js';
 import type { ReceiverLag } from './ports.js';
 
 /** Further lagging sessions of one shard are not announced. */
@@ -121,4 +123,11 @@ function countLagging(receivers: Audience<Session>['receivers']): number {
   let lagging = 0;
   for (const { subscriber } of receivers) if (subscriber.slot >= 0 && !subscriber.isReady && !subscriber.isStalled) lagging += 1;
   return lagging;
+}
+
+/** Each shard that has a receiver, or a member of a shared subscription, has one vote on whether a topic lags. */
+export function countVoters<S>(self: ShardId, { shards, shared, receivers }: Pick<Audience<S>, 'shards' | 'shared' | 'receivers'>): number {
+  let voters = shards;
+  for (const { peers } of shared) voters = unionOf(voters, peers);
+  return voters.length + Number(receivers.length > 0 && !voters.includes(self));
 }
