@@ -80,6 +80,21 @@ test('slow viewer: as the only subscriber of many devices it gets all their mess
   await viewer.until(() => viewer.count('publish') === 2000, 'all messages');
 });
 
+test('slow viewer: a device does not wait for a queue that the publishers of another topic keep growing', async (context) => {
+  const broker = await BrokerProcess.start(context, 'runtime.shards=1'); // One shard: the device must wait for the viewer itself.
+  await subscriber(context, broker.url, 30);
+  const backEnd = await RawClient.connect(context, broker.url);
+  await backEnd.subscribe('devices/other', 0);
+  const other = await RawClient.connect(context, broker.url);
+  const message = { cmd: 'publish', topic: 'devices/other', payload: 'x', qos: 1, dup: false, retain: false } as const;
+  const timer = setInterval(() => other.say({ ...message, messageId: 1 }), 10);
+  context.after(() => clearInterval(timer));
+  const device = await RawClient.connect(context, broker.url, { keepalive: 0 });
+  await other.until(() => other.count('puback') > 20, 'a queue at the viewer');
+  for (let messageId = 1; messageId <= 3; messageId += 1) await device.publish({ topic: 'devices/heat', qos: 1 }, messageId);
+  assert.ok((await pausesAfter(broker, 20)) > 0);
+});
+
 test('paused reading: it does not count against the keep-alive of MQTT, but the silence after it does', async (context) => {
   const broker = await BrokerProcess.start(context, 'mqtt.limits.client.messages_per_second=10');
   const device = await RawClient.connect(context, broker.url, { keepalive: 1 });

@@ -71,7 +71,7 @@ export class RocketMqSocket implements SessionSocket {
   #isStepArranged = false;
   /** gone: the transport has closed the socket, and the requests that came before are still started. */
   #state: 'open' | 'closing' | 'gone' | 'closed' = 'open';
-  #sweptAtMs = Number.NEGATIVE_INFINITY;
+  #pausedMsAtSweep = 0;
   #heardAtMs: number;
   /** The listener asks for credentials, and no request has had good ones yet. */
   #awaitsLogin: boolean;
@@ -208,9 +208,10 @@ export class RocketMqSocket implements SessionSocket {
 
   dropSilent(nowMs: number): void {
     // The time in which the broker does not read is no silence, unless the client has caused the pause by not reading its responses.
-    const unreadMs = this.connection.pauses > 0 && !this.isCongested ? nowMs - Math.max(this.#sweptAtMs, this.#heardAtMs) : 0;
-    this.#sweptAtMs = nowMs;
-    if (unreadMs > 0) this.#heardAtMs = nowMs;
+    const pausedMs = this.connection.pausedMs(nowMs);
+    const unreadMs = this.isCongested ? 0 : pausedMs - this.#pausedMsAtSweep;
+    this.#pausedMsAtSweep = pausedMs;
+    this.#heardAtMs = Math.min(nowMs, this.#heardAtMs + unreadMs);
     if (nowMs > this.#heardAtMs + SILENCE_MS) {
       this.close('');
       return;

@@ -36,6 +36,9 @@ export abstract class Connection implements ObservedConnection {
   pauses = 0;
   /** When the last pause ended, on the monotonic clock. See `silenceMsMax`. */
   resumedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** When the last pause began, and the length of all pauses that have ended. See `pausedMs`. */
+  pausedAtMs = 0;
+  earlierPausesMs = 0;
   isHeldByMeter = false;
   /** Null: nothing of it is limited by rate. */
   meter: ConnectionMeter | null = null;
@@ -68,6 +71,11 @@ export abstract class Connection implements ObservedConnection {
   /** The longest time for which the client can have been silent. The broker could not hear it during a pause, so that time does not count. */
   silenceMsMax(monotonicMs: number): number {
     return this.pauses > 0 ? 0 : monotonicMs - this.resumedAtMs;
+  }
+
+  /** The whole time in which the broker has not read this connection. */
+  pausedMs(monotonicMs: number): number {
+    return this.earlierPausesMs + (this.pauses > 0 ? monotonicMs - this.pausedAtMs : 0);
   }
 
   /** Begins to record what the client does, for protocols whose messages the transport does not count. See ports.ts. */

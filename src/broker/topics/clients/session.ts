@@ -115,6 +115,8 @@ export abstract class Session {
   whenArrived: (() => void)[] | null = null;
   /** Publishers (connections) that we stopped reading until this session catches up; null if none. */
   waiters: number[] | null = null;
+  /** Counts the messages that were queued for it by publishers that were then held. */
+  queuedByHeld = 0;
 
   /** Acknowledgements the client ever sent, and where `releaseStalled` last saw it. */
   acknowledged = 0;

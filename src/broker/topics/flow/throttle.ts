@@ -13,7 +13,7 @@ import type { ShardContext } from '../context.js';
 
 /** Other shards hear of a session whose queue has reached this share of its limits. */
 const LAGGING_SHARE = 1 / 32;
-/** A hold ends if other shards have made the receiver's queue grow in this many ticks, because the wait might then never end. */
+/** A hold ends if publishers that are not held have made the receiver's queue grow in this many ticks, because it might never end. */
 const SHRINK_TICKS = 5;
 /** A hold lasts at most this share of `silenceTicksMax`, which is half of the keep-alive, so that the client gets its PINGRESP in time. */
 const SILENCE_SHARE = 1 / 3;
@@ -28,10 +28,12 @@ export function throttle(context: ShardContext, publisher: ConnectionId, session
     return;
   }
   const connection = topicConnectionAt(context.connections, publisher);
-  if (connection === null || connection.heldBy !== null || !context.receiverLag.isMajority(session)) return;
+  if (connection === null || (connection.heldBy === null && !context.receiverLag.isMajority(session))) return;
+  session.queuedByHeld += context.run.count;
+  if (connection.heldBy !== null) return;
   connection.heldBy = session;
   connection.heldTicks = 0;
-  connection.heldAtLength = Number.POSITIVE_INFINITY; // The queue still grows until all its publishers are held.
+  connection.heldAtLength = Number.POSITIVE_INFINITY;
   session.waiters ??= [];
   session.waiters.push(publisher);
   session.progress = progressOf(context, session);
@@ -86,14 +88,14 @@ export function releaseStalled(context: ShardContext): void {
 /** Reads those publishers again that must not wait for the session any longer. Their next publish may hold them again. */
 function releaseOverdue(context: ShardContext, session: Session): void {
   if (session.waiters === null || session.waiters.length === 0) return;
-  const backlog = backlogOf(session);
+  const backlog = backlogOf(session) - session.queuedByHeld;
   session.waiters = session.waiters.filter((publisher) => {
     const connection = topicConnectionAt(context.connections, publisher);
     if (connection === null || connection.heldBy !== session) return false;
     connection.heldTicks += 1;
     let isOverdue = connection.silenceTicksMax > 0 && connection.heldTicks >= connection.silenceTicksMax * SILENCE_SHARE;
     if (connection.heldTicks % SHRINK_TICKS === 0) {
-      isOverdue ||= backlog > connection.heldAtLength && context.receiverLag.isAnnounced(session);
+      isOverdue ||= backlog > connection.heldAtLength;
       connection.heldAtLength = backlog;
     }
     if (!isOverdue) return true;
@@ -164,13 +166,16 @@ export function resumeByMeter(context: ShardContext, untilMs: number): void {
 /** A connection may be held back when it has already closed. Its `id` may be another connection's by then. */
 export function pause(context: ShardContext, connection: Connection): void {
   connection.pauses += 1;
-  if (connection.pauses === 1 && connection.phase !== 'closing') context.commands.pauseReading(connection.id);
+  if (connection.pauses > 1 || connection.phase === 'closing') return;
+  connection.pausedAtMs = context.clock.monotonicMs();
+  context.commands.pauseReading(connection.id);
 }
 
 export function resume(context: ShardContext, connection: Connection): void {
   connection.pauses -= 1;
   if (connection.pauses > 0 || connection.phase === 'closing') return;
   connection.resumedAtMs = context.clock.monotonicMs();
+  connection.earlierPausesMs += connection.resumedAtMs - connection.pausedAtMs;
   context.commands.resumeReading(connection.id);
 }
 

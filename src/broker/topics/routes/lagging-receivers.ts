@@ -54,10 +54,6 @@ export class LaggingReceivers implements ReceiverLag {
     return true;
   }
 
-  isAnnounced(session: Session): boolean {
-    return this.#filters.has(session);
-  }
-
   onCaughtUp(session: Session): void {
     if (this.#filters.delete(session)) this.#isChanged = true;
   }

@@ -102,7 +102,6 @@ export interface ReceiverLag {
    * @returns false, and tells nothing, unless most of its receivers on this shard lag.
    */
   announce(session: Session): boolean;
-  isAnnounced(session: Session): boolean;
   onCaughtUp(session: Session): void;
   /** Stops reading a publisher for a while, because its plan is lagging. */
   hold(connection: TopicConnection): void;
