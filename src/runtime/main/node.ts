@@ -174,7 +174,9 @@ export class RunningNode {
     await this.#connectorsOfSettings.check(given.connectors);
     await this.#parts.settings.take(given, threads, this.#parts, adminAccess(this.#facts));
     await this.#connectorsOfSettings.apply();
-    await this.#parts.answers.changes.confirm();
+    // `confirm` may share a wait that began before the new settings were sent.
+    const { changes } = this.#parts.answers;
+    await Promise.all([changes.threadsDone(), changes.confirm()]);
   }
 
   /** The launcher has read the settings, and knows where from. */

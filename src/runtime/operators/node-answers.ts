@@ -109,9 +109,9 @@ export class NodeAnswers {
         read: (stream, from, look) => this.#read(stream, from, look),
         seek: (stream, timestampMs) => this.#seek(stream, timestampMs),
         list: (tenant) => this.#listStreams(tenant),
-        create: async (stream, tenant) => this.#changed(await node.catalogue.create(stream, tenant)),
-        change: async (name, changes, tenant) => this.#changed(await node.catalogue.alter(name, changes, tenant)),
-        delete: async (name, tenant) => this.#changed(await node.catalogue.delete(name, tenant)),
+        create: (stream, tenant) => this.#changed(node.catalogue.create(stream, tenant)),
+        change: (name, changes, tenant) => this.#changed(node.catalogue.alter(name, changes, tenant)),
+        delete: (name, tenant) => this.#changed(node.catalogue.delete(name, tenant)),
       },
       sessions: {
         list: (ask) => this.#listSessions(ask),
@@ -213,8 +213,9 @@ export class NodeAnswers {
   }
 
   /** `StreamCatalogue` only proposes, so that a silent shard does not hold up its queue of changes. */
-  async #changed(definition: StreamDefinition): Promise<ChangedStream> {
-    await this.changes.confirm();
+  /** It also waits after a refusal, because "already exists" tells the caller that it may use the stream. */
+  async #changed(changing: Promise<StreamDefinition>): Promise<ChangedStream> {
+    const definition = await changing.finally(() => this.changes.confirm());
     return { definition, silent: this.changes.silent };
   }
 
