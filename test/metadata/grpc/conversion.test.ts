@@ -7,6 +7,7 @@ import {
   commandFromWire,
   commitFromWire,
   deleteFromWire,
+  keepingStoredFields,
   outcomeToWire,
   putFromWire,
 } from '../../../src/metadata/grpc/command-conversion.js';
@@ -15,7 +16,7 @@ import { Command, Refusal } from '../../../src/metadata/grpc/generated/robustmq/
 import { Key, Kind, Resource } from '../../../src/metadata/grpc/generated/robustmq/v1/resources.js';
 import { keyFromWire, keyToWire } from '../../../src/metadata/grpc/key-conversion.js';
 import { CASES, kindFromWire, kindOfCase, resourceFromWire, resourceToWire } from '../../../src/metadata/grpc/resource-conversion.js';
-import { SAMPLES, streamWish, UUID } from '../catalogue/samples.js';
+import { Machine, SAMPLES, streamWish, UUID } from '../catalogue/samples.js';
 
 const T = TENANT_DEFAULT;
 
@@ -212,4 +213,13 @@ test('conversion: a refusal says why, and the revision that is there', () => {
   assert.deepEqual(outcomeToWire({ isOk: true, revision: 9, id: 4 }), { refusal: Refusal.NONE, revision: 9, id: 4, detail: '' });
   const refused = outcomeToWire({ isOk: false, code: 'in-use', detail: 'why', currentRevision: 5 });
   assert.deepEqual(refused, { refusal: Refusal.IN_USE, revision: 5, id: 0, detail: 'why' });
+});
+
+test('conversion: a put of an API token keeps its stored compatibility, which the message lacks', () => {
+  const machine = new Machine();
+  const put = { ...SAMPLES['put-api-token'], value: { ...SAMPLES['put-api-token'].value, tenant: '' } };
+  machine.accept(SAMPLES['initialise-cluster']);
+  machine.accept({ ...put, value: { ...put.value, compatibility: '0.9' } });
+  const kept = keepingStoredFields(put, undefined, machine.catalogue.reader);
+  assert.deepEqual(kept, { ...put, value: { ...put.value, compatibility: '0.9' } });
 });

@@ -126,6 +126,8 @@ function inputOf(reader: CatalogueReader, ask: DryRunAsk): Omit<DryRunRequest, '
   if (sink === '') return { filters: [], streams: [], sql: name === '' ? ask.sql : findRule(reader, { tenant, name }).sql };
   const stored = storedDefinition(findConnector(reader, 'sink', { tenant, name: sink }));
   const { filters, streams, sql, rule, options } = stored;
+  // Without a rule the compatibility only decides whether plain payloads are refused, and sinks that pass payloads on never refuse them.
+  if (sql === '' && rule === '') return { filters, streams, sql };
   const compatibility = compatibilityOf({ options, compatibility: stored.compatibility ?? impliedCompatibility(reader) });
   return { filters, streams, compatibility, sql: rule === '' ? sql : findRule(reader, { tenant, name: rule }).sql };
 }
