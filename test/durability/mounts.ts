@@ -14,21 +14,27 @@ import { TEST_DISK } from './run-options.js';
   after the next mount. The ioctl is given by a python3 that waits for a line, so that the cut comes within a millisecond.
 
   An fdatasync that is in progress during the ioctl can report success although its data is lost. A real power cut would end the writer
-  too, so the writer is stopped first and cannot acknowledge such a write.
+  too, so the writer is stopped first and cannot acknowledge such a write. If it is to continue afterwards, the cut waits until each of its
+  threads has left the kernel.
 */
 
 const IMAGE_BYTES = 768 * 2 ** 20;
 const CUTTER = `
-import fcntl, os, signal, struct, sys
+import fcntl, glob, os, signal, struct, sys
 fd = os.open(sys.argv[1], os.O_RDONLY)
 print('ready', flush=True)
-writer = int(sys.stdin.readline())
+writer, continues = map(int, sys.stdin.readline().split())
+def runs(stat):
+    try:
+        return open(stat).read().rsplit(') ', 1)[1][0] not in 'TZ'
+    except (ProcessLookupError, FileNotFoundError):
+        return False
 try:
     if writer > 0:
         os.kill(writer, signal.SIGSTOP)
-        while open(f'/proc/{writer}/stat').read().rsplit(') ', 1)[1][0] not in 'TZ':
+        while any(map(runs, glob.glob(f'/proc/{writer}/task/*/stat' if continues else f'/proc/{writer}/stat'))):
             os.sched_yield()
-except (ProcessLookupError, FileNotFoundError):
+except ProcessLookupError:
     pass
 fcntl.ioctl(fd, 0x8004587D, struct.pack('I', 2))
 `;
@@ -118,14 +124,14 @@ export class Disk {
   }
 
   /** @returns a function that stops the process `writerPid`, if one is given, and cuts the power. It resolves when the power is off. */
-  async armCut(): Promise<(writerPid?: number) => Promise<void>> {
+  async armCut(): Promise<(writerPid?: number, continues?: boolean) => Promise<void>> {
     const cutter = spawn('python3', ['-c', CUTTER, this.mountPath]);
     this.#cutter = cutter;
     const ended = once(cutter, 'exit');
     const [word] = await Promise.race([once(cutter.stdout, 'data'), ended]);
     if (!String(word).startsWith('ready')) throw new Error(`python3 ended with ${word}`);
-    return async (writerPid = 0) => {
-      cutter.stdin.write(`${writerPid}\n`);
+    return async (writerPid = 0, continues = false) => {
+      cutter.stdin.write(`${writerPid} ${Number(continues)}\n`);
       const [code] = await ended;
       if (code !== 0) throw new Error(`FS_IOC_SHUTDOWN failed: python3 ended with ${code}`);
     };

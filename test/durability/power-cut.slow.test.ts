@@ -34,12 +34,12 @@ async function canCut(context: TestContext): Promise<boolean> {
 interface Cuts {
   readonly settings?: readonly string[];
   readonly options: Partial<LoopOptions>;
-  /** What the broker does after the cut of this number. */
-  readonly end: (broker: BrokerProcess, cut: number) => Promise<unknown>;
+  /** After the cut of this number the broker must end by itself. After the others it is killed. */
+  readonly continuesAfterCut?: number;
 }
 
 /** A kill loop in which the power goes. */
-async function runCuts(context: TestContext, { settings = [], options, end }: Cuts): Promise<LoopReport> {
+async function runCuts(context: TestContext, { settings = [], options, continuesAfterCut }: Cuts): Promise<LoopReport> {
   const disk = Disk.create();
   const broker = new BrokerProcess({ dataPath: disk.dataPath, settings: [...ROOMY, ...settings] });
   context.after(async () => {
@@ -55,9 +55,10 @@ async function runCuts(context: TestContext, { settings = [], options, end }: Cu
     random: seededRandom(),
     say: (line) => context.diagnostic(line),
     crash: async () => {
-      await cut(broker.pid);
       cuts += 1;
-      await end(broker, cuts);
+      const continues = cuts === continuesAfterCut;
+      await cut(broker.pid, continues);
+      await (continues ? endsByItself(context, broker) : broker.kill());
     },
     revive: async () => {
       await disk.remount();
@@ -76,7 +77,7 @@ test(`faults 3 and 9: after each of ${CUTS} power cuts nothing acknowledged is l
   if (!(await canCut(context))) return;
   const report = await runCuts(context, {
     options: { settleEvery: 5, ...(process.env.POWER_CUTS === undefined ? SHORT_FORM : {}) },
-    end: (broker, cut) => (cut <= CUTS ? broker.kill() : endsByItself(context, broker)),
+    continuesAfterCut: CUTS + 1,
   });
   assert.equal(report.cycles, CUTS + 1);
   assert.deepEqual(faultsOf(report), []);
@@ -102,7 +103,6 @@ test('fault 3: the power cut takes away what was not flushed', { skip: unlessGiv
   const report = await runCuts(context, {
     settings: ['journal.unsafe_ack_before_flush=true'],
     options: { ...UNTIL_A_LOSS, cycles: UNSAFE_CUTS_MAX },
-    end: (broker) => broker.kill(),
   });
   assert.ok(report.lost > 0, 'else these tests could not see a loss');
 });
