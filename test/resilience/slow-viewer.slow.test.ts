@@ -21,9 +21,9 @@ async function subscriber(context: TestContext, url: string, delayMs: number): P
   return client;
 }
 
-function burst(device: RawClient, count: number): void {
+function burst(device: RawClient, count: number, topic = 'devices/heat'): void {
   for (let messageId = 1; messageId <= count; messageId += 1)
-    device.say({ cmd: 'publish', topic: 'devices/heat', payload: 'x', qos: 1, messageId, dup: false, retain: false });
+    device.say({ cmd: 'publish', topic, payload: 'x', qos: 1, messageId, dup: false, retain: false });
 }
 
 /** The counters are renewed once a second, so this waits until they include the last publish. */
@@ -82,15 +82,14 @@ test('slow viewer: as the only subscriber of many devices it gets all their mess
 
 test('slow viewer: a device does not wait for a queue that the publishers of another topic keep growing', async (context) => {
   const broker = await BrokerProcess.start(context, 'runtime.shards=1'); // One shard: the device must wait for the viewer itself.
-  await subscriber(context, broker.url, 30);
+  await subscriber(context, broker.url, 3);
   const backEnd = await RawClient.connect(context, broker.url);
   await backEnd.subscribe('devices/other', 0);
   const other = await RawClient.connect(context, broker.url);
-  const message = { cmd: 'publish', topic: 'devices/other', payload: 'x', qos: 1, dup: false, retain: false } as const;
-  const timer = setInterval(() => other.say({ ...message, messageId: 1 }), 10);
+  const timer = setInterval(() => burst(other, 10, 'devices/other'), 10);
   context.after(() => clearInterval(timer));
   const device = await RawClient.connect(context, broker.url, { keepalive: 0 });
-  await other.until(() => other.count('puback') > 20, 'a queue at the viewer');
+  await other.until(() => other.count('puback') > 200, 'a queue at the viewer');
   for (let messageId = 1; messageId <= 3; messageId += 1) await device.publish({ topic: 'devices/heat', qos: 1 }, messageId);
   assert.ok((await pausesAfter(broker, 20)) > 0);
 });
