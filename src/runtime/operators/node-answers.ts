@@ -212,8 +212,10 @@ export class NodeAnswers {
     return { definition, partitions, silent };
   }
 
-  /** `StreamCatalogue` only proposes, so that a silent shard does not hold up its queue of changes. */
-  /** It also waits after a refusal, because "already exists" tells the caller that it may use the stream. */
+  /**
+   * `StreamCatalogue` only proposes, so that a silent shard does not hold up its queue of changes. This also waits after a refusal,
+   * because "already exists" tells the caller that it may use the stream.
+   */
   async #changed(changing: Promise<StreamDefinition>): Promise<ChangedStream> {
     const definition = await changing.finally(() => this.changes.confirm());
     return { definition, silent: this.changes.silent };
