@@ -76,7 +76,8 @@ function chooseParts({ isFull, names, seed, version }, costs, graph) {
   const all = [...costs.keys()];
   if (names.length > 0) return { title: 'The named jobs', parts: { named: named([...all, ...graph.tests.filter(isQuick)], names) } };
   if (isFull) return { title: 'The full run', parts: { full: all } };
-  if (!version.endsWith('-dev')) return { title: `The full run, because ${version} is the version of a release`, parts: { full: all } };
+  if (!/-dev(\.\d+)?$/.test(version))
+    return { title: `The full run, because ${version} is the version of a release`, parts: { full: all } };
   const { base, files } = changeOfGate(process.env.CI_BASE);
   const change =
     base === null ? 'no known change, because git cannot read this folder' : `${files.length} files changed since ${base.slice(0, 8)}`;

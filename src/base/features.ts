@@ -8,6 +8,8 @@
 export interface Level {
   /** The first version that supports the level, as major and minor number. */
   readonly firstVersion: readonly [major: number, minor: number];
+  /** Development builds of that version have the level from this number on, as in `0.11.0-dev.2`. Without it all of them do. */
+  readonly firstBuild?: number;
   /** The format that a data directory gets when its node may use the level. Null if the level alone does not change the format. */
   readonly format: number | null;
 }
@@ -21,6 +23,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 9], format: 14 },
   { firstVersion: [0, 10], format: 15 },
   { firstVersion: [0, 11], format: 16 },
+  { firstVersion: [0, 11], firstBuild: 2, format: null },
 ];
 
 /** The highest level that this build supports. */
@@ -97,6 +100,8 @@ const RULES = {
   compatibility: { level: 7 },
   /** A front renews the sessions of Kafka's group members while it does not read their heartbeats. */
   'unread-heartbeats': { level: 7 },
+  /** Runs cross between nodes as batches of rows, and are answered by ranges of tickets. */
+  'row-batches': { level: 8, needsCluster: true },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;
@@ -118,7 +123,11 @@ export function needsCluster(feature: Feature): boolean {
 /** The highest level that a version supports, as far as this build knows levels. */
 export function levelOfVersion(version: string): number {
   const [major, minor] = version.split('.').map(Number);
-  return LEVELS.filter(({ firstVersion: first }) => major > first[0] || (major === first[0] && minor >= first[1])).length;
+  const development = /^\d+\.\d+\.0-dev(?:\.(\d+))?$/.exec(version);
+  const build = development === null ? Number.POSITIVE_INFINITY : Number(development[1] ?? 1);
+  const isSupported = ({ firstVersion: first, firstBuild = 1 }: Level): boolean =>
+    major > first[0] || (major === first[0] && (minor > first[1] || (minor === first[1] && build >= firstBuild)));
+  return LEVELS.filter(isSupported).length;
 }
 
 /** The format that a data directory needs at this level, or 0 if the level does not decide that. */

@@ -34,12 +34,12 @@ import { ClusterStorage } from './topics/gate/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './topics/gate/connections.js';
 import { measureStorage } from './topics/gate/storage.js';
 import { intakeOn } from './topics/intake/ports.js';
-import { onAppend } from './topics/links/serve-append.js';
+import { onAppends } from './topics/links/serve-append.js';
+import type { RunRows } from './topics/messages/run-rows.js';
 import { currentValues } from './topics/observe/current-values.js';
 import { passedOver } from './topics/observe/drop-for.js';
 import { type EventPart, type EventWants, LiveEvents } from './topics/observe/live-events.js';
 import { publishServerMessage, type ServerMessage } from './topics/observe/server-message.js';
-import type { AppendRequest, ForwardedRun } from './topics/ports.js';
 import { onCommitted, takeLostRuns } from './topics/publish/committed-runs.js';
 import { gateOf } from './topics/publish/hand-out-pace.js';
 import { releaseRuns } from './topics/publish/held-runs.js';
@@ -129,7 +129,7 @@ export class BrokerEngine {
     parts.rights.onChanged = () => onRightsChanged(context);
     parts.bans.onAdded = () => endBanned(context);
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
-    runLinks.onAppended = (_from, ticket, outcome) => context.remoteAppends.onAnswer(ticket, outcome);
+    runLinks.onAppended = (_from, firstTicket, count, outcome) => context.remoteAppends.onAnswer(firstTicket, count, outcome);
     runLinks.onLinkRelieved = (shard) => context.linkWaiters.release(shard);
     serveReleases(context);
     pullAfterGaps(context);
@@ -282,6 +282,7 @@ export class BrokerEngine {
   beginTurn(): void {
     const { context } = this;
     context.nowMs = context.clock.nowMs(); // Also of turns without rows: records that other shards send get it.
+    context.receipts.open = null;
     context.staging.beginTurn();
     context.plans.releaseDropped();
   }
@@ -301,14 +302,14 @@ export class BrokerEngine {
     broker.endTurn();
   }
 
-  /** A run from another shard, in a registered space; valid until the `submit` that follows. */
-  onForwarded(from: ShardId, forwarded: ForwardedRun, batchEnd?: number): void {
-    this.#forwarded.take(from, forwarded, batchEnd);
+  /** Delivers push rows of another shard. Their frames are in a registered space, and are valid until the next `submit`. */
+  onForwarded(from: ShardId, rows: RunRows, first: number, end: number): void {
+    this.#forwarded.take(from, rows, first, end);
   }
 
-  /** A run of another shard's client for a log of this shard; likewise. Answered by `RunLinks.answerAppend`. */
-  onAppend(from: ShardId, request: AppendRequest, batchEnd?: number): void {
-    onAppend(this.context, from, request, batchEnd);
+  /** Appends the runs of another shard's clients, and answers them with `RunLinks.answerAppend`. */
+  onAppends(from: ShardId, rows: RunRows, first: number, end: number): void {
+    onAppends(this.context, from, rows, first, end);
   }
 
   /** A commit of the journal is durable. */
@@ -374,6 +375,7 @@ export class BrokerEngine {
     context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
     context.streamChanges.onTick();
     releaseRuns(context);
+    context.waiting.releaseFinished();
     releaseStalled(context);
     watchOverload(context);
     context.largeDeliveries.onTick();

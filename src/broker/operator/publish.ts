@@ -112,14 +112,14 @@ function spreadFrame(
     else context.routes.findUnlisted(tenant, name, (isHeard) => done(isHeard ? 'published' : 'unheard', null));
     return;
   }
-  logFrame(context, ofTenant, log, (outcome, { batch, recordIndex }) => {
+  logFrame(context, ofTenant, log, (outcome, offset) => {
     if (outcome !== APPENDED.durable) {
       context.counts[DROP.notStored] += 1;
       done('not-stored', null);
       return;
     }
     const { stream, partition } = log;
-    done('published', batch === null ? null : { stream, partition, offset: batch.baseOffset + recordIndex });
+    done('published', offset < 0 ? null : { stream, partition, offset });
   });
 }
 

@@ -21,8 +21,8 @@ import type { Call } from '../core/peers/ports.js';
 import { setAside } from '../core/set-aside.js';
 import type { Extension, ShardCore } from '../core/shard-core.js';
 import type { Connection } from './clients/connection.js';
-import { PendingRuns } from './clients/pending-runs.js';
 import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
+import { Receipts } from './clients/receipts.js';
 import type { Session } from './clients/session.js';
 import type { TopicConnection } from './clients/topic-connection.js';
 import { EndedSessions } from './cursors/ended-sessions.js';
@@ -50,11 +50,12 @@ import type { LiveEvents } from './observe/live-events.js';
 import { RecentEvents } from './observe/recent-events.js';
 import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptions.js';
 import { TurnedAwayClients } from './observe/turned-away.js';
-import type { Broker, ForwardedRun, RunLinks } from './ports.js';
-import { newForwardedRun } from './ports.js';
+import type { Broker, RunLinks } from './ports.js';
 import { CommitTimes } from './publish/commit-times.js';
+import { LoggedRun } from './publish/logged-run.js';
 import type { BatchRequest, RunAppends, StoredBatch, TopicFeed } from './publish/ports.js';
 import { Staging } from './publish/staging.js';
+import { WaitingRuns } from './publish/waiting-runs.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
@@ -155,10 +156,11 @@ export class ShardContext implements ShardCore {
   /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
   openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
   readonly staging: Staging;
-  /** Runs in the commits of this shard, and those that other shards append. */
-  readonly pending: PendingRuns = new PendingRuns();
+  /** The acknowledgements that this shard owes, the run that is being logged, and the runs that wait for its commits. */
+  readonly receipts: Receipts = new Receipts();
+  readonly loggedRun: LoggedRun = new LoggedRun();
+  readonly waiting: WaitingRuns;
   readonly remoteAppends: AppendLink;
-  readonly forwardedRun: ForwardedRun = newForwardedRun();
   /** By number; null where there is none. */
   readonly connections: (Connection | null)[] = [];
   readonly sessions: Map<string, Session> = new Map();
@@ -259,6 +261,7 @@ export class ShardContext implements ShardCore {
     this.buffers = parts.buffers ?? new BufferPool();
     this.journal = parts.journal;
     this.staging = new Staging(parts.transport);
+    this.waiting = new WaitingRuns(this.staging);
     this.limits = parts.limits;
     this.clock = parts.clock;
     this.arrivals = parts.arrivals;

@@ -10,6 +10,7 @@ import type { Appended } from './publish/appended.js';
 import type { GroupPositions, HeldSubscription, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
 import type { ShardFilters } from './filters/shard-filters.js';
+import type { RunRows } from './messages/run-rows.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
 import type { ExactInterest, InterestScope } from './routes/interest-scope.js';
@@ -184,114 +185,21 @@ export const NO_PUBLISHER = -1;
 /** The records are in no log. */
 export const NOT_LOGGED = -1;
 
-/** A run of PUBLISH frames on its way to a shard that has receivers. One object serves all runs of a shard: it is good during the call. */
-export interface ForwardedRun {
-  /** Whose topic it is: the number of the tenant's catch-all stream. */
-  tenant: number;
-  /** NO_GROUP for the receivers of the topic, else only for a member of that shared group of the receiving shard. */
-  sharedGroup: number;
-  /** The sender's number of the topic. Only nodes of version 0.9 read it, to cache their routes; without them it has no meaning. */
-  topic: number;
-  generation: number;
-  version: 4 | 5;
-  count: number;
-  /** The connection of the receiving shard that published it, for No Local; NO_PUBLISHER if it was none of that shard. */
-  publisher: number;
-  /** Of the publisher's client identifier (`SharedChoice`); 0 if nobody asked. */
-  publisherHash: number;
-  /** Where the records are: the group, and the sequence of the first. NOT_LOGGED and 0 if nowhere. */
-  logGroup: number;
-  sequence: number;
-  /** When it came, by the clock that all shards share (base/arrival-clock.ts); 0 if it did not pass a log group. */
-  orderUs: number;
-  /** The frames. `space` is the receiver's number of the memory; the sender leaves it alone. */
-  space: number;
-  bytes: Uint8Array;
-  offset: number;
-  length: number;
-}
+/** The publisher is a client of this shard, or there is none. */
+export const OWN_FRONT = -1;
 
-/** A run of PUBLISH frames on its way to the shard that owns the partition they go to. Likewise one object for all. */
-export interface AppendRequest {
-  /** The sender's; comes back with the answer. */
-  ticket: number;
-  /** As in ForwardedRun. */
-  tenant: number;
-  version: 4 | 5;
-  count: number;
-  /** The sender's connection. */
-  publisher: number;
-  publisherHash: number;
-  stream: number;
-  partition: number;
-  /** Of QoS 2 runs of a durable session: its number, by which repetitions are known. 0 else. */
-  session: number;
-  /** The durable session that published it, if it has a subscription with No Local; 0: whoever is subscribed gets it. */
-  own: number;
-  /** It gets it all the same, by its other subscriptions. */
-  isForOwn: boolean;
-  /** The bytes of `length` that are not frames, but the note after them (intake/run-note.ts). */
-  noteLength: number;
-  /** As in ForwardedRun. */
-  orderUs: number;
-  space: number;
-  bytes: Uint8Array;
-  offset: number;
-  length: number;
-}
-
-export function newForwardedRun(): ForwardedRun {
-  return {
-    tenant: 0,
-    version: 4,
-    count: 0,
-    publisher: NO_PUBLISHER,
-    publisherHash: 0,
-    orderUs: 0,
-    space: 0,
-    bytes: new Uint8Array(0),
-    offset: 0,
-    length: 0,
-    topic: 0,
-    generation: 0,
-    sharedGroup: NO_GROUP,
-    logGroup: NOT_LOGGED,
-    sequence: 0,
-  };
-}
-
-export function newAppendRequest(): AppendRequest {
-  return {
-    tenant: 0,
-    version: 4,
-    count: 0,
-    publisher: NO_PUBLISHER,
-    publisherHash: 0,
-    orderUs: 0,
-    space: 0,
-    bytes: new Uint8Array(0),
-    offset: 0,
-    length: 0,
-    ticket: 0,
-    stream: 0,
-    partition: 0,
-    session: 0,
-    own: 0,
-    isForOwn: false,
-    noteLength: 0,
-  };
-}
-
-/** The hot crossing: runs of PUBLISH frames. The bytes are taken before the call returns. */
+/** Carries batches of runs (messages/run-rows.ts) to other shards. The rows and frames are copied before a call returns. */
 export interface RunLinks {
-  /** @returns false if the bytes were taken, but the link is congested: stop reading whoever feeds it until `onLinkRelieved`. */
-  forward(to: ShardId, run: ForwardedRun): boolean;
-  /** Likewise; answered by `onAppended`, unless `to` is replaced meanwhile. */
-  append(to: ShardId, request: AppendRequest): boolean;
+  /**
+   * Sends the push rows from word `first` to word `end`.
+   * @returns false if the link is congested. The caller stops reading the publishers until `onLinkRelieved`.
+   */
+  forward(to: ShardId, rows: RunRows, first: number, end: number): boolean;
+  /** Does the same for one append row. `onAppended` brings its answer, unless `to` is replaced first. */
+  append(to: ShardId, rows: RunRows, at: number): boolean;
   /** Makes the runs so far visible to their shards now. Otherwise that happens at the end of the turn. */
   closeBatches?(): void;
-  /** Whether a receiver may read `ForwardedRun.topic`. */
-  needsTopicNumbers?(): boolean;
+  /** The answers to consecutive tickets leave as one range at the end of the turn, if their outcomes are equal. */
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void;
   /** False while a lane of a cluster has no leader that takes requests. What is sent to it then is certainly dropped. Absent: always true. */
   isLinked?(to: ShardId): boolean;
@@ -300,7 +208,7 @@ export interface RunLinks {
   /** So much waits for the shard that long answers should not be added. */
   isFull(to: ShardId): boolean;
   /** Set once by the engine. */
-  onAppended: (from: ShardId, ticket: number, outcome: Appended) => void;
+  onAppended: (from: ShardId, firstTicket: number, count: number, outcome: Appended) => void;
   /** Set once by the engine. */
   onLinkRelieved: (to: ShardId) => void;
 }

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { Cause } from '../../broker/topics/cause.js';
-import type { PendingRun } from '../../broker/topics/clients/pending-runs.js';
+import type { Receipt } from '../../broker/topics/clients/receipts.js';
 import { answerInLine } from '../../broker/topics/publish/answer-run.js';
 import { endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';
@@ -18,8 +18,8 @@ export function answerRun(context: MqttContext, connection: MqttConnection, reas
 }
 
 /** The broker has the run. */
-export function acknowledgeRun(context: MqttContext, connection: MqttConnection, run: PendingRun): void {
-  const { slab, offset, count, ackQos, ackReason, isUnheard, version } = run;
+export function acknowledgeRun(context: MqttContext, connection: MqttConnection, receipt: Receipt): void {
+  const { slab, offset, count, ackQos, ackReason, isUnheard, version } = receipt;
   assert(slab !== null, 'the frames are there until they are acknowledged');
   const reason = isUnheard && version === 5 ? REASON.noMatchingSubscribers : ackReason;
   context.commands.ackRun(connection.id, firstByteFor(ackQos), reason, slab.space, offset, count);
@@ -29,8 +29,8 @@ export function acknowledgeRun(context: MqttContext, connection: MqttConnection,
  * MQTT 5 hears why and may try again: 0x97 for a full disk, 0x83 for one that failed. Not 0x80, which may mean a right that is missing
  * (`mqtt.reveal_denials`), and is final. MQTT 3 has no word for it but the end of the connection.
  */
-export function refusePending(context: MqttContext, connection: MqttConnection, run: PendingRun, cause: Cause): void {
-  const { slab, offset, count, ackQos, version } = run;
+export function refusePending(context: MqttContext, connection: MqttConnection, receipt: Receipt, cause: Cause): void {
+  const { slab, offset, count, ackQos, version } = receipt;
   assert(slab !== null, 'the frames are there until they are refused');
   const reason = reasonForCause(cause);
   if (version === 5) context.commands.ackRun(connection.id, firstByteFor(ackQos), reason, slab.space, offset, count);

@@ -1,6 +1,6 @@
 import type { AuthExchange, ExchangeStep } from '../../auth/ports.js';
 import { CAUSE, type Cause } from '../../broker/topics/cause.js';
-import type { PendingRun } from '../../broker/topics/clients/pending-runs.js';
+import type { Receipt } from '../../broker/topics/clients/receipts.js';
 import { TopicConnection } from '../../broker/topics/clients/topic-connection.js';
 import type { Stranger } from '../../broker/topics/observe/turned-away.js';
 import type { ConnectionId } from '../../transport/ports.js';
@@ -84,11 +84,11 @@ export class MqttConnection extends TopicConnection {
     refusePublish(this.#context, this, cause);
   }
 
-  acknowledge(run: PendingRun): void {
-    acknowledgeRun(this.#context, this, run);
+  acknowledge(receipt: Receipt): void {
+    acknowledgeRun(this.#context, this, receipt);
   }
 
-  refuse(run: PendingRun, cause: Cause): void {
-    refusePending(this.#context, this, run, cause);
+  refuse(receipt: Receipt, cause: Cause): void {
+    refusePending(this.#context, this, receipt, cause);
   }
 }

@@ -7,7 +7,17 @@ import { NO_SPACE, type RunView } from '../../broker/topics/messages/run-view.js
 import type { Delivery } from '../../broker/topics/messages/stored-run.js';
 import { dropFor } from '../../broker/topics/observe/drop-for.js';
 import type { RunBatchView } from '../../broker/topics/routes/ports.js';
-import { deliverByQueue, deliveryOf, isOwn, keepBatch, keptDeliveriesOf, takesBatch } from '../../broker/topics/sessions/deliver.js';
+import {
+  deliverByQueue,
+  deliveryOf,
+  hasExpiry,
+  isOwn,
+  keepBatch,
+  keptDeliveriesOf,
+  queuesBatch,
+  takesBatch,
+  wholeDeliveryOf,
+} from '../../broker/topics/sessions/deliver.js';
 import { enqueuePublished } from '../../broker/topics/sessions/enqueue.js';
 import { nextPacketIdAfter } from '../../broker/topics/sessions/outbound.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
@@ -22,6 +32,7 @@ import { shapeOf } from './shapes.js';
 import { sendSingly } from './special.js';
 
 const NO_BLOCK = -1;
+const NO_SESSIONS: readonly MqttSession[] = [];
 
 /** The run in `context.run` to all of a fan-out. Each receiver's share is independent: a slow one costs its own budget. */
 export function deliverToAll(context: MqttContext, plan: MqttFanOut): void {
@@ -48,9 +59,32 @@ export function deliverBatchToAll(context: MqttContext, plan: MqttFanOut, batch:
   }
   for (const group of whole.qos === 0 ? [] : plan.acknowledged) {
     const rest = group.noLocal ? group.sessions : sendBatch(context, group, batch);
-    if (rest.length > 0) batch.eachRun(() => deliverAcknowledged(context, group, context.run, rest));
+    if (rest.length > 0) queueBatch(context, group, batch, rest);
   }
   if (plan.special.length > 0) batch.eachRun(() => deliverToSpecial(context, plan));
+}
+
+/** Queues the batch as a whole for the sessions that allow it. The others get its runs one by one. */
+function queueBatch(context: MqttContext, group: Group, batch: RunBatchView, sessions: readonly MqttSession[]): void {
+  const { shard } = context;
+  const { whole } = batch;
+  const mayQueue = !group.noLocal && !hasExpiry(batch);
+  const lagging: MqttSession[] = [];
+  const rest: MqttSession[] = [];
+  let delivery: Delivery | null = null;
+  for (const session of sessions) {
+    if (!mayQueue || !queuesBatch(shard, session, whole)) {
+      rest.push(session);
+      continue;
+    }
+    delivery ??= wholeDeliveryOf(shard, whole, Math.min(whole.qos, group.qos) as 1 | 2, group);
+    enqueuePublished(shard, session, delivery);
+    if (!session.isCongested) session.drain();
+    if (!session.isReady && !session.isStalled) lagging.push(session);
+  }
+  if (rest.length > 0) batch.eachRun(() => deliverAcknowledged(context, group, context.run, rest, lagging));
+  else if (lagging.length * 2 > group.sessions.length)
+    batch.eachPublisher((count) => throttle(shard, context.run.connection, lagging[lagging.length - 1], count));
 }
 
 /** @returns the sessions that cannot take the batch as a whole. */
@@ -130,16 +164,23 @@ function deliverQos0(context: MqttContext, group: Group, run: RunView): void {
   }
 }
 
-function deliverAcknowledged(context: MqttContext, group: Group, run: RunView, sessions: MqttSession[] = group.sessions): void {
+/** @param lagging the other sessions of the group that have queued the run, and lag. */
+function deliverAcknowledged(
+  context: MqttContext,
+  group: Group,
+  run: RunView,
+  sessions: MqttSession[] = group.sessions,
+  lagging: readonly MqttSession[] = NO_SESSIONS,
+): void {
   const commands = context.commands;
   const count = run.count;
   const qos = Math.min(run.qos, group.qos) as 1 | 2;
   let block: BlockId = NO_BLOCK;
   let delivery: Delivery | null = null;
   const isLarge = run.hasLargeFrame;
-  let held = 0;
+  let held = lagging.length;
   let sent = 0;
-  let heldBy: MqttSession | null = null;
+  let heldBy = held === 0 ? null : lagging[held - 1];
   for (let i = 0; i < sessions.length; i += 1) {
     const session = sessions[i];
     if (group.noLocal && isOwn(context.shard, session, run)) continue;
@@ -182,7 +223,7 @@ function deliverAcknowledged(context: MqttContext, group: Group, run: RunView, s
   }
   context.counts[COUNT.messagesSent + qos] += sent;
   // If most receivers of the topic lag, so do most of some class. `throttle` counts all of them before it holds the publisher.
-  if (heldBy !== null && held * 2 > group.sessions.length) throttle(context.shard, run.connection, heldBy);
+  if (heldBy !== null && held * 2 > group.sessions.length) throttle(context.shard, run.connection, heldBy, count);
 }
 
 function hasRoomForLarge({ shard }: MqttContext, session: MqttSession, { frames, count, version }: RunView): boolean {

@@ -129,5 +129,5 @@ function onPublishRun(context: MqttContext, connection: MqttConnection, at: numb
   run.set(SPACE_ARENA, context.transport.arena, offset, length, count, version);
   run.connection = connection.id;
   run.session = connection.session;
-  publishRun(context, connection, topic, false);
+  publishRun(context, connection, topic);
 }

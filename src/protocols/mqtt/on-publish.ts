@@ -33,15 +33,12 @@ const view = new PublishView();
   PUBREC say that we own the message, so they come last.
 */
 
-/**
- * The run in `context.run`, of a client of this shard, to wherever its topic goes. Its bytes are in a space of the transport.
- * @param hasProperties it is one frame of MQTT 5 with properties.
- */
-export function publishRun(context: MqttContext, connection: MqttConnection, topic: TopicId, hasProperties: boolean): void {
+/** The run in `context.run`, of a client of this shard, to wherever its topic goes. Its bytes are in a space of the transport. */
+export function publishRun(context: MqttContext, connection: MqttConnection, topic: TopicId): void {
   const rewrites = connection.tenant?.rewrites ?? null;
   const named = rewrites === null ? topic : rewriteRun(context.shard, connection, rewrites, topic);
   if (named !== NO_TOPIC) {
-    publishToBroker(context.shard, connection, named, hasProperties);
+    publishToBroker(context.shard, connection, named);
     return;
   }
   context.counts[DROP.rewriteRefused] += context.run.count;
@@ -173,7 +170,7 @@ function publishAliased(context: MqttContext, connection: MqttConnection, topicB
  */
 function publishChecked(context: MqttContext, connection: MqttConnection, topic: TopicId): void {
   if (!view.properties.hasDisallowedText) {
-    publishRun(context, connection, topic, true);
+    publishRun(context, connection, topic);
     return;
   }
   context.counts[DROP.disallowedText] += 1;

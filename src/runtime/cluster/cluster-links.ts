@@ -1,25 +1,42 @@
 import { BufferPool } from '../../base/buffer-pool.js';
+import type { Features } from '../../base/features.js';
 import { isClusterFront } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/core/model.js';
+import {
+  APPEND_TICKET,
+  longAt,
+  PUSH_LOG_GROUP,
+  RUN_COUNT,
+  RUN_LENGTH,
+  RUN_OFFSET,
+  RUN_ORDER,
+  RUN_WORDS,
+  RunRows,
+} from '../../broker/topics/messages/run-rows.js';
 import type { PeerMessage } from '../../broker/topics/peer-messages.js';
-import { type AppendRequest, type ForwardedRun, NOT_LOGGED } from '../../broker/topics/ports.js';
+import { NOT_LOGGED } from '../../broker/topics/ports.js';
 import { APPENDED, type Appended } from '../../broker/topics/publish/appended.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { SpaceId } from '../../transport/ports.js';
+import { topicBytesOf } from '../../wire/frame/frame.js';
 import { WireViolation } from '../../wire/violation.js';
-import { decodeControl, encodeControl, HEAD_BYTES, HEAD_PUBLISHER, HEAD_VERSION, HEAD_WORDS, isBulk } from '../links/envelope.js';
-import { BATCH_HEAD_BYTES, BATCH_ROW_BYTES } from '../links/frames-batch.js';
-import { HeadReader, writeAppendHead, writeRunHead } from '../links/heads.js';
+import { AnswerRanges, RANGE_TICKETS_MAX, RANGE_WORDS } from '../links/answer-ranges.js';
+import { decodeControl, encodeControl, isBulk } from '../links/envelope.js';
+import { endOfRows, firstRowOf, piecesOfRun, placeRows } from '../links/frames-batch.js';
 import type { Spaces } from '../links/inbound-link.js';
 import type { LinkLimits } from '../links/outbound-link.js';
 import type { ShardLinks } from '../links/ports.js';
 import type { Channel } from './channel.js';
 import type { ShardAddress } from './directory.js';
 import { FRAME, type Frame, type FrameHead } from './frames.js';
-import { BATCHED_RUN_BYTES_MAX, checkBatch, isBatch, RunBatches, rowsEndOf } from './run-batches.js';
+import { HEAD_WORDS, hasOlderRuns, pairsOf, readOlderRuns, writeAppendHead, writeRunHead, writeTopicNumber } from './older-runs.js';
+import { BATCHED_RUN_BYTES_MAX, RunBatches } from './run-batches.js';
 
 /** Publishers are held back while so much waits on the way to a thread, until it is half as much. */
 const CONGESTED_BYTES = 8 * 1024 * 1024;
+
+const OLDER_HEAD = new Int32Array(HEAD_WORDS);
+const OLDER_HEAD_BYTES = new Uint8Array(OLDER_HEAD.buffer);
 
 export interface ClusterLinksOptions {
   readonly self: ShardId;
@@ -29,14 +46,14 @@ export interface ClusterLinksOptions {
   /** The shards that can be reached at the start. */
   readonly shards: ReadonlyMap<ShardId, ShardAddress>;
   readonly limits: LinkLimits;
-  /** Whether the cluster may have nodes of version 0.9. */
-  readonly needsTopicNumbers: () => boolean;
+  /** The features of the cluster's recorded level. */
+  readonly features: Features;
 }
 
 interface Peer {
   readonly address: ShardAddress;
-  /** Answers to its appends that wait for the end of the turn: pairs of ticket and outcome. */
-  readonly answers: number[];
+  /** Answers to its appends that wait for the end of the turn. */
+  readonly answers: AnswerRanges;
   /** It has heard that runs were dropped, and no answer since that makes a session expect pushes. */
   knowsOfDrops: boolean;
 }
@@ -51,17 +68,18 @@ export class ClusterLinks implements ShardLinks {
   shardCount: number;
   members: readonly ShardId[] = [];
   readonly buffers: BufferPool = new BufferPool();
-  readonly needsTopicNumbers: () => boolean;
   droppedMessages = 0;
   onMessage: ShardLinks['onMessage'] = () => {};
   onPeerReplaced: ShardLinks['onPeerReplaced'] = () => {};
   onLinkRelieved: ShardLinks['onLinkRelieved'] = () => {};
   onAppended: ShardLinks['onAppended'] = () => {};
-  onRun: ShardLinks['onRun'] = () => {};
-  onAppend: ShardLinks['onAppend'] = () => {};
+  onRuns: ShardLinks['onRuns'] = () => {};
+  onAppends: ShardLinks['onAppends'] = () => {};
+  numberOfTopic: NonNullable<ShardLinks['numberOfTopic']> = () => [0, 0];
   onRunDropped: ShardLinks['onRunDropped'] = () => {};
   readonly #channel: Channel;
   readonly #limits: LinkLimits;
+  readonly #features: Features;
   readonly #peers = new Map<ShardId, Peer>();
   /** The incarnation of each lane that this shard was linked to last. */
   readonly #laneIncarnations = new Map<ShardId, number>();
@@ -69,24 +87,23 @@ export class ClusterLinks implements ShardLinks {
   readonly #answering = new Set<ShardId>();
   readonly #congested = new Set<ShardId>();
   readonly #head: FrameHead;
-  readonly #words = new Int32Array(HEAD_WORDS);
-  readonly #pieces: Uint8Array[] = [new Uint8Array(this.#words.buffer), new Uint8Array(0)];
-  readonly #runs = new RunBatches(FRAME.runs, (to, kind, pieces) => this.#sendBatch(to, kind, pieces));
-  readonly #appends = new RunBatches(FRAME.appends, (to, kind, pieces) => this.#sendBatch(to, kind, pieces));
-  readonly #reader = new HeadReader();
+  readonly #runs = new RunBatches(FRAME.pushBatch, (to, kind, pieces) => this.#sendBatch(to, kind, pieces));
+  readonly #appends = new RunBatches(FRAME.appendBatch, (to, kind, pieces) => this.#sendBatch(to, kind, pieces));
+  readonly #received = new RunRows(0);
   /** The packets whose frames the transport may still refer to. */
   readonly #spaces = new Map<Uint8Array, SpaceId>();
   #isClosed = false;
 
-  constructor({ self, incarnation, lanes, channel, shards, limits, needsTopicNumbers }: ClusterLinksOptions) {
-    this.needsTopicNumbers = needsTopicNumbers;
+  constructor({ self, incarnation, lanes, channel, shards, limits, features }: ClusterLinksOptions) {
+    this.#features = features;
     this.self = self;
     this.incarnation = incarnation;
     this.shardCount = lanes;
     this.#channel = channel;
     this.#limits = limits;
     this.#head = { thread: 0, kind: 0, from: self, to: 0, incarnation: 0, extra: 0 };
-    for (const [shard, address] of shards) if (shard !== self) this.#peers.set(shard, { address, answers: [], knowsOfDrops: false });
+    for (const [shard, address] of shards)
+      if (shard !== self) this.#peers.set(shard, { address, answers: new AnswerRanges(), knowsOfDrops: false });
     for (const [shard, { incarnation: linked }] of shards) if (!isClusterFront(shard)) this.#laneIncarnations.set(shard, linked);
     this.#listMembers();
   }
@@ -107,7 +124,7 @@ export class ClusterLinks implements ShardLinks {
     }
     if (address === null) return;
     this.#down.delete(shard);
-    this.#peers.set(shard, { address, answers: [], knowsOfDrops: false });
+    this.#peers.set(shard, { address, answers: new AnswerRanges(), knowsOfDrops: false });
     if (isClusterFront(shard)) this.#listMembers();
     const hasKeptMemory = this.#laneIncarnations.get(shard) === address.incarnation;
     if (!isClusterFront(shard)) this.#laneIncarnations.set(shard, address.incarnation);
@@ -155,30 +172,35 @@ export class ClusterLinks implements ShardLinks {
     this.#send(to, peer, isBulk(message) ? FRAME.bulk : FRAME.control, 0, encodeControl(message));
   }
 
-  forward(to: ShardId, run: ForwardedRun): boolean {
+  forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
     const peer = this.#open(to);
     if (peer === undefined) return true;
-    writeRunHead(this.#words, run);
-    if (!this.#sendFrames(to, peer, FRAME.run, run)) {
-      this.onRunDropped(run.count);
-      if (run.logGroup !== NOT_LOGGED && !peer.knowsOfDrops) this.send(to, { kind: 'runs-dropped' });
-      peer.knowsOfDrops ||= run.logGroup !== NOT_LOGGED;
+    for (let at = first; at < end; ) {
+      const next = this.#sendRows(to, peer, this.#runs, rows, at, end);
+      if (next === at) {
+        const isLogged = rows.words[at + PUSH_LOG_GROUP] !== NOT_LOGGED;
+        this.onRunDropped(rows.words[at + RUN_COUNT]);
+        if (isLogged && !peer.knowsOfDrops) this.send(to, { kind: 'runs-dropped' });
+        peer.knowsOfDrops ||= isLogged;
+      }
+      at = Math.max(next, at + RUN_WORDS);
     }
-    return !this.#congested.has(to);
+    return this.#congested.size === 0 || !this.#congested.has(to);
   }
 
   /** While the lane has no leader, the publisher is held back. `onPeerReplaced` ends that, and has the request repeated. */
-  append(to: ShardId, request: AppendRequest): boolean {
+  append(to: ShardId, rows: RunRows, at: number): boolean {
     const peer = this.#open(to);
     if (peer === undefined) return false;
-    writeAppendHead(this.#words, request);
-    if (!this.#sendFrames(to, peer, FRAME.append, request)) this.onAppended(to, request.ticket, APPENDED.full);
-    return !this.#congested.has(to);
+    if (this.#sendRows(to, peer, this.#appends, rows, at, at + RUN_WORDS) === at)
+      this.onAppended(to, rows.words[at + APPEND_TICKET], 1, APPENDED.full);
+    return this.#congested.size === 0 || !this.#congested.has(to);
   }
 
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void {
-    this.#peers.get(to)?.answers.push(ticket, outcome);
-    this.#answering.add(to);
+    const answers = this.#peers.get(to)?.answers;
+    if (answers?.length === 0) this.#answering.add(to);
+    answers?.add(ticket, outcome);
   }
 
   closeBatches(): void {
@@ -209,32 +231,28 @@ export class ClusterLinks implements ShardLinks {
     const address = this.#peers.get(frame.from)?.address;
     if (address?.node !== frame.node || address.thread !== frame.source || frame.incarnation !== this.incarnation) return false;
     if (kind === FRAME.appended && (end - at) % 8 !== 0) throw new WireViolation('an answer to an append is cut short');
-    if (isBatch(frame)) checkBatch(frame);
-    if (kind !== FRAME.run && kind !== FRAME.append) return true;
-    const version = end - at > HEAD_BYTES ? words[(at >> 2) + HEAD_VERSION] : 0;
-    if (version !== 4 && version !== 5) throw new WireViolation('a run has no head or no frames');
+    if (kind === FRAME.answerRanges) checkRanges(frame);
+    if ((kind === FRAME.pushBatch || kind === FRAME.appendBatch) && !placeRows(words, at, end))
+      throw new WireViolation('a batch has a malformed run, or its runs do not fill it');
     return true;
   }
 
-  /** Within a turn. Follow it by the transport's `submit`, and then by `release`. @throws WireViolation. */
-  deliver(frame: Frame, spaces: Spaces): void {
+  /**
+   * Within a turn. Follow it by the transport's `submit`, and then by `release`.
+   * @returns the latest arrival time of the frame's messages, or 0 if it has none. @throws WireViolation.
+   */
+  deliver(frame: Frame, spaces: Spaces): number {
     const { kind, from, bytes, words, at, end } = frame;
-    if (this.#isClosed) return;
-    if (kind === FRAME.appended) {
-      for (let word = at >> 2; word < end >> 2; word += 2) this.onAppended(from, words[word], words[word + 1] as Appended);
+    if (this.#isClosed) return 0;
+    if (kind === FRAME.answerRanges) {
+      for (let word = at >> 2; word < end >> 2; word += RANGE_WORDS)
+        this.onAppended(from, words[word], words[word + 1], words[word + 2] as Appended);
+    } else if (kind === FRAME.appended) {
+      for (let word = at >> 2; word < end >> 2; word += 2) this.onAppended(from, words[word], 1, words[word + 1] as Appended);
     } else if (kind === FRAME.control) this.onMessage(from, readControl(bytes.slice(at, end)));
     else if (kind === FRAME.bulk) this.onMessage(from, readControl(this.buffers.join([bytes.subarray(at, end)])));
-    else {
-      const space = this.#spaces.get(bytes) ?? spaces.registerSpace(bytes);
-      this.#spaces.set(bytes, space);
-      if (isBatch(frame)) {
-        this.#deliverBatch(frame, space);
-        return;
-      }
-      words[(at >> 2) + HEAD_PUBLISHER] = frame.extra;
-      if (kind === FRAME.run) this.onRun(from, this.#reader.readRun(words, at, end - at, space, bytes));
-      else this.onAppend(from, this.#reader.readAppend(words, at, end - at, space, bytes));
-    }
+    else return this.#deliverRuns(frame, spaces);
+    return 0;
   }
 
   release(spaces: Spaces): void {
@@ -242,23 +260,23 @@ export class ClusterLinks implements ShardLinks {
     this.#spaces.clear();
   }
 
-  #deliverBatch(frame: Frame, space: SpaceId): void {
-    const { kind, from, bytes, words, at, end } = frame;
-    const rowsEnd = rowsEndOf(frame);
-    let offset = rowsEnd;
-    for (let row = at + BATCH_HEAD_BYTES; row < rowsEnd; row += BATCH_ROW_BYTES) {
-      const length = words[(row + HEAD_BYTES) >> 2];
-      if (kind === FRAME.runs) {
-        const run = this.#reader.readRun(words, row, HEAD_BYTES + length, space, bytes);
-        run.offset = offset;
-        this.onRun(from, run, end);
-      } else {
-        const request = this.#reader.readAppend(words, row, HEAD_BYTES + length, space, bytes);
-        request.offset = offset;
-        this.onAppend(from, request, end);
-      }
-      offset += length;
-    }
+  #deliverRuns(frame: Frame, spaces: Spaces): number {
+    const { kind, from, bytes, at: start } = frame;
+    const isOlder = hasOlderRuns(frame);
+    const words = isOlder ? readOlderRuns(frame) : frame.words;
+    const first = isOlder ? 0 : firstRowOf(start);
+    const end = isOlder ? words.length : endOfRows(words, start);
+    const rows = this.#received;
+    rows.words = words;
+    rows.bytes = bytes;
+    rows.space = this.#spaces.get(bytes) ?? spaces.registerSpace(bytes);
+    this.#spaces.set(bytes, rows.space);
+    if (kind === FRAME.pushBatch || kind === FRAME.run || kind === FRAME.runs) this.onRuns(from, rows, first, end);
+    else this.onAppends(from, rows, first, end);
+    rows.forget();
+    let latestUs = 0;
+    for (let at = first; at < end; at += RUN_WORDS) latestUs = Math.max(latestUs, longAt(words, at + RUN_ORDER));
+    return latestUs;
   }
 
   #bytesWaitingFor(peer: Peer | undefined): number {
@@ -274,37 +292,43 @@ export class ClusterLinks implements ShardLinks {
     for (const shard of this.#answering) {
       const peer = this.#peers.get(shard);
       if (peer === undefined || peer.answers.length === 0) continue;
-      this.#send(shard, peer, FRAME.appended, 0, [new Uint8Array(Int32Array.from(peer.answers).buffer)]);
+      const { words, length } = peer.answers;
+      if (this.#features.has('row-batches')) this.#send(shard, peer, FRAME.answerRanges, 0, [new Uint8Array(words.buffer, 0, length * 4)]);
+      else this.#send(shard, peer, FRAME.appended, 0, [new Uint8Array(pairsOf(peer.answers).buffer)]);
       peer.answers.length = 0;
     }
     this.#answering.clear();
   }
 
-  /** The head is in `#words`. @returns false if the frames were dropped, because too much waits for the node. */
-  #sendFrames(to: ShardId, peer: Peer, kind: number, { bytes, offset, length, count, publisher }: ForwardedRun | AppendRequest): boolean {
-    const batches = kind === FRAME.run ? this.#runs : this.#appends;
+  /**
+   * Sends the first of some rows, and those after it that fit into the same batch.
+   * @returns the next row, or `first` if that was dropped because too much waits for the node.
+   */
+  #sendRows(to: ShardId, peer: Peer, batches: RunBatches, rows: RunRows, first: number, end: number): number {
+    const length = rows.words[first + RUN_LENGTH];
     const isShort = length <= BATCHED_RUN_BYTES_MAX;
     const batch = isShort ? batches.find(to, length) : null;
-    if (batch !== null) {
-      batch.add(this.#words, bytes, offset, length);
-      return true;
-    }
+    if (batch !== null) return batch.add(rows, first, end, BATCHED_RUN_BYTES_MAX);
     const waitingBytes = this.#bytesWaitingFor(peer);
     const isDropped = waitingBytes >= this.#limits.runBytesMax;
     if (isDropped || waitingBytes + length > CONGESTED_BYTES) this.#congested.add(to);
     if (isDropped) {
-      this.droppedMessages += count;
-      return false;
+      this.droppedMessages += rows.words[first + RUN_COUNT];
+      return first;
     }
-    if (isShort && this.#channel.isDirect(peer.address.node, peer.address.thread)) {
-      batches.begin(to).add(this.#words, bytes, offset, length);
-      return true;
-    }
-    // The publisher differs between the fronts of a node. Without it their frames are equal, and cross the network once.
-    this.#words[HEAD_PUBLISHER] = 0;
-    this.#pieces[1] = bytes.subarray(offset, offset + length);
-    this.#send(to, peer, kind, publisher, this.#pieces);
-    return true;
+    if (!this.#features.has('row-batches')) this.#sendOlderRun(to, peer, batches === this.#runs, rows, first);
+    else if (isShort) return batches.begin(to).add(rows, first, end, BATCHED_RUN_BYTES_MAX);
+    else this.#send(to, peer, batches.kind, 0, piecesOfRun(rows, first));
+    return first + RUN_WORDS;
+  }
+
+  #sendOlderRun(to: ShardId, peer: Peer, isPush: boolean, { words, bytes }: RunRows, at: number): void {
+    const head = OLDER_HEAD;
+    const offset = words[at + RUN_OFFSET];
+    const publisher = isPush ? writeRunHead(head, words, at, to) : writeAppendHead(head, words, at);
+    if (isPush && !this.#features.has('routing-by-lane')) writeTopicNumber(head, this.numberOfTopic(topicBytesOf(bytes, offset)));
+    const pieces = [OLDER_HEAD_BYTES, bytes.subarray(offset, offset + words[at + RUN_LENGTH])];
+    this.#send(to, peer, isPush ? FRAME.run : FRAME.append, publisher, pieces);
   }
 
   #sendBatch(to: ShardId, kind: number, pieces: readonly Uint8Array[]): void {
@@ -332,6 +356,12 @@ export class ClusterLinks implements ShardLinks {
     const lanes = Array.from({ length: this.shardCount }, (_, lane) => lane);
     this.members = [...new Set([...lanes, this.self, ...this.#peers.keys()])].sort((left, right) => left - right);
   }
+}
+
+function checkRanges({ words, at, end }: Frame): void {
+  if ((end - at) % (4 * RANGE_WORDS) !== 0) throw new WireViolation('an answer to an append is cut short');
+  for (let word = at >> 2; word < end >> 2; word += RANGE_WORDS)
+    if (words[word + 1] > RANGE_TICKETS_MAX) throw new WireViolation('an answer to an append has too many tickets');
 }
 
 function readControl(bytes: Uint8Array): PeerMessage {

@@ -7,8 +7,9 @@ import { WireViolation } from '../../wire/violation.js';
 
     kind            from, to          incarnation      extra          body
     state           -                 -                -              a ThreadState
-    run, append     shards            of the receiver  the publisher  the head of links/envelope.ts, and PUBLISH frames
-    appended        shards            of the receiver  -              pairs of ticket and outcome
+    push-batch      shards            of the receiver  -              runs for subscribers, as a batch of links/frames-batch.ts
+    append-batch    shards            of the receiver  -              runs for log groups, in the same form
+    answer-ranges   shards            of the receiver  -              the ranges of links/answer-ranges.ts
     control, bulk   shards            of the receiver  -              a PeerMessage
     raft            -, lane           -                -              messages of raft/codec
     note            -, lane           -                -              a ReplicaNote
@@ -16,7 +17,8 @@ import { WireViolation } from '../../wire/violation.js';
     query           -, shard          of the receiver  ticket         a question; to a main thread, `to` is 0
     answer          -                 of the asker     ticket         its answer
     pipe            step, 0 or FILLS  the pipe's id    packets        the ticket of an offer; see direct-steps.ts
-    runs, appends   shards            of the receiver  -              a batch of links/frames-batch.ts; never through the hub of an older node
+
+  Below feature level 8, `run`, `runs`, `append`, `appends` and `appended` stand for the three kinds about runs (older-runs.ts).
 */
 export const FRAME = {
   state: 1,
@@ -33,6 +35,9 @@ export const FRAME = {
   pipe: 20,
   runs: 21,
   appends: 22,
+  pushBatch: 23,
+  appendBatch: 24,
+  answerRanges: 25,
 } as const;
 
 export interface FrameHead {

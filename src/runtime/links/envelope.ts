@@ -6,60 +6,16 @@ import type { PeerMessage } from '../../broker/topics/peer-messages.js';
 /*
   What crosses rings: a closed catalogue. Numbers are 32-bit, in the machine's order (both ends are this process).
 
-  RUN       frames for the receivers of another shard; the hot one, no encoding at all:
-            a head of seventeen words (RUN_*), `shift` bytes, then the frames to the end of the record
-            shift (0 to 3) gives the frames the same place modulo 4 as where they came from, so that they copy by words
-  APPEND    frames for the log of another shard, in the same form (APPEND_*)
-  RUNS, APPENDS
-              the short RUNs or APPENDs of one turn in one record (frames-batch.ts)
-    APPENDED  the answers to APPENDs of one turn: pairs of ticket and outcome, to the end of the record
+  RUNS      a batch of runs for the subscribers of another shard (frames-batch.ts); nothing in it is encoded
+  APPENDS   a batch of runs for the log groups of another shard, in the same form
+  ANSWERS   the answers to the APPENDS of one turn: ranges of tickets (answer-ranges.ts), to the end of the record
   CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it
   BULK      a CONTROL with Kafka records or queue messages, which the receiver reads into a buffer of its pool
   ACCEPTED  from the main thread: +0 listener tag  +4... accepted descriptors, to the end of the record
-  PART      a piece of a RUN, APPEND, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
+  PART      a piece of a RUNS, APPENDS, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
             +0 type of the whole  +4 bytes of the whole  +8 the piece, to the end of the record
 */
-export const ENVELOPE = { run: 1, control: 2, accepted: 3, part: 4, append: 5, appended: 6, bulk: 7, runs: 8, appends: 9 } as const;
-
-/** Words of the head of RUN and APPEND; they begin alike. */
-export const RUN_TOPIC = 0;
-export const RUN_GENERATION = 1;
-export const HEAD_COUNT = 2;
-/** version | shift << 8 */
-export const HEAD_VERSION = 3;
-export const HEAD_PUBLISHER = 4;
-export const RUN_SHARED_GROUP = 5;
-export const RUN_LOG_GROUP = 6;
-/** 53 bits in two words, low one first. */
-export const RUN_SEQUENCE = 7;
-export const APPEND_TICKET = 5;
-export const APPEND_STREAM = 6;
-export const APPEND_PARTITION = 7;
-/** 53 bits in two words, low one first. */
-export const APPEND_SESSION = 8;
-/** RUN and APPEND have it. */
-export const HEAD_PUBLISHER_HASH = 10;
-export const HEAD_TENANT = 11;
-/** APPEND alone; 53 bits in two words, low one first. */
-export const APPEND_OWN = 12;
-/** RUN and APPEND have it; likewise. */
-export const HEAD_ORDER = 14;
-/** APPEND alone: bit 0 is `isForOwn`. The higher bits are `noteLength`, which is 0 below feature level 5. */
-export const APPEND_IS_FOR_OWN = 16;
-export const HEAD_WORDS = 17;
-export const HEAD_BYTES: number = HEAD_WORDS * 4;
-
-const WORD = 2 ** 32;
-
-/** Writes a safe integer that is not negative into two words. */
-export function setLong(words: Int32Array, at: number, value: number): void {
-  words[at] = value | 0;
-  words[at + 1] = Math.floor(value / WORD) | 0;
-}
-
-export function longAt(words: Int32Array, at: number): number {
-  return (words[at] >>> 0) + (words[at + 1] >>> 0) * WORD;
-}
+export const ENVELOPE = { runs: 1, control: 2, accepted: 3, part: 4, appends: 5, answers: 6, bulk: 7 } as const;
 
 export const PART_TYPE = 0;
 export const PART_TOTAL = 1;
@@ -70,21 +26,6 @@ export const ACCEPTED_HEAD_BYTES = 4;
 
 /** An envelope longer than this is our bug: the longest MQTT packet is 256 MiB, and no control message is half as long. */
 export const ENVELOPE_BYTES_MAX: number = 512 * 1024 * 1024;
-
-/** The word HEAD_VERSION. */
-export function headVersionWord(version: 4 | 5, shift: number): number {
-  return version | (shift << 8);
-}
-
-export function versionOfHead(word: number): 4 | 5 {
-  const version = word & 0xff;
-  assert(version === 4 || version === 5, 'a run has a protocol version');
-  return version;
-}
-
-export function shiftOfHead(word: number): number {
-  return word >> 8;
-}
 
 // Maps, not msgpackr's records: those would tie a message to the ones before it, and a replaced peer has not seen them.
 const packr = new Packr({ useRecords: false });

@@ -1,22 +1,13 @@
 import { assert } from '../../base/assert.js';
 import type { BufferPool } from '../../base/buffer-pool.js';
-import type { AppendRequest, ForwardedRun } from '../../broker/topics/ports.js';
+import { RunRows } from '../../broker/topics/messages/run-rows.js';
 import type { Appended } from '../../broker/topics/publish/appended.js';
 import { NO_RECORD, RingConsumer } from '../../ring/ring-consumer.js';
 import type { SpaceId } from '../../transport/ports.js';
+import { RANGE_WORDS } from './answer-ranges.js';
 import { isLater, kindOf, type SendStamps } from './causal-order.js';
-import {
-  ACCEPTED_HEAD_BYTES,
-  ACCEPTED_TAG,
-  ENVELOPE,
-  ENVELOPE_BYTES_MAX,
-  HEAD_BYTES,
-  PART_HEAD_BYTES,
-  PART_TOTAL,
-  PART_TYPE,
-} from './envelope.js';
-import { BATCH_HEAD_BYTES, BATCH_ROW_BYTES } from './frames-batch.js';
-import { HeadReader } from './heads.js';
+import { ACCEPTED_HEAD_BYTES, ACCEPTED_TAG, ENVELOPE, ENVELOPE_BYTES_MAX, PART_HEAD_BYTES, PART_TOTAL, PART_TYPE } from './envelope.js';
+import { endOfRows, firstRowOf, placeRows } from './frames-batch.js';
 
 /** Makes memory addressable in the transport's commands. */
 export interface Spaces {
@@ -28,13 +19,10 @@ export interface Spaces {
 export interface EnvelopeSink {
   /** Gives the memory for bulk messages. */
   readonly buffers: BufferPool;
-  /**
-   * The frames stay where they are until `release`; the object is good during the call.
-   * @param batchEnd where the frames of the batch end, if the run is part of one. Its other runs follow at once.
-   */
-  onRun(from: number, run: ForwardedRun, batchEnd?: number): void;
-  onAppend(from: number, request: AppendRequest, batchEnd?: number): void;
-  onAppended(from: number, ticket: number, outcome: Appended): void;
+  /** The frames stay where they are until `release`. The rows, from word `first` to word `end`, are valid during the call. */
+  onRuns(from: number, rows: RunRows, first: number, end: number): void;
+  onAppends(from: number, rows: RunRows, first: number, end: number): void;
+  onAppended(from: number, firstTicket: number, count: number, outcome: Appended): void;
   /** @param bytes a copy that the receiver owns. */
   onControl(from: number, bytes: Uint8Array): void;
   /** Accepted descriptors, for this shard to own. */
@@ -62,7 +50,7 @@ export class InboundLink {
   #assembly: Assembly | null = null;
   /** Spaces of assembled runs, until `release`. */
   readonly #passing: SpaceId[] = [];
-  readonly #heads = new HeadReader();
+  readonly #rows = new RunRows(0);
 
   constructor(peer: number, memory: SharedArrayBuffer, spaces: Spaces, sink: EnvelopeSink) {
     this.peer = peer;
@@ -132,17 +120,13 @@ export class InboundLink {
   #dispatch(type: number, offset: number, length: number): void {
     const { words, bytes } = this.#ring;
     switch (type) {
-      case ENVELOPE.run:
-      case ENVELOPE.append:
-        this.#dispatchFrames(type, words, offset, length, this.#space, bytes);
-        return;
       case ENVELOPE.runs:
       case ENVELOPE.appends:
-        this.#dispatchBatch(type, offset, offset + length);
+        this.#dispatchBatch(type, words, bytes, this.#space, offset, offset + length);
         return;
-      case ENVELOPE.appended:
-        for (let at = offset >> 2; at < (offset + length) >> 2; at += 2)
-          this.#sink.onAppended(this.peer, words[at], words[at + 1] as Appended);
+      case ENVELOPE.answers:
+        for (let at = offset >> 2; at < (offset + length) >> 2; at += RANGE_WORDS)
+          this.#sink.onAppended(this.peer, words[at], words[at + 1], words[at + 2] as Appended);
         return;
       case ENVELOPE.control:
         this.#sink.onControl(this.peer, bytes.slice(offset, offset + length));
@@ -159,28 +143,16 @@ export class InboundLink {
     }
   }
 
-  #dispatchBatch(type: number, offset: number, end: number): void {
-    const { words, bytes } = this.#ring;
-    const rowsEnd = offset + BATCH_HEAD_BYTES + words[offset >> 2] * BATCH_ROW_BYTES;
-    let frames = rowsEnd;
-    for (let row = offset + BATCH_HEAD_BYTES; row < rowsEnd; row += BATCH_ROW_BYTES) {
-      const length = words[(row + HEAD_BYTES) >> 2];
-      if (type === ENVELOPE.runs) {
-        const run = this.#heads.readRun(words, row, HEAD_BYTES + length, this.#space, bytes);
-        run.offset = frames;
-        this.#sink.onRun(this.peer, run, end);
-      } else {
-        const request = this.#heads.readAppend(words, row, HEAD_BYTES + length, this.#space, bytes);
-        request.offset = frames;
-        this.#sink.onAppend(this.peer, request, end);
-      }
-      frames += length;
-    }
-  }
-
-  #dispatchFrames(type: number, words: Int32Array, offset: number, length: number, space: SpaceId, bytes: Uint8Array): void {
-    if (type === ENVELOPE.run) this.#sink.onRun(this.peer, this.#heads.readRun(words, offset, length, space, bytes));
-    else this.#sink.onAppend(this.peer, this.#heads.readAppend(words, offset, length, space, bytes));
+  #dispatchBatch(type: number, words: Int32Array, bytes: Uint8Array, space: SpaceId, start: number, end: number): void {
+    const rows = this.#rows;
+    const isPlaced = placeRows(words, start, end);
+    assert(isPlaced, 'the runs of a batch fill it');
+    rows.words = words;
+    rows.bytes = bytes;
+    rows.space = space;
+    if (type === ENVELOPE.runs) this.#sink.onRuns(this.peer, rows, firstRowOf(start), endOfRows(words, start));
+    else this.#sink.onAppends(this.peer, rows, firstRowOf(start), endOfRows(words, start));
+    rows.forget();
   }
 
   /**
@@ -219,10 +191,10 @@ export class InboundLink {
       this.#sink.onControl(this.peer, assembly.bytes);
       return;
     }
-    assert(assembly.type === ENVELOPE.run || assembly.type === ENVELOPE.append, 'frames and control messages come in parts');
+    assert(assembly.type === ENVELOPE.runs || assembly.type === ENVELOPE.appends, 'frames and control messages come in parts');
     const space = this.#spaces.registerSpace(assembly.bytes);
     this.#passing.push(space);
     const { bytes } = assembly;
-    this.#dispatchFrames(assembly.type, new Int32Array(bytes.buffer, 0, HEAD_BYTES / 4), 0, bytes.length, space, bytes);
+    this.#dispatchBatch(assembly.type, new Int32Array(bytes.buffer, 0, bytes.length >> 2), bytes, space, 0, bytes.length);
   }
 }

@@ -1,15 +1,16 @@
 import { assert } from '../../base/assert.js';
 import { BufferPool } from '../../base/buffer-pool.js';
 import type { ShardId } from '../../broker/core/model.js';
+import { APPEND_TICKET, PUSH_LOG_GROUP, RUN_COUNT, RUN_LENGTH, RUN_WORDS, type RunRows } from '../../broker/topics/messages/run-rows.js';
 import type { PeerMessage } from '../../broker/topics/peer-messages.js';
-import { type AppendRequest, type ForwardedRun, NOT_LOGGED } from '../../broker/topics/ports.js';
+import { NOT_LOGGED } from '../../broker/topics/ports.js';
 import { APPENDED, type Appended } from '../../broker/topics/publish/appended.js';
 import { type CellWaits, ringDoorbell } from '../../ring/doorbell.js';
 import { NO_RECORD } from '../../ring/ring-consumer.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { isLater, SendStamps } from './causal-order.js';
-import { decodeControl, ENVELOPE, encodeControl, HEAD_WORDS, isBulk } from './envelope.js';
-import { writeAppendHead, writeRunHead } from './heads.js';
+import { decodeControl, ENVELOPE, encodeControl, isBulk } from './envelope.js';
+import type { FramesBatch } from './frames-batch.js';
 import { type EnvelopeSink, InboundLink, type Spaces } from './inbound-link.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits, OutboundLink } from './outbound-link.js';
 import type { ShardLinks } from './ports.js';
@@ -54,9 +55,9 @@ export class Links implements ShardLinks {
   onMessage: (from: ShardId, message: PeerMessage) => void = unset;
   onPeerReplaced: (peer: ShardId) => void = unset;
   onLinkRelieved: (to: ShardId) => void = unset;
-  onAppended: (from: ShardId, ticket: number, outcome: Appended) => void = unset;
-  onRun: EnvelopeSink['onRun'] = unset;
-  onAppend: EnvelopeSink['onAppend'] = unset;
+  onAppended: EnvelopeSink['onAppended'] = unset;
+  onRuns: EnvelopeSink['onRuns'] = unset;
+  onAppends: EnvelopeSink['onAppends'] = unset;
   onAccepted: EnvelopeSink['onAccepted'] = unset;
   /** A peer does not read and what waits for it is at its limit. Called once per peer; what is sent to it from then on is lost. */
   onPeerStuck: (peer: ShardId) => void = unset;
@@ -79,9 +80,6 @@ export class Links implements ShardLinks {
   readonly #isStuck: Uint8Array;
   /** Whether each shard heard that runs were dropped, and no answer since that makes a session expect pushes. */
   readonly #knowsOfDrops: Uint8Array;
-  readonly #head: Int32Array = new Int32Array(HEAD_WORDS);
-  /** Answers to APPENDs that wait for the end of the turn, by shard. */
-  readonly #answers: { pairs: Int32Array; count: number }[];
   #droppedByReplaced = 0;
   #hasBatches = false;
 
@@ -94,12 +92,11 @@ export class Links implements ShardLinks {
     this.#isHeldBack = new Uint8Array(this.shardCount);
     this.#knowsOfDrops = new Uint8Array(this.shardCount);
     this.#isStuck = new Uint8Array(this.shardCount);
-    this.#answers = Array.from({ length: this.shardCount }, () => ({ pairs: new Int32Array(128), count: 0 }));
     this.#sink = {
       buffers: this.buffers,
-      onRun: (from, run, batchEnd) => this.onRun(from, run, batchEnd),
-      onAppend: (from, request, batchEnd) => this.onAppend(from, request, batchEnd),
-      onAppended: (from, ticket, outcome) => this.onAppended(from, ticket, outcome),
+      onRuns: (from, rows, first, end) => this.onRuns(from, rows, first, end),
+      onAppends: (from, rows, first, end) => this.onAppends(from, rows, first, end),
+      onAppended: (from, firstTicket, count, outcome) => this.onAppended(from, firstTicket, count, outcome),
       onControl: (from, bytes) => this.onMessage(from, decodeControl(bytes)),
       onAccepted: (tag, descriptors) => this.onAccepted(tag, descriptors),
     };
@@ -134,28 +131,23 @@ export class Links implements ShardLinks {
     this.onPeerStuck(to);
   }
 
-  forward(to: ShardId, run: ForwardedRun): boolean {
-    writeRunHead(this.#head, run);
+  forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
     const link = this.#outboundTo(to);
     const dropped = link.droppedMessages;
-    const isFree = this.#sendFrames(to, ENVELOPE.run, run);
-    if (link.droppedMessages === dropped) return isFree;
-    this.onRunDropped(run.count);
-    if (run.logGroup !== NOT_LOGGED && this.#knowsOfDrops[to] === 0) {
-      this.send(to, { kind: 'runs-dropped' });
-      this.#knowsOfDrops[to] = 1;
+    for (let at = first; at < end; ) {
+      const next = this.#sendRows(link, link.runs, rows, at, end);
+      if (next === at) this.#onRunDropped(to, rows.words[at + RUN_COUNT], rows.words[at + PUSH_LOG_GROUP]);
+      at = Math.max(next, at + RUN_WORDS);
     }
-    return isFree;
+    return this.#noteFlow(to, !link.isCongested && link.droppedMessages === dropped);
   }
 
-  append(to: ShardId, request: AppendRequest): boolean {
-    writeAppendHead(this.#head, request);
+  append(to: ShardId, rows: RunRows, at: number): boolean {
     const link = this.#outboundTo(to);
-    const dropped = link.droppedMessages;
-    const isFree = this.#sendFrames(to, ENVELOPE.append, request);
+    const isSent = this.#sendRows(link, link.appends, rows, at, at + RUN_WORDS) > at;
     // What did not leave is not in the log: its publisher hears so.
-    if (link.droppedMessages !== dropped) this.onAppended(to, request.ticket, APPENDED.full);
-    return isFree;
+    if (!isSent) this.onAppended(to, rows.words[at + APPEND_TICKET], 1, APPENDED.full);
+    return this.#noteFlow(to, isSent && !link.isCongested);
   }
 
   /**
@@ -175,15 +167,7 @@ export class Links implements ShardLinks {
 
   /** Answers of one turn leave together, at `flush`. */
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void {
-    const answers = this.#answers[to];
-    if (answers.count * 2 === answers.pairs.length) {
-      const grown = new Int32Array(answers.pairs.length * 2);
-      grown.set(answers.pairs);
-      answers.pairs = grown;
-    }
-    answers.pairs[answers.count * 2] = ticket;
-    answers.pairs[answers.count * 2 + 1] = outcome;
-    answers.count += 1;
+    this.#outboundTo(to).answers.add(ticket, outcome);
   }
 
   /** Hands out envelopes that came in, a bounded number, in the order of their stamps. @returns how many records. */
@@ -224,11 +208,7 @@ export class Links implements ShardLinks {
     for (let peer = 0; peer < this.shardCount; peer += 1) {
       const link = this.#outbound[peer];
       if (link === null) continue;
-      const answers = this.#answers[peer];
-      if (answers.count > 0) {
-        link.sendAppended(answers.pairs, answers.count);
-        answers.count = 0;
-      }
+      if (link.answers.length > 0) link.sendAnswers();
       const isEmpty = link.pump();
       if (link.takePublished()) this.#wake(peer);
       if (isEmpty && this.#isHeldBack[peer] === 1) {
@@ -269,7 +249,6 @@ export class Links implements ShardLinks {
     this.#outbound[peer] = this.#openOutbound(rings.outgoing);
     this.#isStuck[peer] = 0;
     this.#knowsOfDrops[peer] = 0;
-    this.#answers[peer].count = 0;
     this.onPeerReplaced(peer);
     this.flush(); // Tells publishers that were held back for the dead one.
   }
@@ -279,17 +258,24 @@ export class Links implements ShardLinks {
     if (ringDoorbell(cells.cells, cells.doorbellOf(peer), waits)) this.traffic.wakeUps += 1;
   }
 
-  #sendFrames(to: ShardId, type: number, frames: ForwardedRun | AppendRequest): boolean {
-    const link = this.#outboundTo(to);
-    const { bytes, offset, length } = frames;
-    const batch = type === ENVELOPE.run ? link.runs : link.appends;
+  /** Sends the first of some rows, and those after it that fit into the same batch. @returns the next row, or `first` if that was dropped. */
+  #sendRows(link: OutboundLink, batch: FramesBatch, rows: RunRows, first: number, end: number): number {
+    const length = rows.words[first + RUN_LENGTH];
     const mayBatch = link.mayBatch(length);
     if (!mayBatch || !batch.hasRoomFor(length)) this.closeBatches();
-    if (mayBatch) {
-      batch.add(this.#head, bytes, offset, length);
-      this.#hasBatches = true;
-    }
-    const isFree = mayBatch ? !link.isCongested : link.sendFrames(type, this.#head, bytes, offset, length);
+    if (!mayBatch) return link.sendRun(batch.type, rows, first) ? first + RUN_WORDS : first;
+    this.#hasBatches = true;
+    return batch.add(rows, first, end, link.batchedBytesMax);
+  }
+
+  #onRunDropped(to: ShardId, count: number, logGroup: number): void {
+    this.onRunDropped(count);
+    if (logGroup === NOT_LOGGED || this.#knowsOfDrops[to] === 1) return;
+    this.send(to, { kind: 'runs-dropped' });
+    this.#knowsOfDrops[to] = 1;
+  }
+
+  #noteFlow(to: ShardId, isFree: boolean): boolean {
     if (!isFree) this.#isHeldBack[to] = 1;
     return isFree;
   }

@@ -1,19 +1,11 @@
 import { assert } from '../../base/assert.js';
 import { copyPieces, lengthOf } from '../../base/byte-pieces.js';
+import { RUN_COUNT, RUN_LENGTH, type RunRows } from '../../broker/topics/messages/run-rows.js';
 import { NO_SPACE, RingProducer } from '../../ring/ring-producer.js';
+import { AnswerRanges, RANGE_WORDS } from './answer-ranges.js';
 import type { SendStamps } from './causal-order.js';
-import {
-  ENVELOPE,
-  ENVELOPE_BYTES_MAX,
-  HEAD_BYTES,
-  HEAD_COUNT,
-  HEAD_VERSION,
-  HEAD_WORDS,
-  PART_HEAD_BYTES,
-  PART_TOTAL,
-  PART_TYPE,
-} from './envelope.js';
-import { FramesBatch } from './frames-batch.js';
+import { ENVELOPE, ENVELOPE_BYTES_MAX, PART_HEAD_BYTES, PART_TOTAL, PART_TYPE } from './envelope.js';
+import { FramesBatch, piecesOfRun } from './frames-batch.js';
 import { Outbox } from './outbox.js';
 
 export interface LinkLimits {
@@ -39,7 +31,8 @@ export class OutboundLink {
   droppedMessages = 0;
   readonly runs: FramesBatch;
   readonly appends: FramesBatch;
-  readonly #batchedBytesMax: number;
+  readonly answers: AnswerRanges = new AnswerRanges();
+  readonly batchedBytesMax: number;
   readonly #ring: RingProducer;
   readonly #outbox = new Outbox();
   readonly #limits: LinkLimits;
@@ -58,7 +51,7 @@ export class OutboundLink {
     const batchBytes = Math.min(BATCH_BYTES_MAX, this.#ring.payloadBytesMax);
     this.runs = new FramesBatch(ENVELOPE.runs, batchBytes);
     this.appends = new FramesBatch(ENVELOPE.appends, batchBytes);
-    this.#batchedBytesMax = batchBytes * BATCHED_SHARE_MAX;
+    this.batchedBytesMax = batchBytes * BATCHED_SHARE_MAX;
     this.#bytes = this.#ring.bytes;
     this.#words = this.#ring.words;
   }
@@ -83,69 +76,45 @@ export class OutboundLink {
     return !this.#outbox.isEmpty && this.#ring.spaceWasReleased;
   }
 
-  /** Whether a run may join a batch. Near the limit of the outbox, `sendFrames` decides about each run. */
+  /** Whether a run may join a batch. Near the limit of the outbox, `sendRun` decides about each run. */
   mayBatch(length: number): boolean {
-    return length <= this.#batchedBytesMax && !this.isFull;
+    return length <= this.batchedBytesMax && !this.isFull;
   }
 
   sendBatch(batch: FramesBatch): void {
-    if (batch.count === 0) return;
-    const at = this.#claim(batch.type, batch.byteLength);
-    batch.moveTo(this.#bytes, this.#words, at);
-    this.#commit();
+    if (batch.count > 0) this.#sendPieces(batch.type, batch.byteLength, batch.takePieces());
   }
 
-  /**
-   * Frames behind a head: a RUN or an APPEND.
-   * @param head HEAD_WORDS words; the version word without a shift.
-   * @returns false if the link is congested; the frames were taken unless the outbox is at its limit (`droppedMessages`).
-   */
-  sendFrames(type: number, head: Int32Array, bytes: Uint8Array, offset: number, length: number): boolean {
+  /** Sends one run as a batch of its own. @returns false if it was dropped, because the outbox is at its limit. */
+  sendRun(type: number, rows: RunRows, at: number): boolean {
     const { runBytesMax } = this.#limits;
-    if (this.#outbox.byteLength + length > runBytesMax && (!this.#outbox.isEmpty || runBytesMax === 0)) {
-      this.droppedMessages += head[HEAD_COUNT];
+    if (this.#outbox.byteLength + rows.words[at + RUN_LENGTH] > runBytesMax && (!this.#outbox.isEmpty || runBytesMax === 0)) {
+      this.droppedMessages += rows.words[at + RUN_COUNT];
       return false;
     }
-    const shift = offset & 3;
-    const whole = HEAD_BYTES + shift + length;
-    if (whole > this.#ring.payloadBytesMax) {
-      this.#sendParts(type, [new Uint8Array(head.buffer, head.byteOffset, HEAD_BYTES), bytes.subarray(offset, offset + length)]);
-      return this.#outbox.isEmpty;
-    }
-    const at = this.#claim(type, whole);
-    const words = this.#words;
-    const word = at >> 2;
-    for (let index = 0; index < HEAD_WORDS; index += 1) words[word + index] = head[index];
-    words[word + HEAD_VERSION] |= shift << 8;
-    const to = at + HEAD_BYTES + shift;
-    this.#bytes.set(bytes.subarray(offset, offset + length), to);
-    this.#commit();
-    return this.#outbox.isEmpty;
+    const pieces = piecesOfRun(rows, at);
+    this.#sendPieces(type, lengthOf(pieces), pieces);
+    return true;
   }
 
-  /** Answers to the peer's APPENDs: `count` pairs of ticket and outcome. */
-  sendAppended(pairs: Int32Array, count: number): void {
-    const pairsMax = this.#ring.payloadBytesMax >> 3;
-    for (let sent = 0; sent < count; ) {
-      const some = Math.min(pairsMax, count - sent);
-      const at = this.#claim(ENVELOPE.appended, some * 8);
-      this.#words.set(pairs.subarray(sent * 2, (sent + some) * 2), at >> 2);
+  /** Sends the ranges that `answers` has collected. */
+  sendAnswers(): void {
+    const { words, length } = this.answers;
+    const wordsMax = Math.floor(this.#ring.payloadBytesMax / (4 * RANGE_WORDS)) * RANGE_WORDS;
+    for (let sent = 0; sent < length; sent += wordsMax) {
+      const some = Math.min(wordsMax, length - sent);
+      const at = this.#claim(ENVELOPE.answers, some * 4) >> 2;
+      for (let word = 0; word < some; word += 1) this.#words[at + word] = words[sent + word];
       this.#commit();
-      sent += some;
     }
+    this.answers.length = 0;
   }
 
   /** @returns false if the peer must be given up: it does not read, and what waits for it is at its limit. */
   sendControl(type: number, pieces: readonly Uint8Array[]): boolean {
     const length = lengthOf(pieces);
     if (this.#outbox.byteLength + length > this.#limits.bytesMax) return false;
-    if (length > this.#ring.payloadBytesMax) {
-      this.#sendParts(type, pieces);
-      return true;
-    }
-    const at = this.#claim(type, length);
-    copyPieces(pieces, this.#bytes, at);
-    this.#commit();
+    this.#sendPieces(type, length, pieces);
     return true;
   }
 
@@ -166,6 +135,16 @@ export class OutboundLink {
     const hasPublished = this.#hasPublished;
     this.#hasPublished = false;
     return hasPublished;
+  }
+
+  #sendPieces(type: number, length: number, pieces: readonly Uint8Array[]): void {
+    if (length > this.#ring.payloadBytesMax) {
+      this.#sendParts(type, pieces);
+      return;
+    }
+    const at = this.#claim(type, length);
+    copyPieces(pieces, this.#bytes, at);
+    this.#commit();
   }
 
   #claim(kind: number, length: number): number {

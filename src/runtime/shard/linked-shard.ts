@@ -5,7 +5,6 @@ import { WireViolation } from '../../wire/violation.js';
 import type { ClusterLinks } from '../cluster/cluster-links.js';
 import type { ShardAddress } from '../cluster/directory.js';
 import type { Frame } from '../cluster/frames.js';
-import { latestOrderOf } from '../cluster/run-batches.js';
 import type { ShardParts } from './parts.js';
 import type { Turns } from './turns.js';
 
@@ -41,9 +40,8 @@ export class LinkedShard {
       let latestUs = 0;
       for (const frame of frames) {
         if (violations.size > 0 && violations.has(frame.node)) continue;
-        latestUs = Math.max(latestUs, latestOrderOf(frame));
         try {
-          this.links.deliver(frame, transport);
+          latestUs = Math.max(latestUs, this.links.deliver(frame, transport));
         } catch (error) {
           if (!(error instanceof WireViolation)) throw error;
           violations.set(frame.node, error.message);

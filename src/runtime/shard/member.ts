@@ -229,7 +229,7 @@ export class Member implements ClusterDirectory {
       channel: this.#channel,
       shards,
       limits,
-      needsTopicNumbers: () => !levelHas(this.plan.level, 'routing-by-lane'),
+      features: { has: (feature) => levelHas(this.plan.level, feature) },
     });
   }
 
@@ -276,6 +276,9 @@ export class Member implements ClusterDirectory {
       case FRAME.query:
         void this.#answer(frame, unpackValue(frame));
         return;
+      case FRAME.pushBatch:
+      case FRAME.appendBatch:
+      case FRAME.answerRanges:
       case FRAME.run:
       case FRAME.append:
       case FRAME.runs:

@@ -267,7 +267,10 @@ function openEngine(
 }
 
 /** What other shards and the journal say goes to the broker, the protocol and the metrics. */
-function wire({ rings, links, directory, journal, engine, metrics, log }: ShardParts, post: (notice: ShardNotice) => void): void {
+function wire(
+  { rings, links, directory, journal, engine, metrics, log, transport }: ShardParts,
+  post: (notice: ShardNotice) => void,
+): void {
   const tellBroker = links.onPeerReplaced;
   links.onPeerReplaced = (peer, hasKeptMemory) => {
     if (directory === null) log.info('shard.peer-replaced', 'another shard was replaced', { peer });
@@ -275,8 +278,12 @@ function wire({ rings, links, directory, journal, engine, metrics, log }: ShardP
     tellBroker(peer);
     engine.onSessionsReturned(peer);
   };
-  links.onRun = (from, run, batchEnd) => engine.onForwarded(from, run, batchEnd);
-  links.onAppend = (from, request, batchEnd) => engine.onAppend(from, request, batchEnd);
+  links.onRuns = (from, rows, first, end) => engine.onForwarded(from, rows, first, end);
+  links.onAppends = (from, rows, first, end) => engine.onAppends(from, rows, first, end);
+  links.numberOfTopic = (bytes) => {
+    const topic = transport.internTopic(bytes);
+    return [topic, transport.topicGenerations[topic]];
+  };
   links.onRunDropped = (count) => {
     metrics.counts[DROP.linkFull] += count;
   };

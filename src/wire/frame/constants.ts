@@ -30,6 +30,7 @@ export const PACKET = {
 /** Flags of a PUBLISH in its first byte (§3.3.1). */
 export const PUBLISH_RETAIN = 0x01;
 export const PUBLISH_QOS_SHIFT = 1;
+export const PUBLISH_QOS_MASK = 0x06;
 export const PUBLISH_DUPLICATE = 0x08;
 
 /** Property identifiers (§2.2.2.2). */

@@ -3,8 +3,8 @@ import { DEFAULT_TENANT, routingFilter, sessionKey } from '../../../src/base/ten
 import type { Receiver } from '../../../src/broker/core/model.js';
 import type { BrokerEngine } from '../../../src/broker/engine.js';
 import { CAUSE, type Cause } from '../../../src/broker/topics/cause.js';
-import type { PendingRun } from '../../../src/broker/topics/clients/pending-runs.js';
 import type { FanOut, Protocol } from '../../../src/broker/topics/clients/protocol.js';
+import type { Receipt } from '../../../src/broker/topics/clients/receipts.js';
 import { Session } from '../../../src/broker/topics/clients/session.js';
 import { TopicConnection } from '../../../src/broker/topics/clients/topic-connection.js';
 import type { ShardContext } from '../../../src/broker/topics/context.js';
@@ -142,11 +142,11 @@ class LineConnection extends TopicConnection {
     this.say(`no ${cause}`);
   }
 
-  acknowledge(run: PendingRun): void {
-    for (let i = 0; i < run.count; i += 1) this.say('ok');
+  acknowledge(receipt: Receipt): void {
+    for (let i = 0; i < receipt.count; i += 1) this.say('ok');
   }
 
-  refuse(_run: PendingRun, cause: Cause): void {
+  refuse(_receipt: Receipt, cause: Cause): void {
     this.refuseRun(cause);
   }
 }
@@ -260,7 +260,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
     const topicBytes = Buffer.from(topic);
     const fields = { version: 5, topic: topicBytes, qos, isRetained, isDuplicate: false, packetId: qos === 0 ? 0 : 1 } as const;
     const frame = buildPublish({ ...fields, properties: NOTHING, payload });
-    publishRun(this.#context, connection, takeFrame(this.#context, connection, topicBytes, frame, 5), true);
+    publishRun(this.#context, connection, takeFrame(this.#context, connection, topicBytes, frame, 5));
     if (qos === 0) connection.say('ok');
   }
 

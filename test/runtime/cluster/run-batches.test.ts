@@ -1,40 +1,46 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FRAME, type Frame } from '../../../src/runtime/cluster/frames.js';
-import { checkBatch, latestOrderOf, RunBatches, rowsEndOf } from '../../../src/runtime/cluster/run-batches.js';
-import { HEAD_ORDER, HEAD_VERSION, HEAD_WORDS } from '../../../src/runtime/links/envelope.js';
-import { WireViolation } from '../../../src/wire/violation.js';
+import { RUN_COUNT, RUN_FLAGS, RUN_LENGTH, RUN_OFFSET, RUN_WORDS, RunRows } from '../../../src/broker/topics/messages/run-rows.js';
+import { FRAME } from '../../../src/runtime/cluster/frames.js';
+import { RunBatches } from '../../../src/runtime/cluster/run-batches.js';
+import { BATCH_HEAD_WORDS, endOfRows, firstRowOf, placeRows } from '../../../src/runtime/links/frames-batch.js';
 
-/** Batches three runs for two shards. */
-function batchFrames(): Frame[] {
-  const frames: Frame[] = [];
-  const batches = new RunBatches(FRAME.runs, (to, kind, pieces) => {
+/** Batches the texts of a line for two shards. Shard 0 gets three rows in one call, of which only the first two are adjacent. */
+function batchFrames() {
+  const frames: { to: number; bytes: Uint8Array; words: Int32Array }[] = [];
+  const batches = new RunBatches(FRAME.pushBatch, (to, _kind, pieces) => {
     const bytes = new Uint8Array(Buffer.concat(pieces));
-    const words = new Int32Array(bytes.buffer, 0, bytes.length >> 2);
-    frames.push({ node: 1, source: 0, kind, from: 0, to, incarnation: 0, extra: 0, bytes, words, at: 0, end: bytes.length });
+    frames.push({ to, bytes, words: new Int32Array(bytes.buffer, 0, bytes.length >> 2) });
   });
-  for (const [at, text] of ['one', 'two', 'three'].entries()) {
-    const head = new Int32Array(HEAD_WORDS);
-    head[HEAD_VERSION] = 4;
-    head[HEAD_ORDER] = 9 - at;
-    (batches.find(at % 2, text.length) ?? batches.begin(at % 2)).add(head, Buffer.from(text), 0, text.length);
-  }
+  const line = 'onetwo three four';
+  const rows = new RunRows(4);
+  rows.bytes = Buffer.from(line);
+  for (const [row, text] of ['one', 'two', 'four', 'three'].entries())
+    rows.words.set([line.indexOf(text), text.length, 1, 4], row * RUN_WORDS);
+  assert.equal(batches.begin(0).add(rows, 0, 4 * RUN_WORDS, 4), 3 * RUN_WORDS, 'the batch ends before a run that is too long');
+  batches.begin(1).add(rows, 3 * RUN_WORDS, 4 * RUN_WORDS, 5);
   batches.close();
   return frames;
 }
 
 test('run batches: each shard gets its runs in one frame, in order', () => {
-  const frames = batchFrames();
-  frames.forEach(checkBatch);
-  const texts = frames.map((frame) => `${frame.to} ${Buffer.from(frame.bytes.subarray(rowsEndOf(frame)))} ${latestOrderOf(frame)}`);
-  assert.deepEqual(texts, ['0 onethree 9', '1 two 8']);
+  const texts = batchFrames().map(({ to, bytes, words }) => {
+    assert.ok(placeRows(words, 0, bytes.length));
+    const runs = [];
+    for (let at = firstRowOf(0); at < endOfRows(words, 0); at += RUN_WORDS)
+      runs.push(Buffer.from(bytes.buffer, words[at + RUN_OFFSET], words[at + RUN_LENGTH]).toString());
+    return `${to}: ${runs.join()}`;
+  });
+  assert.deepEqual(texts, ['0: one,two,four', '1: three']);
 });
 
-test('run batches: a wrong count, version or length is a violation', () => {
-  for (const word of [0, 2 + HEAD_VERSION, 2 + HEAD_WORDS])
-    for (const value of [-1, 0, 1, 2 ** 30]) {
-      const [frame] = batchFrames();
-      frame.words[word] = value;
-      assert.throws(() => checkBatch(frame), WireViolation);
-    }
+test('run batches: a wrong number of rows, version, length or count is found', () => {
+  const wrong = [0, BATCH_HEAD_WORDS + RUN_FLAGS, BATCH_HEAD_WORDS + RUN_LENGTH].flatMap((word) =>
+    [-1, 0, 1, 2 ** 30].map((value) => [word, value]),
+  );
+  for (const [word, value] of [...wrong, [BATCH_HEAD_WORDS + RUN_COUNT, 0]]) {
+    const [{ bytes, words }] = batchFrames();
+    words[word] = value;
+    assert.equal(placeRows(words, 0, bytes.length), false, `word ${word} is ${value}`);
+  }
 });

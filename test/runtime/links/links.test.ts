@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { PushRows } from '../../../src/broker/topics/messages/push-rows.js';
+import { PUSH_SHARED_GROUP, RUN_PUBLISHER, RUN_TENANT, RUN_WORDS } from '../../../src/broker/topics/messages/run-rows.js';
+import { RunView } from '../../../src/broker/topics/messages/run-view.js';
 import type { PeerMessage } from '../../../src/broker/topics/peer-messages.js';
+import { APPENDED } from '../../../src/broker/topics/publish/appended.js';
 import { createRing } from '../../../src/ring/layout.js';
 import { Links, type PeerRings } from '../../../src/runtime/links/links.js';
 import type { LinkLimits } from '../../../src/runtime/links/outbound-link.js';
@@ -15,7 +19,7 @@ interface Got {
   readonly from: number;
   readonly what:
     | PeerMessage
-    | { kind: 'run'; group: number; topic: number; generation: number; version: number; count: number; bytes: number[] };
+    | { kind: 'run'; group: number; tenant: number; publisher: number; version: number; count: number; bytes: number[] };
 }
 
 interface End {
@@ -48,15 +52,20 @@ function openEnd(self: number, peers: (PeerRings | null)[], cells: ThreadCells, 
     },
   };
   links.onMessage = (from, what) => end.got.push({ from, what });
-  links.onRun = (from, run) => {
-    const { sharedGroup, logGroup, sequence, publisher, publisherHash, topic, generation, version, count, space, bytes, offset, length } =
-      run;
-    assert.deepEqual(spaces.read(space, offset, length), bytes.slice(offset, offset + length));
-    assert.deepEqual([logGroup, sequence, publisher, publisherHash], [7, 2 ** 40 + 3, 5, -77]);
-    end.got.push({
-      from,
-      what: { kind: 'run', group: sharedGroup, topic, generation, version, count, bytes: [...bytes.subarray(offset, offset + length)] },
-    });
+  links.onRuns = (from, received, first, last) => {
+    const rows = Object.assign(new PushRows(0), received);
+    const run = new RunView();
+    for (let at = first; at < last; at += RUN_WORDS) {
+      rows.load(at, run);
+      const { logGroup, sequence, orderUs, publisherHash, version, count, space, bytes, offset, length } = run;
+      const [tenant, publisher, group] = [RUN_TENANT, RUN_PUBLISHER, PUSH_SHARED_GROUP].map((word) => rows.words[at + word]);
+      assert.deepEqual(spaces.read(space, offset, length), bytes.slice(offset, offset + length));
+      assert.deepEqual([logGroup, sequence, orderUs, publisherHash], [7, 2 ** 40 + 3, 2 ** 50 + 7, -77]);
+      end.got.push({
+        from,
+        what: { kind: 'run', group, tenant, publisher, version, count, bytes: [...bytes.subarray(offset, offset + length)] },
+      });
+    }
   };
   links.onLinkRelieved = (to) => end.relieved.push(to);
   links.onPeerReplaced = (peer) => end.replaced.push(peer);
@@ -77,16 +86,20 @@ function forward(
   links: Links,
   to: number,
   sharedGroup: number,
-  topic: number,
-  generation: number,
+  tenant: number,
+  publisher: number,
   version: 4 | 5,
   count: number,
   bytes: Uint8Array,
   offset: number,
   length: number,
 ): boolean {
-  const place = { tenant: 9, publisher: 5, publisherHash: -77, logGroup: 7, sequence: 2 ** 40 + 3, orderUs: 2 ** 50 + 7, space: 0 };
-  return links.forward(to, { ...place, sharedGroup, topic, generation, version, count, bytes, offset, length });
+  const run = new RunView();
+  run.set(0, bytes, offset, length, count, version);
+  Object.assign(run, { publisher, publisherHash: -77, logGroup: 7, sequence: 2 ** 40 + 3, orderUs: 2 ** 50 + 7 });
+  const rows = new PushRows(1);
+  rows.store(0, run, tenant, sharedGroup);
+  return links.forward(to, rows, 0, RUN_WORDS);
 }
 
 function settle(...ends: End[]): void {
@@ -103,7 +116,7 @@ test('links: a run arrives with its numbers and bytes, from every remainder of i
       const bytes = [...a.arena.subarray(offset, offset + length)];
       assert.deepEqual(b.got.pop(), {
         from: 0,
-        what: { kind: 'run', group: 11, topic: 70_000, generation: 3, version: 5, count: 9, bytes },
+        what: { kind: 'run', group: 11, tenant: 70_000, publisher: 3, version: 5, count: 9, bytes },
       });
     }
   }
@@ -178,7 +191,7 @@ test('links: a full ring congests the link, nothing is lost, and the sender is t
   assert.deepEqual(a.relieved, [1]);
   assert.equal(a.links.bytesWaiting, 0);
   assert.deepEqual(
-    b.got.map((got) => got.what.kind === 'run' && got.what.topic),
+    b.got.map((got) => got.what.kind === 'run' && got.what.tenant),
     Array.from({ length: 100 }, (_, index) => index),
   );
   assert.equal(forward(a.links, 1, 0, 0, 0, 4, 1, a.arena, 0, 200), true);
@@ -253,7 +266,7 @@ test('links: everything arrives once and in order, however the two sides take tu
       }
       a.links.flush();
       settle(a, b);
-      const order = b.got.map(({ what }) => (what.kind === 'run' ? what.topic : what.kind === 'response' ? what.ticket : -1));
+      const order = b.got.map(({ what }) => (what.kind === 'run' ? what.tenant : what.kind === 'response' ? what.ticket : -1));
       assert.deepEqual(
         order,
         Array.from({ length: sent }, (_, index) => index),
@@ -292,10 +305,10 @@ test('links: the short runs of a turn take one record, and a control message sta
   const a = openEnd(0, [null, { incoming: ba, outgoing: ab }], cells);
   const b = openEnd(1, [{ incoming: ab, outgoing: ba }, null], cells);
   const sent: Got['what'][] = [];
-  for (let topic = 0; topic < 200; topic += 1) {
-    forward(a.links, 1, 0, topic, 1, 4, 1, a.arena, topic, topic + 2);
-    sent.push({ kind: 'run', group: 0, topic, generation: 1, version: 4, count: 1, bytes: [...a.arena.subarray(topic, 2 * topic + 2)] });
-    if (topic !== 99) continue;
+  for (let tenant = 0; tenant < 200; tenant += 1) {
+    forward(a.links, 1, 0, tenant, 1, 4, 1, a.arena, tenant, tenant + 2);
+    sent.push({ kind: 'run', group: 0, tenant, publisher: 1, version: 4, count: 1, bytes: [...a.arena.subarray(tenant, 2 * tenant + 2)] });
+    if (tenant !== 99) continue;
     a.links.send(1, { kind: 'interest-told' });
     sent.push({ kind: 'interest-told' });
   }
@@ -305,4 +318,16 @@ test('links: the short runs of a turn take one record, and a control message sta
     sent,
   );
   assert.equal(b.links.traffic.records, 3);
+});
+
+test('links: the answers to consecutive tickets are one range, and an exception splits it', () => {
+  const { a, b } = openPair();
+  const ranges: number[][] = [];
+  b.links.onAppended = (_from, ...range) => ranges.push(range);
+  for (let ticket = 100; ticket < 1100; ticket += 1) a.links.answerAppend(1, ticket, ticket === 500 ? APPENDED.full : APPENDED.durable);
+  const scattered = Array.from({ length: 500 }, (_, at) => [2000 + 2 * at, 1, APPENDED.durable]);
+  for (const [ticket] of scattered) a.links.answerAppend(1, ticket, APPENDED.durable);
+  a.links.flush();
+  settle(a, b);
+  assert.deepEqual(ranges, [[100, 400, APPENDED.durable], [500, 1, APPENDED.full], [501, 599, APPENDED.durable], ...scattered]);
 });

@@ -27,8 +27,8 @@ function setUp(shards: number, connectionsMax = 1000, ringBytes = 4096) {
     const got: number[] = [];
     const link = new InboundLink(-1, memory, new FakeSpaces(), {
       buffers: new BufferPool(),
-      onRun: () => assert.fail('no runs from main'),
-      onAppend: () => assert.fail('no runs from main'),
+      onRuns: () => assert.fail('no runs from main'),
+      onAppends: () => assert.fail('no runs from main'),
       onAppended: () => assert.fail('no answers from main'),
       onControl: () => assert.fail('no control from main'),
       onAccepted: (tag, descriptors) => {

@@ -18,8 +18,8 @@ import type { Will } from '../sessions/will.js';
 import type { DoneLines } from '../shared/done-lines.js';
 import { isShared } from '../shared/places.js';
 import { Shares } from '../shared/shares.js';
-import type { PendingRun } from './pending-runs.js';
 import type { Protocol } from './protocol.js';
+import type { Receipt } from './receipts.js';
 import type { TopicConnection } from './topic-connection.js';
 
 /** MQTT 5 §3.1.2.11.2: the session never expires. */
@@ -98,7 +98,7 @@ export abstract class Session {
   shares: Shares | null = null;
   /** QoS 2 publishes of the client whose commit is under way, and answers to repetitions that wait for them. */
   pendingQos2 = 0;
-  readonly repeated: PendingRun[] = [];
+  readonly repeated: Receipt[] = [];
   /** A will that waits for its delay while the client is away, and when it is due. */
   pendingWill: Will | null = null;
   pendingWillAtMs = 0;

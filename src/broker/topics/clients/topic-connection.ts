@@ -2,7 +2,7 @@ import type { ConnectionId } from '../../../transport/ports.js';
 import type { Cause } from '../cause.js';
 import type { Will } from '../sessions/will.js';
 import { Connection } from './connection.js';
-import { type PendingRun, UnacknowledgedRuns } from './pending-runs.js';
+import { type Receipt, UnacknowledgedRuns } from './receipts.js';
 import type { Session } from './session.js';
 
 /** The connection of a client that has a session and publishes to topics. A session owns no sockets and no timers; this is where the two meet. */
@@ -37,11 +37,11 @@ export abstract class TopicConnection extends Connection {
   /** Nothing of the run in `context.run` was taken. */
   abstract refuseRun(cause: Cause): void;
 
-  /** The run is ours: durable, or taken where nothing is to be kept. */
-  abstract acknowledge(run: PendingRun): void;
+  /** The frames of the receipt are durable, or were taken where nothing is stored. */
+  abstract acknowledge(receipt: Receipt): void;
 
-  /** The run was not taken. */
-  abstract refuse(run: PendingRun, cause: Cause): void;
+  /** The frames of the receipt were not taken. */
+  abstract refuse(receipt: Receipt, cause: Cause): void;
 }
 
 /** Null if the number is unused, or has passed to a connection of another kind. */

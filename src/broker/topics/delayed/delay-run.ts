@@ -7,7 +7,7 @@ import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-
 import { WireWriter } from '../../../wire/writer.js';
 import { afterHomeHasAnswered } from '../../core/peers/round-trip.js';
 import { CAUSE, type Cause, LANE_DOWN } from '../cause.js';
-import type { PendingRun } from '../clients/pending-runs.js';
+import type { Receipt } from '../clients/receipts.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
@@ -15,11 +15,11 @@ import { findRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
 import { originFor } from '../intake/frame-checks.js';
 import { intakeOn } from '../intake/ports.js';
-import { acknowledgeRepeated, stage } from '../publish/answer-run.js';
+import { acknowledgeRepeated, lineUp } from '../publish/answer-run.js';
 import { APPENDED } from '../publish/appended.js';
 import { isHeld, openLine, releaseLine } from '../publish/held-runs.js';
 import { groupOfTopic } from '../publish/publish-in-group.js';
-import { finish } from '../publish/settle.js';
+import { settleRun } from '../publish/settle.js';
 import { rightsOf } from '../sessions/rights.js';
 import { dueMsOf, parseDelayed } from './delayed-topic.js';
 import { DELAY, DELAY_ONCE, DELAY_WILL, type DelayRequest } from './serve-delay.js';
@@ -70,9 +70,9 @@ function takeFrame(
   }
   const frame = withTopic(bytes, offset, length, version, topic);
   const group = groupOfTopic(context, session.tenant, topicBytesOf(frame, 0));
-  const pending = qos === 0 ? null : line(context, connection, session, offset, length);
+  const receipt = qos === 0 ? null : line(context, connection, session, offset, length);
   if (group === null) {
-    onAnswer(context, pending, CAUSE.notStored);
+    onAnswer(context, receipt, CAUSE.notStored);
     return;
   }
   const isRepeated = isKnown || (bytes[offset] & PUBLISH_DUPLICATE) !== 0;
@@ -91,7 +91,7 @@ function takeFrame(
       // The lane may have the packet identifier, which a refused client would use for its next message.
       if (isDown && uid !== 0 && mayHaveArrived) connection.end(CAUSE.unavailable, LANE_DOWN);
       if (refusal === null && !isDown && isRepeatable && peers.isClustered && connection.phase === 'connected') askIfStillHeld();
-      else onAnswer(context, pending, refusal ?? CAUSE.notStored);
+      else onAnswer(context, receipt, refusal ?? CAUSE.notStored);
     };
     peers.ask(kind, group, request, onRefusal, () => isRepeatable && !peers.isClustered);
   };
@@ -100,7 +100,7 @@ function takeFrame(
     const maybeRelease = (): boolean => {
       if (!hasAnswer) return false;
       if (connection.phase === 'connected') ask();
-      else onAnswer(context, pending, CAUSE.notStored);
+      else onAnswer(context, receipt, CAUSE.notStored);
       return true;
     };
     openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
@@ -118,9 +118,9 @@ function takeFrame(
   let isStored = mayBeStored ? null : false;
   const maybeRelease = (): boolean => {
     if (isStored === null) return false;
-    if (isStored) onAnswer(context, pending, CAUSE.none);
+    if (isStored) onAnswer(context, receipt, CAUSE.none);
     else if (uid === 0 || connection.phase === 'connected') ask();
-    else onAnswer(context, pending, CAUSE.notStored); // The client sends it again, and may have finished it on another connection by now.
+    else onAnswer(context, receipt, CAUSE.notStored); // The client sends it again, and may have finished it on another connection by now.
     return true;
   };
   openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
@@ -170,26 +170,17 @@ function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4
 }
 
 /** The acknowledgement takes its place in the line of the connection. */
-function line(context: ShardContext, connection: TopicConnection, session: Session, offset: number, length: number): PendingRun {
-  const { qos } = context.run;
-  const pending = context.pending.take();
-  stage(context, pending, offset, length, 1);
-  pending.connection = connection;
-  pending.session = session;
-  pending.ackQos = qos;
-  pending.waits = 1;
-  pending.users = 2; // The line, and the question.
-  connection.unacknowledged.push(pending);
-  if (qos === 2) session.pendingQos2 += 1;
-  return pending;
+function line(context: ShardContext, connection: TopicConnection, session: Session, offset: number, length: number): Receipt {
+  const receipt = lineUp(context, connection, offset, length, 1);
+  receipt.session = session;
+  receipt.isPendingQos2 = receipt.ackQos === 2;
+  if (receipt.isPendingQos2) session.pendingQos2 += 1;
+  return receipt;
 }
 
-/** @param pending null for QoS 0. */
-function onAnswer(context: ShardContext, pending: PendingRun | null, refusal: Cause): void {
-  if (pending === null) {
-    if (refusal !== CAUSE.none) context.counts[DROP.notStored] += 1;
-    return;
-  }
-  pending.refusal = refusal;
-  finish(context, pending, refusal === CAUSE.none ? APPENDED.durable : APPENDED.failed);
+/** @param receipt null for QoS 0. */
+function onAnswer(context: ShardContext, receipt: Receipt | null, refusal: Cause): void {
+  const outcome = refusal === CAUSE.none ? APPENDED.durable : APPENDED.failed;
+  if (receipt !== null) settleRun(context, receipt, outcome, receipt.offset, receipt.length, 1, refusal);
+  else if (refusal !== CAUSE.none) context.counts[DROP.notStored] += 1;
 }

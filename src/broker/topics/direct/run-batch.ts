@@ -2,9 +2,8 @@ import { assert } from '../../../base/assert.js';
 import { BatchWriter } from '../../../journal/batch/batch-writer.js';
 import type { UploadedBatch } from '../../../journal/direct/ports.js';
 import type { OpenBatch } from '../../../journal/ports.js';
-import type { LogTarget } from '../../core/model.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { RecordSink } from '../messages/append-record.js';
+import type { LoggedRun } from '../publish/logged-run.js';
 import type { HeldBatch } from './ports.js';
 
 /** A batch takes no further run at this size, so that Kafka's consumers get it within their default limits. */
@@ -12,8 +11,7 @@ const BATCH_BYTES = 256 * 1024;
 
 /** A run whose records are in a batch for the remote store. */
 export interface HeldRun {
-  readonly pending: PendingRun;
-  readonly target: LogTarget;
+  readonly run: LoggedRun;
   /** The index of its first record in the batch. */
   readonly recordIndex: number;
   readonly batch: RunBatch;
@@ -42,10 +40,10 @@ export class RunBatch implements HeldBatch {
   }
 
   /** @param write appends the records of the run. @returns the bytes by which the batch has grown. */
-  add(pending: PendingRun, target: LogTarget, write: (batch: RecordSink) => void): number {
+  add(run: LoggedRun, write: (batch: RecordSink) => void): number {
     const writer = this.#open();
     const before = this.count === 0 ? 0 : writer.length;
-    this.#runs.push({ pending, target, recordIndex: this.count, batch: this });
+    this.#runs.push({ run, recordIndex: this.count, batch: this });
     write({
       writer,
       added: (count) => {

@@ -22,14 +22,14 @@ const SILENCE_SHARE = 1 / 3;
  * `session` lags in the topic of `context.run`. If most receivers of that topic do, this stops reading the publisher until `session` has
  * caught up, stalls or goes.
  */
-export function throttle(context: ShardContext, publisher: ConnectionId, session: Session): void {
+export function throttle(context: ShardContext, publisher: ConnectionId, session: Session, messages: number): void {
   if (publisher < 0) {
     throttleRemote(context, session);
     return;
   }
   const connection = topicConnectionAt(context.connections, publisher);
   if (connection === null || (connection.heldBy === null && !context.receiverLag.isMajority(session))) return;
-  session.queuedByHeld += context.run.count;
+  session.queuedByHeld += messages;
   if (connection.heldBy !== null) return;
   connection.heldBy = session;
   connection.heldTicks = 0;

@@ -3,10 +3,10 @@ import type { StreamIntake } from '../../../base/stream-intake.js';
 import { frameLength, qosOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
 import { CAUSE } from '../cause.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
+import type { LoggedRun } from '../publish/logged-run.js';
 import { faultOfFrame, isRefusable, originFor } from './frame-checks.js';
 import { intakeOn } from './ports.js';
 import type { RunNote } from './verdicts.js';
@@ -67,16 +67,17 @@ export function splitRun(
 }
 
 /** Checks a message that has waited, against the stream that its topic has now. @returns false if it must be refused. */
-export function checkHeldRun(context: ShardContext, pending: PendingRun, intake: StreamIntake | undefined): boolean {
-  const { slab, offset, length, version, note, connection } = pending;
-  assert(slab !== null && note !== null && pending.count === 1, 'a run that waits for its check is one staged message');
+export function checkHeldRun(context: ShardContext, run: LoggedRun, intake: StreamIntake | undefined): boolean {
+  const { slab, offset, length, version, note } = run;
+  const connection = run.receipt?.connection ?? null;
+  assert(note !== null && run.count === 1, 'a run that waits for its check is one staged message');
   const frame = slab.bytes.subarray(offset, offset + length);
   const fault = intake === undefined ? null : faultOfFrame(context, intake, frame, version);
-  pending.note = { origin: note.origin, fault, isUnchecked: false };
+  run.note = { origin: note.origin, fault, isUnchecked: false };
   if (intake === undefined || fault === null) return true;
   if (connection !== null && note.isUnchecked) notePublishRefused(context, connection, topicOfFrame(frame, 0), 'schemaInvalid', 1);
   if (!isRefusable(intake, version, qosOf(frame[0]))) return true;
   intakeOn(context).countRefused(1);
-  pending.refusal = CAUSE.payloadInvalid;
+  run.refusal = CAUSE.payloadInvalid;
   return false;
 }

@@ -1,58 +1,66 @@
-import { assert } from '../../../base/assert.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { packetIdOf } from '../../../wire/frame/frame.js';
-import type { LogTarget, ShardId } from '../../core/model.js';
+import type { ShardId } from '../../core/model.js';
 import { afterHomeHasAnswered } from '../../core/peers/round-trip.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
 import { withNote } from '../intake/run-note.js';
-import type { AppendRequest } from '../ports.js';
-import { newAppendRequest } from '../ports.js';
-import { APPENDED, type Appended } from '../publish/appended.js';
+import type { RunNote } from '../intake/verdicts.js';
+import { NOTE_LENGTH_SHIFT, RUN_COUNT, RUN_FLAGS, RUN_LENGTH, RUN_OFFSET, RUN_WORDS, RunRows } from '../messages/run-rows.js';
+import { APPENDED, type Appended, isStored } from '../publish/appended.js';
 import { holdRun, openLine, releaseLine } from '../publish/held-runs.js';
 import { appendRun } from '../publish/log-publish.js';
-import { drop, finish } from '../publish/settle.js';
+import type { LoggedRun } from '../publish/logged-run.js';
+import { finish, settle, settleRun } from '../publish/settle.js';
 import { tellAppended } from '../publish/tell-appended.js';
-import { NO_NUMBER } from '../tenants/tenants.js';
 import type { AppendLink } from './run-ports.js';
-import { UnansweredRuns } from './unanswered-runs.js';
+import { PAGE_ROWS, type SentPage, UnansweredRuns } from './unanswered-runs.js';
 
 /** Sends runs to the log groups that other shards lead. They have a link of their own, because a request would be encoded. */
 export class RemoteAppends implements AppendLink {
   readonly #context: ShardContext;
   readonly #ownerOf: (group: GroupId) => ShardId;
   readonly #unanswered: UnansweredRuns;
-  /** QoS 2 runs of persistent sessions that a dead leader may have stored. */
-  readonly #doubtful = new Set<PendingRun>();
-  /** Runs that were dropped because their lane had no leader, so that they are certainly in no log. */
-  readonly #unsent = new Set<PendingRun>();
-  readonly #request: AppendRequest = newAppendRequest();
+  /** The tickets of QoS 2 runs of persistent sessions that a dead leader may have stored. */
+  readonly #doubtful = new Set<number>();
+  /** The tickets of runs that were dropped because their lane had no leader, so that they are certainly in no log. */
+  readonly #unsent = new Set<number>();
+  readonly #withNote = new RunRows(1);
 
   constructor(context: ShardContext, ownerOf: (group: GroupId) => ShardId) {
     this.#context = context;
-    this.#unanswered = new UnansweredRuns(context);
+    this.#unanswered = new UnansweredRuns(context.takeTicket());
     this.#ownerOf = ownerOf;
   }
 
-  send(pending: PendingRun, target: LogTarget): void {
-    pending.users += 1;
+  send(run: LoggedRun): void {
     const { unavailable, peers } = this.#context;
     // An unavailable front has no clients, but operators can still publish, and their runs must not pile up.
-    if (unavailable !== null || !peers.isAvailable(target.group)) finish(this.#context, pending, APPENDED.failed);
-    else this.#ask(pending, target);
+    if (unavailable !== null || !peers.isAvailable(run.target.group)) finish(this.#context, run, APPENDED.failed);
+    else this.#ask(run, false);
   }
 
-  onAnswer(ticket: number, answer: Appended): void {
-    const pending = this.#unanswered.take(ticket);
-    if (pending === null) return; // Its leader died and was given up.
-    const outcome = answer === APPENDED.unheard ? APPENDED.durable : answer;
-    if (answer !== APPENDED.unheard && this.#context.routes.isEnabled) pending.isUnheard = false;
-    const isDoubtful = this.#doubtful.size > 0 && this.#doubtful.delete(pending);
-    if (isDoubtful && outcome !== APPENDED.durable) this.#settleUnlessStored(pending, outcome);
-    else this.#settle(pending, outcome);
+  onAnswer(firstTicket: number, count: number, outcome: Appended): void {
+    const context = this.#context;
+    const unanswered = this.#unanswered;
+    const isPlain = isStored(outcome) && context.live === null && this.#doubtful.size === 0;
+    let page: SentPage | undefined;
+    for (let ticket = firstTicket; ticket < firstTicket + count; ticket += 1) {
+      const row = ticket & (PAGE_ROWS - 1);
+      if (page?.firstTicket !== ticket - row) page = unanswered.pageOf(ticket);
+      const receipt = page?.receipts[row] ?? null;
+      if (page === undefined || receipt === null) continue; // Its leader died and was given up.
+      if (isPlain) {
+        const { words } = page.rows;
+        const at = row * RUN_WORDS;
+        unanswered.remove(page, row);
+        // The row is read only if the receipt may need it, because it has left the processor's cache by now.
+        if (!receipt.isPassing && !receipt.mayBeUnheard) settle(context, receipt);
+        else settleRun(context, receipt, outcome, words[at + RUN_OFFSET], words[at + RUN_LENGTH], words[at + RUN_COUNT]);
+      } else this.#onException(unanswered.take(page, row), outcome);
+    }
   }
 
   /**
@@ -62,20 +70,15 @@ export class RemoteAppends implements AppendLink {
   onShardReplaced(shard: ShardId): void {
     const context = this.#context;
     const publishers = new Set<TopicConnection>();
-    for (const pending of this.#unanswered.list()) {
-      const { target, connection } = pending;
-      if (target === null || this.#ownerOf(target.group) !== shard) continue;
-      this.#unanswered.take(pending.ticket);
-      const mayRepeat = this.#unsent.delete(pending) || !(pending.isPassing || (pending.ackQos === 2 && pending.sessionUid === 0));
-      if (!mayRepeat) finish(context, pending, APPENDED.failed);
+    for (const run of this.#unanswered.takeAll(({ group }) => this.#ownerOf(group) === shard)) {
+      const { connection = null, isPassing = false, ackQos = 0 } = run.receipt ?? {};
+      this.#doubtful.delete(run.ticket);
+      const mayRepeat = this.#unsent.delete(run.ticket) || !(isPassing || (ackQos === 2 && run.sessionUid === 0));
+      if (!mayRepeat) finish(context, run, APPENDED.failed);
       else if (connection !== null && context.peers.isClustered) {
         publishers.add(connection);
-        holdRun(context, pending, 'unanswered', appendRun);
-        drop(context, pending);
-      } else {
-        if (pending.sessionUid !== 0) this.#doubtful.add(pending);
-        this.#ask(pending, target);
-      }
+        holdRun(context, run, 'unanswered', appendRun);
+      } else this.#ask(run, run.sessionUid !== 0);
     }
     for (const connection of publishers) this.#releaseIfStillHeld(connection);
   }
@@ -83,14 +86,12 @@ export class RemoteAppends implements AppendLink {
   onLaneDown(group: GroupId): void {
     const context = this.#context;
     const lane = this.#ownerOf(group);
-    for (const pending of this.#unanswered.list()) {
-      if (pending.target === null || this.#ownerOf(pending.target.group) !== lane) continue;
-      this.#unanswered.take(pending.ticket);
-      this.#unsent.delete(pending);
-      this.#doubtful.delete(pending);
+    for (const run of this.#unanswered.takeAll((target) => this.#ownerOf(target.group) === lane)) {
+      this.#unsent.delete(run.ticket);
+      this.#doubtful.delete(run.ticket);
       // The lane may have the packet identifier, which a refused client would use for its next message.
-      if (pending.sessionUid !== 0) pending.connection?.end(CAUSE.unavailable, LANE_DOWN);
-      finish(context, pending, APPENDED.failed);
+      if (run.sessionUid !== 0) run.receipt?.connection?.end(CAUSE.unavailable, LANE_DOWN);
+      finish(context, run, APPENDED.failed);
     }
     context.linkWaiters.release(lane);
   }
@@ -106,54 +107,51 @@ export class RemoteAppends implements AppendLink {
     });
   }
 
-  /** A client that is refused uses the packet identifier again. If a group has that, it would take the next message for a repetition. */
-  #settleUnlessStored(pending: PendingRun, refusal: Appended): void {
-    const { slab, offset, sessionUid } = pending;
-    assert(slab !== null, 'the frames are staged');
-    const onFound = (isStored: boolean): void => this.#settle(pending, isStored ? APPENDED.durable : refusal);
-    findRepeated(this.#context, sessionUid, packetIdOf(slab.bytes, offset), onFound);
+  #onException(run: LoggedRun, outcome: Appended): void {
+    if (this.#doubtful.delete(run.ticket) && !isStored(outcome)) this.#settleUnlessStored(run, outcome);
+    else this.#settle(run, outcome);
   }
 
-  #settle(pending: PendingRun, outcome: Appended): void {
+  /** A client that is refused uses the packet identifier again. If a group has that, it would take the next message for a repetition. */
+  #settleUnlessStored(run: LoggedRun, refusal: Appended): void {
+    const onFound = (isFound: boolean): void => this.#settle(run, isFound ? APPENDED.durable : refusal);
+    findRepeated(this.#context, run.sessionUid, packetIdOf(run.slab.bytes, run.offset), onFound);
+  }
+
+  #settle(run: LoggedRun, outcome: Appended): void {
     const context = this.#context;
     if (outcome === APPENDED.returned) {
-      holdRun(context, pending, 'returned', appendRun);
-      drop(context, pending);
+      holdRun(context, run, 'returned', appendRun);
       return;
     }
-    if (context.live !== null && outcome === APPENDED.durable) tellAppended(context, pending);
-    finish(context, pending, outcome);
+    if (context.live !== null && isStored(outcome)) tellAppended(context, run);
+    finish(context, run, outcome);
   }
 
-  #ask(pending: PendingRun, target: LogTarget): void {
-    const context = this.#context;
-    const request = this.#request;
-    const { slab } = pending;
-    assert(slab !== null, 'the frames are staged');
-    this.#unanswered.add(pending);
-    request.ticket = pending.ticket;
-    request.tenant = pending.tenant?.number ?? NO_NUMBER;
-    request.version = pending.version;
-    request.count = pending.count;
-    request.publisher = pending.connection === null ? -1 : pending.connection.id;
-    request.publisherHash = pending.publisherHash;
-    request.stream = target.stream;
-    request.partition = target.partition;
-    request.session = pending.sessionUid;
-    request.own = pending.own;
-    request.isForOwn = pending.isForOwn;
-    request.orderUs = pending.orderUs;
-    request.bytes = slab.bytes;
-    request.offset = pending.offset;
-    request.length = pending.length;
-    if (pending.note !== null) {
-      request.bytes = withNote(slab.bytes.subarray(pending.offset, pending.offset + pending.length), pending.note);
-      request.offset = 0;
-      request.length = request.bytes.length;
-    }
-    request.noteLength = request.length - pending.length;
-    const leader = this.#ownerOf(target.group);
-    if (context.runLinks.isLinked?.(leader) === false) this.#unsent.add(pending);
-    if (!context.runLinks.append(leader, request) && pending.connection !== null) context.linkWaiters.hold(pending.connection, leader);
+  #ask(run: LoggedRun, isDoubtful: boolean): void {
+    const { runLinks, linkWaiters } = this.#context;
+    const connection = run.receipt?.connection ?? null;
+    const leader = this.#ownerOf(run.target.group);
+    const { rows, size, firstTicket } = this.#unanswered.add(leader, run);
+    const at = (size - 1) * RUN_WORDS;
+    if (isDoubtful) this.#doubtful.add(firstTicket + size - 1);
+    if (runLinks.isLinked?.(leader) === false) this.#unsent.add(firstTicket + size - 1);
+    rows.bytes = run.slab.bytes;
+    const flows = run.note === null ? runLinks.append(leader, rows, at) : runLinks.append(leader, this.#addNote(rows, at, run.note), 0);
+    rows.forgetFrames();
+    if (!flows && connection !== null) linkWaiters.hold(connection, leader);
+  }
+
+  /** Returns a copy of the row, whose frames are followed by the note. */
+  #addNote({ words, bytes }: RunRows, at: number, note: RunNote): RunRows {
+    const rows = this.#withNote;
+    const offset = words[at + RUN_OFFSET];
+    const length = words[at + RUN_LENGTH];
+    rows.bytes = withNote(bytes.subarray(offset, offset + length), note);
+    rows.words.set(words.subarray(at, at + RUN_WORDS));
+    rows.words[RUN_OFFSET] = 0;
+    rows.words[RUN_LENGTH] = rows.bytes.length;
+    rows.words[RUN_FLAGS] |= (rows.bytes.length - length) << NOTE_LENGTH_SHIFT;
+    return rows;
   }
 }

@@ -1,13 +1,13 @@
 import type { GroupId } from '../../../journal/ports.js';
-import type { LogTarget, ShardId } from '../../core/model.js';
-import type { PendingRun } from '../clients/pending-runs.js';
+import type { ShardId } from '../../core/model.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { Appended } from '../publish/appended.js';
+import type { LoggedRun } from '../publish/logged-run.js';
 
 /** The way of runs into the log groups that other shards lead. */
 export interface AppendLink {
-  send(pending: PendingRun, target: LogTarget): void;
-  onAnswer(ticket: number, outcome: Appended): void;
+  send(run: LoggedRun): void;
+  onAnswer(firstTicket: number, count: number, outcome: Appended): void;
   /** Refuses the unanswered runs for the lane of this group, and lets their publishers be read again. */
   onLaneDown(group: GroupId): void;
   onShardReplaced(shard: ShardId): void;

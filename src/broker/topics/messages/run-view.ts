@@ -4,9 +4,8 @@ import { topicOfFrame } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
 import { findLargeFrame } from '../../../wire/frame/large-frames.js';
 import type { Front } from '../../core/peers/ports.js';
-import { OWN_FRONT } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
-import { NO_PUBLISHER, NOT_LOGGED } from '../ports.js';
+import { NO_PUBLISHER, NOT_LOGGED, OWN_FRONT } from '../ports.js';
 import type { LogPlaces, StoredRun } from './stored-run.js';
 
 /** The bytes are in no space the transport knows: they are copied when a block is built of them. */

@@ -1,9 +1,9 @@
 import { matchesFilter } from '../../../base/filter-match.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
-import { OWN_FRONT } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { RunView } from '../messages/run-view.js';
+import { OWN_FRONT } from '../ports.js';
 import { EventBudget, MESSAGE_BYTES_EACH_SECOND, MESSAGES_EACH_SECOND } from './event-budget.js';
 
 /*

@@ -1,4 +1,4 @@
-import type { PendingRun } from '../clients/pending-runs.js';
+import type { Receipt } from '../clients/receipts.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
@@ -11,18 +11,18 @@ import { settle } from './settle.js';
  * @param reason what the answer says, as a number of the publisher's protocol.
  */
 export function answerInLine(context: ShardContext, connection: TopicConnection, reason: number): void {
-  const { offset, length, qos } = context.run;
-  const pending = line(context, connection, connection.session, qos, offset, length, context.run.count);
-  pending.ackReason = reason;
-  settle(context, pending);
+  const { offset, length, count } = context.run;
+  const receipt = lineUp(context, connection, offset, length, count);
+  receipt.ackReason = reason;
+  settle(context, receipt);
 }
 
 /** The run in `context.run` is acknowledged when what is returned is called, and what the client published earlier is answered. */
 export function acknowledgeWhen(context: ShardContext, connection: TopicConnection, isUnheard: boolean): () => void {
-  const { offset, length, count, qos } = context.run;
-  const pending = line(context, connection, connection.session, qos, offset, length, count);
-  pending.isUnheard = isUnheard;
-  return () => settle(context, pending);
+  const { offset, length, count } = context.run;
+  const receipt = lineUp(context, connection, offset, length, count);
+  receipt.isUnheard = isUnheard;
+  return () => settle(context, receipt);
 }
 
 /** What was taken before on an earlier connection may not be durable yet: then the answer waits until it is. */
@@ -33,48 +33,24 @@ export function acknowledgeRepeated(
   offset: number,
   length: number,
 ): void {
-  const pending = line(context, connection, session, 2, offset, length, 1);
-  if (session.pendingQos2 > 0) session.repeated.push(pending);
-  else settle(context, pending);
+  const receipt = lineUp(context, connection, offset, length, 1);
+  receipt.session = session;
+  if (session.pendingQos2 > 0) session.repeated.push(receipt);
+  else settle(context, receipt);
 }
 
-function line(
-  context: ShardContext,
-  connection: TopicConnection,
-  session: Session | null,
-  qos: 0 | 1 | 2,
-  offset: number,
-  length: number,
-  count: number,
-): PendingRun {
-  const pending = context.pending.take();
-  stage(context, pending, offset, length, count);
-  pending.connection = connection;
-  pending.session = session;
-  pending.ackQos = qos;
-  pending.isRepeated = true;
-  pending.waits = 1;
-  pending.users = 1;
-  connection.unacknowledged.push(pending);
-  return pending;
-}
-
-/** Frames of `context.run` wait with it. */
-export function stage(
-  context: ShardContext,
-  pending: PendingRun,
-  offset: number,
-  length: number,
-  count: number,
-  isDirect = false,
-  orderUs: number = context.arrivals.next(),
-): void {
-  const run = context.run;
-  const slab = context.staging.take(run.bytes, offset, length, isDirect);
-  pending.slab = slab;
-  pending.offset = context.staging.offset;
-  pending.length = length;
-  pending.count = count;
-  pending.version = run.version;
-  pending.orderUs = orderUs;
+/** Puts a receipt for some frames of `context.run` into the line of their connection. It waits for one event. */
+export function lineUp(context: ShardContext, connection: TopicConnection, offset: number, length: number, count: number): Receipt {
+  const { run, staging } = context;
+  const receipt = context.receipts.take();
+  receipt.slab = staging.take(run.bytes, offset, length);
+  receipt.offset = staging.offset;
+  receipt.length = length;
+  receipt.count = count;
+  receipt.version = run.version;
+  receipt.connection = connection;
+  receipt.session = connection.session;
+  receipt.ackQos = run.qos;
+  connection.unacknowledged.push(receipt);
+  return receipt;
 }

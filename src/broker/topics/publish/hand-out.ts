@@ -16,8 +16,8 @@ import { retainedOf, retainFrom } from '../retained/retain.js';
 import { routeOf } from '../routes/route.js';
 import { CATCH_ALL } from '../streams/definition.js';
 import type { Tenant } from '../tenants/tenants.js';
-import { stage } from './answer-run.js';
 import type { AwaitMore } from './await-all.js';
+import { stageFrame } from './log-publish.js';
 import type { BatchRequest, RecordSource } from './ports.js';
 import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 import { OutgoingCopies } from './store-copy.js';
@@ -137,16 +137,10 @@ export class HandOut {
 
   #deliverWhenDurable(target: LogTarget, batch: OpenBatch, view: RecordBatch): void {
     const context = this.#context;
-    const pending = context.pending.take();
-    stage(context, pending, context.run.offset, context.run.length, 1);
-    pending.batch = batch;
-    pending.recordIndex = view.index;
-    pending.tenant = this.#tenant;
-    pending.target = target;
-    pending.orderUs = orderOf(view);
-    pending.waits = 1;
-    pending.users = 1;
-    context.pending.push(pending, batch);
+    const run = stageFrame(context, this.#tenant, target);
+    run.orderUs = orderOf(view);
+    context.waiting.add(run, batch.partition.group, batch, view.index, 0, context.plans.version);
+    context.staging.release(run.slab);
   }
 
   /** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message. */

@@ -1,9 +1,6 @@
-import { assert } from '../../../base/assert.js';
 import { packetIdOf, topicBytesOf } from '../../../wire/frame/frame.js';
-import type { LogTarget } from '../../core/model.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { findRepeated } from '../cursors/repeated-ids.js';
@@ -12,7 +9,8 @@ import { checkHeldRun } from '../intake/split-run.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
 import { routeOf } from '../routes/route.js';
 import { APPENDED } from './appended.js';
-import { drop, finish } from './settle.js';
+import type { LoggedRun } from './logged-run.js';
+import { finish } from './settle.js';
 
 /**
  * Why a run is held:
@@ -32,24 +30,24 @@ interface HeldRun {
 /** The lines for which `releaseSoon` has asked for a turn. */
 const scheduled = new WeakSet<readonly HeldRun[]>();
 
-type Append = (context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean) => void;
+type Append = (context: ShardContext, run: LoggedRun) => void;
 
 /**
  * Makes a publish wait before it is appended, usually for a few milliseconds. Each connection has its own line, which keeps its order,
  * and is not read while the line exists, which bounds it.
  * @param append takes the run when it may go on.
  */
-export function holdRun(context: ShardContext, pending: PendingRun, reason: HoldReason, append: Append): void {
-  const { connection, session, sessionUid, slab, offset, orderUs } = pending;
-  assert(slab !== null, 'the frames are staged');
+export function holdRun(context: ShardContext, borrowed: LoggedRun, reason: HoldReason, append: Append): void {
+  const run = borrowed.copy();
+  const { sessionUid, slab, offset, orderUs } = run;
+  const { connection = null, session = null } = run.receipt ?? {};
   const mayBeStored = reason === 'repeated' || (reason === 'unanswered' && sessionUid !== 0);
   const isOlder = reason === 'returned' || reason === 'unanswered';
   let isStored = mayBeStored ? null : false;
-  const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, pending, reason, isStored, append) };
+  const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, run, reason, isStored, append) };
   const line = openLine(context, connection);
-  pending.users += 1;
   line.splice(isOlder ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
-  if (pending.note?.isUnchecked === true) releaseSoon(context, connection);
+  if (run.note?.isUnchecked === true) releaseSoon(context, connection);
   if (sessionUid === 0) return;
   const packetId = packetIdOf(slab.bytes, offset);
   session?.durable?.receivedGroups.delete(packetId); // The group is not known yet, so PUBREL goes to all.
@@ -99,32 +97,31 @@ function releaseSoon(context: ShardContext, connection: TopicConnection | null):
 }
 
 /** @param isStored some group has the message already. @returns false if the run has to wait. */
-function maybeRelease(context: ShardContext, pending: PendingRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
-  const { connection, tenant, slab, sessionUid } = pending;
-  assert(slab !== null && tenant !== null, 'a held run is staged and has a tenant');
-  const { log, isMoving } = routeOf(context, tenant, topicBytesOf(slab.bytes, pending.offset));
+function maybeRelease(context: ShardContext, run: LoggedRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
+  const { tenant, slab, sessionUid } = run;
+  const connection = run.receipt?.connection ?? null;
+  const { log, isMoving } = routeOf(context, tenant, topicBytesOf(slab.bytes, run.offset));
   const isUnavailable = log !== null && (!context.peers.isAvailable(log.group) || (isMoving && context.streamChanges.isBlocked));
   // A lane that is down may have the packet identifier, which a refused client would use for its next message.
   if (isUnavailable && !isStored && sessionUid !== 0 && (reason === 'repeated' || reason === 'unanswered'))
     connection?.end(CAUSE.unavailable, LANE_DOWN);
   // The client sends an unanswered message again, and may have finished it on another connection by now.
   const isAbandoned = (sessionUid !== 0 || reason === 'unanswered') && connection?.phase !== 'connected';
-  if (isStored) finish(context, pending, APPENDED.durable);
-  else if (log === null || isAbandoned || isUnavailable || context.unavailable !== null) finish(context, pending, APPENDED.failed);
-  else if (!isMoving && !(reason === 'returned' && log.stream === pending.target?.stream)) {
-    const needsCheck = mayBeInvalid(pending.note);
+  if (isStored) finish(context, run, APPENDED.durable);
+  else if (log === null || isAbandoned || isUnavailable || context.unavailable !== null) finish(context, run, APPENDED.failed);
+  else if (!isMoving && !(reason === 'returned' && log.stream === run.target.stream)) {
+    const needsCheck = mayBeInvalid(run.note);
     if (needsCheck && isTurnSpent(context)) {
       releaseSoon(context, connection);
       return false;
     }
-    if (needsCheck && !checkHeldRun(context, pending, log.intake)) {
-      finish(context, pending, APPENDED.failed);
+    if (needsCheck && !checkHeldRun(context, run, log.intake)) {
+      finish(context, run, APPENDED.failed);
       return true;
     }
-    pending.target = log;
-    append(context, pending, log, pending.version === 5 && pending.count === 1);
-    drop(context, pending);
+    run.target = log;
+    append(context, run);
   } else if (context.journal.state === 'writable' && !context.streamChanges.isStalled) return false;
-  else finish(context, pending, APPENDED.full); // On a full disk the change may not become active for a long time.
+  else finish(context, run, APPENDED.full); // On a full disk the change may not become active for a long time.
   return true;
 }

@@ -2,7 +2,7 @@ import { assert } from '../../../base/assert.js';
 import { PUBLISH_DUPLICATE } from '../../../wire/frame/constants.js';
 import { frameLength, packetIdOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { LogTarget } from '../../core/model.js';
-import type { PendingRun } from '../clients/pending-runs.js';
+import type { Receipt } from '../clients/receipts.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
@@ -11,50 +11,39 @@ import type { RunNote } from '../intake/verdicts.js';
 import { isFrameMoving } from '../routes/route.js';
 import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
-import { acknowledgeRepeated, stage } from './answer-run.js';
+import { acknowledgeRepeated } from './answer-run.js';
 import type { Appended } from './appended.js';
 import { holdRun, isHeld } from './held-runs.js';
+import type { LoggedRun } from './logged-run.js';
 import { beginPassing, noteGroup } from './passing-runs.js';
-import { drop } from './settle.js';
 
 /*
   Publishes that go to the log. Nothing is delivered or acknowledged before the commit that holds it is durable: what a subscriber saw
   is there after a crash, and a QoS 2 message that is sent again finds itself.
 */
 
-/**
- * The run in `context.run`, which came in this turn, to the log of its topic. It is delivered and acknowledged when it is durable.
- * @param hasProperties it is one frame of MQTT 5 with properties.
- */
-export function logRun(
-  context: ShardContext,
-  connection: TopicConnection | null,
-  tenant: Tenant,
-  target: LogTarget,
-  hasProperties: boolean,
-  note: RunNote | null,
-): void {
-  const run = context.run;
-  if (run.qos === 2 && connection !== null) {
-    logQos2(context, connection, tenant, target, hasProperties, note);
-    return;
-  }
-  logStretch(context, connection, tenant, target, run.offset, run.length, run.count, hasProperties, note);
+/** Sends the run in `context.run`, which came in this turn, to the log of its topic. It is delivered and acknowledged when it is durable. */
+export function logRun(context: ShardContext, connection: TopicConnection, tenant: Tenant, target: LogTarget, note: RunNote | null): void {
+  const { qos, offset, length, count } = context.run;
+  if (qos === 2) logQos2(context, connection, tenant, target, note);
+  else logStretch(context, connection, tenant, target, offset, length, count, note);
 }
 
-/** Logs the one frame in `context.run`, which no client waits for. `done` is called when it is durable or lost. */
+/**
+ * Logs the one frame in `context.run`, which no client waits for.
+ * @param done is called when it is durable or lost. The offset of its record is -1 if another shard has stored it.
+ */
 export function logFrame(
   context: ShardContext,
   tenant: Tenant,
   target: LogTarget,
-  done: (outcome: Appended, run: PendingRun) => void,
+  done: (outcome: Appended, recordOffset: number) => void,
 ): void {
-  const pending = stageFrame(context, tenant, target);
-  pending.onOutcome = done;
+  const run = stageFrame(context, tenant, target);
+  openReceipt(context, run).onOutcome = done;
   if (isFrameMoving(context, tenant, context.run.bytes, context.run.offset, target) || isHeld(context, null))
-    holdRun(context, pending, 'moving', appendRun);
-  else appendRun(context, pending, target, true);
-  drop(context, pending);
+    holdRun(context, run, 'moving', appendRun);
+  else appendRun(context, run);
 }
 
 /**
@@ -64,38 +53,31 @@ export function logFrame(
 export function appendTaken(context: ShardContext, tenant: Tenant, target: LogTarget, origin: Uint8Array | null = null): void {
   const group = context.led.get(target.group);
   assert(group !== undefined, 'this shard leads the group');
-  const pending = stageFrame(context, tenant, target);
-  if (origin !== null) pending.note = { origin, fault: null, isUnchecked: false };
-  group.appends.append(pending, target, true);
+  const run = stageFrame(context, tenant, target);
+  const { slab } = run;
+  if (origin !== null) run.note = { origin, fault: null, isUnchecked: false };
+  group.appends.append(run);
+  context.staging.release(slab);
 }
 
-/** @returns a run with one user. */
-function stageFrame(context: ShardContext, tenant: Tenant, target: LogTarget): PendingRun {
-  const { offset, length } = context.run;
-  const pending = context.pending.take();
-  stage(context, pending, offset, length, 1);
-  pending.target = target;
-  pending.tenant = tenant;
-  pending.waits = 1;
-  pending.users = 1;
-  return pending;
+/** Describes the one frame in `context.run`. The caller releases its slab, or passes that on to a receipt. */
+export function stageFrame(context: ShardContext, tenant: Tenant, target: LogTarget): LoggedRun {
+  const { run: view, loggedRun: run } = context;
+  run.stage(context.staging, view, view.offset, view.length, 1);
+  run.tenant = tenant;
+  run.target = target;
+  run.orderUs = context.arrivals.next();
+  return run;
 }
 
 /** QoS 2: what was taken before is acknowledged again when its commit is durable, and not appended (§4.3.3). */
-function logQos2(
-  context: ShardContext,
-  connection: TopicConnection,
-  tenant: Tenant,
-  target: LogTarget,
-  hasProperties: boolean,
-  note: RunNote | null,
-): void {
+function logQos2(context: ShardContext, connection: TopicConnection, tenant: Tenant, target: LogTarget, note: RunNote | null): void {
   const session = connection.session;
   assert(session !== null, 'the hot path admits PUBLISH only when connected');
   const { offset, count } = context.run;
   const received = session.openReceived();
   if (session.durable !== null) {
-    logDurableQos2(context, connection, session, tenant, target, hasProperties, note);
+    logDurableQos2(context, connection, session, tenant, target, note);
     return;
   }
   let position = offset;
@@ -106,14 +88,14 @@ function logQos2(
     if (received.add(packetIdOf(context.run.bytes, position))) {
       stretchCount += 1;
     } else {
-      if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, hasProperties, note);
+      if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, note);
       acknowledgeRepeated(context, connection, session, position, length);
       stretch = position + length;
       stretchCount = 0;
     }
     position += length;
   }
-  if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, hasProperties, note);
+  if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, note);
 }
 
 /** The owner of the log knows, message by message, what it has of the session: also what an earlier process took. */
@@ -123,7 +105,6 @@ function logDurableQos2(
   session: Session,
   tenant: Tenant,
   target: LogTarget,
-  hasProperties: boolean,
   note: RunNote | null,
 ): void {
   const { space, bytes, offset, length: runLength, count, version } = context.run;
@@ -134,7 +115,7 @@ function logDurableQos2(
     const isNew = session.openReceived().add(packetId);
     const isRepeated = !isNew || (bytes[position] & PUBLISH_DUPLICATE) !== 0;
     session.durable?.noteReceived(packetId, target.group, isRepeated);
-    logStretch(context, connection, tenant, target, position, length, 1, hasProperties, note, isRepeated);
+    logStretch(context, connection, tenant, target, position, length, 1, note, isRepeated);
     position += length;
   }
   context.run.set(space, bytes, offset, runLength, count, version);
@@ -142,55 +123,109 @@ function logDurableQos2(
 
 function logStretch(
   context: ShardContext,
-  connection: TopicConnection | null,
+  connection: TopicConnection,
   tenant: Tenant,
   target: LogTarget,
   offset: number,
   length: number,
   count: number,
-  hasProperties: boolean,
   note: RunNote | null,
   isRepeated = false,
 ): void {
-  const run = context.run;
-  const pending = context.pending.take();
-  stage(context, pending, offset, length, count, isDirect(target));
-  pending.tenant = tenant;
-  const plan = context.plans.ofPending(pending);
-  pending.target = target;
-  pending.connection = connection;
-  pending.note = note;
-  pending.session = connection === null ? null : connection.session;
-  pending.waits = 1;
-  pending.users = 1; // This call.
-  if (plan.shared.length > 0 && pending.session !== null) pending.publisherHash = publisherHashOf(pending.session);
-  if (run.qos === 2) pending.sessionUid = pending.session?.durable?.uid ?? 0;
-  const isForOwn = pending.session === null ? undefined : plan.own?.get(pending.session);
+  const { run: view, loggedRun: run } = context;
+  const { bytes, qos } = view;
+  const { session } = connection;
+  assert(session !== null, 'only a connected client publishes');
+  const plan = context.plans.ofFrame(tenant, bytes, offset);
+  run.stage(context.staging, view, offset, length, count, isDirect(target));
+  run.tenant = tenant;
+  run.target = target;
+  run.plan = plan;
+  run.note = note;
+  run.orderUs = context.arrivals.next();
+  run.publisher = connection.id;
+  run.publisherHash = publisherHashOf(session);
+  if (qos === 2) run.sessionUid = session.durable?.uid ?? 0;
+  const isForOwn = plan.own?.get(session);
   if (isForOwn !== undefined) {
-    pending.own = pending.session?.durable?.uid ?? 0;
-    pending.isForOwn = isForOwn;
+    run.own = session.durable?.uid ?? 0;
+    run.isForOwn = isForOwn;
   }
-  if (connection !== null) noteGroup(connection, target);
-  if (connection !== null && run.qos === 0 && !target.takesQos0) beginPassing(context, connection, pending);
-  else if (connection !== null && run.qos > 0) {
-    pending.ackQos = run.qos;
-    pending.isUnheard =
-      run.version === 5 && plan.isUnheardIn(target) && context.feed?.wants(tenant.name, topicOfFrame(run.bytes, offset)) !== true;
-    pending.users += 1;
-    connection.unacknowledged.push(pending);
-    if (plan.audience.isLagging) context.receiverLag.hold(connection);
-    if (run.qos === 2 && pending.session !== null) pending.session.pendingQos2 += 1;
+  const isPassing = qos === 0 && !target.takesQos0;
+  const mayBeUnheard =
+    qos > 0 && run.version === 5 && plan.isUnheardIn(target) && context.feed?.wants(tenant.name, topicOfFrame(bytes, offset)) !== true;
+  const mustWait =
+    isRepeated || isFrameMoving(context, tenant, bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection);
+  noteGroup(connection, target);
+  // A run that has to wait must not delay the acknowledgements of the runs before it.
+  if (mustWait || !maybeJoinReceipt(context, connection, run, qos, isPassing, mayBeUnheard))
+    beginReceipt(context, connection, run, qos, isPassing, mayBeUnheard);
+  if (isPassing) beginPassing(context, connection, length);
+  else if (qos > 0 && plan.audience.isLagging) context.receiverLag.hold(connection);
+  if (mustWait) holdRun(context, run, isRepeated ? 'repeated' : 'moving', appendRun);
+  else appendRun(context, run);
+}
+
+/** Adds the run to the receipt of the run before it, if its frames follow and are acknowledged alike. */
+function maybeJoinReceipt(
+  { receipts, staging }: ShardContext,
+  connection: TopicConnection,
+  run: LoggedRun,
+  qos: 0 | 1 | 2,
+  isPassing: boolean,
+  mayBeUnheard: boolean,
+): boolean {
+  const receipt = receipts.open;
+  if (receipt?.connection !== connection || receipt.slab !== run.slab || receipt.offset + receipt.length !== run.offset) return false;
+  if (receipt.ackQos !== qos || receipt.isPassing !== isPassing || receipt.mayBeUnheard !== mayBeUnheard) return false;
+  receipt.length += run.length;
+  receipt.count += run.count;
+  receipt.waits += 1;
+  if (qos > 0) connection.unacknowledged.count(receipt, run.count);
+  staging.release(run.slab);
+  run.receipt = receipt;
+  return true;
+}
+
+function beginReceipt(
+  context: ShardContext,
+  connection: TopicConnection,
+  run: LoggedRun,
+  qos: 0 | 1 | 2,
+  isPassing: boolean,
+  mayBeUnheard: boolean,
+): void {
+  const { session } = connection;
+  const receipt = openReceipt(context, run);
+  receipt.connection = connection;
+  receipt.session = session;
+  receipt.ackQos = qos;
+  receipt.isPassing = isPassing;
+  receipt.mayBeUnheard = mayBeUnheard;
+  if (qos > 0) connection.unacknowledged.push(receipt);
+  if (qos === 2 && session !== null) {
+    receipt.isPendingQos2 = true;
+    session.pendingQos2 += 1;
   }
-  if (isRepeated) holdRun(context, pending, 'repeated', appendRun);
-  else if (isFrameMoving(context, tenant, run.bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection))
-    holdRun(context, pending, 'moving', appendRun);
-  else appendRun(context, pending, target, hasProperties);
-  drop(context, pending);
+  context.receipts.open = receipt;
+}
+
+/** Gives the run a receipt of its own, which takes over its use of the slab. */
+function openReceipt({ receipts }: ShardContext, run: LoggedRun): Receipt {
+  const receipt = receipts.take();
+  receipt.slab = run.slab;
+  receipt.offset = run.offset;
+  receipt.length = run.length;
+  receipt.count = run.count;
+  receipt.version = run.version;
+  receipt.tenant = run.tenant;
+  run.receipt = receipt;
+  return receipt;
 }
 
 /** Hands the run to the group of its log, wherever that is led. */
-export function appendRun(context: ShardContext, pending: PendingRun, target: LogTarget, hasProperties: boolean): void {
-  const group = context.led.get(target.group);
-  if (group === undefined) context.remoteAppends.send(pending, target);
-  else group.appends.offer(pending, target, hasProperties);
+export function appendRun(context: ShardContext, run: LoggedRun): void {
+  const group = context.led.get(run.target.group);
+  if (group === undefined) context.remoteAppends.send(run);
+  else group.appends.offer(run);
 }

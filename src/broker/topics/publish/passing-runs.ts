@@ -1,5 +1,4 @@
 import type { LogTarget } from '../../core/model.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { pause, resume } from '../flow/throttle.js';
@@ -26,12 +25,11 @@ export function noteGroup({ unacknowledged: line }: TopicConnection, { group }: 
   line.groups = (line.length + line.passing > 0 ? line.groups : 0) | (1 << group);
 }
 
-export function beginPassing(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
+export function beginPassing(context: ShardContext, connection: TopicConnection, length: number): void {
   const line = connection.unacknowledged;
-  pending.isPassing = true;
   line.passing += 1;
   if (line.passingBytes >= PASSING_BYTES_MAX) return;
-  line.passingBytes += pending.length;
+  line.passingBytes += length;
   if (line.passingBytes >= PASSING_BYTES_MAX) pause(context, connection);
 }
 

@@ -1,9 +1,9 @@
 import type { Identity } from '../../../auth/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { Sifted } from '../intake/verdicts.js';
 import type { Appended } from './appended.js';
+import type { LoggedRun } from './logged-run.js';
 
 /** What became of a whole batch. */
 export interface StoredBatch {
@@ -58,10 +58,10 @@ export interface RecordSource extends Pick<BatchRequest, 'madeFor'> {
 
 /** The way of runs into one log group that this shard leads. */
 export interface RunAppends {
-  /** Appends the run, or refuses it. @param hasProperties it is one frame of MQTT 5 with properties. */
-  offer(pending: PendingRun, target: LogTarget, hasProperties: boolean): void;
+  /** Appends the run, or refuses it. */
+  offer(run: LoggedRun): void;
   /** Appends a run that the caller has made sure the journal takes. */
-  append(pending: PendingRun, target: LogTarget, hasProperties: boolean): void;
+  append(run: LoggedRun): void;
 }
 
 export interface FedTopic {

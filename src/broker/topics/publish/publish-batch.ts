@@ -16,7 +16,7 @@ import { BATCH_RECORDS_MAX, gateOf, type HandOutTime, openGate } from './hand-ou
 import type { BatchRequest, StoredBatch } from './ports.js';
 import { expectSequence, forgetBatch, isInLog, judgeProducer, noteProducer, type SentBatch } from './producers.js';
 import { RemoteBatches } from './remote-batches.js';
-import { drop, settle } from './settle.js';
+import { settle } from './settle.js';
 import { withoutForgedMark } from './trusted-batch.js';
 
 /* Whole batches, as producers of other protocols send them: stored untouched but for their offsets, then indexed and delivered like any publish (hand-out.ts). */
@@ -243,9 +243,7 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');
   const isOrdinary = time === 'now' && recordCount <= BATCH_RECORDS_MAX;
   context.commitTimes.note(batch.commit);
-  const receipt = context.pending.take();
-  receipt.waits = 1;
-  receipt.users = 2; // The line of the commit, and this call.
+  const receipt = context.receipts.take();
   receipt.onOutcome = (outcome) => {
     if (isOrdinary) gateOf(context).leave(recordCount);
     if (outcome === APPENDED.durable) done({ outcome, baseOffset, baseSequence: batch.baseSequence, logStart: partition.logStart });
@@ -254,11 +252,7 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
   if (time === 'now') {
     const awaitMore = (): (() => void) => {
       receipt.waits += 1;
-      receipt.users += 1;
-      return () => {
-        settle(context, receipt);
-        drop(context, receipt);
-      };
+      return () => settle(context, receipt);
     };
     if (isOrdinary) {
       gateOf(context).enter(recordCount);
@@ -273,6 +267,5 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
         .add({ source, producerId, from: baseOffset, to: baseOffset + recordCount }, awaitMore());
     }
   }
-  context.pending.push(receipt, batch); // Behind its messages: they are delivered before it is acknowledged.
-  drop(context, receipt);
+  context.waiting.addReceipt(receipt, batch); // Behind its messages: they are delivered before it is acknowledged.
 }

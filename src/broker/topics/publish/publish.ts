@@ -40,17 +40,14 @@ import { retainLast, spread } from './spread.js';
               unless it would overtake a logged one                        passing-runs.ts
 */
 
-/**
- * The run in `context.run`, of a client of this shard. Its bytes are in a space of the transport.
- * @param hasProperties it is one frame with properties.
- */
-export function publishRun(context: ShardContext, connection: TopicConnection, topic: TopicId, hasProperties: boolean): void {
+/** The run in `context.run`, of a client of this shard. Its bytes are in a space of the transport. */
+export function publishRun(context: ShardContext, connection: TopicConnection, topic: TopicId): void {
   const run = context.run;
   const tenant = tenantOf(connection);
   const { meter } = connection;
   if (context.overload.level >= SHED.qos0 && isShed(context, connection, run)) return;
   if (meter !== null && run.count > 1 && context.quotas.onExcess === 'reject') {
-    publishOneByOne(context, connection, topic, hasProperties);
+    publishOneByOne(context, connection, topic);
     return;
   }
   if (meter !== null && !mayFlow(context, connection, meter, run)) {
@@ -59,12 +56,12 @@ export function publishRun(context: ShardContext, connection: TopicConnection, t
     connection.refuseRun(CAUSE.quotaExceeded);
     return;
   }
-  const cause = take(context, connection, topic, tenant, hasProperties);
+  const cause = take(context, connection, topic, tenant);
   if (cause !== CAUSE.none) connection.refuseRun(cause);
 }
 
 /** @returns why nothing of the run was taken; CAUSE.none: it was. */
-function take(context: ShardContext, connection: TopicConnection, topic: TopicId, tenant: Tenant, hasProperties: boolean): Cause {
+function take(context: ShardContext, connection: TopicConnection, topic: TopicId, tenant: Tenant): Cause {
   const run = context.run;
   const { bytes, offset } = run;
   const from = topicOffsetOf(bytes, offset);
@@ -77,21 +74,15 @@ function take(context: ShardContext, connection: TopicConnection, topic: TopicId
   const target = context.broker.filters.versions.resolver.logOf(tenant.name, bytes, from, to);
   if (tenant.isStorageFull && isKept(run, target)) return refused(context, connection, run.topic, 'storageFull', CAUSE.storageFull);
   tenant.traffic.add(topic, run.count, run.length, context.nowMs);
-  if (target?.intake !== undefined) return takeWithIntake(context, connection, target, target.intake, hasProperties);
-  logOrPass(context, connection, target, hasProperties, null, topic);
+  if (target?.intake !== undefined) return takeWithIntake(context, connection, target, target.intake);
+  logOrPass(context, connection, target, null, topic);
   return CAUSE.none;
 }
 
-function takeWithIntake(
-  context: ShardContext,
-  connection: TopicConnection,
-  target: LogTarget,
-  intake: StreamIntake,
-  hasProperties: boolean,
-): Cause {
+function takeWithIntake(context: ShardContext, connection: TopicConnection, target: LogTarget, intake: StreamIntake): Cause {
   const topic = context.run.topic;
   if (isForgedEvent(intake, topic)) return refused(context, connection, topic, 'reservedTopic', CAUSE.notAuthorized);
-  splitRun(context, connection, intake, (note) => logOrPass(context, connection, target, hasProperties, note));
+  splitRun(context, connection, intake, (note) => logOrPass(context, connection, target, note));
   return CAUSE.none;
 }
 
@@ -99,14 +90,13 @@ function logOrPass(
   context: ShardContext,
   connection: TopicConnection,
   target: LogTarget | null,
-  hasProperties: boolean,
   note: RunNote | null,
   topic: TopicId = UNNUMBERED,
 ): void {
   const run = context.run;
   const tenant = tenantOf(connection);
   if (target !== null && (run.qos > 0 || target.takesQos0 || mayOvertake(connection, target) || mayBeInvalid(note))) {
-    logRun(context, connection, tenant, target, hasProperties, note);
+    logRun(context, connection, tenant, target, note);
     return;
   }
   const plan = context.plans.ofFrame(tenant, run.bytes, run.offset);
@@ -137,7 +127,7 @@ function refused(context: ShardContext, connection: TopicConnection, topic: stri
 }
 
 /** Some of the run may be within its rate and the rest beyond. */
-function publishOneByOne(context: ShardContext, connection: TopicConnection, topic: TopicId, hasProperties: boolean): void {
+function publishOneByOne(context: ShardContext, connection: TopicConnection, topic: TopicId): void {
   const { run } = context;
   const { space, bytes, offset, count, version } = run;
   let position = offset;
@@ -146,7 +136,7 @@ function publishOneByOne(context: ShardContext, connection: TopicConnection, top
     run.set(space, bytes, position, length, 1, version);
     run.connection = connection.id;
     run.session = connection.session;
-    publishRun(context, connection, topic, hasProperties);
+    publishRun(context, connection, topic);
     position += length;
   }
 }

@@ -1,58 +1,55 @@
-import { assert } from '../../../base/assert.js';
 import { DEFAULT_TENANT, routingName } from '../../../base/tenant-names.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { framesLength, qosOf, topicOfFrame } from '../../../wire/frame/frame.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { ShardContext } from '../context.js';
 import { ChangeView, type RetainedChange } from '../retained/change-batch.js';
 import { retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
-import { drop, settle } from './settle.js';
+import { endWait } from './committed-runs.js';
+import type { LoggedRun } from './logged-run.js';
+import { WAITS_FOR_RETAINED, type WaitingPage } from './waiting-runs.js';
 
 const last = new ChangeView();
 
 /**
- * Retains the last message of a run that is about to be appended, in the same entry. Its acknowledgement waits for the store.
- * @returns false if it cannot be retained soon. Nothing was written then, and the run must be refused.
+ * Decides how the last message of a run that is about to be appended is retained.
+ * @returns `refuse` if that is not possible soon, and `none` if it has been sent to its store without the outbox.
  */
-export function retainWithRun(context: ShardContext, pending: PendingRun, source: GroupLog): boolean {
+export function chooseRetaining(context: ShardContext, run: LoggedRun, source: GroupLog): 'with-entry' | 'none' | 'refuse' {
   const { outbox, retainedBatches, nowMs } = context;
-  const change = lastOf(pending, nowMs);
-  const target = retainedBatches.targetOf(change);
-  if (!outbox.hasRoom(source) || outbox.isStalled(source, target.group)) {
-    // No acknowledgement slows QoS 0 down, and nobody would send it again.
-    const isQos0 = qosOf(change.bytes[change.offset]) === 0;
-    if (isQos0) retainPassing(context, pending);
-    return isQos0;
-  }
-  pending.waits += 1;
-  pending.users += 1;
-  const batch = retainedBatches.addLogged(source, target, change, nowMs);
-  if (batch === null) retainFrom(context, source, copyOf(change), releaseOf(context, [pending]));
+  if (outbox.hasRoom(source) && !outbox.isStalled(source, retainedBatches.targetOf(lastOf(run, nowMs)).group)) return 'with-entry';
+  if (qosOf(run.slab.bytes[run.offset]) > 0) return 'refuse';
+  // No acknowledgement slows QoS 0 down, and nobody would send it again.
+  retainPassing(context, run);
+  return 'none';
+}
+
+/** Retains the last message of a run in the entry of its records. The row of the run waits for the store. */
+export function retainWithRun(context: ShardContext, run: LoggedRun, source: GroupLog, page: WaitingPage, row: number): void {
+  const { retainedBatches, nowMs } = context;
+  const change = lastOf(run, nowMs);
+  const batch = retainedBatches.addLogged(source, retainedBatches.targetOf(change), change, nowMs);
+  if (batch === null) retainFrom(context, source, copyOf(change), releaseOf(context, [page], [row]));
   else {
-    if (batch.runs.length === 0) batch.awaitLast(releaseOf(context, batch.runs));
-    batch.runs.push(pending);
+    if (batch.rows.length === 0) batch.awaitLast(releaseOf(context, batch.pages, batch.rows));
+    batch.pages.push(page);
+    batch.rows.push(row);
   }
-  return true;
 }
 
 /** Retains the last message of a run of QoS 0 without an outbox. */
-export function retainPassing(context: ShardContext, pending: PendingRun): void {
-  retainDirectly(context, { ...copyOf(lastOf(pending, context.nowMs)), isBestEffort: true }, () => {});
+export function retainPassing(context: ShardContext, run: LoggedRun): void {
+  retainDirectly(context, { ...copyOf(lastOf(run, context.nowMs)), isBestEffort: true }, () => {});
 }
 
-/** Makes the callback that ends the runs' wait for the store. */
-function releaseOf(context: ShardContext, runs: readonly PendingRun[]): () => void {
+/** Makes the callback that ends the rows' wait for the store. */
+function releaseOf(context: ShardContext, pages: readonly WaitingPage[], rows: readonly number[]): () => void {
   return () => {
-    for (const pending of runs) {
-      settle(context, pending);
-      drop(context, pending);
-    }
+    for (let at = 0; at < rows.length; at += 1) endWait(context, pages[at], rows[at], WAITS_FOR_RETAINED);
   };
 }
 
 /** Describes the run's last frame. The result is valid until the next call. */
-function lastOf({ slab, tenant, offset, length, count, version, orderUs }: PendingRun, nowMs: number): ChangeView {
-  assert(slab !== null && tenant !== null, 'a run for a log is staged, and has a tenant');
+function lastOf({ slab, tenant, offset, length, count, version, orderUs }: LoggedRun, nowMs: number): ChangeView {
   const skipped = framesLength(slab.bytes, offset, count - 1);
   last.key = tenant.name === DEFAULT_TENANT ? '' : routingName(tenant.name, topicOfFrame(slab.bytes, offset));
   last.bytes = slab.bytes;

@@ -1,63 +1,80 @@
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength, packetIdOf, topicOfFrame } from '../../../wire/frame/frame.js';
-import { CAUSE } from '../cause.js';
-import { OWN_FRONT, type PendingRun } from '../clients/pending-runs.js';
+import { CAUSE, type Cause } from '../cause.js';
+import type { Receipt, ReceiptException } from '../clients/receipts.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { mayRefuse } from '../cursors/received-ids.js';
 import { releaseByAnswers } from '../flow/throttle.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
-import { APPENDED, type Appended } from './appended.js';
+import { OWN_FRONT } from '../ports.js';
+import { APPENDED, type Appended, isStored } from './appended.js';
+import type { LoggedRun } from './logged-run.js';
 import { endPassing } from './passing-runs.js';
 
-/* What follows the commit of a publish: its acknowledgement or refusal, in the order in which publishes came. */
+/* Turns the outcomes of runs into acknowledgements and refusals, in the order in which the publishes came. */
 
-/** The commit is over, here or at the owner. */
-export function finish(context: ShardContext, pending: PendingRun, outcome: Appended): void {
-  if (outcome !== APPENDED.durable) pending.outcome = outcome;
-  const isInDoubt = outcome !== APPENDED.durable && !mayRefuse(context, pending.sessionUid);
-  if (!pending.isEarly && !isInDoubt) settle(context, pending);
-  drop(context, pending);
-}
-
-/** Like `finish` for a durable run, when `next` is finished right after it. Then their acknowledgements may leave together. */
-export function finishBefore(context: ShardContext, pending: PendingRun, next: PendingRun | null): void {
-  if (next !== null && pending.nextOfConnection === next && waitsOnlyForCommit(pending) && waitsOnlyForCommit(next)) {
-    pending.waits = 0;
-    drop(context, pending);
-  } else finish(context, pending, APPENDED.durable);
-}
-
-function waitsOnlyForCommit({ ackQos, waits, isEarly }: PendingRun): boolean {
-  return ackQos === 1 && waits === 1 && !isEarly;
-}
-
-/** One of the things that the acknowledgement waited for happened. */
-export function settle(context: ShardContext, pending: PendingRun): void {
-  pending.waits -= 1;
-  if (pending.waits > 0) return;
-  const { connection, session, from, ackQos } = pending;
-  if (from !== OWN_FRONT) {
-    context.runLinks.answerAppend(from, pending.ticket, isUnheardAtLeader(context, pending) ? APPENDED.unheard : pending.outcome);
-    return;
+/** Answers a run that does not wait in the batch of a commit, whichever shard its publisher is on. */
+export function finish(context: ShardContext, run: LoggedRun, outcome: Appended): void {
+  if (!isStored(outcome) && !mayRefuse(context, run.sessionUid)) return;
+  if (run.receipt !== null) settleRun(context, run.receipt, outcome, run.offset, run.length, run.count, run.refusal);
+  else if (run.from !== OWN_FRONT) {
+    const mayBeUnheard = context.routes.isEnabled && outcome === APPENDED.durable && run.version === 5 && run.target.isLate !== true;
+    const isUnheard = mayBeUnheard && context.plans.ofFrame(run.tenant, run.slab.bytes, run.offset).isUnheardIn(run.target);
+    context.runLinks.answerAppend(run.from, run.ticket, isUnheard ? APPENDED.unheard : outcome);
   }
+}
+
+/** Gives one run of a receipt its outcome. The place of its frames is kept only if that outcome is an exception. */
+export function settleRun(
+  context: ShardContext,
+  receipt: Receipt,
+  outcome: Appended,
+  offset: number,
+  length: number,
+  count: number,
+  refusal: Cause = CAUSE.none,
+): void {
+  if (!isStored(outcome)) {
+    receipt.outcome = outcome;
+    addException(receipt, { offset, length, count, outcome, refusal });
+  } else if (receipt.mayBeUnheard) {
+    // The front of a cluster does not know the exact filters, so the leader has the last word.
+    const isUnheard = outcome === APPENDED.unheard || !context.routes.isEnabled;
+    if (!receipt.hasStoredRun) receipt.isUnheard = isUnheard;
+    receipt.hasStoredRun = true;
+    if (isUnheard !== receipt.isUnheard) addException(receipt, { offset, length, count, outcome, refusal });
+  }
+  if (receipt.isPassing && receipt.connection !== null) endPassing(context, receipt.connection);
+  settle(context, receipt);
+}
+
+function addException(receipt: Receipt, exception: ReceiptException): void {
+  if (receipt.ackQos === 0) return;
+  receipt.exceptions ??= [];
+  receipt.exceptions.push(exception);
+}
+
+/** One of the things that the receipt waited for has happened. */
+export function settle(context: ShardContext, receipt: Receipt): void {
+  receipt.waits -= 1;
+  if (receipt.waits === 0) onSettled(context, receipt);
+}
+
+function onSettled(context: ShardContext, receipt: Receipt): void {
+  const { connection, session, ackQos, isPendingQos2 } = receipt;
+  if (context.receipts.open === receipt) context.receipts.open = null;
   if (connection === null || ackQos === 0) {
-    if (connection !== null && pending.isPassing) endPassing(context, connection);
-    pending.onOutcome?.(pending.outcome, pending);
+    receipt.onOutcome?.(receipt.outcome, receipt.recordOffset);
+    drop(context, receipt);
     return;
   }
   acknowledgeInOrder(context, connection);
-  if (ackQos === 2 && session !== null && !pending.isRepeated) settleQos2(context, session);
+  if (isPendingQos2 && session !== null) settleQos2(context, session);
 }
 
-/** The publisher's front does not know the exact filters, and needs this for the reason code of MQTT 5. */
-function isUnheardAtLeader({ routes, plans }: ShardContext, pending: PendingRun): boolean {
-  if (!routes.isEnabled || pending.version !== 5 || pending.outcome !== APPENDED.durable) return false;
-  return pending.target?.isLate !== true && plans.ofPending(pending).isUnheardIn(pending.target);
-}
-
-/** A QoS 2 run of the session is durable or refused. With the last of them, those that came again meanwhile have their answer too. */
+/** QoS 2 runs of the session are durable or refused. With the last of them, those that came again meanwhile have their answer too. */
 function settleQos2(context: ShardContext, session: Session): void {
   session.pendingQos2 -= 1;
   if (session.pendingQos2 > 0 || session.repeated.length === 0) return;
@@ -67,56 +84,57 @@ function settleQos2(context: ShardContext, session: Session): void {
 /** Acknowledgements leave in the order of the publishes, whatever the order of their commits (MQTT-4.6.0-2, MQTT-4.6.0-3). */
 function acknowledgeInOrder(context: ShardContext, connection: TopicConnection): void {
   const line = connection.unacknowledged;
-  for (let first = line.shiftReady(); first !== null; ) {
-    let next = line.shiftReady();
-    for (; next !== null && isAnsweredWith(first, next); next = line.shiftReady()) {
-      first.length += next.length;
-      first.count += next.count;
-      drop(context, next);
-    }
-    acknowledge(context, connection, first);
-    drop(context, first);
-    first = next;
+  for (let receipt = line.shiftReady(); receipt !== null; receipt = line.shiftReady()) {
+    if (receipt.exceptions === null) acknowledge(connection, receipt);
+    else answerInParts(context, connection, receipt, receipt.exceptions);
+    drop(context, receipt);
   }
   releaseByAnswers(context, connection);
 }
 
-/** Whether one command can acknowledge both runs. The first one grows for that, so the line must be its only user. */
-function isAnsweredWith(first: PendingRun, next: PendingRun): boolean {
-  if (first.users > 1 || first.slab !== next.slab || first.offset + first.length !== next.offset) return false;
-  if (first.outcome !== APPENDED.durable || next.outcome !== APPENDED.durable || first.session !== next.session) return false;
-  return (
-    first.ackQos === next.ackQos &&
-    first.ackReason === next.ackReason &&
-    first.isUnheard === next.isUnheard &&
-    first.version === next.version
-  );
+/** Answers the exceptions and the frames between them in their order. The receipt is narrowed to each part in turn. */
+function answerInParts(context: ShardContext, connection: TopicConnection, receipt: Receipt, exceptions: ReceiptException[]): void {
+  const { slab, isUnheard } = receipt;
+  const end = receipt.offset + receipt.length;
+  let position = receipt.offset;
+  const acknowledgeUntil = (until: number): void => {
+    receipt.offset = position;
+    receipt.isUnheard = isUnheard;
+    for (receipt.count = 0; slab !== null && position < until; receipt.count += 1) position += frameLength(slab.bytes, position);
+    if (receipt.count > 0) acknowledge(connection, receipt);
+  };
+  for (const exception of exceptions.sort((left, right) => left.offset - right.offset)) {
+    acknowledgeUntil(exception.offset);
+    position += exception.length;
+    receipt.offset = exception.offset;
+    receipt.count = exception.count;
+    receipt.isUnheard = exception.outcome === APPENDED.unheard;
+    if (isStored(exception.outcome)) acknowledge(connection, receipt);
+    else refuse(context, connection, receipt, exception);
+  }
+  acknowledgeUntil(end);
 }
 
-function acknowledge(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
-  const { session } = pending;
-  if (pending.outcome !== APPENDED.durable) {
-    forgetReceived(pending);
-    if (connection.phase === 'connected') refuse(context, connection, pending);
-    return;
-  }
-  if (connection.phase !== 'connected' || (session !== null && connection.session !== session)) return;
-  connection.acknowledge(pending);
+function acknowledge(connection: TopicConnection, receipt: Receipt): void {
+  const { session } = receipt;
+  if (connection.phase === 'connected' && (session === null || connection.session === session)) connection.acknowledge(receipt);
 }
 
 /** The client may try again, if its protocol can tell it why. */
-function refuse(context: ShardContext, connection: TopicConnection, pending: PendingRun): void {
-  const { count, outcome, refusal, slab, offset } = pending;
+function refuse(context: ShardContext, connection: TopicConnection, receipt: Receipt, { outcome, refusal }: ReceiptException): void {
+  const { count, slab, offset } = receipt;
+  forgetReceived(receipt);
+  if (connection.phase !== 'connected') return;
   // The check of a schema has counted its own refusal.
   if (refusal !== CAUSE.payloadInvalid) {
     context.counts[DROP.notStored] += count;
     if (slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);
   }
-  connection.refuse(pending, refusal !== CAUSE.none ? refusal : outcome === APPENDED.full ? CAUSE.quotaExceeded : CAUSE.notStored);
+  connection.refuse(receipt, refusal !== CAUSE.none ? refusal : outcome === APPENDED.full ? CAUSE.quotaExceeded : CAUSE.notStored);
 }
 
 /** A refused QoS 2 message is new when it comes again. */
-function forgetReceived({ slab, offset, count, ackQos, session }: PendingRun): void {
+function forgetReceived({ slab, offset, count, ackQos, session }: Receipt): void {
   const received = session?.received ?? null;
   if (ackQos !== 2 || received === null || slab === null) return;
   let position = offset;
@@ -126,10 +144,10 @@ function forgetReceived({ slab, offset, count, ackQos, session }: PendingRun): v
   }
 }
 
-/** A list or a callback refers to it no more. */
-export function drop(context: ShardContext, pending: PendingRun): void {
-  pending.users -= 1;
-  if (pending.users > 0) return;
-  if (pending.slab !== null) context.staging.release(pending.slab);
-  context.pending.give(pending);
+/** Ends one use of the receipt. */
+export function drop(context: ShardContext, receipt: Receipt): void {
+  receipt.users -= 1;
+  if (receipt.users > 0) return;
+  if (receipt.slab !== null) context.staging.release(receipt.slab);
+  context.receipts.give(receipt);
 }

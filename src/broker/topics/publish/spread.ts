@@ -6,8 +6,9 @@ import { frameLength, topicBytesOf, topicHashOf } from '../../../wire/frame/fram
 import type { ShardId } from '../../core/model.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
-import type { RunView } from '../messages/run-view.js';
-import { NO_GROUP, NO_PUBLISHER, NOT_LOGGED } from '../ports.js';
+import { PushRows } from '../messages/push-rows.js';
+import { RUN_PUBLISHER_HASH, RUN_WORDS } from '../messages/run-rows.js';
+import { NO_GROUP, NOT_LOGGED } from '../ports.js';
 import { retainDirectly, retainedOf } from '../retained/retain.js';
 import { UNNUMBERED } from '../routes/cluster/topic-cache.js';
 import { NO_SHARDS } from '../routes/interest.js';
@@ -15,6 +16,10 @@ import type { Plan } from '../routes/ports.js';
 import { mayReceiveFrame } from '../sessions/rights.js';
 import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
+import type { WaitingPage } from './waiting-runs.js';
+
+/** The row of the run that is being forwarded. */
+const forwarded = new PushRows(1);
 
 /**
  * The run in `context.run` to everybody: receivers of this shard, then the other shards that have some.
@@ -45,7 +50,8 @@ export function spread(
   }
   for (const shard of plan.audience.shards) forwardRun(context, connection, tenant.number, shard, NO_GROUP);
   if (plan.queues.length > 0 && run.logGroup >= 0 && run.qos > 0) noteQueues(context, plan);
-  if (plan.shared.length > 0 && !isLeftToQueues(run, plan)) spreadShared(context, connection, tenant, plan);
+  if (plan.shared.length > 0 && (run.qos === 0 || run.logGroup < 0 || !isLeftToQueues(run.logGroup, run.sequence, plan)))
+    spreadShared(context, connection, tenant, plan);
 }
 
 /** Forwards the run in `context.run` to those of some shards, in ascending order, that the plan does not list. */
@@ -65,6 +71,18 @@ export function forwardBesidePlan(
   }
 }
 
+/** Forwards committed rows that have one plan to its shards. */
+export function forwardRows(context: ShardContext, page: WaitingPage, { audience }: Plan, first: number, end: number): void {
+  for (const shard of audience.shards) {
+    if (context.runLinks.forward(shard, page.rows, first * RUN_WORDS, end * RUN_WORDS)) continue;
+    for (let row = first; row < end; row += 1) {
+      const receipt = page.receipts[row];
+      const connection = receipt?.connection ?? null;
+      if (connection !== null && connection.session === receipt?.session) context.linkWaiters.hold(connection, shard);
+    }
+  }
+}
+
 /** Shows the run in `context.run` to the operators who watch its topic. */
 export function tellTaps({ live, run, nowMs }: ShardContext, tenant: Tenant): void {
   if (live === null || !live.hasTaps) return;
@@ -73,9 +91,8 @@ export function tellTaps({ live, run, nowMs }: ShardContext, tenant: Tenant): vo
   if (taps !== null) live.onRun(taps, topic, run, nowMs);
 }
 
-/** Whether every shared subscription gets the whole run through its queue. */
-function isLeftToQueues({ qos, logGroup, sequence }: RunView, { shared }: Plan): boolean {
-  if (qos === 0 || logGroup < 0) return false;
+/** Whether every shared subscription gets a logged run with QoS 1 or 2 through its queue. */
+export function isLeftToQueues(logGroup: number, sequence: number, { shared }: Plan): boolean {
   for (const { queue } of shared) if (queue === null || !queue.takes(logGroup, sequence)) return false;
   return true;
 }
@@ -125,25 +142,9 @@ function spreadShared(context: ShardContext, connection: TopicConnection | null,
 }
 
 function forwardRun(context: ShardContext, connection: TopicConnection | null, tenant: number, shard: ShardId, group: number): void {
-  const run = context.run;
-  const forwarded = context.forwardedRun;
-  forwarded.tenant = tenant;
-  forwarded.sharedGroup = group;
-  if (context.runLinks.needsTopicNumbers?.() === true) {
-    forwarded.topic = context.transport.internTopic(topicBytesOf(run.bytes, run.offset));
-    forwarded.generation = context.transport.topicGenerations[forwarded.topic];
-  }
-  forwarded.version = run.version;
-  forwarded.count = run.count;
-  forwarded.publisher = run.publisherFront === shard ? run.publisher : NO_PUBLISHER;
-  forwarded.publisherHash = group === NO_GROUP ? 0 : context.memberChoice.publisherHash;
-  forwarded.logGroup = run.logGroup;
-  forwarded.sequence = run.sequence;
-  forwarded.orderUs = run.orderUs;
-  forwarded.bytes = run.bytes;
-  forwarded.offset = run.offset;
-  forwarded.length = run.length;
-  const flows = context.runLinks.forward(shard, forwarded);
+  forwarded.store(0, context.run, tenant, group);
+  forwarded.words[RUN_PUBLISHER_HASH] = group === NO_GROUP ? 0 : context.memberChoice.publisherHash;
+  const flows = context.runLinks.forward(shard, forwarded, 0, RUN_WORDS);
   if (!flows && connection !== null) context.linkWaiters.hold(connection, shard);
 }
 

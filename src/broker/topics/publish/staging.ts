@@ -74,6 +74,7 @@ export class Staging {
 
   /** Copies frames. They begin at `this.offset` of the slab that is returned; `release` it once. */
   take(bytes: Uint8Array, offset: number, length: number, isDirect = false): StagingSlab {
+    if (!isDirect && bytes === this.#current?.bytes) return this.#share(this.#current, offset);
     if (isDirect || bytes !== this.#source || offset + length > this.#sourceEnd) return this.#copyIn(bytes, offset, length, isDirect);
     if (this.#copy === null) {
       this.#copy = this.#copyIn(bytes, offset, this.#sourceEnd - offset, false);
@@ -81,9 +82,14 @@ export class Staging {
       this.#shift = this.offset - offset;
     }
     if (offset < this.#sourceStart) return this.#copyIn(bytes, offset, length, false);
-    this.#copy.users += 1;
-    this.offset = offset + this.#shift;
-    return this.#copy;
+    return this.#share(this.#copy, offset + this.#shift);
+  }
+
+  /** Takes frames that are staged already. */
+  #share(slab: StagingSlab, offset: number): StagingSlab {
+    slab.users += 1;
+    this.offset = offset;
+    return slab;
   }
 
   #copyIn(bytes: Uint8Array, offset: number, length: number, isDirect: boolean): StagingSlab {

@@ -1,60 +1,86 @@
 import { DROP } from '../../../telemetry/metrics/drops.js';
+import { PUBLISH_RETAIN } from '../../../wire/frame/constants.js';
 import { topicHashOf } from '../../../wire/frame/frame.js';
 import type { ShardId } from '../../core/model.js';
 import { topicConnectionAt } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
-import { type ForwardedRun, NO_GROUP } from '../ports.js';
+import { PushRows } from '../messages/push-rows.js';
+import {
+  PUSH_FRONT,
+  PUSH_LOG_GROUP,
+  PUSH_SHARED_GROUP,
+  RUN_OFFSET,
+  RUN_PUBLISHER,
+  RUN_TENANT,
+  RUN_WORDS,
+  type RunRows,
+} from '../messages/run-rows.js';
+import type { RunView } from '../messages/run-view.js';
+import { NO_GROUP } from '../ports.js';
+import type { Tenant } from '../tenants/tenants.js';
 import { deliverToPersistent } from './deliver-missed.js';
 import type { LivePushes } from './live-pushes.js';
 
-/** Delivers the runs that other shards push to this front. */
+/** Delivers the batches of runs that other shards push to this front. They go no further from here. */
 export class ForwardedRuns {
   readonly #context: ShardContext;
   readonly #pushes: LivePushes;
+  readonly #rows = new PushRows(0);
 
   constructor(context: ShardContext, pushes: LivePushes) {
     this.#context = context;
     this.#pushes = pushes;
+    this.#rows.loadPublisher = (at, run) => this.#loadPublisher(at, run);
   }
 
-  /** @param batchEnd where the frames of the batch end, if the run came in one. */
-  take(from: ShardId, forwarded: ForwardedRun, batchEnd = 0): void {
-    const { deliveries } = this.#context;
-    const isLast = forwarded.offset + forwarded.length >= batchEnd;
-    if (!isLast) deliveries.open();
-    this.#deliver(from, forwarded);
-    if (isLast) deliveries.close();
-  }
-
-  #deliver(from: ShardId, forwarded: ForwardedRun): void {
+  take(from: ShardId, { words, bytes, space }: RunRows, first: number, end: number): void {
     const context = this.#context;
-    const { sharedGroup, bytes, offset, publisher } = forwarded;
-    const run = context.run;
-    run.set(forwarded.space, bytes, offset, forwarded.length, forwarded.count, forwarded.version);
-    run.logGroup = forwarded.logGroup;
-    run.sequence = forwarded.sequence;
-    run.orderUs = forwarded.orderUs;
-    const connection = publisher < 0 ? null : topicConnectionAt(context.connections, publisher);
-    if (connection !== null && connection.openedUs < forwarded.orderUs) {
-      run.connection = connection.id;
-      run.session = connection.session;
+    const { deliveries, plans, tenants } = context;
+    const rows = this.#rows;
+    rows.words = words;
+    rows.bytes = bytes;
+    rows.space = space;
+    let tenant: Tenant | null = null;
+    deliveries.open();
+    for (let at = first; at < end; at += RUN_WORDS) {
+      if (words[at + PUSH_SHARED_GROUP] !== NO_GROUP) {
+        this.#deliverToMember(at);
+        continue;
+      }
+      const offset = words[at + RUN_OFFSET];
+      if (words[at + PUSH_LOG_GROUP] < 0 && (bytes[offset] & PUBLISH_RETAIN) !== 0) context.routes.onRetainedFrom(from, bytes, offset);
+      if (tenant?.number !== words[at + RUN_TENANT]) tenant = tenants.ofNumber(words[at + RUN_TENANT]);
+      if (tenant === null) continue; // No client of that tenant was ever here.
+      const plan = plans.ofFrame(tenant, bytes, offset);
+      if (this.#pushes.admit(tenant, rows, at)) deliveries.addRow(plan.fanOuts, rows, at);
+      else {
+        rows.load(at, context.run);
+        deliverToPersistent(context, plan);
+      }
     }
-    // Peers forward to us what they have receivers for here; what reached us goes no further.
-    if (sharedGroup !== NO_GROUP) {
-      context.deliveries.flush();
-      const choice = context.memberChoice;
-      choice.askForFrame(bytes, offset, topicHashOf(bytes, offset), forwarded.publisherHash, run.qos);
-      const member = context.broker.sharedMember(sharedGroup, choice);
-      if (member === null) context.counts[DROP.groupEmpty] += 1;
-      else if (choice.isForbidden(member.subscriber)) context.counts[DROP.receiverDenied] += 1;
-      else member.subscriber.protocol.fanOutToOne(member).deliver();
-      return;
-    }
-    const tenant = context.tenants.ofNumber(forwarded.tenant);
-    if (run.logGroup < 0 && run.retain === 1) context.routes.onRetainedFrom(from, bytes, offset);
-    if (tenant === null) return; // Nobody of it was ever here.
-    const plan = context.plans.ofFrame(tenant, bytes, offset);
-    if (this.#pushes.admit(tenant)) context.deliveries.add(plan.fanOuts);
-    else deliverToPersistent(context, plan);
+    deliveries.close();
+    rows.forget();
+  }
+
+  #deliverToMember(at: number): void {
+    const context = this.#context;
+    const { run, memberChoice: choice } = context;
+    context.deliveries.flush();
+    this.#rows.load(at, run);
+    choice.askForFrame(run.bytes, run.offset, topicHashOf(run.bytes, run.offset), run.publisherHash, run.qos);
+    const member = context.broker.sharedMember(this.#rows.words[at + PUSH_SHARED_GROUP], choice);
+    if (member === null) context.counts[DROP.groupEmpty] += 1;
+    else if (choice.isForbidden(member.subscriber)) context.counts[DROP.receiverDenied] += 1;
+    else member.subscriber.protocol.fanOutToOne(member).deliver();
+  }
+
+  #loadPublisher(at: number, run: RunView): void {
+    const { connections, peers } = this.#context;
+    const { words } = this.#rows;
+    const publisher = words[at + PUSH_FRONT] === peers.self ? words[at + RUN_PUBLISHER] : -1;
+    const connection = publisher < 0 ? null : topicConnectionAt(connections, publisher);
+    if (connection === null || connection.openedUs >= run.orderUs) return;
+    run.connection = connection.id;
+    run.session = connection.session;
   }
 }

@@ -1,7 +1,8 @@
 import type { GroupId } from '../../../journal/ports.js';
-import { frameLength } from '../../../wire/frame/frame.js';
+import { frameLength, qosOf } from '../../../wire/frame/frame.js';
 import type { ShardId } from '../../core/model.js';
 import type { ShardContext } from '../context.js';
+import { longAt, PUSH_LOG_GROUP, PUSH_SEQUENCE, RUN_COUNT, RUN_OFFSET, type RunRows } from '../messages/run-rows.js';
 import { logOfFrame } from '../routes/route.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { deliverMissed, endReceiversOf } from './deliver-missed.js';
@@ -55,17 +56,18 @@ export class LivePushes {
     });
   }
 
-  /** Notes the pushed run in `context.run`. @returns false if it would overtake missed records, so that only persistent sessions may get it. */
-  admit(tenant: Tenant): boolean {
-    const { logGroup, sequence, count, qos, bytes, offset } = this.#context.run;
+  /** Notes a pushed run. @returns false if it would overtake missed records, so that only persistent sessions may get it. */
+  admit(tenant: Tenant, { words, bytes }: RunRows, at: number): boolean {
+    const logGroup = words[at + PUSH_LOG_GROUP];
     if (logGroup < 0) {
-      const log = this.#behind.size === 0 || qos > 0 ? null : logOfFrame(this.#context, tenant, bytes, offset);
+      const offset = words[at + RUN_OFFSET];
+      const log = this.#behind.size === 0 || qosOf(bytes[offset]) > 0 ? null : logOfFrame(this.#context, tenant, bytes, offset);
       return log === null || !this.#behind.has(log.group);
     }
     const position = this.#positions.get(logGroup);
     if (position === undefined) return true;
     if (position.isBehind) return false;
-    position.note(sequence, count);
+    position.note(longAt(words, at + PUSH_SEQUENCE), words[at + RUN_COUNT]);
     return true;
   }
 

@@ -5,7 +5,7 @@ import { behindTopicOf, topicOffsetOf } from '../../../wire/frame/frame.js';
 import type { LogTarget, RetainStatus } from '../../core/model.js';
 import type { Outbox, OutboxDraft, OutboxKind } from '../../core/outbox/ports.js';
 import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
-import type { PendingRun } from '../clients/pending-runs.js';
+import type { WaitingPage } from '../publish/waiting-runs.js';
 import { ChangeBatchReader, ChangeBatchWriter, type ChangeView } from './change-batch.js';
 import type { BatchInFlight, RetainedInFlight } from './retained-in-flight.js';
 
@@ -45,8 +45,9 @@ export interface OutgoingBatchesParts {
 /** Changes on their way to one log group, and the callers that wait for them. */
 export class OutgoingBatch implements OutboxDraft<Uint8Array>, BatchInFlight {
   readonly changes: ChangeBatchWriter = new ChangeBatchWriter();
-  /** The runs whose acknowledgements wait for this batch. They share one callback. */
-  readonly runs: PendingRun[] = [];
+  /** The pages and rows of the runs whose acknowledgements wait for this batch. They share one callback. */
+  readonly pages: WaitingPage[] = [];
+  readonly rows: number[] = [];
   readonly beganAtMs: number;
   readonly #waiters: { readonly index: number; readonly done: (status: RetainStatus) => void }[] = [];
   readonly #endFlight: () => void;

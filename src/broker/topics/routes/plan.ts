@@ -63,7 +63,7 @@ export class CompiledPlan implements Plan {
     return filters;
   }
 
-  isUnheardIn(log: LogTarget | null): boolean {
+  isUnheardIn(log: Pick<LogTarget, 'group'> | null): boolean {
     return !this.hasSubscribers && !this.audience.mayBeIndexed && (log === null || this.indexesIn(log.group).length === 0);
   }
 

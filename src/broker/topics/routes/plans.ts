@@ -1,7 +1,5 @@
-import { assert } from '../../../base/assert.js';
 import { routingName } from '../../../base/tenant-names.js';
 import { behindTopicOf, textOfRange, topicOffsetOf } from '../../../wire/frame/frame.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { isShared, partsOfShared } from '../shared/shared-keys.js';
@@ -12,8 +10,7 @@ import type { Plan, Plans } from './ports.js';
 
 const DOLLAR = 0x24;
 export class ShardPlans implements Plans {
-  /** Rises when a plan may be outdated. While it stays the same, a run that waits for its commit need not be matched again. */
-  #version = 0;
+  version = 0;
   decisionBytes = 0;
   readonly #context: ShardContext;
   readonly #sets: FilterSets<CompiledPlan>;
@@ -25,11 +22,11 @@ export class ShardPlans implements Plans {
     const { broker, transport } = context;
     this.#context = context;
     this.#sets = new FilterSets(broker.hashSeed, transport.topicsMax, (plan) => {
-      this.#version += 1;
+      this.version += 1;
       this.#dropped.push(plan);
     });
     broker.onFilterChanged = (filter, exists) => {
-      if (exists) this.#version += 1; // A removed filter outdates only the plans that are dropped with it.
+      if (exists) this.version += 1; // A removed filter outdates only the plans that are dropped with it.
       this.#sets.change(filter, exists);
     };
     broker.onAllFiltersChanged = () => this.clear();
@@ -43,14 +40,6 @@ export class ShardPlans implements Plans {
     const prefix = topic[from] === DOLLAR ? tenant.dollarPrefix : tenant.prefix;
     const known = prefix.length === 0 ? this.#sets.find(topic, from, to) : this.#findWith(prefix, topic, from, to);
     return known ?? this.#compile(routingName(tenant.name, textOfRange(topic, from, to)));
-  }
-  ofPending(pending: PendingRun): Plan {
-    if (pending.plan instanceof CompiledPlan && pending.planVersion === this.#version) return pending.plan;
-    assert(pending.tenant !== null && pending.slab !== null, 'a run that is routed is staged, and has a tenant');
-    const plan = this.ofFrame(pending.tenant, pending.slab.bytes, pending.offset);
-    pending.plan = plan;
-    pending.planVersion = this.#version;
-    return plan;
   }
   onSessionChanged(session: Session): void {
     for (const { filter } of this.#context.broker.subscriptionsOf(session))

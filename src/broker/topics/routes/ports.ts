@@ -1,9 +1,9 @@
 import type { GroupId } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
-import type { PendingRun } from '../clients/pending-runs.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
+import type { PushRows } from '../messages/push-rows.js';
 import type { RunView } from '../messages/run-view.js';
 import type { Audience, SharedGroup } from '../ports.js';
 import type { QueuedGroup } from '../shared/ports.js';
@@ -30,7 +30,7 @@ export interface Plan {
   /** The filters whose indexes in a log group get the records. There are none if another shard leads the group. */
   indexesIn(group: GroupId): readonly string[];
   /** See `Route.isUnheard`. */
-  isUnheardIn(log: LogTarget | null): boolean;
+  isUnheardIn(log: Pick<LogTarget, 'group'> | null): boolean;
 }
 
 /** The receivers of this shard, by how they get what was not pushed to them. */
@@ -57,10 +57,10 @@ export interface SharedMembers {
 export interface Plans {
   /** The memory that guarded fan-outs take for their decisions (fan-outs.ts). */
   decisionBytes: number;
+  /** Rises when a plan may be outdated. While it stays the same, a run that waits for its commit need not be matched again. */
+  readonly version: number;
   ofTopic(tenant: Tenant, topic: Uint8Array, from: number, to: number): Plan;
   ofFrame(tenant: Tenant, bytes: Uint8Array, offset: number): Plan;
-  /** The plan of a staged run, as the subscriptions are now. */
-  ofPending(pending: PendingRun): Plan;
   /** Drops the plans that contain a session, because it came or went, or its rights or the encoding of its packets changed. */
   onSessionChanged(session: Session): void;
   clear(): void;
@@ -70,13 +70,18 @@ export interface Plans {
 
 /** Runs of any topics and publishers, whose frames follow one another in memory and have the same version and first byte. */
 export interface RunBatchView {
-  /** The first `size` are those of the batch. */
-  readonly runs: readonly RunView[];
-  readonly size: number;
+  /** The batch has the push rows from word `from` to word `to`. */
+  readonly rows: PushRows;
+  readonly from: number;
+  readonly to: number;
   /** All frames as one run, which has no publisher and no place in a log. */
   readonly whole: RunView;
+  /** Returns the run of a row. All callers get the same object, and so share its copy. */
+  viewOf(at: number): RunView;
   /** Puts each run into `context.run` in turn, and calls `deliver`. */
   eachRun(deliver: () => void): void;
+  /** Does that for the first of each publisher's consecutive runs, with the number of all their messages. */
+  eachPublisher(visit: (messages: number) => void): void;
 }
 
 /**
@@ -88,6 +93,8 @@ export interface Deliveries extends RunBatchView {
   open(): void;
   /** Takes the run in `context.run`. Each receiver's share is independent: a slow one costs its own budget. */
   add(fanOuts: readonly FanOut[]): void;
+  /** Takes the run of a push row. The row must stay as it is until `close`. */
+  addRow(fanOuts: readonly FanOut[], rows: PushRows, at: number): void;
   /** Delivers the runs that were added so far. */
   flush(): void;
   close(): void;

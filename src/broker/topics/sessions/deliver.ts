@@ -1,11 +1,13 @@
 import { DROP } from '../../../telemetry/metrics/drops.js';
-import { frameLength, isPlainFrame } from '../../../wire/frame/frame.js';
+import { frameLength } from '../../../wire/frame/frame.js';
+import { expiryOffsetOf } from '../../../wire/frame/frame-expiry.js';
 import type { Receiver } from '../../core/model.js';
 import type { FanOut } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { isOfDowngraded } from '../cursors/downgraded.js';
 import { keepArrival, PUSH, passesOver, takePush } from '../cursors/pull.js';
+import { longAt, PUSH_LOG_GROUP, PUSH_SEQUENCE, RUN_COUNT, RUN_OFFSET, RUN_WORDS } from '../messages/run-rows.js';
 import type { RunView } from '../messages/run-view.js';
 import type { Delivery } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
@@ -81,26 +83,44 @@ export class FanOutByQueue implements FanOut {
 }
 
 /** Whether a session can have the whole batch in flight at once. Otherwise it gets the runs one by one, and may queue or pull them. */
-export function takesBatch(context: ShardContext, session: Session, { runs, size, whole }: RunBatchView): boolean {
+export function takesBatch(context: ShardContext, session: Session, { rows, from, to, whole }: RunBatchView): boolean {
   const { durable } = session;
   if (!session.isReady || durable?.isLive === false || session.openOutbound(context.limits).room(whole.count) < whole.count) return false;
   if (durable === null) return true;
-  for (let at = 0; at < size; at += 1) {
-    const cursor = durable.cursors.get(runs[at].logGroup);
-    if (cursor === undefined || !cursor.isLive || runs[at].sequence < cursor.next) return false;
+  for (let at = from; at < to; at += RUN_WORDS) {
+    const cursor = durable.cursors.get(rows.words[at + PUSH_LOG_GROUP]);
+    if (cursor === undefined || !cursor.isLive || longAt(rows.words, at + PUSH_SEQUENCE) < cursor.next) return false;
   }
   return true;
 }
 
-/** Copies a batch for sessions that may have to send it again. @returns a delivery for each run; runs without properties share one. */
-export function keptDeliveriesOf({ nowMs }: ShardContext, { runs, size, whole }: RunBatchView, qos: 1 | 2, way: Way): Delivery[] {
-  const retain = way.retainAsPublished === 1 ? whole.retain : 0;
-  const all: Delivery = { run: whole.stored(nowMs), qos, retain, identifiers: way.identifiers, log: null };
-  const deliveries = new Array<Delivery>(size).fill(all);
-  for (let at = 0; at < size && whole.version === 5; at += 1) {
-    // The properties may have an expiry interval, which counts down for each message by itself.
-    if (!isPlainFrame(whole.bytes, runs[at].offset))
-      deliveries[at] = { run: runs[at].stored(nowMs), qos, retain, identifiers: way.identifiers, log: null };
+/** Whether a clean session has room to queue a whole batch. Only beyond that does it need each message's place in the log. */
+export function queuesBatch({ limits }: ShardContext, session: Session, { count, length }: RunView): boolean {
+  const { durable, slot, overflow, isRestricted, queue } = session;
+  if (durable !== null || slot < 0 || overflow !== null || isRestricted) return false;
+  return (queue?.length ?? 0) + count <= limits.queueMessagesMax && (queue?.bytes ?? 0) + length <= limits.queueBytesMax;
+}
+
+/** An expiry interval counts down for each message by itself, so such a message cannot share a copy. */
+export function hasExpiry({ rows, from, to, whole }: RunBatchView): boolean {
+  for (let at = from; at < to && whole.version === 5; at += RUN_WORDS)
+    if (expiryOffsetOf(whole.bytes, rows.words[at + RUN_OFFSET]) >= 0) return true;
+  return false;
+}
+
+/** One copy of all frames of a batch, as a class of receivers gets them. */
+export function wholeDeliveryOf({ nowMs }: ShardContext, whole: RunView, qos: 1 | 2, { retainAsPublished, identifiers }: Way): Delivery {
+  return { run: whole.stored(nowMs), qos, retain: retainAsPublished === 1 ? whole.retain : 0, identifiers, log: null };
+}
+
+/** Copies a batch for sessions that may have to send it again. @returns a delivery for each run; runs without an expiry share one. */
+export function keptDeliveriesOf(context: ShardContext, batch: RunBatchView, qos: 1 | 2, way: Way): Delivery[] {
+  const { rows, from, to, whole } = batch;
+  const all = wholeDeliveryOf(context, whole, qos, way);
+  const deliveries = new Array<Delivery>((to - from) / RUN_WORDS).fill(all);
+  for (let at = from; at < to && whole.version === 5; at += RUN_WORDS) {
+    if (expiryOffsetOf(whole.bytes, rows.words[at + RUN_OFFSET]) >= 0)
+      deliveries[(at - from) / RUN_WORDS] = wholeDeliveryOf(context, batch.viewOf(at), qos, way);
   }
   return deliveries;
 }
@@ -113,13 +133,16 @@ export function keepBatch(
   deliveries: readonly Delivery[],
   firstId: number,
 ): void {
-  const { runs, size, whole } = batch;
+  const { from, to, whole } = batch;
+  const { words } = batch.rows;
   let packetId = firstId;
-  for (let at = 0; at < size; at += 1) {
-    const { logGroup, sequence, count, offset } = runs[at];
-    const delivery = deliveries[at];
+  for (let at = from; at < to; at += RUN_WORDS) {
+    const logGroup = words[at + PUSH_LOG_GROUP];
+    const sequence = longAt(words, at + PUSH_SEQUENCE);
+    const count = words[at + RUN_COUNT];
+    const delivery = deliveries[(at - from) / RUN_WORDS];
     const cursor = durable?.cursors.get(logGroup);
-    let position = delivery.run.count === whole.count ? offset - whole.offset : 0;
+    let position = delivery.run.count === whole.count ? words[at + RUN_OFFSET] - whole.offset : 0;
     for (let i = 0; i < count; i += 1) {
       outbound.keep(packetId, delivery, position);
       if (cursor !== undefined) {

@@ -3,6 +3,7 @@ import { frontNumber } from '../../../../src/base/shard-numbers.js';
 import { homeOf } from '../../../../src/broker/core/leadership/ports.js';
 import { BrokerEngine } from '../../../../src/broker/engine.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
+import { RUN_WORDS } from '../../../../src/broker/topics/messages/run-rows.js';
 import type { PeerMessage } from '../../../../src/broker/topics/peer-messages.js';
 import { ClusterLinks } from '../../../../src/runtime/cluster/cluster-links.js';
 import type { Stage } from '../clients/stage.js';
@@ -103,9 +104,9 @@ function watch({ shards, sent }: Scene): () => void {
     sent.push({ to, name: 'name' in message ? message.name : message.kind });
     send.call(this, to, message);
   };
-  ClusterLinks.prototype.forward = function (this: ClusterLinks, to, run): boolean {
-    sent.push({ to, name: 'run' });
-    return forward.call(this, to, run);
+  ClusterLinks.prototype.forward = function (this: ClusterLinks, to, rows, first, end): boolean {
+    for (let at = first; at < end; at += RUN_WORDS) sent.push({ to, name: 'run' });
+    return forward.call(this, to, rows, first, end);
   };
   return () => {
     Object.assign(BrokerEngine.prototype, { start });
