@@ -60,6 +60,7 @@ const LIMITS: MqttLimits = {
   outputHighMarkBytes: 1 << 20,
   outputLowMarkBytes: 1 << 18,
   outputBytesMax: 1 << 26,
+  retainedCollectRate: 0,
   journalPendingBytesMax: 1 << 26,
   acknowledgesBeforeFlush: false,
 };

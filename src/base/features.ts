@@ -23,7 +23,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 9], format: 14 },
   { firstVersion: [0, 10], format: 15 },
   { firstVersion: [0, 11], format: 16 },
-  { firstVersion: [0, 11], firstBuild: 2, format: null },
+  { firstVersion: [0, 11], firstBuild: 2, format: 17 },
 ];
 
 /** The highest level that this build supports. */
@@ -102,6 +102,10 @@ const RULES = {
   'unread-heartbeats': { level: 7 },
   /** Runs cross between nodes as batches of rows, and are answered by ranges of tickets. */
   'row-batches': { level: 8, needsCluster: true },
+  /** A row of an outbox may refer to the records of retained messages instead of repeating them. */
+  'retained-references': { level: 8 },
+  /** The progress of a session may have its deliveries in flight as packed numbers. */
+  'packed-flights': { level: 8 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -24,5 +24,9 @@ export function murmur2(bytes: Uint8Array, from = 0, to: number = bytes.length):
 
 /** Partition of a key, as Kafka's default partitioner chooses it. */
 export function partitionOfKey(key: Uint8Array, partitions: number, from = 0, to: number = key.length): number {
-  return (murmur2(key, from, to) & 0x7fff_ffff) % partitions;
+  return partitionOfHash(murmur2(key, from, to), partitions);
+}
+
+export function partitionOfHash(hash: number, partitions: number): number {
+  return (hash & 0x7fff_ffff) % partitions;
 }

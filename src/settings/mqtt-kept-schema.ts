@@ -13,4 +13,10 @@ export const MQTT_KEPT = {
   retained_bytes_max: size(0, 0, 2 ** 50, 'Total size of the retained messages on the node; 0: no limit'),
   retained_payload_bytes_max: size(0, 0, 2 ** 32, 'Largest payload that is retained; 0: no limit'),
   retained_expiry: duration(0, 0, YEARS_10, 'Age at which retained messages are deleted, unless they expire earlier; 0: never'),
+  retained_collect_rate: count(
+    2500,
+    0,
+    2 ** 30,
+    'Retained publishes per second on a shard from which it collects them for 300 ms, and stores only the last of each topic; 0: never',
+  ),
 };

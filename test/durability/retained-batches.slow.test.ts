@@ -6,6 +6,7 @@ import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { readPartition } from '../protocols/kafka/read-partition.js';
+import { eventually } from '../resilience/deadline.js';
 
 type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
 
@@ -67,4 +68,47 @@ test("retained batches: a client's last publish wins when QoS 0 and QoS 1 take d
     const expected = topics.map((topic) => `${topic}=${pattern}.2`);
     await expectRetained(context, broker, `${pattern}/#`, expected);
   }
+});
+
+const COLLECTING = 'mqtt.retained_collect_rate=1';
+
+/** Publishes retained messages with QoS 1, and waits only for their acknowledgements. */
+async function publishAcknowledged(client: RawClient, messages: readonly (readonly [topic: string, payload: string])[]): Promise<void> {
+  const before = client.count('puback');
+  const frames = messages.map(([topic, payload], index) =>
+    generate({ cmd: 'publish', topic, payload, qos: 1, messageId: index + 1, retain: true, dup: false }, { protocolVersion: 5 }),
+  );
+  client.sayBytes(Buffer.concat(frames));
+  await client.until(() => client.count('puback') === before + messages.length, 'all acknowledgements');
+}
+
+test('retained batches: collected messages reach a new subscriber at once, and survive a crash before the store has them', async (context) => {
+  const broker = await BrokerProcess.start(context, COLLECTING, 'runtime.shards=3');
+  const topics = Array.from({ length: 40 }, (_, number) => `t/é${number}`);
+  for (let round = 0; round < 6; round += 1) {
+    const client = await RawClient.connect(context, broker.url);
+    const last = topics.map((topic, number) => [topic, number % 6 === round ? '' : `${round}`] as const);
+    await publishAcknowledged(client, [...topics.map((topic) => [topic, 'earlier'] as const), ...last]);
+    if (round % 3 > 0) {
+      await broker.kill();
+      await broker.start();
+    }
+    const expected = last.filter(([, payload]) => payload !== '').map(([topic, payload]) => `${topic}=${payload}`);
+    await expectRetained(context, broker, 't/#', expected);
+  }
+});
+
+test('retained batches: a collected message that is rebuilt after a crash does not replace a later one', async (context) => {
+  const broker = await BrokerProcess.start(context, COLLECTING, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
+  const kafka = await KafkaClient.connect(broker.portOf('kafka.tcp'));
+  const client = await RawClient.connect(context, broker.url);
+  await publishAcknowledged(client, [['state', 'logged']]);
+  client.sayBytes(
+    generate({ cmd: 'publish', topic: 'state', payload: 'direct', qos: 0, retain: true, dup: false }, { protocolVersion: 5 }),
+  );
+  const partition = partitionOfKey(Buffer.from('state'), PARTITIONS);
+  await eventually('the later message', async () => (await readPartition(kafka, 'mqtt.retained', partition)).values.includes('direct'));
+  await broker.kill();
+  await broker.start();
+  await expectRetained(context, broker, 'state', ['state=direct']);
 });

@@ -309,6 +309,7 @@ export class ShardContext implements ShardCore {
       outbox: this.outbox,
       peers: this.peers,
       inFlight,
+      limits: parts.limits,
       features: parts.features,
     });
     this.routes = new ClusterRoutes({

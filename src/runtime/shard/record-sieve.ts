@@ -5,7 +5,7 @@ import type { RecordLook } from './questions.js';
 import { forEachHeader } from './record-fields.js';
 
 /** Headers that the broker writes for itself: nobody looks for them. */
-export const HEADERS_OF_BROKER: ReadonlySet<string> = new Set([HEADER.order, HEADER.notFor, HEADER.own, HEADER.wrote]);
+export const HEADERS_OF_BROKER: ReadonlySet<string> = new Set([HEADER.order, HEADER.source, HEADER.notFor, HEADER.own, HEADER.wrote]);
 
 const NOTHING: Buffer = Buffer.alloc(0);
 

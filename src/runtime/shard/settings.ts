@@ -130,6 +130,7 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
     outputHighMarkBytes: mqtt.output_high_mark,
     outputLowMarkBytes: mqtt.output_low_mark,
     outputBytesMax: mqtt.output_bytes_max,
+    retainedCollectRate: mqtt.retained_collect_rate,
     journalPendingBytesMax: journalBudgets(settings, shards).pendingBytes,
     acknowledgesBeforeFlush: journal.unsafe_ack_before_flush,
   };

@@ -31,5 +31,5 @@ test('features: those of a cluster follow the plan, and the others wait for the 
 });
 
 test('features: the released levels keep their formats', () => {
-  assert.deepEqual([0, 1, 2, 3, 4, 5, 6, 7].map(formatOfLevel), [0, 0, 0, 12, 13, 14, 15, 16]);
+  assert.deepEqual([0, 1, 2, 3, 4, 5, 6, 7, 8].map(formatOfLevel), [0, 0, 0, 12, 13, 14, 15, 16, 17]);
 });

@@ -73,11 +73,13 @@ class Planner {
   readonly #writers: string[] = [];
   readonly #readers: string[] = [];
   readonly #hasKafka: boolean;
+  readonly #collectsRetained: boolean;
 
   constructor(seed: number, choices: Choices) {
     this.#random = new SeededRandom(seed);
     this.#choices = choices;
     this.#hasKafka = this.#chance(0.6);
+    this.#collectsRetained = seed % 2 === 0;
   }
 
   plan(): Plan {
@@ -89,6 +91,7 @@ class Planner {
       flushMs: this.#pick([1, 2, 5, 12]),
       segmentBytes: this.#pick([2 ** 14, 2 ** 16, 2 ** 27]),
       cacheBytes: this.#pick([2 ** 14, 2 ** 20]),
+      collectsRetained: this.#collectsRetained,
     };
     const allowed = this.#choices.faults.filter(isBrokerFault);
     const setup: Setup = this.#choices.nodes === undefined ? alone : this.#clusterSetup(alone, this.#choices.nodes);

@@ -79,6 +79,8 @@ export interface Setup {
   readonly segmentBytes: number;
   /** Memory for entries that were written or read lately. */
   readonly cacheBytes: number;
+  /** Shards collect retained messages for a tick, as they do under load. */
+  readonly collectsRetained?: boolean;
   /** Absent for a broker by itself. `shards` is then of each node. */
   readonly nodes?: number;
   /** The size of a segment of a lane's Raft log, if it is not the simulator's usual one. */

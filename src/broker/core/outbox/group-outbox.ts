@@ -7,6 +7,7 @@ import type { GroupRole, Leads } from '../leadership/ports.js';
 import type { GroupRequests } from '../peers/ports.js';
 import { DELIVER, type Receipt } from './delivery.js';
 import type { OutboxDraft, OutboxOutcome } from './ports.js';
+import { isReference, packReference, unpackReference } from './references.js';
 
 /*
   The source's side of the outbox. A row is written in the entry of its cause, and deleted some time after the target has committed its effect:
@@ -23,6 +24,7 @@ const TABLE = 'outbox';
 export const OUTBOX_BYTES_MAX: number = 16 * 1024 * 1024;
 /** What a message counts beside its own bytes, for its key and its place in the table. */
 const ROW_BYTES = 128;
+const LINGER_TICKS = 3;
 const DELIVERY_MESSAGES_MAX = 1024;
 const DELIVERY_BYTES_MAX = 256 * 1024;
 /** The row of a draft. It makes the log group part of the open commit, and is replaced before that is closed. */
@@ -46,8 +48,16 @@ interface Line {
   delivered: number;
   committed: number;
   written: number;
-  /** The message number `written` while it still grows. It is always of the open commit. */
+  /** The message number `written` while it still grows. It is of the open commit, unless it lingers. */
   draft: { readonly kind: string; readonly content: OutboxDraft<unknown> } | null;
+  /** The undelivered messages whose rows are references, by number. */
+  readonly contents: Map<number, Uint8Array>;
+  /** The value of `committed` at the last tick. A message that has waited since then gets its full row. */
+  committedBefore: number;
+  /** The reference in the row of the draft that lingers. */
+  stored: unknown;
+  /** The ticks since the last draft began. */
+  draftTicks: number;
   isSending: boolean;
   ticket: number;
   /** The target has refused the next message. The next tick tries again. */
@@ -60,6 +70,7 @@ interface Line {
 }
 
 export class GroupOutbox implements GroupRole {
+  stalledLines = 0;
   readonly #parts: GroupOutboxParts;
   readonly #log: GroupLog;
   readonly #table: StateTable;
@@ -90,6 +101,22 @@ export class GroupOutbox implements GroupRole {
     return this.#bytes < OUTBOX_BYTES_MAX;
   }
 
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  resolve(kind: string, rebuild: (reference: unknown, target: GroupId) => unknown): void {
+    for (const line of this.#lines.values())
+      for (let number = line.delivered + 1; number <= line.committed; number += 1) {
+        const row = this.#packedAt(line, number);
+        const stored = isReference(row) ? unpackReference(row) : null;
+        if (stored?.kind !== kind) continue;
+        const packed = pack([kind, rebuild(stored.reference, line.target)]);
+        this.#table.put(keyOf(line, number), packed);
+        this.#bytes += packed.length - row.length;
+      }
+  }
+
   isStalled(target: GroupId | undefined): boolean {
     if (target !== undefined) return this.#lines.get(target)?.isStalled ?? false;
     // A lane that is down holds up the work for other lanes only when its messages have filled the outbox.
@@ -109,7 +136,7 @@ export class GroupOutbox implements GroupRole {
   }
 
   *undelivered(): Generator<Uint8Array> {
-    this.finishDrafts();
+    for (const line of this.#lines.values()) this.#finishDraft(line);
     for (const line of this.#lines.values())
       for (let number = line.delivered + 1; number <= line.written; number += 1) yield this.#packedAt(line, number);
   }
@@ -119,25 +146,15 @@ export class GroupOutbox implements GroupRole {
   }
 
   send(target: GroupId, packed: Uint8Array, onOutcome: ((outcome: OutboxOutcome) => void) | undefined): void {
-    assert(!this.#hasEnded, 'a message is written while the group has a lead');
-    const { leads } = this.#parts;
-    const line = this.#lineTo(target);
-    this.#finishDraft(line);
-    line.written += 1;
-    const number = line.written;
-    this.#table.put(keyOf(line, number), packed);
-    this.#bytes += packed.length + ROW_BYTES;
-    if (onOutcome !== undefined) line.waiting.push({ number, done: onOutcome });
-    const onCommitted = (): void => {
-      assert(line.draft === null || number < line.written, 'a draft is finished before its commit');
-      line.committed = number;
-    };
-    leads.whenCommitted(this.#log, onCommitted, () => {}); // After a loss `abandon` tells the outcome.
+    this.#awaitCommit(this.#write(target, packed, onOutcome));
   }
 
   beginDraft(target: GroupId, kind: string, content: OutboxDraft<unknown>): void {
-    this.send(target, UNFINISHED, (outcome) => content.onOutcome(outcome));
-    this.#lineTo(target).draft = { kind, content };
+    const line = this.#write(target, UNFINISHED, (outcome) => content.onOutcome(outcome));
+    line.draft = { kind, content };
+    line.stored = null;
+    line.draftTicks = 0;
+    if (!content.lingers) this.#awaitCommit(line);
   }
 
   draftOf(target: GroupId): OutboxDraft<unknown> | null {
@@ -148,8 +165,16 @@ export class GroupOutbox implements GroupRole {
     this.#finishDraft(this.#lineTo(target));
   }
 
-  finishDrafts(): void {
-    for (const line of this.#lines.values()) this.#finishDraft(line);
+  /** Brings the row of each draft up to date, so that it commits together with its causes. */
+  onClosingCommit(): void {
+    for (const line of this.#lines.values()) {
+      const { draft } = line;
+      if (draft?.content.lingers !== true) this.#finishDraft(line);
+      else if (draft.content.reference() !== line.stored) {
+        line.stored = draft.content.reference();
+        this.#replaceRow(line, line.written, packReference(draft.kind, line.stored));
+      }
+    }
   }
 
   /** Sends what is committed, so that all messages of a commit leave together. @returns whether some are not committed yet. */
@@ -166,6 +191,9 @@ export class GroupOutbox implements GroupRole {
   onTick(): void {
     for (const line of this.#lines.values()) {
       for (; line.deleted < line.delivered; line.deleted += 1) this.#table.delete(keyOf(line, line.deleted + 1));
+      line.draftTicks += 1;
+      if (line.draft?.content.lingers === true && line.draftTicks >= LINGER_TICKS) this.#finishDraft(line);
+      this.#storeWaiting(line);
       line.isRefused = false;
       this.#deliver(line);
     }
@@ -184,15 +212,55 @@ export class GroupOutbox implements GroupRole {
     for (const resume of this.#waitingForRoom) resume();
   }
 
+  #write(target: GroupId, packed: Uint8Array, onOutcome: ((outcome: OutboxOutcome) => void) | undefined): Line {
+    assert(!this.#hasEnded, 'a message is written while the group has a lead');
+    const line = this.#lineTo(target);
+    this.#finishDraft(line);
+    line.written += 1;
+    this.#table.put(keyOf(line, line.written), packed);
+    this.#bytes += packed.length + ROW_BYTES;
+    if (onOutcome !== undefined) line.waiting.push({ number: line.written, done: onOutcome });
+    return line;
+  }
+
+  /** Lets the last message of the line leave after the open commit. */
+  #awaitCommit(line: Line): void {
+    const number = line.written;
+    const onCommitted = (): void => {
+      assert(line.draft === null || number < line.written, 'a draft is finished before its commit');
+      line.committed = number;
+    };
+    this.#parts.leads.whenCommitted(this.#log, onCommitted, () => {}); // After a loss `abandon` tells the outcome.
+  }
+
   #finishDraft(line: Line): void {
     if (line.draft === null) return;
-    const packed = pack([line.draft.kind, line.draft.content.finish()]);
+    const { kind, content } = line.draft;
+    const packed = pack([kind, content.finish()]);
+    const reference = content.reference();
     line.draft = null;
-    const key = keyOf(line, line.written);
-    // The row is gone if the log group has dropped its open entry while the shard was closing, when roles are no longer ended.
-    if (this.#table.get(key) === undefined) return;
-    this.#table.put(key, packed);
+    if (!this.#replaceRow(line, line.written, reference === null ? packed : packReference(kind, reference))) return;
+    if (reference !== null) line.contents.set(line.written, packed);
     this.#bytes += packed.length;
+    if (content.lingers) this.#awaitCommit(line);
+  }
+
+  /** @returns false if the row is gone, because the log group has dropped its open entry while the shard was closing. */
+  #replaceRow(line: Line, number: number, row: Uint8Array): boolean {
+    const key = keyOf(line, number);
+    if (this.#table.get(key) === undefined) return false;
+    this.#table.put(key, row);
+    return true;
+  }
+
+  /** Retention may remove the records of a reference, so a message that has to wait is stored in full. */
+  #storeWaiting(line: Line): void {
+    for (const [number, packed] of line.contents) {
+      if (number > line.committedBefore) break;
+      this.#replaceRow(line, number, packed);
+      line.contents.delete(number);
+    }
+    line.committedBefore = line.committed;
   }
 
   #lineTo(target: GroupId): Line {
@@ -211,6 +279,10 @@ export class GroupOutbox implements GroupRole {
       committed: last,
       written: last,
       draft: null,
+      contents: new Map(),
+      committedBefore: last,
+      stored: null,
+      draftTicks: 0,
       isSending: false,
       ticket: 0,
       isRefused: false,
@@ -231,9 +303,11 @@ export class GroupOutbox implements GroupRole {
     const messages: Uint8Array[] = [];
     for (let number = first, bytes = 0; number <= last && bytes < DELIVERY_BYTES_MAX; number += 1) {
       const packed = this.#packedAt(line, number);
+      if (isReference(packed)) break;
       messages.push(packed);
       bytes += packed.length;
     }
+    if (messages.length === 0) return;
     line.isSending = true;
     const delivery = { source: this.#log.id, series: line.series, first: first + skipped, messages };
     line.ticket = this.#parts.peers.ask(DELIVER, line.target, delivery, (receipt) => this.#onReceipt(line, generation, receipt));
@@ -244,11 +318,13 @@ export class GroupOutbox implements GroupRole {
     const applied = Math.min(receipt.applied - generation * GENERATION_SPAN, line.earlierEnds.get(generation) ?? line.committed);
     line.isDown = answer === null;
     line.isSending = false;
+    this.stalledLines += Number(receipt.isStalled) - Number(line.isStalled);
     line.isStalled = receipt.isStalled;
     line.isRefused = receipt.isStalled || applied <= line.delivered;
     while (line.delivered < applied) {
       line.delivered += 1;
       this.#bytes -= this.#packedAt(line, line.delivered).length + ROW_BYTES;
+      line.contents.delete(line.delivered);
     }
     tell(line, line.delivered, 'delivered');
     if (line.isStalled) tell(line, line.committed, 'stalled');
@@ -265,7 +341,7 @@ export class GroupOutbox implements GroupRole {
 
   /** A row is missing only if its segment was damaged. The target then reports an unreadable message and goes on. */
   #packedAt(line: Line, number: number): Uint8Array {
-    return this.#table.get(keyOf(line, number)) ?? new Uint8Array(0);
+    return line.contents.get(number) ?? this.#table.get(keyOf(line, number)) ?? new Uint8Array(0);
   }
 }
 

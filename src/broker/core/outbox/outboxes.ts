@@ -20,7 +20,7 @@ export class Outboxes implements Outbox {
     this.#inbox = new Inbox(parts);
     parts.peers.serve(DELIVER, (delivery, call) => this.#inbox.take(delivery, call));
     parts.journal.onClosingCommit = () => {
-      for (const outbox of this.#written) outbox.finishDrafts();
+      for (const outbox of this.#written) outbox.onClosingCommit();
     };
   }
 
@@ -56,6 +56,10 @@ export class Outboxes implements Outbox {
     this.#outboxOf(source).finishDraft(target);
   }
 
+  resolve<Message>(source: GroupLog, kind: OutboxKind<Message>, rebuild: (reference: unknown, target: GroupId) => Message): void {
+    this.#outboxOf(source).resolve(kind.name, rebuild);
+  }
+
   whenSettled(source: GroupLog, done: () => void): void {
     this.#outboxOf(source).whenSettled(done);
   }
@@ -75,8 +79,16 @@ export class Outboxes implements Outbox {
     return this.#outboxOf(source).isStalled(target);
   }
 
+  hasStalledLine(source: GroupLog): boolean {
+    return this.#outboxOf(source).stalledLines > 0;
+  }
+
   hasRoom(source: GroupLog): boolean {
     return this.#outboxOf(source).hasRoom;
+  }
+
+  bytesOf(source: GroupLog): number {
+    return this.#outboxOf(source).bytes;
   }
 
   whenRoom(source: GroupLog, resume: () => void): void {

@@ -25,6 +25,13 @@ export type OutboxOutcome = 'delivered' | 'stalled' | 'lost';
 export interface OutboxDraft<Message> {
   /** Returns the final content. It is called at most once, possibly outside a turn, and must have no other effect. */
   finish(): Message;
+  /**
+   * Returns a short description from which the sender can rebuild the content out of the source's records, or null if there is none. The
+   * row then stores the description, and the content stays in memory. It has the same restrictions as `finish`.
+   */
+  reference(): unknown;
+  /** The draft outlives its commit, and is finished after 300 ms at the latest. It must always have a reference. */
+  readonly lingers: boolean;
   onOutcome(outcome: OutboxOutcome): void;
 }
 
@@ -53,14 +60,23 @@ export interface Outbox {
   draftOf(source: GroupLog, target: GroupId): OutboxDraft<unknown> | null;
   /** Finishes that message now. The caller uses it to bound the size of a draft. */
   finishDraft(source: GroupLog, target: GroupId): void;
+  /**
+   * Replaces the references that an earlier lead has stored by their messages. The sender of a kind with references calls this whenever a
+   * lead begins, because nothing behind a reference is delivered until then.
+   */
+  resolve<Message>(source: GroupLog, kind: OutboxKind<Message>, rebuild: (reference: unknown, target: GroupId) => Message): void;
   /** Calls back when every message that the source has now has an outcome, also those of an earlier process. That may be within this call. */
   whenSettled(source: GroupLog, done: () => void): void;
   /** Lists the source's messages of one kind that are not known to be delivered. It reads them all, so it is meant for the start. */
   waiting<Message>(source: GroupLog, kind: OutboxKind<Message>): Message[];
   /** Whether the target, or any target if none is named, cannot take the source's messages at present. */
   isStalled(source: GroupLog, target?: GroupId): boolean;
+  /** Whether `isStalled` is true for some target. It is cheap enough for each message. */
+  hasStalledLine(source: GroupLog): boolean;
   /** Whether the group's outbox is below its limit. One cause may take it above the limit. */
   hasRoom(source: GroupLog): boolean;
+  /** The size of the group's messages that are finished and not yet delivered. */
+  bytesOf(source: GroupLog): number;
   /** Calls back once, never within this call, when the group's outbox has room or its lead has ended. */
   whenRoom(source: GroupLog, resume: () => void): void;
 }

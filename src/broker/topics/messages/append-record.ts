@@ -39,12 +39,14 @@ export interface Arrival {
   readonly isForOwn: boolean;
   /** See origin.ts. Null unless the stream stores it. */
   readonly origin: Uint8Array | null;
+  /** The value of `mq:source`, or 0. It needs an `orderUs`. */
+  readonly sourceMark: number;
 }
 
 /** The batch that records are written to. */
 export type RecordSink = Pick<OpenBatch, 'writer' | 'added'>;
 
-const UNTOLD: Arrival = { orderUs: 0, own: 0, isForOwn: false, origin: null };
+export const UNTOLD: Arrival = { orderUs: 0, own: 0, isForOwn: false, origin: null, sourceMark: 0 };
 
 /** Appends one frame with QoS 1 whose record needs no header. @returns false if it is another kind of frame, and was not appended. */
 export function appendBareFrame(
@@ -222,8 +224,11 @@ export function delayedBytesOf({ keyLength, valueLength, headersAt, headersOffse
 }
 
 /** Appends that the key has no value any more: a retained message was deleted. */
-export function appendTombstone(batch: OpenBatch, key: Uint8Array, nowMs: number): void {
-  batch.writer.append(nowMs, key, 0, key.length, null, 0, 0, null, 0, 0);
+export function appendTombstone(batch: OpenBatch, key: Uint8Array, nowMs: number, arrival: Arrival = UNTOLD): void {
+  headers.begin();
+  addOrder(arrival, nowMs);
+  headers.finish();
+  batch.writer.append(nowMs, key, 0, key.length, null, 0, 0, headers.bytes, headers.start, headers.end - headers.start);
   batch.added(1);
 }
 
@@ -233,6 +238,12 @@ function addOrigin(batch: RecordSink, { origin }: Arrival): void {
   markOpenBatch(batch.writer);
 }
 
+/** The order must be the first header, where `isPlainRecord` and `orderOf` look for it. */
+function addOrder({ orderUs, sourceMark }: Arrival, nowMs: number): void {
+  if (orderUs > 0) headers.addOrder(orderUs - nowMs * 1000);
+  if (sourceMark > 0) headers.addNumber(HEADER.source, sourceMark);
+}
+
 function addFlags(
   qos: number,
   retain: number,
@@ -240,9 +251,10 @@ function addFlags(
   bytes: Uint8Array,
   offset: number,
   nowMs: number,
-  { orderUs, own, isForOwn }: Arrival,
+  arrival: Arrival,
 ): void {
-  if (orderUs > 0) headers.addOrder(orderUs - nowMs * 1000); // First: `isPlainRecord` looks for it there.
+  const { own, isForOwn } = arrival;
+  addOrder(arrival, nowMs);
   if (qos !== 1) headers.addNumber(HEADER.qos, qos);
   if (retain === 1) headers.addText(HEADER.retain, '1');
   if (own > 0) headers.addNumber(isForOwn ? HEADER.own : HEADER.notFor, own);

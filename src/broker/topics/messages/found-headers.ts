@@ -46,6 +46,8 @@ export class FoundHeaders {
   expiresAtMs = 0;
   notFor = 0;
   own = 0;
+  /** The value of `mq:source`, or 0. */
+  sourceMark = 0;
   /** The place of the topic in the record's bytes: the header `mqtt:topic`, or else the key. The length is 0 without either. */
   topicOffset = 0;
   topicLength = 0;
@@ -154,6 +156,7 @@ export class FoundHeaders {
   }
 
   #reset(): void {
+    this.sourceMark = 0;
     this.#publisher.length = ABSENT;
     this.#origin.length = ABSENT;
     this.#tenant.length = ABSENT;
@@ -230,6 +233,9 @@ export class FoundHeaders {
         break;
       case HEADER.responseTopic:
         if (isTopicNameBytes(this.#source, at, length)) this.#responseTopic.set(at, length);
+        break;
+      case HEADER.source:
+        this.sourceMark = decimalOf(this.#source, at, length);
         break;
       case HEADER.publisher:
         this.#publisher.set(at, length);

@@ -7,7 +7,9 @@
     mqtt:not-for    number of the session that published it and does not get it, by No Local, decimal
     mqtt:own        likewise, of one that gets it all the same, by its other subscriptions
     mqtt:wrote      the delivery headers that the broker wrote, and the message that they belong to (delivery-headers.ts)
-    mq:order        when it came, in microseconds from the record's timestamp on, decimal. Always the first; there where a session may wait for it
+    mq:order        when it came, in microseconds from the record's timestamp on, decimal. Always the first; there where a session may wait for it,
+                    and on retained messages
+    mq:source       in `mqtt.retained`: one more than the log group whose outbox brought the change, decimal (retained/write-order.ts)
     mq:deliver-at   of a delayed message: when it is due, milliseconds since the epoch; mq:publisher and
                     mq:tenant: the client that sent it, and its tenant (not said: default)
     mq:origin       who published the message (origin.ts)
@@ -22,6 +24,7 @@ export const HEADER = {
   own: 'mqtt:own',
   wrote: 'mqtt:wrote',
   order: 'mq:order',
+  source: 'mq:source',
   payloadFormat: 'mqtt:payload-format',
   expiresAt: 'mq:expires-at',
   contentType: 'content-type',

@@ -51,7 +51,7 @@ export class HeaderScan {
       const at = this.#at;
       this.#at += length;
       const known = knownName(bytes, nameAt, nameLength);
-      if (known === HEADER.order) continue;
+      if (known === HEADER.order || known === HEADER.source) continue;
       const value = bytes.subarray(at, at + length);
       if (known === null) this.#takeOther(decoder.decode(bytes.subarray(nameAt, nameAt + nameLength)), value, isTrusted);
       else this.#takeKnown(known, value, isTrusted);

@@ -64,6 +64,11 @@ export function topicHeaderOf(batch: RecordBatch): Uint8Array | null {
   return batch.headersCount === 0 ? null : found.read(batch).topic;
 }
 
+/** The value of the record's `mq:source` header, or 0. */
+export function sourceMarkOf(batch: RecordBatch): number {
+  return found.read(batch).sourceMark;
+}
+
 /** Whether a record says that its topic has no retained message any more. */
 export function clearsRetained(batch: RecordBatch): boolean {
   return batch.valueLength < 0 && found.read(batch).retain === 1;
@@ -149,9 +154,13 @@ export function isPlainRecord(batch: RecordBatch): boolean {
 }
 
 /** When the message came, in microseconds since the epoch: to the millisecond where the record does not say more. */
-export function orderOf({ headersCount, recordsBytes, headersOffset, timestamp }: RecordBatch): number {
-  const base = timestamp * 1000;
-  return headersCount > 0 && isOrderHeader(recordsBytes, headersOffset) ? base + readOrder(recordsBytes, headersOffset) : base;
+export function orderOf(batch: RecordBatch): number {
+  const base = batch.timestamp * 1000;
+  return hasOrder(batch) ? base + readOrder(batch.recordsBytes, batch.headersOffset) : base;
+}
+
+export function hasOrder({ headersCount, recordsBytes, headersOffset }: RecordBatch): boolean {
+  return headersCount > 0 && isOrderHeader(recordsBytes, headersOffset);
 }
 
 /** The frame that `messageOf` makes of a plain record, without making an object. @returns false if the key is no topic. */

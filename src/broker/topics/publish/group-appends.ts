@@ -11,7 +11,7 @@ import { throttleByJournal } from '../flow/throttle.js';
 import { DivertedWriter, divertedFrame } from '../intake/diverted-records.js';
 import { intakeOn } from '../intake/ports.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
-import { type Arrival, appendBareFrame, appendFrame, appendPlainRun, type RecordSink } from '../messages/append-record.js';
+import { type Arrival, appendBareFrame, appendFrame, appendPlainRun, type RecordSink, UNTOLD } from '../messages/append-record.js';
 import { APPENDED, type Appended } from './appended.js';
 import { endWait } from './committed-runs.js';
 import { isOfCopies } from './copies.js';
@@ -20,11 +20,11 @@ import type { RunAppends, TopicFeed } from './ports.js';
 import { chooseRetaining, retainPassing, retainWithRun } from './retain-with-run.js';
 import { finish } from './settle.js';
 import { spread } from './spread.js';
-import { IS_EARLY, loadLocalPublisher, WAITS_FOR_RETAINED } from './waiting-runs.js';
+import { IS_EARLY, loadLocalPublisher } from './waiting-runs.js';
 
 const NO_FILTERS: readonly string[] = [];
 /** Describes the run that is being appended. It is reused for every run. */
-const arrival: { -readonly [Field in keyof Arrival]: Arrival[Field] } = { orderUs: 0, own: 0, isForOwn: false, origin: null };
+const arrival: { -readonly [Field in keyof Arrival]: Arrival[Field] } = { ...UNTOLD };
 
 /** Appends runs to one log group that this shard leads, whichever front their publisher has. */
 export class GroupAppends implements RunAppends {
@@ -171,7 +171,8 @@ export class GroupAppends implements RunAppends {
     const partition = this.#log.partition(target.stream, target.partition, target.settings);
     const batch = partition.open(this.#context.nowMs, durable.length > 0); // A session takes a lower sequence than its last for one that it had.
     const recordIndex = batch.count;
-    this.#write(batch, run, durable.length > 0);
+    // A retained message that is rebuilt from its record needs its time of arrival (retained/write-order.ts).
+    this.#write(batch, run, durable.length > 0 || isRetained);
     this.#awaitCommit(run, batch, recordIndex, durable, isRetained);
   }
 
@@ -189,13 +190,13 @@ export class GroupAppends implements RunAppends {
     return (bytes[run.offset] & PUBLISH_QOS_MASK) === 0 ? NO_FILTERS : run.plan.indexesIn(run.target.group);
   }
 
-  #write(sink: RecordSink, run: LoggedRun, isIndexed: boolean): void {
+  #write(sink: RecordSink, run: LoggedRun, hasOrder: boolean): void {
     const { offset, length, count, version, target } = run;
     const { bytes } = run.slab;
     const { nowMs } = this.#context;
-    const mayBeBare = count === 1 && !isIndexed && target.keyIsTopic && run.note === null && run.own === 0;
+    const mayBeBare = count === 1 && !hasOrder && target.keyIsTopic && run.note === null && run.own === 0;
     if (mayBeBare && appendBareFrame(sink, bytes, offset, length, version, nowMs)) return;
-    arrival.orderUs = isIndexed ? run.orderUs : 0;
+    arrival.orderUs = hasOrder ? run.orderUs : 0;
     arrival.origin = run.note?.origin ?? null;
     arrival.own = run.own;
     arrival.isForOwn = run.isForOwn;
@@ -225,10 +226,9 @@ export class GroupAppends implements RunAppends {
     if (context.feed !== null) this.#feed(context.feed, run);
     // The stream's owner may have chosen to lose the last milliseconds in a crash rather than to wait for the disk.
     const isEarly = run.target.settings.flush === 'interval' || limits.acknowledgesBeforeFlush;
-    const state = (isEarly ? IS_EARLY : 0) | (isRetained ? WAITS_FOR_RETAINED : 0);
-    const page = waiting.add(run, this.#log, batch, recordIndex, state, context.plans.version);
+    const page = waiting.add(run, this.#log, batch, recordIndex, isEarly ? IS_EARLY : 0, context.plans.version);
     const row = waiting.lastRow;
-    if (isRetained) retainWithRun(context, run, this.#log.onDisk, page, row);
+    if (isRetained) retainWithRun(context, run, batch, page, row);
     if (receipt !== null) {
       const { connection } = receipt;
       if (connection === null) receipt.recordOffset = batch.baseOffset + recordIndex;

@@ -1,5 +1,5 @@
 import { DEFAULT_TENANT, routingName } from '../../../base/tenant-names.js';
-import type { GroupLog } from '../../../journal/ports.js';
+import type { GroupLog, OpenBatch } from '../../../journal/ports.js';
 import { framesLength, qosOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { ChangeView, type RetainedChange } from '../retained/change-batch.js';
@@ -16,18 +16,22 @@ const last = new ChangeView();
  */
 export function chooseRetaining(context: ShardContext, run: LoggedRun, source: GroupLog): 'with-entry' | 'none' | 'refuse' {
   const { outbox, retainedBatches, nowMs } = context;
-  if (outbox.hasRoom(source) && !outbox.isStalled(source, retainedBatches.targetOf(lastOf(run, nowMs)).group)) return 'with-entry';
+  const isStalled = outbox.hasStalledLine(source) && outbox.isStalled(source, retainedBatches.targetOf(lastOf(run, nowMs)).group);
+  if (outbox.hasRoom(source) && !isStalled) return 'with-entry';
   if (qosOf(run.slab.bytes[run.offset]) > 0) return 'refuse';
   // No acknowledgement slows QoS 0 down, and nobody would send it again.
   retainPassing(context, run);
   return 'none';
 }
 
-/** Retains the last message of a run in the entry of its records. The row of the run waits for the store. */
-export function retainWithRun(context: ShardContext, run: LoggedRun, source: GroupLog, page: WaitingPage, row: number): void {
+/** Retains the last message of a run in the entry of its records. The row of the run waits for the store, unless its batch lingers. */
+export function retainWithRun(context: ShardContext, run: LoggedRun, records: OpenBatch, page: WaitingPage, row: number): void {
   const { retainedBatches, nowMs } = context;
+  const source = records.partition.group.onDisk;
   const change = lastOf(run, nowMs);
-  const batch = retainedBatches.addLogged(source, retainedBatches.targetOf(change), change, nowMs);
+  const batch = retainedBatches.addRecorded(source, run, records, change, nowMs);
+  if (batch?.lingers === true) return;
+  page.states[row] |= WAITS_FOR_RETAINED;
   if (batch === null) retainFrom(context, source, copyOf(change), releaseOf(context, [page], [row]));
   else {
     if (batch.rows.length === 0) batch.awaitLast(releaseOf(context, batch.pages, batch.rows));

@@ -1,3 +1,4 @@
+import { ShortCopier } from '../../../base/short-copier.js';
 import { behindTopicOf, isPlainFrame, qosOf, topicOffsetOf } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
 import type { StoredMessage } from '../../core/model.js';
@@ -22,6 +23,7 @@ const GROWTH_FACTOR = 4;
 const NO_FRAME = new Uint8Array(0);
 
 const publish = new PublishView();
+const copier = new ShortCopier();
 
 /** A retained message, or its deletion, on the way to the log group that keeps its topic. */
 export interface RetainedChange {
@@ -61,27 +63,59 @@ export class ChangeBatchWriter {
   #bytes: Buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   #numbers: DataView = numbersOf(this.#bytes);
 
-  /** The changes so far. Later additions do not alter these bytes. */
+  /** The changes so far. */
   get bytes(): Uint8Array {
     return this.#bytes.subarray(0, this.length);
   }
 
-  add({ key, bytes, offset, length, version, receivedAtMs, orderUs }: ChangeView, partition: number): void {
+  add(change: ChangeView, partition: number): void {
+    const { key, length } = change;
     const at = this.length;
     const keyLength = key === '' ? 0 : Buffer.byteLength(key);
     const end = at + HEAD_BYTES + keyLength + length;
     if (end > this.#bytes.length) this.#grow(end);
-    const numbers = this.#numbers;
-    numbers.setUint32(at, keyLength, true);
-    numbers.setUint32(at + FRAME_LENGTH_AT, length, true);
-    numbers.setUint32(at + PARTITION_AT, partition, true);
-    numbers.setFloat64(at + ORDER_AT, orderUs, true);
-    numbers.setFloat64(at + RECEIVED_AT, receivedAtMs, true);
-    numbers.setUint8(at + VERSION_AT, version);
+    this.#numbers.setUint32(at, keyLength, true);
+    this.#numbers.setUint32(at + FRAME_LENGTH_AT, length, true);
+    this.#numbers.setUint32(at + PARTITION_AT, partition, true);
     if (keyLength > 0) this.#bytes.write(key, at + HEAD_BYTES);
-    this.#bytes.set(bytes.subarray(offset, offset + length), end - length);
+    this.replace(at, change);
     this.length = end;
     this.count += 1;
+  }
+
+  /** Overwrites a change with one that has the same key and a frame of the same length. */
+  replace(position: number, { bytes, offset, length, version, receivedAtMs, orderUs }: ChangeView): void {
+    const numbers = this.#numbers;
+    numbers.setFloat64(position + ORDER_AT, orderUs, true);
+    numbers.setFloat64(position + RECEIVED_AT, receivedAtMs, true);
+    numbers.setUint8(position + VERSION_AT, version);
+    copier.copy(this.#bytes, numbers, this.#frameAt(position), bytes, offset, length);
+  }
+
+  frameLengthAt(position: number): number {
+    return this.#numbers.getUint32(position + FRAME_LENGTH_AT, true);
+  }
+
+  /** The position behind a change. */
+  endOf(position: number): number {
+    return this.#frameAt(position) + this.frameLengthAt(position);
+  }
+
+  /** Whether a stored change has the key and the frame's topic of another one. Both must have frames. */
+  hasTopicAt(position: number, { key, bytes, offset }: ChangeView): boolean {
+    const own = this.#bytes;
+    const frame = this.#frameAt(position);
+    // The comparison includes the two bytes of the topic's length.
+    const from = topicOffsetOf(bytes, offset) - 2;
+    const to = behindTopicOf(bytes, offset);
+    const shift = topicOffsetOf(own, frame) - 2 - from;
+    for (let at = from; at < to; at += 1) if (bytes[at] !== own[at + shift]) return false;
+    const keyAt = position + HEAD_BYTES;
+    return key === '' ? frame === keyAt : own.toString(undefined, keyAt, frame) === key;
+  }
+
+  #frameAt(position: number): number {
+    return position + HEAD_BYTES + this.#numbers.getUint32(position, true);
   }
 
   #grow(bytesMin: number): void {

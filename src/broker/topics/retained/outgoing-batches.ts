@@ -1,21 +1,27 @@
 import type { Features } from '../../../base/features.js';
-import { partitionOfKey } from '../../../base/murmur2.js';
-import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import { murmur2, partitionOfHash } from '../../../base/murmur2.js';
+import type { GroupId, GroupLog, OpenBatch } from '../../../journal/ports.js';
 import { behindTopicOf, topicOffsetOf } from '../../../wire/frame/frame.js';
-import type { LogTarget, RetainStatus } from '../../core/model.js';
-import type { Outbox, OutboxDraft, OutboxKind } from '../../core/outbox/ports.js';
+import type { LogTarget } from '../../core/model.js';
+import type { Outbox, OutboxKind } from '../../core/outbox/ports.js';
 import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
-import type { WaitingPage } from '../publish/waiting-runs.js';
-import { ChangeBatchReader, ChangeBatchWriter, type ChangeView } from './change-batch.js';
-import type { BatchInFlight, RetainedInFlight } from './retained-in-flight.js';
+import type { ShardLimits } from '../limits.js';
+import type { LoggedRun } from '../publish/logged-run.js';
+import type { ChangeView } from './change-batch.js';
+import { OutgoingBatch, type Refusals } from './outgoing-batch.js';
+import { keepsRecords, RecordReferences } from './record-references.js';
+import type { RetainedInFlight } from './retained-in-flight.js';
 
 /** A batch is applied in one piece. This size bounds that to about a millisecond. */
 const BATCH_BYTES_MAX = 48 * 1024;
 /** The time limit of a waiting SUBSCRIBE counts from the start of a batch, so a batch behind a slow commit must not go on growing. */
-const BATCH_AGE_MS_MAX = 100;
-
-/** The changes of a batch that were not stored, by their index in it. */
-export type Refusals = readonly (readonly [index: number, status: RetainStatus])[];
+const BATCH_AGE_MS_MAX = 300;
+/** The limits of a batch that lingers, without and with the changes that were replaced. */
+const LIVE_BYTES_MAX = 96 * 1024;
+const LINGERING_BYTES_MAX = 512 * 1024;
+/** When so much waits in an outbox, publishers wait for the store again. That slows them down long before the outbox refuses them. */
+const BACKLOG_BYTES_MAX = 512 * 1024;
+const TICKS_PER_SECOND = 10;
 
 /** Both kinds carry the bytes that change-batch.ts describes. */
 export const RETAIN_BATCH: OutboxKind<Uint8Array> = { name: 'retain-batch' };
@@ -40,55 +46,7 @@ export interface OutgoingBatchesParts {
   readonly outbox: Outbox;
   readonly peers: Pick<GroupRequests, 'ask'>;
   readonly inFlight: RetainedInFlight;
-}
-
-/** Changes on their way to one log group, and the callers that wait for them. */
-export class OutgoingBatch implements OutboxDraft<Uint8Array>, BatchInFlight {
-  readonly changes: ChangeBatchWriter = new ChangeBatchWriter();
-  /** The pages and rows of the runs whose acknowledgements wait for this batch. They share one callback. */
-  readonly pages: WaitingPage[] = [];
-  readonly rows: number[] = [];
-  readonly beganAtMs: number;
-  readonly #waiters: { readonly index: number; readonly done: (status: RetainStatus) => void }[] = [];
-  readonly #endFlight: () => void;
-  #topics: Set<string> | null = null;
-  /** The bytes of the changes whose topics are in `#topics`. */
-  #decodedBytes = 0;
-
-  constructor(inFlight: RetainedInFlight, nowMs: number) {
-    this.beganAtMs = nowMs;
-    this.#endFlight = inFlight.beginBatch(this);
-  }
-
-  /** Waits for the outcome of the change that was added last. An outbox reports no refusals, so only a direct batch has them. */
-  awaitLast(done: (status: RetainStatus) => void): void {
-    this.#waiters.push({ index: this.changes.count - 1, done });
-  }
-
-  topics(): ReadonlySet<string> {
-    this.#topics ??= new Set();
-    if (this.#decodedBytes < this.changes.length) {
-      const reader = new ChangeBatchReader(this.changes.bytes.subarray(this.#decodedBytes));
-      while (reader.next()) this.#topics.add(reader.readTopic());
-      this.#decodedBytes = this.changes.length;
-    }
-    return this.#topics;
-  }
-
-  finish(): Uint8Array {
-    return this.changes.bytes;
-  }
-
-  onOutcome(): void {
-    this.onAnswer([]);
-  }
-
-  /** @param refusals null if the outcome is unknown. */
-  onAnswer(refusals: Refusals | null): void {
-    this.#endFlight();
-    const statuses = refusals === null || refusals.length === 0 ? null : new Map(refusals);
-    for (const { index, done } of this.#waiters) done(refusals === null ? 'not-stored' : (statuses?.get(index) ?? 'stored'));
-  }
+  readonly limits: Pick<ShardLimits, 'retainedCollectRate'>;
 }
 
 /** Collects this shard's changes of retained messages: logged ones until their commit is closed, and direct ones until the turn ends. */
@@ -96,33 +54,61 @@ export class OutgoingBatches {
   readonly #parts: OutgoingBatchesParts;
   readonly #direct = new Map<GroupId, OutgoingBatch>();
   #keyBytes: Buffer = Buffer.alloc(0);
+  /** The changes that `addRecorded` has taken since the last tick, and between the last two. */
+  #recordedInTick = 0;
+  #recordedBefore = 0;
 
   constructor(parts: OutgoingBatchesParts) {
     this.#parts = parts;
   }
 
   /** Finds the partition that keeps the change's topic. The result has no key. */
-  targetOf({ key, bytes, offset }: ChangeView): LogTarget {
+  targetOf(change: ChangeView): LogTarget {
     const targets = this.#parts.stream.targets();
-    if (key === '') return targets[partitionOfKey(bytes, targets.length, topicOffsetOf(bytes, offset), behindTopicOf(bytes, offset))];
-    const bytesMax = 3 * key.length; // UTF-8 has at most three bytes for a code unit.
-    if (this.#keyBytes.length < bytesMax) this.#keyBytes = Buffer.alloc(bytesMax);
-    return targets[partitionOfKey(this.#keyBytes, targets.length, 0, this.#keyBytes.write(key))];
+    return targets[partitionOfHash(this.#hashOf(change), targets.length)];
   }
 
   /** Adds a change to the open entry of `source`. @returns null if the cluster has no batches yet. Nothing was written then. */
   addLogged(source: GroupLog, { group, partition }: LogTarget, change: ChangeView, nowMs: number): OutgoingBatch | null {
     const { outbox, features, inFlight } = this.#parts;
-    const draft = outbox.draftOf(source, group);
-    let batch = draft instanceof OutgoingBatch && nowMs - draft.beganAtMs < BATCH_AGE_MS_MAX ? draft : null;
-    if (batch === null) {
+    let batch = this.#draftOf(source, group, nowMs);
+    if (batch === null || batch.lingers) {
       if (!features.has('retained-batches')) return null;
       batch = new OutgoingBatch(inFlight, nowMs);
       outbox.beginDraft(source, group, RETAIN_BATCH, batch);
     }
+    batch.records = null;
     batch.changes.add(change, partition);
     if (batch.changes.length >= BATCH_BYTES_MAX) outbox.finishDraft(source, group);
     return batch;
+  }
+
+  /** Like `addLogged`, for the message of a run whose record is the last one in `records`. The outbox refers to that if it can. */
+  addRecorded(source: GroupLog, run: LoggedRun, records: OpenBatch, change: ChangeView, nowMs: number): OutgoingBatch | null {
+    const { outbox, features, stream } = this.#parts;
+    const targets = stream.targets();
+    const hash = this.#hashOf(change);
+    const target = targets[partitionOfHash(hash, targets.length)];
+    if (records.partition.group !== source || !keepsRecords(run.target.settings)) return this.addLogged(source, target, change, nowMs);
+    let batch = this.#draftOf(source, target.group, nowMs);
+    if (batch === null || (batch.records !== null && batch.records.partitions !== targets.length)) {
+      if (!features.has('retained-references')) return this.addLogged(source, target, change, nowMs);
+      batch = this.#beginRecorded(source, target.group, nowMs);
+    }
+    const { changes, latest } = batch;
+    this.#recordedInTick += 1;
+    batch.records?.add(run.tenant.name, run.target, records);
+    if (latest === null) changes.add(change, target.partition);
+    else latest.add(change, target.partition, hash);
+    const isFull =
+      latest === null ? changes.length >= BATCH_BYTES_MAX : latest.liveBytes >= LIVE_BYTES_MAX || changes.length >= LINGERING_BYTES_MAX;
+    if (isFull || batch.records?.isFull === true) outbox.finishDraft(source, target.group);
+    return batch;
+  }
+
+  onTick(): void {
+    this.#recordedBefore = this.#recordedInTick;
+    this.#recordedInTick = 0;
   }
 
   /** Adds a change that is made in memory alone if the disk is full. @returns null if the cluster has no batches yet. */
@@ -153,5 +139,32 @@ export class OutgoingBatches {
     if (this.#direct.size === 0) return false;
     for (const group of this.#direct.keys()) this.sendDirect(group);
     return true;
+  }
+
+  /** @returns the unfinished batch of an outbox, if it takes more changes. */
+  #draftOf(source: GroupLog, target: GroupId, nowMs: number): OutgoingBatch | null {
+    const draft = this.#parts.outbox.draftOf(source, target);
+    return draft instanceof OutgoingBatch && nowMs - draft.beganAtMs < BATCH_AGE_MS_MAX ? draft : null;
+  }
+
+  #beginRecorded(source: GroupLog, target: GroupId, nowMs: number): OutgoingBatch {
+    const { outbox, inFlight, stream, limits } = this.#parts;
+    const rate = Math.max(this.#recordedInTick + 1, this.#recordedBefore) * TICKS_PER_SECOND;
+    const isBusy = limits.retainedCollectRate > 0 && rate >= limits.retainedCollectRate;
+    const endLingering = (): void => {
+      if (outbox.draftOf(source, target) === batch) outbox.finishDraft(source, target);
+    };
+    const lingers = isBusy && outbox.bytesOf(source) < BACKLOG_BYTES_MAX;
+    const batch: OutgoingBatch = new OutgoingBatch(inFlight, nowMs, lingers ? endLingering : null);
+    batch.records = new RecordReferences(stream.targets().length);
+    outbox.beginDraft(source, target, RETAIN_BATCH, batch);
+    return batch;
+  }
+
+  #hashOf({ key, bytes, offset }: ChangeView): number {
+    if (key === '') return murmur2(bytes, topicOffsetOf(bytes, offset), behindTopicOf(bytes, offset));
+    const bytesMax = 3 * key.length; // UTF-8 has at most three bytes for a code unit.
+    if (this.#keyBytes.length < bytesMax) this.#keyBytes = Buffer.alloc(bytesMax);
+    return murmur2(this.#keyBytes, 0, this.#keyBytes.write(key));
   }
 }

@@ -10,6 +10,7 @@ import type { ShardContext } from '../context.js';
 import { describeRun, type RunView } from '../messages/run-view.js';
 import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
 import { RETAIN_BATCH, RETAIN_BATCH_DIRECTLY } from './outgoing-batches.js';
+import { changesOfRecords } from './record-references.js';
 import { RetainedGroup } from './retained-group.js';
 import { serveRetainedPages } from './retained-pages.js';
 
@@ -50,6 +51,7 @@ const view = new PublishView();
 export function startRetained(context: ShardContext, targets: () => readonly LogTarget[]): void {
   const { broker, journal, leadership, outbox, peers } = context;
   const beginLead = (log: GroupLog): RetainedGroup => {
+    outbox.resolve(log, RETAIN_BATCH, (reference, target) => changesOfRecords(log, reference, target, targets()));
     // New subscribers have missed the publishes whose changes are still in the outbox.
     outbox.whenSettled(log, broker.retained.inFlight.begin(null));
     return new RetainedGroup(context, log, targets);
@@ -88,7 +90,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
       reply(call, status, isStored && status === 'stored');
     } else call.answer('not-stored');
   });
-  context.extensions.push({ onTick: () => {}, endTurn: () => context.retainedBatches.endTurn() });
+  context.extensions.push({ onTick: () => context.retainedBatches.onTick(), endTurn: () => context.retainedBatches.endTurn() });
   serveRetainedPages(context);
 }
 

@@ -6,10 +6,10 @@ import type { GroupRole } from '../../core/leadership/ports.js';
 import type { LogTarget, RetainStatus, StoredMessage } from '../../core/model.js';
 import { takeUp } from '../../core/set-aside.js';
 import type { ShardContext } from '../context.js';
-import { appendFrame, appendTombstone } from '../messages/append-record.js';
-import { messageOf } from '../messages/record.js';
+import { appendFrame, appendTombstone, UNTOLD } from '../messages/append-record.js';
+import { hasOrder, messageOf, orderOf, sourceMarkOf } from '../messages/record.js';
 import { ChangeBatchReader } from './change-batch.js';
-import type { Refusals } from './outgoing-batches.js';
+import type { Refusals } from './outgoing-batch.js';
 import type { RetainedLimits, RetainedStore } from './retained.js';
 import { WriteOrder } from './write-order.js';
 
@@ -68,14 +68,15 @@ export class RetainedGroup implements GroupRole {
       else refusals.push([index, 'not-stored']);
     }
     counts[DROP.retainedFull] += refusals.length;
-    this.#append(change, positions);
+    this.#append(change, positions, way);
     return refusals;
   }
 
   /** @param positions the change to write for each topic. */
-  #append(change: ChangeBatchReader, positions: ReadonlyMap<string, number>): void {
+  #append(change: ChangeBatchReader, positions: ReadonlyMap<string, number>, way: number): void {
     const nowMs = this.#context.clock.nowMs();
     const target = { ...this.#targets()[0] }; // The partitions share the stream and its settings.
+    const arrival = { ...UNTOLD, sourceMark: Math.max(0, way + 1) };
     let records: OpenBatch | null = null;
     let partition = -1;
     for (const [topic, position] of positions) {
@@ -87,8 +88,9 @@ export class RetainedGroup implements GroupRole {
       }
       target.keyIsTopic = tenantOf(topic) === DEFAULT_TENANT;
       if (change.isDeletion || !target.keyIsTopic) target.key = bytes.subarray(keyFrom, keyTo);
-      if (change.isDeletion) appendTombstone(records, target.key, nowMs);
-      else appendFrame(records, target, bytes, offset, length, version, nowMs);
+      arrival.orderUs = change.orderUs;
+      if (change.isDeletion) appendTombstone(records, target.key, nowMs, arrival);
+      else appendFrame(records, target, bytes, offset, length, version, nowMs, arrival);
     }
   }
 
@@ -105,10 +107,13 @@ export class RetainedGroup implements GroupRole {
     const messages = new Map<string, StoredMessage>();
     const log = this.#log.partition(stream, partition, settings);
     const partitions = this.#targets().length;
+    const nowUs = context.arrivals.next();
     log.read(log.logStart, Number.POSITIVE_INFINITY, (batch) => {
       while (batch.next()) {
         const { recordsBytes, keyOffset, keyLength } = batch;
         const topic = Buffer.from(recordsBytes.buffer, recordsBytes.byteOffset + keyOffset, Math.max(0, keyLength)).toString();
+        // A change that was acknowledged before these may still be in an outbox, and must not replace them.
+        if (hasOrder(batch)) this.#order.note(topic, sourceMarkOf(batch) - 1, Math.min(orderOf(batch), nowUs));
         const message = messageOf(batch, context.nowMs);
         if (message === null) messages.delete(topic);
         else {

@@ -12,6 +12,8 @@ const DECODED_TOPICS_MAX = 16_384;
 export interface BatchInFlight {
   /** Lists the routing names so far. They are decoded only when a subscription asks. */
   topics(): ReadonlySet<string>;
+  /** A subscription waits, so the batch must stop collecting writes. */
+  hurry(): void;
 }
 
 interface Write {
@@ -41,6 +43,7 @@ export class RetainedInFlight {
   readonly #batches = new Set<BatchInFlight>();
   #waiters: Waiter[] = [];
   #ticketLast = 0;
+  #hurriedTicket = 0;
 
   constructor(clock: { nowMs(): number }) {
     this.#clock = clock;
@@ -67,8 +70,13 @@ export class RetainedInFlight {
 
   /** Calls `run` when the writes so far have arrived, or at once if none of them can match the filter. Null matches all. */
   afterStored(filter: string | null, asker: Front, run: () => void): void {
-    if (filter === null ? this.count > 0 : this.#mayMatch(filter)) this.#waiters.push({ asker, ticket: this.#ticketLast, run });
-    else run();
+    if (filter === null ? this.count === 0 : !this.#mayMatch(filter)) {
+      run();
+      return;
+    }
+    this.#waiters.push({ asker, ticket: this.#ticketLast, run });
+    if (this.#hurriedTicket < this.#ticketLast) for (const batch of this.#batches) batch.hurry();
+    this.#hurriedTicket = this.#ticketLast;
   }
 
   /** The front has died, so its subscriptions need no answer. */

@@ -23,13 +23,19 @@ export class WriteOrder {
    * @returns false if a later write of the topic has arrived already.
    */
   admit(topic: string, way: number, orderUs: number): boolean {
-    const known = this.#recent.get(topic);
-    const last = known ?? this.#older.get(topic);
+    const last = this.#recent.get(topic) ?? this.#older.get(topic);
     if (last !== undefined && last.way !== way && last.orderUs > orderUs) return false;
+    this.note(topic, way, orderUs);
+    return true;
+  }
+
+  /** Notes a write that is stored. */
+  note(topic: string, way: number, orderUs: number): void {
+    const known = this.#recent.get(topic);
     if (known !== undefined) {
       known.way = way;
       known.orderUs = orderUs;
-      return true;
+      return;
     }
     this.#recent.set(topic, { way, orderUs });
     this.#bytes += topic.length + ENTRY_BYTES;
@@ -38,6 +44,5 @@ export class WriteOrder {
       this.#recent = new Map();
       this.#bytes = 0;
     }
-    return true;
   }
 }

@@ -1,10 +1,12 @@
 import { assert } from '../../../base/assert.js';
+import { isMemoryGroup } from '../../../journal/placement.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import type { BacklogBudget } from '../flow/backlog-budget.js';
 import type { Delivery, LogPlaces } from '../messages/stored-run.js';
 import { handedOver, isHandedOver, isShared } from '../shared/places.js';
 import { moveSlots } from './move-slots.js';
 import { OutboundMemory } from './outbound-memory.js';
+import { FlightPacker } from './packed-flights.js';
 
 const PACKET_IDS = 65535;
 const SLOTS_START = 16;
@@ -269,6 +271,23 @@ export class Outbound {
     });
   }
 
+  /** Like `list`, in the layout of packed-flights.ts. @returns null unless each of them has its place in a log on the disk. */
+  pack(withQos1: boolean): Uint8Array | null {
+    const groups = this.#groups;
+    const places = this.#places;
+    if (groups === null || places === null) return null;
+    const entries = this.#entries;
+    const packer = new FlightPacker(this.#inFlight);
+    for (const slot of this.#inOrder()) {
+      const entry = entries[slot];
+      if (!withQos1 && (entry & 3) === AWAITS_PUBACK) continue;
+      const group = groups[slot];
+      if (group < 0 || isShared(group) || isMemoryGroup(group)) return null;
+      packer.add(entry >>> 2, entry & 3, group, places[slot]);
+    }
+    return packer.bytes;
+  }
+
   /** The message of an id in flight, and where its frame starts; null if it is not kept. */
   keptOf(packetId: number): { readonly delivery: Delivery; readonly offset: number } | null {
     const slot = this.#slotOf(packetId);
@@ -347,15 +366,17 @@ export class Outbound {
     const entries = this.#entries;
     const mask = entries.length - 1;
     const slots: number[] = [];
+    const orders = this.#orders;
+    let isSorted = true;
     const reach = Math.min(this.#span + 1, entries.length); // One more: where 1 follows 65535 a slot is left out.
     for (let back = reach; back > 0 && slots.length < this.#inFlight; back -= 1) {
       const slot = (this.#next - back) & mask;
       if (entries[slot] === FREE) continue;
       if (slots.length === 0) this.#span = back;
+      else if (orders !== null && orders[slot] < orders[slots[slots.length - 1]]) isSorted = false;
       slots.push(slot);
     }
-    const orders = this.#orders;
-    return orders === null ? slots : slots.sort((a, b) => orders[a] - orders[b]); // They are nearly in order: what was left behind is not.
+    return orders === null || isSorted ? slots : slots.sort((a, b) => orders[a] - orders[b]); // They are nearly in order: what was left behind is not.
   }
 
   #renumber(): void {

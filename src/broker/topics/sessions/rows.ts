@@ -8,7 +8,8 @@ import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
 import { NOT_LOGGED } from '../ports.js';
 import type { DurableSession, RestoredFlight } from './durable-session.js';
-import { flightsToStore, storesQos1 } from './stored-flights.js';
+import { unpackFlights } from './packed-flights.js';
+import { flightsToStore, packFlights, storesQos1 } from './stored-flights.js';
 import type { Will } from './will.js';
 
 /*
@@ -54,6 +55,11 @@ export interface ProgressRow {
   readonly newestLeadMs?: number;
   /** The entries of `SentRetained`. Since format 15, and only if there are some. */
   readonly sentRetained?: readonly number[];
+}
+
+interface StoredProgress extends ProgressRow {
+  /** Takes the place of `flights`, which is then empty. Since format 17. */
+  readonly packedFlights?: Uint8Array;
 }
 
 /** Filters whose messages are kept while the client is away. */
@@ -104,10 +110,11 @@ function protocolOf({ protocol }: Session): { readonly protocol?: string } {
 
 export function encodeProgress(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
   durable.forgetSince();
-  const flights = flightsToStore(context, session).concat(durable.restored?.flights ?? []);
+  const packedFlights = durable.restored === null ? packFlights(context, session) : null;
+  const flights = packedFlights === null ? flightsToStore(context, session).concat(durable.restored?.flights ?? []) : [];
   durable.hasUnloggedFlights = flights.some(({ group }) => group === NOT_LOGGED);
   const sentRetained = durable.sentRetained?.entries(storesQos1(context, session)) ?? [];
-  const row: ProgressRow = {
+  const row: StoredProgress = {
     cursors: [...durable.cursors.values()].map((cursor): ProgressRow['cursors'][number] => {
       const settled: Sequence[] = [];
       cursor.forEach((sequence, isSettled) => {
@@ -120,6 +127,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
     flights,
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
     newestLeadMs: durable.newestLeadMs,
+    ...(packedFlights === null ? {} : { packedFlights }),
   };
   return pack(sentRetained.length > 0 && context.features.has('stored-flights') ? { ...row, sentRetained } : row);
 }
@@ -143,7 +151,8 @@ function isSessionRow(row: unknown): row is SessionRow {
 
 /** @throws if the row is damaged. */
 export function progressRowOf(value: Uint8Array): ProgressRow {
-  return unpack(value) as ProgressRow;
+  const row = unpack(value) as StoredProgress;
+  return row.packedFlights === undefined ? row : { ...row, flights: unpackFlights(row.packedFlights) };
 }
 
 /** The filters of a session row whose messages are kept. A damaged row has none. */

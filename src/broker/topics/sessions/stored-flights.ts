@@ -23,6 +23,13 @@ export function storesQos1(context: ShardContext, session: Session): boolean {
   return session.slot < 0 && context.features.has('stored-flights');
 }
 
+/** Packs the deliveries in flight for the session's progress row. @returns null if there are none, or `flightsToStore` must list them. */
+export function packFlights(context: ShardContext, session: Session): Uint8Array | null {
+  const { outbound } = session;
+  if (outbound === null || outbound.inFlight === 0 || !context.features.has('packed-flights')) return null;
+  return outbound.pack(storesQos1(context, session));
+}
+
 /** Lists the deliveries in flight for the session's progress row, in the order in which they were sent. */
 export function flightsToStore(context: ShardContext, session: Session): RestoredFlight[] {
   const { outbound } = session;

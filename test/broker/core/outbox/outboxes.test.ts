@@ -144,10 +144,15 @@ class Pair {
 
 class ListDraft implements OutboxDraft<string> {
   readonly values: string[] = [];
+  readonly lingers = false;
   outcome: OutboxOutcome | null = null;
 
   finish(): string {
     return this.values.join();
+  }
+
+  reference(): null {
+    return null;
   }
 
   onOutcome(outcome: OutboxOutcome): void {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generate, type IPublishPacket } from 'mqtt-packet';
 import { ChangeBatchReader, ChangeBatchWriter, ChangeView } from '../../../../src/broker/topics/retained/change-batch.js';
-import { OutgoingBatch } from '../../../../src/broker/topics/retained/outgoing-batches.js';
+import { OutgoingBatch } from '../../../../src/broker/topics/retained/outgoing-batch.js';
 import { RetainedInFlight } from '../../../../src/broker/topics/retained/retained-in-flight.js';
 
 function changeOf(fields: Partial<IPublishPacket>, version: 4 | 5 = 4, key = ''): ChangeView {

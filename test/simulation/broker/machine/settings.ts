@@ -33,10 +33,11 @@ const BASE: Settings = loadSettings({
   ],
 }).settings;
 
-export function settingsOf({ segmentBytes, cacheBytes, tiering }: Setup, shards: number): Settings {
+export function settingsOf({ segmentBytes, cacheBytes, tiering, collectsRetained }: Setup, shards: number): Settings {
   const settings = {
     ...BASE,
     runtime: { ...BASE.runtime, shards },
+    mqtt: { ...BASE.mqtt, retained_collect_rate: collectsRetained ? 1 : 0 },
     // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
     journal: { ...BASE.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
   };
