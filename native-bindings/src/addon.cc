@@ -151,6 +151,17 @@ napi_value writeRecordsOf(napi_env env, napi_callback_info info) {
   return toNumber(env, static_cast<double>(writeRecords(target + at, run, source, places, count) - target));
 }
 
+// (batch, places, count): writes the checksums of records, as records.h says.
+napi_value writeChecksumsOf(napi_env env, napi_callback_info info) {
+  Arguments arguments(env, info);
+  size_t length = 0, cells = 0;
+  uint8_t* batch = arguments.array<uint8_t>(0, napi_uint8_array, length);
+  const int32_t* places = arguments.array<const int32_t>(1, napi_int32_array, cells);
+  size_t count = static_cast<size_t>(arguments.integer(2, 0, static_cast<int64_t>(cells / checksumPlaceCells)));
+  if (arguments.isGood()) arguments.require(writeChecksums(batch, length, places, count), "a record is outside");
+  return nullptr;
+}
+
 napi_value threadSlice(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   uint64_t nanoseconds = static_cast<uint64_t>(arguments.integer(0, 100'000, 100'000'000));  // What the kernel takes.
@@ -220,6 +231,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "endProcess", robust::endProcess);
   robust::defineFunction(env, exports, "argon2", robust::argon2Of);
   robust::defineFunction(env, exports, "writeRecords", robust::writeRecordsOf);
+  robust::defineFunction(env, exports, "writeChecksums", robust::writeChecksumsOf);
   robust::defineFunction(env, exports, "readCached", robust::readCached);
   robust::defineFunction(env, exports, "outlineEntry", robust::outlineEntry);
   robust::defineFunction(env, exports, "prefetch", robust::prefetch);

@@ -2,6 +2,8 @@
 
 #include <cstring>
 
+#include "crc32c.h"
+
 namespace robust {
 
 namespace {
@@ -45,6 +47,20 @@ uint8_t* writeRecords(uint8_t* to, const RecordRun& run, const uint8_t* source, 
     to = writeBytes(to, run.headers);
   }
   return to;
+}
+
+bool writeChecksums(uint8_t* batch, size_t length, const int32_t* places, size_t count) {
+  constexpr int32_t digits = 8;
+  auto isInside = [length](int32_t at, int32_t bytes) { return at >= 0 && bytes >= 0 && static_cast<uint64_t>(at) + static_cast<uint64_t>(bytes) <= length; };
+  for (const int32_t* place = places; place < places + count * checksumPlaceCells; place += checksumPlaceCells) {
+    if (!isInside(place[0], place[1]) || !isInside(place[2], place[3]) || !isInside(place[4], digits)) return false;
+    const uint8_t* key = batch + place[0];
+    uint32_t keyLength = static_cast<uint32_t>(place[1]);
+    uint32_t address = crc32c(key, keyLength, crc32c(key, keyLength, (keyLength << 16) + (keyLength & 0xffff)));
+    uint32_t sum = crc32c(batch + place[2], static_cast<size_t>(place[3]), address);
+    for (int32_t digit = 0; digit < digits; digit++) batch[place[4] + digit] = static_cast<uint8_t>("0123456789abcdef"[(sum >> (28 - 4 * digit)) & 0xf]);
+  }
+  return true;
 }
 
 }  // namespace robust

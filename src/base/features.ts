@@ -106,6 +106,8 @@ const RULES = {
   'retained-references': { level: 8 },
   /** The progress of a session may have its deliveries in flight as packed numbers. */
   'packed-flights': { level: 8 },
+  /** The members of a shared subscription settle ranges of messages. */
+  'settled-ranges': { level: 8 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

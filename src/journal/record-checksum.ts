@@ -2,6 +2,10 @@ import { checksum } from '../storage/checksum.js';
 
 /* A checksum that identifies a message by its topic, key and value, wherever its record is copied to. */
 
+/** A header has a checksum as so many hexadecimal digits. */
+export const CHECKSUM_DIGITS = 8;
+const HEX: Uint8Array = Buffer.from('0123456789abcdef');
+
 /** The part that covers topic and key. The records of a run share it. */
 export function addressChecksum(topic: Uint8Array, key: Uint8Array): number {
   return addressChecksumAt(topic, 0, topic.length, key, 0, key.length);
@@ -23,4 +27,14 @@ export function addressChecksumAt(
 /** Continues the checksum of the address over the value. */
 export function messageChecksum(address: number, value: Uint8Array, offset: number, length: number): number {
   return checksum(value, offset, offset + length, address);
+}
+
+export function writeChecksum(bytes: Uint8Array, at: number, value: number): void {
+  for (let digit = 0; digit < CHECKSUM_DIGITS; digit += 1) bytes[at + digit] = HEX[(value >>> (28 - 4 * digit)) & 0xf];
+}
+
+/** Whether the value of a `mqtt:wrote` header has `value` at `at`. */
+export function hasChecksum(wrote: Uint8Array, at: number, value: number): boolean {
+  for (let digit = 0; digit < CHECKSUM_DIGITS; digit += 1) if (wrote[at + digit] !== HEX[(value >>> (28 - 4 * digit)) & 0xf]) return false;
+  return true;
 }

@@ -145,6 +145,8 @@ export interface NativeBinding {
     places: Int32Array,
     facts: Float64Array,
   ): number;
+  /** Writes the checksums of records into their batch. src/journal/batch/deferred-checksums.ts describes the places. */
+  writeChecksums(batch: Uint8Array, places: Int32Array, count: number): void;
   /** Checks an entry in its file, and copies its headers to `outline`. @returns their bytes; 0 if it is damaged or not in the page cache. */
   outlineEntry(descriptor: number, from: number, length: number, outline: Uint8Array): number;
   /** Reads what the page cache has. @returns how many bytes; null if the disk has to be waited for; 0 after an error, or where the kernel cannot tell. */
@@ -190,6 +192,7 @@ const FUNCTIONS = [
   ...['Reactor', 'Acceptor', 'FlushedFile'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
   ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch', 'outlineEntry'],
+  'writeChecksums',
   'fragmentBytes',
   'releaseLargeBlocksAtOnce',
   'aliasOf',

@@ -298,7 +298,7 @@ export class ShardContext implements ShardCore {
       possibleLevel: () => parts.features.possibleLevel ?? LEVEL_MAX,
       onUnknownKind: (name, from) => parts.log.error('shard.unknown-request', 'a request of an unknown kind was refused', { name, from }),
     });
-    this.doneLines = new DoneLines(this.peers);
+    this.doneLines = new DoneLines(this.peers, parts.features);
     this.endedSessions = new EndedSessions(this.peers);
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));

@@ -1,5 +1,6 @@
 import { ShortCopier, wordsOf } from '../../base/short-copier.js';
 import { loadNative } from '../../native/binding.js';
+import { DeferredChecksums } from './deferred-checksums.js';
 import { AT, BATCH_HEAD_BYTES, LENGTH_EXCLUDES, MAGIC, writeI16, writeI32, writeI64 } from './layout.js';
 import { sealBatch } from './seal.js';
 
@@ -31,6 +32,7 @@ export class BatchWriter {
   baseSequence = -1;
   /** A view of `bytes`, made for the first single record. */
   #words: DataView | null = null;
+  #checksums: DeferredChecksums | null = null;
   #baseOffset = 0;
   #baseTimestamp = 0;
   #maxTimestamp = 0;
@@ -44,6 +46,7 @@ export class BatchWriter {
     this.#baseTimestamp = baseTimestampMs;
     this.#maxTimestamp = Number.NEGATIVE_INFINITY;
     this.#lastOffsetDelta = -1;
+    if (this.#checksums !== null) this.#checksums.count = 0;
   }
 
   /**
@@ -174,9 +177,21 @@ export class BatchWriter {
     if (timestampMs > this.#maxTimestamp) this.#maxTimestamp = timestampMs;
   }
 
+  /**
+   * Has `finish` write the checksum of the last record (record-checksum.ts), whose key must be its topic.
+   * @param digitsAt the place of the checksum, counted from the start of the record's headers.
+   */
+  deferChecksum(keyLength: number, valueLength: number, headersLength: number, digitsAt: number): void {
+    const headersAt = this.length - headersLength;
+    const valueAt = headersAt - valueLength;
+    this.#checksums ??= new DeferredChecksums();
+    this.#checksums.add(valueAt - zigzagLength(valueLength) - keyLength, keyLength, valueAt, valueLength, headersAt + digitsAt);
+  }
+
   /** Fills the head in. @param lastOffsetDelta of the batch, where it ended with records that are gone. */
   finish(lastOffsetDelta: number = this.#lastOffsetDelta): void {
     const { bytes, length } = this;
+    if (this.#checksums !== null && this.#checksums.count > 0) this.#checksums.writeInto(bytes);
     writeI64(bytes, AT.baseOffset, this.#baseOffset);
     writeI32(bytes, AT.batchLength, length - LENGTH_EXCLUDES);
     writeI32(bytes, AT.leaderEpoch, 0);

@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.js';
-import type { Timer } from '../../base/event-loop.js';
 import { whenDuePublished } from '../../broker/topics/delayed/publish-due.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
@@ -21,12 +20,12 @@ import type { Membership, ShardHandOver, ShardNotice, ShardOrder } from './order
 import { buildShard, type OpenProtocol, type ShardParts } from './parts.js';
 import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
+import { type Rest, RestingTicks, TICK_MS } from './resting-ticks.js';
 import { setBudgets, takeSettings } from './settings.js';
 import { shardStatus } from './status.js';
 import { TieringReport } from './tiering-report.js';
 import { Turns } from './turns.js';
 
-const TICK_MS = 100;
 /** On a full disk the commits of a conversion do not end, and readers must not wait for them. */
 const CONVERSION_MS_MAX = 2000;
 /** Ticks between two reports to main. */
@@ -52,7 +51,7 @@ export class Shard {
   readonly #tiering = new TieringReport();
   /** Null unless the node is a member of a cluster. Then this shard is only a front. */
   readonly #member: Member | null;
-  #timer: Timer | null = null;
+  #timer: RestingTicks | null = null;
   #ticks = 0;
   /** A WebSocket listener could not listen again after a pause, and goes on trying. */
   #isResuming = false;
@@ -116,7 +115,7 @@ export class Shard {
     this.#phase = 'closed';
     this.#listeners.close(); // First: with its listener open, uWebSockets.js aborts the process when the thread ends.
     this.#parts.cells.endMustClose(this.#handOver.shard);
-    this.#timer?.cancel();
+    this.#timer?.close();
     this.#damageWatch.scrub.close();
     this.#parts.auth.close();
     this.#turns.close();
@@ -134,7 +133,13 @@ export class Shard {
     const { engine, platform } = this.#parts;
     this.#beat();
     this.#turns.start();
-    this.#timer = platform.loop.every(TICK_MS, () => this.#onTick());
+    const timer = new RestingTicks(
+      platform.loop,
+      (periods) => this.#onTick(periods),
+      () => this.#allowedRest(),
+    );
+    this.#timer = timer;
+    this.#turns.onWork = () => timer.onWork();
     await this.#listeners.start();
     // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
     this.#turns.run(() => engine.start());
@@ -173,11 +178,18 @@ export class Shard {
     return false;
   }
 
-  #onTick(): void {
+  #allowedRest(): Rest {
+    const { engine, connections } = this.#parts;
+    // The ticks of a member drive Raft, and a delayed message should be punctual.
+    if (this.#member !== null || this.#phase !== 'serving' || engine.context.delayed.count > 0) return 'none';
+    return connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0 ? 'bundle' : 'skip';
+  }
+
+  #onTick(periods: number): void {
     this.#beat();
     this.#turns.onTick();
     this.#member?.onTick();
-    this.#damageWatch.scrub.onTick(TICK_MS);
+    this.#damageWatch.scrub.onTick(periods * TICK_MS);
     const { transport, metrics, platform } = this.#parts;
     transport.onTick();
     platform.garbage.look(memoryMaxBytes(this.#handOver.settings));
@@ -188,8 +200,8 @@ export class Shard {
     this.#tellTraced();
     this.#tellEvents();
     if (this.#phase === 'serving') this.#bridges.onTick();
-    this.#ticks += 1;
-    if (this.#ticks % STATUS_TICKS === 0) this.#report();
+    this.#ticks += periods;
+    if (this.#ticks % STATUS_TICKS < periods) this.#report();
     else if (this.#bridges.hasNews) this.#tellStatus(); // Who publishes one message to try a bridge looks at once.
     if (this.#phase === 'draining' && this.#isDrained()) {
       this.#phase = 'drained';

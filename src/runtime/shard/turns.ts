@@ -15,6 +15,8 @@ import type { ShardParts } from './parts.js';
   Nothing runs between turns, so state needs no locks; a turn is bounded, so that each of them comes to its right.
 */
 export class Turns {
+  /** Called at the start of each turn that is not a tick. */
+  onWork: () => void = () => {};
   readonly #parts: ShardParts;
   /** Null for the shard of a lane, which has no rings. */
   readonly #doorbell: Doorbell | null;
@@ -64,6 +66,7 @@ export class Turns {
   run(work: () => void): void {
     if (this.#isClosed) return;
     const { transport, links, engine, journal } = this.#parts;
+    this.onWork();
     engine.beginTurn();
     work();
     links.closeBatches?.();
@@ -79,6 +82,7 @@ export class Turns {
   workRings(): void {
     if (this.#isScheduled || this.#isClosed) return;
     const { transport, rings, links, engine, journal, spareTime } = this.#parts;
+    this.onWork();
     spareTime.noteSteps(1);
     engine.beginTurn();
     rings?.receive();
@@ -114,6 +118,7 @@ export class Turns {
 
   #onRows(rowCount: number): void {
     const { connections, transport, links, engine, journal, spareTime } = this.#parts;
+    this.onWork();
     spareTime.noteSteps(rowCount);
     engine.beginTurn();
     connections.dispatch(transport.rows, rowCount);

@@ -5,6 +5,14 @@ import { behindTopicOf } from './frame.js';
 
 /** Returns where the four bytes of the interval are in `bytes`, or -1 if the frame at `offset` has none. */
 export function expiryOffsetOf(bytes: Uint8Array, offset: number): number {
+  return propertyOffsetOf(bytes, offset, PROPERTY.messageExpiryInterval);
+}
+
+export function hasTopicAlias(bytes: Uint8Array, offset: number): boolean {
+  return propertyOffsetOf(bytes, offset, PROPERTY.topicAlias) >= 0;
+}
+
+function propertyOffsetOf(bytes: Uint8Array, offset: number, wanted: number): number {
   let at = behindTopicOf(bytes, offset) + (((bytes[offset] >> 1) & 3) > 0 ? 2 : 0);
   let length = bytes[at] & 0x7f;
   for (let shift = 7; bytes[at] >= 0x80; shift += 7) {
@@ -15,8 +23,9 @@ export function expiryOffsetOf(bytes: Uint8Array, offset: number): number {
   for (const end = at + length; at < end; ) {
     const identifier = bytes[at];
     at += 1;
-    if (identifier === PROPERTY.messageExpiryInterval) return at;
+    if (identifier === wanted) return at;
     if (identifier === PROPERTY.payloadFormatIndicator) at += 1;
+    else if (identifier === PROPERTY.messageExpiryInterval) at += 4;
     else if (identifier === PROPERTY.topicAlias) at += 2;
     else if (identifier === PROPERTY.userProperty) at = fieldEnd(bytes, fieldEnd(bytes, at));
     else at = fieldEnd(bytes, at);

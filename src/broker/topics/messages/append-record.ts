@@ -1,14 +1,14 @@
 import { assert } from '../../../base/assert.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { OpenBatch, RecordBatch } from '../../../journal/ports.js';
-import { addressChecksumAt, messageChecksum } from '../../../journal/record-checksum.js';
+import { addressChecksumAt, messageChecksum, writeChecksum } from '../../../journal/record-checksum.js';
 import { behindTopicOf, frameLength, topicOffsetOf } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
 import type { LogTarget } from '../../core/model.js';
 import { markOpenBatch } from '../publish/trusted-batch.js';
 import { KeyBuilder } from '../streams/key-template.js';
-import { writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
+import { plainHeadersOf } from './plain-headers.js';
 import { RecordHeaders } from './record-headers.js';
 
 /*
@@ -18,15 +18,13 @@ import { RecordHeaders } from './record-headers.js';
     headers   see header-names.ts                                 timestamp   when it came
 */
 
-/** Their count. */
-const NO_HEADERS: Uint8Array = Uint8Array.of(0);
 /** Offset and length of the payloads of a run. */
 let places = new Int32Array(512);
 const headers = new RecordHeaders();
 /** The texts of a frame are checked where it enters the broker. */
 const view = new PublishView(false);
 /** The key of the records that are being appended. */
-const key = { bytes: NO_HEADERS, offset: 0, length: 0 };
+const key = { bytes: new Uint8Array(0) as Uint8Array, offset: 0, length: 0 };
 const builtKey = new KeyBuilder();
 
 /** What a record says of how it came. */
@@ -39,7 +37,7 @@ export interface Arrival {
   readonly isForOwn: boolean;
   /** See origin.ts. Null unless the stream stores it. */
   readonly origin: Uint8Array | null;
-  /** The value of `mq:source`, or 0. It needs an `orderUs`. */
+  /** The value of `mq:source`, or 0. It needs an `orderUs`, and `appendPlainRun` does not take it. */
   readonly sourceMark: number;
 }
 
@@ -81,21 +79,16 @@ export function appendPlainRun(
   const qos = (first >> 1) & 3;
   selectKey(target, bytes, offset);
   const { writer } = batch;
-  const retain = first & 1;
-  let said = NO_HEADERS; // Most records have QoS 1 and need no header.
-  let saidAt = 0;
-  let saidLength = NO_HEADERS.length;
-  let checksumAt = -1;
-  if (qos !== 1 || retain === 1 || !target.keyIsTopic || arrival.own > 0 || arrival.orderUs > 0 || arrival.origin !== null) {
+  const plain = target.keyIsTopic && arrival.own === 0 && arrival.origin === null ? plainHeadersOf(first) : null;
+  if (plain === null) {
     headers.begin();
-    addFlags(qos, retain, target, bytes, offset, nowMs, arrival);
+    addFlags(qos, first & 1, target, bytes, offset, nowMs, arrival);
     addOrigin(batch, arrival);
-    checksumAt = headers.addWrote();
-    headers.finish();
-    said = headers.bytes;
-    saidAt = headers.start;
-    saidLength = headers.end - saidAt;
-  }
+  } else plain.prepare(arrival.orderUs, nowMs);
+  const checksumAt = plain === null ? headers.addWrote() : plain.checksumAt;
+  if (plain === null) headers.finish();
+  const { bytes: said, start: saidAt, end: saidEnd } = plain ?? headers;
+  const saidLength = saidEnd - saidAt;
   let position = offset;
   const behindTopic = (qos > 0 ? 2 : 0) + (version === 5 ? 1 : 0); // Packet id; a properties length of 0.
   if (places.length < 2 * count) places = new Int32Array(4 * count);
@@ -113,10 +106,12 @@ export function appendPlainRun(
     writer.appendRun(nowMs, keyBytes, said.subarray(saidAt, saidAt + saidLength), bytes, places, count);
   } else {
     // Each record has its own checksum in the headers that the run shares otherwise.
-    const address = checksumAt < 0 ? 0 : addressOf(bytes, offset);
+    const isDeferred = checksumAt >= 0 && target.keyIsTopic;
+    const address = checksumAt < 0 || isDeferred ? -1 : addressOf(bytes, offset);
     for (let i = 0; i < count; i += 1) {
-      if (checksumAt >= 0) writeChecksum(said, checksumAt, messageChecksum(address, bytes, places[2 * i], places[2 * i + 1]));
+      if (address >= 0) writeChecksum(said, checksumAt, messageChecksum(address, bytes, places[2 * i], places[2 * i + 1]));
       writer.append(nowMs, key.bytes, key.offset, key.length, bytes, places[2 * i], places[2 * i + 1], said, saidAt, saidLength);
+      if (isDeferred) writer.deferChecksum(key.length, places[2 * i + 1], saidLength, checksumAt - saidAt);
     }
   }
   batch.added(count);
@@ -164,7 +159,7 @@ export function appendFrame(
   addOrigin(batch, arrival);
   headers.addProperties(view, bytes, nowMs);
   const checksumAt = headers.addWrote();
-  if (checksumAt >= 0)
+  if (checksumAt >= 0 && !target.keyIsTopic)
     writeChecksum(headers.bytes, checksumAt, messageChecksum(addressOf(bytes, offset), bytes, view.payloadOffset, view.payloadLength));
   headers.finish();
   batch.writer.append(
@@ -179,6 +174,8 @@ export function appendFrame(
     headers.start,
     headers.end - headers.start,
   );
+  if (checksumAt >= 0 && target.keyIsTopic)
+    batch.writer.deferChecksum(key.length, view.payloadLength, headers.end - headers.start, checksumAt - headers.start);
   batch.added(1);
 }
 

@@ -15,9 +15,6 @@ import { HEADER } from './header-names.js';
   last in frameworks that keep headers in a map.
 */
 
-export const CHECKSUM_DIGITS = 8;
-
-const HEX: Uint8Array = Buffer.from('0123456789abcdef');
 const NAMES = [HEADER.topic, HEADER.qos, HEADER.retain, HEADER.expiresAt, HEADER.payloadFormat, HEADER.notFor, HEADER.own];
 /** Checksums of the names, with which their fingerprints begin. */
 const SEEDS: ReadonlyMap<string, number> = new Map(NAMES.map((name) => [name, crc32c(Buffer.from(name), 0, name.length)]));
@@ -28,14 +25,4 @@ export const FINGERPRINTS_MAX: number = NAMES.length;
 /** Returns the checksum with which the fingerprint of a delivery header begins, or null for any other name. */
 export function fingerprintSeedOf(name: string): number | null {
   return SEEDS.get(name) ?? null;
-}
-
-export function writeChecksum(bytes: Uint8Array, at: number, value: number): void {
-  for (let digit = 0; digit < CHECKSUM_DIGITS; digit += 1) bytes[at + digit] = HEX[(value >>> (28 - 4 * digit)) & 0xf];
-}
-
-/** Whether the value of a `mqtt:wrote` header has `value` at `at`. */
-export function hasChecksum(wrote: Uint8Array, at: number, value: number): boolean {
-  for (let digit = 0; digit < CHECKSUM_DIGITS; digit += 1) if (wrote[at + digit] !== HEX[(value >>> (28 - 4 * digit)) & 0xf]) return false;
-  return true;
 }

@@ -1,12 +1,12 @@
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { RecordBatch } from '../../../journal/ports.js';
-import { addressChecksumAt, messageChecksum } from '../../../journal/record-checksum.js';
+import { addressChecksumAt, CHECKSUM_DIGITS, hasChecksum, messageChecksum } from '../../../journal/record-checksum.js';
 import { crc32c } from '../../../wire/crc32c.js';
 import { FIELD_BYTES_MAX, PROPERTY } from '../../../wire/frame/constants.js';
 import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import { isDeliverableText } from '../../../wire/utf8.js';
 import type { WireWriter } from '../../../wire/writer.js';
-import { CHECKSUM_DIGITS, FINGERPRINTS_MAX, hasChecksum } from './delivery-headers.js';
+import { FINGERPRINTS_MAX } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
 import { type HeaderName, hasPrefix, isReservedNameAt, knownHeaderAt } from './known-headers.js';
 import { USER_PREFIX, USER_PREFIX_BYTES } from './record-headers.js';

@@ -1,8 +1,7 @@
 import type { RecordBatch } from '../../../journal/ports.js';
-import { addressChecksum, messageChecksum } from '../../../journal/record-checksum.js';
+import { addressChecksum, hasChecksum, messageChecksum } from '../../../journal/record-checksum.js';
 import type { RecordOrigin } from '../../../rules/ports.js';
 import { FIELD_BYTES_MAX } from '../../../wire/frame/constants.js';
-import { hasChecksum } from './delivery-headers.js';
 import { FoundHeaders } from './found-headers.js';
 import { HEADER } from './header-names.js';
 import { decodeOrigin } from './origin.js';

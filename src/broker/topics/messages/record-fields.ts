@@ -1,9 +1,8 @@
 import { isEventTopic } from '../../../base/stream-intake.js';
 import type { BatchWriter } from '../../../journal/batch/batch-writer.js';
 import type { RecordBatch } from '../../../journal/ports.js';
-import { addressChecksum, messageChecksum } from '../../../journal/record-checksum.js';
+import { addressChecksum, messageChecksum, writeChecksum } from '../../../journal/record-checksum.js';
 import type { LogTarget } from '../../core/model.js';
-import { writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
 import { HeaderScan } from './header-scan.js';
 import type { Header, NewRecord, ReadRecord, RecordView } from './ports.js';

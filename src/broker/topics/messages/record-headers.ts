@@ -1,8 +1,8 @@
 import { assert } from '../../../base/assert.js';
+import { CHECKSUM_DIGITS, writeChecksum } from '../../../journal/record-checksum.js';
 import { crc32c } from '../../../wire/crc32c.js';
 import { PROPERTY } from '../../../wire/frame/constants.js';
 import type { PublishView } from '../../../wire/frame/frame-view.js';
-import { CHECKSUM_DIGITS, writeChecksum } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
 import { type HeaderName, headerNameOf, isReservedNameAt, RESERVED_PREFIXES } from './known-headers.js';
 
@@ -25,6 +25,8 @@ const CORRELATION_DATA: HeaderName = headerNameOf(HEADER.correlationData);
 const ORDER_NAME: Uint8Array = ORDER.bytes;
 /** Length of the name, the name, length of the value (one byte: it has few digits). */
 const ORDER_HEAD_BYTES: number = 1 + ORDER_NAME.length + 1;
+/** The value has a sign and the digits of a safe integer. */
+export const ORDER_BYTES_MAX: number = ORDER_HEAD_BYTES + 17;
 /** The two lengths of a header take at most five bytes each. */
 const LENGTHS_BYTES_MAX = 10;
 const MINUS = 0x2d;
@@ -152,12 +154,9 @@ export class RecordHeaders {
   }
 
   #addInteger(name: HeaderName, value: number): void {
-    const magnitude = Math.abs(value);
-    let length = value < 0 ? 2 : 1;
-    for (let power = 10; power <= magnitude; power *= 10) length += 1;
+    const length = integerLength(value);
     const at = this.#open(name, length);
-    writeDigits(this.bytes, at, length, magnitude);
-    if (value < 0) this.bytes[at] = MINUS;
+    writeInteger(this.bytes, at, length, value);
     this.#close(name, at, length);
   }
 
@@ -165,8 +164,9 @@ export class RecordHeaders {
   #open({ bytes: name }: HeaderName, valueLength: number): number {
     this.#reserve(name.length + valueLength + LENGTHS_BYTES_MAX);
     const nameAt = writeVarint(this.bytes, this.end, name.length * 2);
-    this.bytes.set(name, nameAt);
-    this.end = writeVarint(this.bytes, nameAt + name.length, valueLength * 2);
+    const { bytes } = this;
+    for (let i = 0; i < name.length; i += 1) bytes[nameAt + i] = name[i];
+    this.end = writeVarint(bytes, nameAt + name.length, valueLength * 2);
     return this.end;
   }
 
@@ -199,6 +199,17 @@ export class RecordHeaders {
   }
 }
 
+/** Writes the header of `addOrder` so that it ends at `end`. @returns where it begins. */
+export function writeOrderBefore(bytes: Uint8Array, end: number, microseconds: number): number {
+  const length = integerLength(microseconds);
+  const start = end - length - ORDER_HEAD_BYTES;
+  bytes[start] = ORDER_NAME.length * 2;
+  for (let i = 0; i < ORDER_NAME.length; i += 1) bytes[start + 1 + i] = ORDER_NAME[i];
+  bytes[end - length - 1] = length * 2;
+  writeInteger(bytes, end - length, length, microseconds);
+  return start;
+}
+
 /** Whether the header that begins here says when the message came. */
 export function isOrderHeader(bytes: Uint8Array, at: number): boolean {
   if (bytes[at] !== ORDER_NAME.length * 2) return false;
@@ -224,8 +235,16 @@ function isAscii(text: string): boolean {
   return true;
 }
 
-/** Writes `length` decimal digits. It takes nine at a time, because 32-bit division is much faster than that of floats. */
-function writeDigits(bytes: Uint8Array, at: number, length: number, value: number): void {
+function integerLength(value: number): number {
+  const magnitude = Math.abs(value);
+  let length = value < 0 ? 2 : 1;
+  for (let power = 10; power <= magnitude; power *= 10) length += 1;
+  return length;
+}
+
+/** Writes a decimal number of `length` bytes. It takes nine digits at a time, because 32-bit division is much faster than that of floats. */
+function writeInteger(bytes: Uint8Array, at: number, length: number, signed: number): void {
+  const value = Math.abs(signed);
   const high = Math.floor(value / 1e9);
   let rest = (value - high * 1e9) | 0;
   for (let digit = 0; digit < length; digit += 1) {
@@ -234,6 +253,7 @@ function writeDigits(bytes: Uint8Array, at: number, length: number, value: numbe
     bytes[at + length - 1 - digit] = ZERO + rest - next * 10;
     rest = next;
   }
+  if (signed < 0) bytes[at] = MINUS;
 }
 
 function readU16(bytes: Uint8Array, at: number): number {

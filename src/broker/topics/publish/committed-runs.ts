@@ -106,7 +106,10 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
     open = plan;
     deliveries.addRow(plan.fanOuts, rows, at);
     if (plan.queues.length > 0 && hasQos(page, at))
-      for (const queue of plan.queues) queue.note(part.group, sequence, words[at + RUN_COUNT], words[at + RUN_PUBLISHER_HASH]);
+      for (const queue of plan.queues) {
+        queue.note(part.group, sequence, words[at + RUN_COUNT], words[at + RUN_PUBLISHER_HASH]);
+        queue.noteFrames(part.group, sequence, words[at + RUN_COUNT], rows.bytes, words[at + RUN_OFFSET], versionAt(words, at));
+      }
   }
   if (open !== null) forwardRows(context, page, open, first, page.size);
 }

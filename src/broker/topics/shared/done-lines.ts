@@ -1,3 +1,4 @@
+import type { Features } from '../../../base/features.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
 import { ORDER } from './requests.js';
@@ -5,6 +6,7 @@ import { ORDER } from './requests.js';
 interface Line {
   readonly member: number;
   readonly settled: number[];
+  readonly settledRanges: number[];
   finished: number;
   readonly released: number[];
   readonly refused: number[];
@@ -13,10 +15,12 @@ interface Line {
 /** What became of messages that were given to members of this shard: told to the owners of their queues together, at the end of the turn. */
 export class DoneLines {
   readonly #peers: GroupRequests;
+  readonly #features: Features;
   /** The lines, keyed by the group that stands for a leader, and then by the member's number. */
   #lines: Map<GroupId, Map<number, Line>> = new Map();
 
-  constructor(peers: GroupRequests) {
+  constructor(peers: GroupRequests, features: Features) {
+    this.#features = features;
     this.#peers = peers;
   }
 
@@ -25,7 +29,11 @@ export class DoneLines {
   }
 
   settled(member: number, group: GroupId, sequence: Sequence): void {
-    this.#lineOf(member, group).settled.push(group, sequence);
+    const { settled, settledRanges: ranges } = this.#lineOf(member, group);
+    const last = ranges.length - 3;
+    if (last >= 0 && ranges[last] === group && ranges[last + 1] + ranges[last + 2] === sequence) ranges[last + 2] += 1;
+    else if (last >= 0 || this.#features.has('settled-ranges')) ranges.push(group, sequence, 1);
+    else settled.push(group, sequence);
   }
 
   /** A message that the member's session had taken. */
@@ -57,7 +65,7 @@ export class DoneLines {
     }
     let line = members.get(member);
     if (line === undefined) {
-      line = { member, settled: [], finished: 0, released: [], refused: [] };
+      line = { member, settled: [], settledRanges: [], finished: 0, released: [], refused: [] };
       members.set(member, line);
     }
     return line;

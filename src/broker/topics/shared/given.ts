@@ -31,7 +31,7 @@ export class Given {
     return this.bytes.subarray(0, this.length);
   }
 
-  add(group: GroupId, sequence: Sequence, frame: Uint8Array, length: number): void {
+  add(group: GroupId, sequence: Sequence, frame: Uint8Array, offset: number, length: number): void {
     const last = this.groups.length - 1;
     if (last >= 0 && this.groups[last][0] === group) this.groups[last][1] += 1;
     else this.groups.push([group, 1]);
@@ -43,7 +43,7 @@ export class Given {
       this.bytes = grown;
       this.#words = wordsOf(grown);
     }
-    this.#copier.copy(this.bytes, this.#words, this.length, frame, 0, length);
+    this.#copier.copy(this.bytes, this.#words, this.length, frame, offset, length);
     this.length = end;
     this.#ends[this.groups.length - 1] = end;
   }

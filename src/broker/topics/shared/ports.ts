@@ -90,6 +90,8 @@ export interface SharedGiven {
 export interface SharedDone {
   readonly member: number;
   readonly settled: readonly number[];
+  /** Takes the place of `settled` from feature level 8 on: the log group, first sequence and count of each range. */
+  readonly settledRanges?: readonly number[];
   /** How many messages that its session had taken it no longer has in hand. */
   readonly finished: number;
   readonly released: readonly number[];
@@ -101,9 +103,12 @@ export type MissingPart = readonly [home: GroupId, key: string, group: GroupId];
 
 /** What the protocol does for the queues of its shard. */
 export interface SharedQueueHost {
-  /** Makes the frame of a record, as members get it: `frame` up to `frameLength`. @returns its QoS; -1 if it is for nobody any more: expired. */
+  /** Makes the frame of a record, as members get it: `frameLength` bytes of `frame`, from `frameOffset` on. @returns its QoS; -1 if it is for nobody any more: expired. */
   makeFrame(batch: RecordBatch): number;
+  /** Like `makeFrame`, from a frame as it was published in this turn. @returns -1 if the record has to be read instead. */
+  takeFrame(bytes: Uint8Array, offset: number, version: 4 | 5): number;
   readonly frame: Uint8Array;
+  readonly frameOffset: number;
   readonly frameLength: number;
   /** Sends messages to the front of a member. The bytes are the caller's again after the call. */
   give(front: Front, given: SharedGiven): void;
@@ -132,6 +137,8 @@ export interface QueuedGroup {
   takes(group: GroupId, sequence: Sequence): boolean;
   /** Records were committed that it may have; the publisher of the first is known by its hash. */
   note(group: GroupId, sequence: Sequence, count: number, publisherHash: number): void;
+  /** Adds the frames of those records. They must stay in their memory until the turn ends. */
+  noteFrames(group: GroupId, sequence: Sequence, count: number, bytes: Uint8Array, offset: number, version: 4 | 5): void;
 }
 
 /** For operators. */

@@ -1,7 +1,10 @@
 import type { GroupId, GroupLog, RecordBatch } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
-import { topicHashOf } from '../../../wire/frame/frame.js';
+import { PUBLISH_DUPLICATE } from '../../../wire/frame/constants.js';
+import { behindTopicOf, frameLength, qosOf, topicHashOf, topicOffsetOf } from '../../../wire/frame/frame.js';
+import { expiryOffsetOf, hasTopicAlias, readExpiry } from '../../../wire/frame/frame-expiry.js';
 import { FrameSink } from '../../../wire/frame/frame-sink.js';
+import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
 import type { Front } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { addMessage, addPlainRecord, isPlainRecord, readMessage } from '../messages/record.js';
@@ -15,6 +18,7 @@ export class SessionQueueHost implements SharedQueueHost {
   readonly #context: ShardContext;
   readonly #sink = new FrameSink();
   frame: Uint8Array = new Uint8Array(0);
+  frameOffset = 0;
   frameLength = 0;
 
   constructor(context: ShardContext) {
@@ -36,9 +40,32 @@ export class SessionQueueHost implements SharedQueueHost {
       }
       addMessage(sink, batch, message, nowMs);
     }
-    this.frame = sink.bytes;
-    this.frameLength = sink.length;
-    return (sink.bytes[0] >> 1) & 3;
+    return this.#use(sink.bytes, 0, sink.length);
+  }
+
+  takeFrame(bytes: Uint8Array, offset: number, version: 4 | 5): number {
+    const first = bytes[offset];
+    const length = frameLength(bytes, offset);
+    if ((first & PUBLISH_DUPLICATE) !== 0 || length >= LARGE_BYTES) return -1;
+    if (version === 5) {
+      // An interval of 0 has passed already.
+      const isUsable = !hasTopicAlias(bytes, offset) && readExpiry(bytes, expiryOffsetOf(bytes, offset)) !== 0;
+      return isUsable ? this.#use(bytes, offset, length) : -1;
+    }
+    const sink = this.#sink;
+    const topic = topicOffsetOf(bytes, offset);
+    const packetId = behindTopicOf(bytes, offset);
+    sink.length = 0;
+    sink.addPlain(first, bytes, topic, packetId - topic, bytes, packetId + 2, offset + length - packetId - 2);
+    return this.#use(sink.bytes, 0, sink.length);
+  }
+
+  /** @returns the QoS of the frame. */
+  #use(bytes: Uint8Array, offset: number, length: number): number {
+    this.frame = bytes;
+    this.frameOffset = offset;
+    this.frameLength = length;
+    return qosOf(bytes[offset]);
   }
 
   give(front: Front, given: SharedGiven): void {
@@ -46,7 +73,7 @@ export class SessionQueueHost implements SharedQueueHost {
   }
 
   topicHash(): number {
-    return topicHashOf(this.frame, 0);
+    return topicHashOf(this.frame, this.frameOffset);
   }
 
   whenCommitted(logs: readonly GroupLog[], done: (lost: readonly GroupId[]) => void): void {

@@ -12,6 +12,8 @@ export const BASE_WINDOW = 256;
 const EXTRA_BYTES_MAX = 2 * 1024 * 1024;
 /** An acknowledgement raises the member's limit during its own period and the next one. */
 const PERIOD_MS = 250;
+/** Shorter ranges save little, so their messages go to the members in turn. */
+const RANGE_LENGTH_MIN = 8;
 
 /** A member of a shared subscription as the owner of its queue sees it. */
 export class QueueMember {
@@ -85,6 +87,11 @@ export class QueueMembers {
   readonly all: QueueMember[] = [];
   strategy: SharedStrategy;
   #turn = 0;
+  /** A member keeps its turn for so many messages, and has had so many of them. */
+  #rangeLength = 1;
+  #rangeTaken = 0;
+  /** The messages that are left before members take turns with single ones again. */
+  #leftInRanges = 0;
   readonly #random: SeededRandom;
 
   constructor(strategy: SharedStrategy, seed: number) {
@@ -137,7 +144,18 @@ export class QueueMembers {
   /** The member got a message. */
   take(member: QueueMember, frameBytes: number): void {
     member.onDelivered(frameBytes);
-    this.#turn = this.all.indexOf(member) + 1;
+    this.#leftInRanges -= 1;
+    this.#rangeTaken += 1;
+    const keepsTurn = this.#leftInRanges > 0 && this.#rangeTaken < this.#rangeLength;
+    if (!keepsTurn) this.#rangeTaken = 0;
+    this.#turn = this.all.indexOf(member) + (keepsTurn ? 0 : 1);
+  }
+
+  /** Announces consecutive messages. If there are many, round robin divides them into an equal range for each member. */
+  beginRanges(count: number): void {
+    this.#rangeLength = Math.floor(count / this.all.length);
+    this.#rangeTaken = 0;
+    this.#leftInRanges = this.#rangeLength < RANGE_LENGTH_MIN ? 0 : this.#rangeLength * this.all.length;
   }
 
   /** Whether nobody may ever have it, as the members are. */

@@ -6,6 +6,7 @@ import { Waiter } from '../../../journal/cursor/waiter.js';
 import type { GroupLog, RecordVisitor, Sequence, StateTable } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
 import { WireViolation } from '../../../wire/violation.js';
+import type { CommittedFrames } from './committed-frames.js';
 import { Offers } from './offers.js';
 
 const TABLE = 'shared';
@@ -50,6 +51,8 @@ export class QueuePart {
   /** Members that may not have a record, by consumer number. */
   readonly refusals: Map<Sequence, Set<number>> = new Map();
   readonly offers: Offers;
+  /** Made when the first frames are committed. */
+  committed: CommittedFrames | null = null;
   readonly #table: StateTable;
   readonly #number: number;
   readonly #cursor: QueueCursor;

@@ -1,5 +1,6 @@
 import type { GroupId, GroupLog, RecordBatch, Sequence } from '../../../journal/ports.js';
 import { isBusy } from '../../../storage/ports.js';
+import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
 import type { QueuedGroup, QueueView, SharedPolicy, SharedQueueHost } from './ports.js';
 import { type QueueMember, QueueMembers } from './queue-member.js';
@@ -93,6 +94,13 @@ export class SharedQueue implements QueuedGroup {
     this.#desk.noteDirty(this);
   }
 
+  noteFrames(group: GroupId, sequence: Sequence, count: number, bytes: Uint8Array, offset: number, version: 4 | 5): void {
+    const part = this.parts.get(group);
+    if (part === undefined) return;
+    part.committed ??= new CommittedFrames();
+    part.committed.add(sequence, count, bytes, offset, version);
+  }
+
   /** Gives what there is to whoever has room. @returns whether there may be more to give at once. */
   give(): boolean {
     const parts = [...this.parts.values()];
@@ -104,8 +112,10 @@ export class SharedQueue implements QueuedGroup {
       if (room <= 0) break;
       const part = parts[(this.#partTurn + i) % parts.length];
       const count = part.next(nowMs, batch, Math.min(room, RECORDS_PER_TURN));
+      this.members.beginRanges(count);
       if (count > 0 && this.#givePart(part, count, nowMs) && count >= PAGE) hasMore = true;
     }
+    for (const part of parts) part.committed?.clear();
     if (parts.length > 0) this.#partTurn = (this.#partTurn + 1) % parts.length;
     for (const [member, given] of this.#given) this.#desk.give(this, member, given);
     this.#given.clear();
@@ -117,11 +127,14 @@ export class SharedQueue implements QueuedGroup {
     for (const part of this.parts.values()) if (part.isDirty) part.write();
   }
 
-  /** The member is done with it; not if another has it by now. */
-  settle(member: QueueMember, group: GroupId, sequence: Sequence): void {
+  /** The member has acknowledged these messages. Those that another member has by now are not settled. */
+  settleRange(member: QueueMember, group: GroupId, first: Sequence, count: number): void {
     const part = this.parts.get(group);
-    const holder = part?.holderOf(sequence) ?? NOBODY;
-    if (holder <= NOBODY || holder === member.consumer) part?.settle(sequence);
+    if (part === undefined) return;
+    for (let sequence = first; sequence < first + count; sequence += 1) {
+      const holder = part.holderOf(sequence);
+      if (holder <= NOBODY || holder === member.consumer) part.settle(sequence);
+    }
   }
 
   /** The session has the messages in its rows. A note about no offer of that session is about an earlier life of a group in memory. */
@@ -205,14 +218,16 @@ export class SharedQueue implements QueuedGroup {
 
   /** @returns false if the records cannot be read now. The next tick tries again. */
   #givePart(part: QueuePart, count: number, nowMs: number): boolean {
-    let at = 0;
+    const first = this.#giveCommitted(part, count, nowMs);
+    if (first === count) return true;
+    let at = first;
     // Those that do not come are gone from the log.
     const settleBefore = (sequence: Sequence): void => {
       for (; at < count && batch[at] < sequence; at += 1) part.settle(batch[at]);
     };
-    let dealt = 0;
+    let dealt = first;
     try {
-      dealt = part.log.readRecords(batch, 0, count, BYTES_PER_TURN, (sequence, _partition, record) => {
+      dealt += part.log.readRecords(batch, first, count, BYTES_PER_TURN, (sequence, _partition, record) => {
         settleBefore(sequence);
         at += 1;
         this.#giveRecord(part, sequence, record, nowMs);
@@ -227,6 +242,20 @@ export class SharedQueue implements QueuedGroup {
     return dealt > 0;
   }
 
+  /** Gives the first records of the batch from their frames, as far as those are still in memory. @returns how many. */
+  #giveCommitted(part: QueuePart, count: number, nowMs: number): number {
+    const { committed } = part;
+    const { host } = this.#desk;
+    let at = 0;
+    for (let bytes = 0; at < count && bytes < BYTES_PER_TURN && committed?.find(batch[at]) === true; at += 1) {
+      const qos = host.takeFrame(committed.bytes, committed.offset, committed.version);
+      if (qos < 0) break;
+      bytes += host.frameLength;
+      this.#giveFrame(part, batch[at], qos, nowMs);
+    }
+    return at;
+  }
+
   #giveRecord(part: QueuePart, sequence: Sequence, record: RecordBatch, nowMs: number): void {
     const offer = part.offers.get(sequence);
     if (offer !== undefined) {
@@ -235,8 +264,12 @@ export class SharedQueue implements QueuedGroup {
       this.#desk.noteDirty(this); // No member's room was used.
       return;
     }
+    this.#giveFrame(part, sequence, this.#desk.host.makeFrame(record), nowMs);
+  }
+
+  /** Gives the host's frame to a member. */
+  #giveFrame(part: QueuePart, sequence: Sequence, qos: number, nowMs: number): void {
     const { host } = this.#desk;
-    const qos = host.makeFrame(record);
     // QoS 0 was for whoever was there; what has expired is for nobody.
     if (qos <= 0) {
       part.settle(sequence);
@@ -257,7 +290,7 @@ export class SharedQueue implements QueuedGroup {
       given = this.#desk.takeGiven();
       this.#given.set(member, given);
     }
-    given.add(part.log.id, sequence, host.frame, host.frameLength);
+    given.add(part.log.id, sequence, host.frame, host.frameOffset, host.frameLength);
     part.handOver(sequence, member.consumer);
     if (qos < 2 || member.qos < 2) return;
     // Nobody else may get it once the member has seen it (MQTT-4.8.2-5), so that is committed first.

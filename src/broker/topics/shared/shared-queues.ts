@@ -274,15 +274,20 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#maybeForget(queue, member);
   }
 
-  #onDone(from: Front, { member: number, settled, finished, released, refused }: SharedDone): void {
+  #onDone(from: Front, { member: number, settled, settledRanges = [], finished, released, refused }: SharedDone): void {
     const known = this.#members.get(from)?.get(number);
     if (known === undefined) return;
     const { queue, member } = known;
-    for (let i = 0; i < settled.length; i += 2) queue.settle(member, settled[i], settled[i + 1]);
+    for (let i = 0; i < settled.length; i += 2) queue.settleRange(member, settled[i], settled[i + 1], 1);
+    let acknowledged = finished + settled.length / 2;
+    for (let i = 0; i < settledRanges.length; i += 3) {
+      queue.settleRange(member, settledRanges[i], settledRanges[i + 1], settledRanges[i + 2]);
+      acknowledged += settledRanges[i + 2];
+    }
     for (let i = 0; i < released.length; i += 2) queue.release(member, released[i], released[i + 1]);
     for (let i = 0; i < refused.length; i += 2) queue.refuse(member, refused[i], refused[i + 1]);
-    member.onAcknowledged(finished + settled.length / 2, this.host.nowMs());
-    member.inHand = Math.max(0, member.inHand - finished - (settled.length + released.length + refused.length) / 2);
+    member.onAcknowledged(acknowledged, this.host.nowMs());
+    member.inHand = Math.max(0, member.inHand - acknowledged - (released.length + refused.length) / 2);
     this.noteDirty(queue);
     if (member.isGone) this.#maybeForget(queue, member);
   }
@@ -368,6 +373,8 @@ function needsQueue({ policy }: SharedQueue, { isDurable, qos }: QueueMember): b
 const NO_HOST: SharedQueueHost = {
   makeFrame: () => -1,
   frame: new Uint8Array(0),
+  takeFrame: () => -1,
+  frameOffset: 0,
   frameLength: 0,
   give: () => {},
   topicHash: () => 0,

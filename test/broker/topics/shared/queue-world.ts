@@ -102,6 +102,8 @@ export class QueueWorld {
         return qos;
       },
       frame,
+      takeFrame: () => -1,
+      frameOffset: 0,
       frameLength: 4,
       give: (front, given) => this.toMembers[front].push(structuredClone(given)), // As a ring would: what is in it may be used again.
       topicHash: () => Math.imul(frame[3] + 1, 0x9e37_79b1),
