@@ -1,7 +1,7 @@
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { RetainedPlace, StoredMessage } from '../core/model.js';
 import type { ShardContext } from '../topics/context.js';
-import { retainDirectly } from '../topics/retained/retain.js';
+import { afterCollected, retainDirectly } from '../topics/retained/retain.js';
 import { FirstKeys, firstRows } from './first-keys.js';
 
 /*
@@ -62,7 +62,7 @@ function showRetained(
 async function deleteRetained(context: ShardContext, { filter }: { readonly filter: string }): Promise<number> {
   let deleted = 0;
   const outcomes: Promise<void>[] = [];
-  await forEachPage(context, filter, (messages) => {
+  const deleteAll = (messages: readonly StoredMessage[]): void => {
     for (const { topic } of messages)
       outcomes.push(
         new Promise((resolve) =>
@@ -72,7 +72,8 @@ async function deleteRetained(context: ShardContext, { filter }: { readonly filt
           }),
         ),
       );
-  });
+  };
+  await new Promise((resolve) => afterCollected(context, filter, () => resolve(forEachPage(context, filter, deleteAll))));
   await Promise.all(outcomes);
   return deleted;
 }

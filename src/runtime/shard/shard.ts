@@ -28,6 +28,7 @@ import { Turns } from './turns.js';
 
 /** On a full disk the commits of a conversion do not end, and readers must not wait for them. */
 const CONVERSION_MS_MAX = 2000;
+const SKIPPING_LAG_MS_MIN = 1000;
 /** Ticks between two reports to main. */
 const STATUS_TICKS = 10;
 
@@ -53,6 +54,7 @@ export class Shard {
   readonly #member: Member | null;
   #timer: RestingTicks | null = null;
   #ticks = 0;
+  #hasStarted = false;
   /** A WebSocket listener could not listen again after a pause, and goes on trying. */
   #isResuming = false;
   #phase: 'serving' | 'draining' | 'drained' | 'closed' = 'serving';
@@ -143,6 +145,7 @@ export class Shard {
     await this.#listeners.start();
     // What is stored comes first: the rings may have what is newer, or is for sessions of this shard.
     this.#turns.run(() => engine.start());
+    this.#hasStarted = true;
     if (membership !== null) this.#member?.start(this.#parts, this.#turns, membership.port);
     this.#turns.workRings();
     port.onOrder((order) => this.#onOrder(order));
@@ -182,12 +185,15 @@ export class Shard {
     const { engine, connections } = this.#parts;
     // The ticks of a member drive Raft, and a delayed message should be punctual.
     if (this.#member !== null || this.#phase !== 'serving' || engine.context.delayed.count > 0) return 'none';
+    // Skipped ticks look like a delay of the event loop.
+    if (this.#handOver.settings.mqtt.overload.lag_max < SKIPPING_LAG_MS_MIN) return 'bundle';
     return connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0 ? 'bundle' : 'skip';
   }
 
   #onTick(periods: number): void {
     this.#beat();
-    this.#turns.onTick();
+    // Retention must not run before the engine has read the records that outboxes refer to.
+    if (this.#hasStarted) this.#turns.onTick();
     this.#member?.onTick();
     this.#damageWatch.scrub.onTick(periods * TICK_MS);
     const { transport, metrics, platform } = this.#parts;

@@ -48,7 +48,7 @@ interface Line {
   delivered: number;
   committed: number;
   written: number;
-  /** The message number `written` while it still grows. It is of the open commit, unless it lingers. */
+  /** The message number `written` while it still grows. The open commit finishes it, unless it lingers. */
   draft: { readonly kind: string; readonly content: OutboxDraft<unknown> } | null;
   /** The undelivered messages whose rows are references, by number. */
   readonly contents: Map<number, Uint8Array>;

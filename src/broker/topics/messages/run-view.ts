@@ -127,7 +127,7 @@ function sequencesFrom(first: number, count: number): Float64Array {
 
 const view = new PublishView();
 
-/** Copies a run. Frames with properties come alone, so a run of several has no expiry. */
+/** Copies a run. A frame with an expiry interval must come alone. */
 export function storeRun(bytes: Uint8Array, offset: number, length: number, count: number, version: 4 | 5, nowMs: number): StoredRun {
   return describeRun(bytes.slice(offset, offset + length), count, version, nowMs);
 }

@@ -25,6 +25,7 @@ import { beginPassing, noteGroup } from './passing-runs.js';
 /** Sends the run in `context.run`, which came in this turn, to the log of its topic. It is delivered and acknowledged when it is durable. */
 export function logRun(context: ShardContext, connection: TopicConnection, tenant: Tenant, target: LogTarget, note: RunNote | null): void {
   const { qos, offset, length, count } = context.run;
+  if (connection.session === null) return; // The refusal of an earlier part of the run has ended the connection.
   if (qos === 2) logQos2(context, connection, tenant, target, note);
   else logStretch(context, connection, tenant, target, offset, length, count, note);
 }
@@ -89,7 +90,9 @@ function logQos2(context: ShardContext, connection: TopicConnection, tenant: Ten
       stretchCount += 1;
     } else {
       if (stretchCount > 0) logStretch(context, connection, tenant, target, stretch, position - stretch, stretchCount, note);
+      if (connection.session === null) return;
       acknowledgeRepeated(context, connection, session, position, length);
+      if (connection.session === null) return;
       stretch = position + length;
       stretchCount = 0;
     }
@@ -109,7 +112,8 @@ function logDurableQos2(
 ): void {
   const { space, bytes, offset, length: runLength, count, version } = context.run;
   let position = offset;
-  for (let i = 0; i < count; i += 1) {
+  // The refusal of one message may end the connection.
+  for (let i = 0; i < count && connection.session !== null; i += 1) {
     const length = frameLength(bytes, position);
     const packetId = packetIdOf(bytes, position);
     const isNew = session.openReceived().add(packetId);

@@ -74,8 +74,8 @@ export class LatestChanges {
   }
 
   /**
-   * A topic may have a later change that found no slot. Its earlier change must not be overwritten then, so the larger table keeps only
-   * the last change of each hash.
+   * A slot must never point at a change that a later one of its topic follows, because `add` would overwrite it in the wrong place. That
+   * later change may have had no slot, so all changes are entered in order, and each takes the slot of its hash.
    */
   #grow(): void {
     const hashes = this.#hashes;

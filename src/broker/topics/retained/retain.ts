@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
@@ -45,6 +46,12 @@ const RETAIN_DIRECTLY: RequestKind<DirectChange, RetainStatus> = {
  */
 const DIRECT = -1;
 
+const AWAIT_WRITES: RequestKind<string, true> = {
+  name: 'await-retained-writes',
+  feature: 'retained-references',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 const view = new PublishView();
 
 /** Loads the retained messages of the groups that this shard leads, and serves them. @param targets lists the partitions of their stream. */
@@ -90,8 +97,15 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
       reply(call, status, isStored && status === 'stored');
     } else call.answer('not-stored');
   });
+  peers.serve(AWAIT_WRITES, (filter, call) => broker.retained.inFlight.afterStored(filter, call.from, () => call.answer(true)));
   context.extensions.push({ onTick: () => context.retainedBatches.onTick(), endTurn: () => context.retainedBatches.endTurn() });
   serveRetainedPages(context);
+}
+
+/** Calls `done` when the stores have the acknowledged messages of the matching topics, which any leader may still be collecting. */
+export function afterCollected({ peers, features }: ShardContext, filter: string, done: () => void): void {
+  const leaders = features.has('retained-references') ? peers.leaders : [];
+  askAll(leaders, (leader, settle) => peers.ask(AWAIT_WRITES, leader, filter, settle), done);
 }
 
 /**

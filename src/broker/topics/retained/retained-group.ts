@@ -45,6 +45,7 @@ export class RetainedGroup implements GroupRole {
   apply(batch: Uint8Array, way: number, isStored: boolean): Refusals {
     const { arrivals, counts, nowMs } = this.#context;
     const store = this.#store;
+    const order = this.#order;
     const change = new ChangeBatchReader(batch);
     const nowUs = arrivals.next();
     const positions = new Map<string, number>();
@@ -54,13 +55,19 @@ export class RetainedGroup implements GroupRole {
     for (let index = 0; change.next(); index += 1) {
       const topic = change.readTopic();
       // A stamp from before a restart lies in the future if the clock was set back.
-      if (!this.#order.admit(topic, way, Math.min(change.orderUs, nowUs))) continue;
+      const orderUs = Math.min(change.orderUs, nowUs);
+      const node = store.nodeOf(topic);
+      if (order.isOvertaken(topic, node, way, orderUs)) continue;
       if (tenantOf(topic) !== tenant) {
         tenant = tenantOf(topic);
         limits = store.limitsOf(topic);
       }
-      if (change.isDeletion) store.remove(topic);
-      else if (!store.putCopy(topic, change, limits, nowMs)) {
+      if (change.isDeletion) {
+        store.remove(topic);
+        order.noteDeleted(topic, way, orderUs);
+      } else if (store.putCopy(topic, change, limits, nowMs, node)) {
+        order.noteStored(store.hasAt(node, topic) ? node : store.nodeOf(topic), way, orderUs);
+      } else {
         refusals.push([index, 'quota-exceeded']);
         continue;
       }
@@ -104,7 +111,7 @@ export class RetainedGroup implements GroupRole {
 
   #load({ stream, partition, settings }: LogTarget): void {
     const context = this.#context;
-    const messages = new Map<string, StoredMessage>();
+    const messages = new Map<string, readonly [StoredMessage, way: number, orderUs: number]>();
     const log = this.#log.partition(stream, partition, settings);
     const partitions = this.#targets().length;
     const nowUs = context.arrivals.next();
@@ -112,21 +119,28 @@ export class RetainedGroup implements GroupRole {
       while (batch.next()) {
         const { recordsBytes, keyOffset, keyLength } = batch;
         const topic = Buffer.from(recordsBytes.buffer, recordsBytes.byteOffset + keyOffset, Math.max(0, keyLength)).toString();
-        // A change that was acknowledged before these may still be in an outbox, and must not replace them.
-        if (hasOrder(batch)) this.#order.note(topic, sourceMarkOf(batch) - 1, Math.min(orderOf(batch), nowUs));
+        // A change that was acknowledged before this one may still be in an outbox, and must not replace it.
+        const way = sourceMarkOf(batch) - 1;
+        const orderUs = hasOrder(batch) ? Math.min(orderOf(batch), nowUs) : 0;
         const message = messageOf(batch, context.nowMs);
-        if (message === null) messages.delete(topic);
-        else {
+        if (message === null) {
+          messages.delete(topic);
+          this.#order.noteDeleted(topic, way, orderUs);
+        } else {
           const { frame, receivedAtMs, expiresAtMs } = message;
-          messages.set(topic, { topic, frame, version: 5, receivedAtMs, expiresAtMs });
+          messages.set(topic, [{ topic, frame, version: 5, receivedAtMs, expiresAtMs }, way, orderUs]);
           if (partitionOfKey(recordsBytes, partitions, keyOffset, keyOffset + keyLength) !== partition)
             context.routes.hasMisplacedRetained = true;
         }
       }
       return true;
     });
-    for (const [topic, message] of messages) {
-      if (context.tenants.facts.has(tenantOf(topic))) takeUp(context, 'retained message', topic, () => this.#store.restore(message));
+    for (const [topic, [message, way, orderUs]] of messages) {
+      const restore = (): void => {
+        this.#store.restore(message);
+        this.#order.noteStored(this.#store.nodeOf(topic), way, orderUs);
+      };
+      if (context.tenants.facts.has(tenantOf(topic))) takeUp(context, 'retained message', topic, restore);
       else this.#erase(topic); // Its tenant was deleted while the node was down.
     }
   }

@@ -130,12 +130,12 @@ export class RetainedStore {
   /**
    * Like `put`, for a copy of the message. Replacing a message takes one lookup, and no new memory unless a reader has the old one.
    * @param own the result of `limitsOf` for the topic.
+   * @param node the result of `nodeOf` for the topic, if the caller has it.
    */
-  putCopy(topic: string, message: BorrowedMessage, own: RetainedLimits | null, nowMs: number): boolean {
+  putCopy(topic: string, message: BorrowedMessage, own: RetainedLimits | null, nowMs: number, node: number = this.nodeOf(topic)): boolean {
     const { bytes, offset, length, version, receivedAtMs } = message;
     const source = bytes.subarray(offset, offset + length);
     const expiresAtMs = this.#expiryOf(message, own);
-    const node = this.#tree.find(topic);
     const old = node === NO_NODE ? undefined : this.#tree.valueOf(node);
     if (!this.#hasRoom(topic, length, old, own))
       return this.put({ topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs }, nowMs);
@@ -159,6 +159,18 @@ export class RetainedStore {
       this.#isUnshared[node] = 1;
     }
     return true;
+  }
+
+  /** Returns a number that the topic keeps while it has a message, or NO_NODE if it has none. */
+  nodeOf(topic: string): number {
+    const node = this.#tree.find(topic);
+    return node !== NO_NODE && this.hasAt(node, null) ? node : NO_NODE;
+  }
+
+  /** Whether the node has a message, and of this topic if one is given. */
+  hasAt(node: number, topic: string | null): boolean {
+    const message = node === NO_NODE ? undefined : this.#tree.valueOf(node);
+    return message !== undefined && (topic === null || message.topic === topic);
   }
 
   /** At the start: what was kept once is kept, whatever the limits are now. Its age counts. */

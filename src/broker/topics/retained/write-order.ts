@@ -1,48 +1,54 @@
-/** The memory of one generation of topics, and what a topic counts beside its name. */
-const GENERATION_BYTES = 512 * 1024;
+import { NO_NODE } from '../routes/level-tree.js';
+
+/** The memory of one generation of deleted topics, and what a topic counts beside its name. */
+const GENERATION_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 64;
 
 interface LastWrite {
-  way: number;
-  orderUs: number;
+  readonly way: number;
+  readonly orderUs: number;
 }
 
 /**
  * Finds retained messages that were overtaken. A QoS 0 message goes straight to its store, while a logged one takes a commit and an outbox,
  * so the messages of one client can arrive in the wrong order. Writes that take the same way keep the order of that way, which is the
- * order of the log. Among different ways the time of publishing decides. Only the recent writes are remembered.
+ * order of the log. Among different ways the time of publishing decides. A way is the source group of an outbox, or a negative number for
+ * direct writes. The last write of every stored message is remembered, and so are about the last ten thousand deletions.
  */
 export class WriteOrder {
-  #recent = new Map<string, LastWrite>();
-  #older = new Map<string, LastWrite>();
-  #bytes = 0;
+  /** The last writes of the stored messages, by their nodes in the store. */
+  #ways: Int32Array = new Int32Array(0);
+  #ordersUs: Float64Array = new Float64Array(0);
+  #deleted = new Map<string, LastWrite>();
+  #deletedEarlier = new Map<string, LastWrite>();
+  #deletedBytes = 0;
 
-  /**
-   * Notes a write, unless it was overtaken.
-   * @param way the source group of its outbox, or any other number for a direct write.
-   * @returns false if a later write of the topic has arrived already.
-   */
-  admit(topic: string, way: number, orderUs: number): boolean {
-    const last = this.#recent.get(topic) ?? this.#older.get(topic);
-    if (last !== undefined && last.way !== way && last.orderUs > orderUs) return false;
-    this.note(topic, way, orderUs);
-    return true;
+  /** Whether a later write of the topic has arrived already. @param node of the topic's message in the store, or NO_NODE. */
+  isOvertaken(topic: string, node: number, way: number, orderUs: number): boolean {
+    if (node !== NO_NODE) return this.#ways[node] !== way && this.#ordersUs[node] > orderUs;
+    const last = this.#deleted.get(topic) ?? this.#deletedEarlier.get(topic);
+    return last !== undefined && last.way !== way && last.orderUs > orderUs;
   }
 
-  /** Notes a write that is stored. */
-  note(topic: string, way: number, orderUs: number): void {
-    const known = this.#recent.get(topic);
-    if (known !== undefined) {
-      known.way = way;
-      known.orderUs = orderUs;
-      return;
+  noteStored(node: number, way: number, orderUs: number): void {
+    if (node >= this.#ways.length) {
+      const ways = new Int32Array(2 * node + 1);
+      const ordersUs = new Float64Array(ways.length);
+      ways.set(this.#ways);
+      ordersUs.set(this.#ordersUs);
+      this.#ways = ways;
+      this.#ordersUs = ordersUs;
     }
-    this.#recent.set(topic, { way, orderUs });
-    this.#bytes += topic.length + ENTRY_BYTES;
-    if (this.#bytes > GENERATION_BYTES) {
-      this.#older = this.#recent;
-      this.#recent = new Map();
-      this.#bytes = 0;
-    }
+    this.#ways[node] = way;
+    this.#ordersUs[node] = orderUs;
+  }
+
+  noteDeleted(topic: string, way: number, orderUs: number): void {
+    if (!this.#deleted.has(topic)) this.#deletedBytes += topic.length + ENTRY_BYTES;
+    this.#deleted.set(topic, { way, orderUs });
+    if (this.#deletedBytes <= GENERATION_BYTES) return;
+    this.#deletedEarlier = this.#deleted;
+    this.#deleted = new Map();
+    this.#deletedBytes = 0;
   }
 }

@@ -80,7 +80,7 @@ export interface RunBatchView {
   viewOf(at: number): RunView;
   /** Puts each run into `context.run` in turn, and calls `deliver`. */
   eachRun(deliver: () => void): void;
-  /** Does that for the first of each publisher's consecutive runs, with the number of all their messages. */
+  /** Puts the first of each publisher's consecutive runs into `context.run`, and calls `visit` with the number of all their messages. */
   eachPublisher(visit: (messages: number) => void): void;
 }
 

@@ -1,7 +1,7 @@
 import type { Features } from '../../../base/features.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
-import { ORDER } from './requests.js';
+import { ORDER, RANGE_LENGTH_MAX } from './requests.js';
 
 interface Line {
   readonly member: number;
@@ -31,7 +31,8 @@ export class DoneLines {
   settled(member: number, group: GroupId, sequence: Sequence): void {
     const { settled, settledRanges: ranges } = this.#lineOf(member, group);
     const last = ranges.length - 3;
-    if (last >= 0 && ranges[last] === group && ranges[last + 1] + ranges[last + 2] === sequence) ranges[last + 2] += 1;
+    if (last >= 0 && ranges[last] === group && ranges[last + 1] + ranges[last + 2] === sequence && ranges[last + 2] < RANGE_LENGTH_MAX)
+      ranges[last + 2] += 1;
     else if (last >= 0 || this.#features.has('settled-ranges')) ranges.push(group, sequence, 1);
     else settled.push(group, sequence);
   }

@@ -103,7 +103,7 @@ export type MissingPart = readonly [home: GroupId, key: string, group: GroupId];
 
 /** What the protocol does for the queues of its shard. */
 export interface SharedQueueHost {
-  /** Makes the frame of a record, as members get it: `frameLength` bytes of `frame`, from `frameOffset` on. @returns its QoS; -1 if it is for nobody any more: expired. */
+  /** Makes the frame of a record, as members get it: `frameLength` bytes of `frame`, from `frameOffset` on. @returns its QoS; -1 if the message has expired. */
   makeFrame(batch: RecordBatch): number;
   /** Like `makeFrame`, from a frame as it was published in this turn. @returns -1 if the record has to be read instead. */
   takeFrame(bytes: Uint8Array, offset: number, version: 4 | 5): number;

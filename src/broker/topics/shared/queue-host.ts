@@ -13,6 +13,9 @@ import type { MissingPart, SharedGiven, SharedQueueHost } from './ports.js';
 import { GIVEN } from './requests.js';
 import { recallOffers, whenFrontsCaughtUp, whenHomesServe } from './taking.js';
 
+/** A message with a shorter expiry interval may have expired during a slow commit, which only its record tells. */
+const EXPIRY_SECONDS_MIN = 60;
+
 /** What the queues of shared subscriptions need of their shard: records become frames. */
 export class SessionQueueHost implements SharedQueueHost {
   readonly #context: ShardContext;
@@ -48,8 +51,8 @@ export class SessionQueueHost implements SharedQueueHost {
     const length = frameLength(bytes, offset);
     if ((first & PUBLISH_DUPLICATE) !== 0 || length >= LARGE_BYTES) return -1;
     if (version === 5) {
-      // An interval of 0 has passed already.
-      const isUsable = !hasTopicAlias(bytes, offset) && readExpiry(bytes, expiryOffsetOf(bytes, offset)) !== 0;
+      const expirySeconds = readExpiry(bytes, expiryOffsetOf(bytes, offset));
+      const isUsable = !hasTopicAlias(bytes, offset) && (expirySeconds < 0 || expirySeconds >= EXPIRY_SECONDS_MIN);
       return isUsable ? this.#use(bytes, offset, length) : -1;
     }
     const sink = this.#sink;

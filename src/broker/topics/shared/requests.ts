@@ -10,3 +10,6 @@ export const ORDER: RequestKind<SharedQueueOrder, true> = {
 };
 
 export const GIVEN: FrontKind<SharedGiven, never> = { name: 'shared-given', feature: 'one-broker' };
+
+/** The most messages in one settled range. */
+export const RANGE_LENGTH_MAX = 4096;

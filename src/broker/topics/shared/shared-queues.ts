@@ -16,6 +16,7 @@ import { QueueMember } from './queue-member.js';
 import { NOBODY, QueuePart, RECALLING } from './queue-part.js';
 import { type QueueFilters, QueuePlacement } from './queue-placement.js';
 import { Recalls } from './recalls.js';
+import { RANGE_LENGTH_MAX } from './requests.js';
 import { partsOfShared } from './shared-keys.js';
 import { type QueueDesk, SharedQueue } from './shared-queue.js';
 
@@ -281,8 +282,9 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (let i = 0; i < settled.length; i += 2) queue.settleRange(member, settled[i], settled[i + 1], 1);
     let acknowledged = finished + settled.length / 2;
     for (let i = 0; i < settledRanges.length; i += 3) {
-      queue.settleRange(member, settledRanges[i], settledRanges[i + 1], settledRanges[i + 2]);
-      acknowledged += settledRanges[i + 2];
+      const count = Math.min(settledRanges[i + 2], RANGE_LENGTH_MAX);
+      queue.settleRange(member, settledRanges[i], settledRanges[i + 1], count);
+      acknowledged += count;
     }
     for (let i = 0; i < released.length; i += 2) queue.release(member, released[i], released[i + 1]);
     for (let i = 0; i < refused.length; i += 2) queue.refuse(member, refused[i], refused[i + 1]);
