@@ -125,6 +125,22 @@ bool Cutter::startRun(Connection& connection, uint32_t at, uint32_t header, uint
   return true;
 }
 
+// Lets the cache misses of the next lookups overlap. The frames are not checked yet. Returns how far it has looked.
+uint32_t Cutter::prefetchTopics(uint32_t from, uint32_t end) const {
+  constexpr int framesMax = 16;
+  uint32_t at = from;
+  for (int frames = 0; frames < framesMax && end - at > 1; frames++) {
+    uint32_t remaining = 0;
+    int varint = readVarint(arena_ + at + 1, end - at - 1, remaining);
+    if (varint <= 0) return end;
+    uint32_t body = at + 1 + static_cast<uint32_t>(varint);
+    if (remaining > end - body) return end;
+    if (isPublish(arena_[at]) && remaining >= 2 && readU16(arena_ + body) <= remaining - 2) topics_.prefetch(arena_ + body + 2, readU16(arena_ + body));
+    at = body + remaining;
+  }
+  return at;
+}
+
 uint32_t Cutter::cutMqtt(Connection& connection, uint32_t from, uint32_t end, RowBatch& batch) {
   const uint8_t* const arena = arena_;
   const uint32_t frameBytesMax = connection.frameBytesMax;
@@ -132,6 +148,7 @@ uint32_t Cutter::cutMqtt(Connection& connection, uint32_t from, uint32_t end, Ro
   uint32_t at = from;
   uint32_t frames = 0;
   uint32_t others = 0;  // Frames that are no PUBLISH.
+  uint32_t prefetchedTo = from;
   Run run;
   int32_t* acks = nullptr;  // The row of acknowledgements that the next one may join,
   uint32_t ackNext = 0;     // if it has this packet id.
@@ -180,7 +197,9 @@ uint32_t Cutter::cutMqtt(Connection& connection, uint32_t from, uint32_t end, Ro
         continue;
       }
       run.row = nullptr;
+      const int32_t topicBefore = connection.lastTopic;
       if (!startRun(connection, at, header, total, batch, run)) break;
+      if (at + total >= prefetchedTo && connection.lastTopic != topicBefore && topics_.isLarge()) prefetchedTo = prefetchTopics(at + total, end);
     } else if (remaining == 2 && isAckOf(first) && readU16(frame + 2) != 0) {
       run.row = nullptr;
       uint32_t packetId = readU16(frame + 2);

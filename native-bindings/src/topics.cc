@@ -6,6 +6,8 @@ namespace robust {
 
 namespace {
 
+constexpr uint32_t evictAhead = 8;
+
 bool isContinuation(uint8_t byte) { return (byte & 0xc0) == 0x80; }
 
 uint64_t load64(const uint8_t* bytes) {
@@ -166,6 +168,8 @@ int32_t TopicTable::evict() {
   for (;;) {
     uint32_t at = hand_;
     hand_ = hand_ + 1 == max_ ? 0 : hand_ + 1;
+    // The slots of the next victims lie all over the table.
+    if (at + evictAhead < max_) __builtin_prefetch(&slots_[topics_[at + evictAhead].hash & slotMask_]);
     Topic& entry = topics_[at];
     if (entry.batch == batch_ && max_ > 1) continue;
     if (entry.isUsed) {

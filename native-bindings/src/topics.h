@@ -37,6 +37,11 @@ class TopicTable {
     return entry.length == length && std::memcmp(entry.bytes, bytes, length) == 0;
   }
 
+  // Whether lookups are likely to miss the processor's caches.
+  bool isLarge() const { return count_ > 1024; }
+  // Starts loading the slot of a name that will be looked up soon.
+  void prefetch(const uint8_t* bytes, uint32_t length) const { __builtin_prefetch(&slots_[hashOf(bytes, length) & slotMask_]); }
+
   // For the cutter. `full` if the batch must end first; `check` says why the result is `none`.
   int32_t internForBatch(const uint8_t* bytes, uint32_t length, TopicCheck& check);
   // Marks a topic that the cutter recognised without looking it up. False as `full` above.

@@ -29,6 +29,8 @@ const ORDER_HEAD_BYTES: number = 1 + ORDER_NAME.length + 1;
 export const ORDER_BYTES_MAX: number = ORDER_HEAD_BYTES + 17;
 /** The two lengths of a header take at most five bytes each. */
 const LENGTHS_BYTES_MAX = 10;
+/** The name of the expiry header, its two lengths, and any number as text. */
+const EXPIRY_BYTES_MAX = 48;
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const START_BYTES = 1024;
@@ -47,6 +49,8 @@ export class RecordHeaders {
   /** Fingerprints of the delivery headers that were added. The array never shrinks, because growing it again would allocate. */
   readonly #fingerprints: number[] = [];
   #fingerprintCount = 0;
+  /** The last expiry header, because the messages of a turn mostly expire together. */
+  readonly #expiry = { atMs: -1, bytes: new Uint8Array(EXPIRY_BYTES_MAX), length: 0, fingerprint: 0 };
 
   begin(): void {
     this.end = COUNT_BYTES_MAX;
@@ -99,7 +103,7 @@ export class RecordHeaders {
   addProperties(view: PublishView, bytes: Uint8Array, nowMs: number): void {
     if (view.propertiesLength === 0) return;
     if (view.payloadFormat >= 0) this.#addInteger(PAYLOAD_FORMAT, view.payloadFormat);
-    if (view.expirySeconds >= 0) this.#addNumber(EXPIRES_AT, nowMs + view.expirySeconds * 1000);
+    if (view.expirySeconds >= 0) this.#addExpiry(nowMs + view.expirySeconds * 1000);
     this.#addValue(CONTENT_TYPE, view, bytes, PROPERTY.contentType);
     this.#addValue(RESPONSE_TOPIC, view, bytes, PROPERTY.responseTopic);
     this.#addValue(CORRELATION_DATA, view, bytes, PROPERTY.correlationData);
@@ -135,6 +139,24 @@ export class RecordHeaders {
     const length = double < 0x80 ? 1 : double < 0x4000 ? 2 : double < 0x20_0000 ? 3 : 4;
     this.start = COUNT_BYTES_MAX - length;
     writeVarint(this.bytes, this.start, double);
+  }
+
+  #addExpiry(atMs: number): void {
+    const expiry = this.#expiry;
+    if (atMs !== expiry.atMs) {
+      const start = this.end;
+      this.#addNumber(EXPIRES_AT, atMs);
+      expiry.atMs = atMs;
+      expiry.length = this.end - start;
+      expiry.fingerprint = this.#fingerprints[this.#fingerprintCount - 1];
+      for (let i = 0; i < expiry.length; i += 1) expiry.bytes[i] = this.bytes[start + i];
+      return;
+    }
+    this.#reserve(expiry.length);
+    this.#copy(expiry.bytes, 0, expiry.length);
+    this.#count += 1;
+    this.#fingerprints[this.#fingerprintCount] = expiry.fingerprint;
+    this.#fingerprintCount += 1;
   }
 
   #addValue(name: HeaderName, view: PublishView, bytes: Uint8Array, property: number): void {

@@ -24,6 +24,8 @@ import type { RewriteRules } from './rewrite-rules.js';
 export const NO_TOPIC = -1;
 /** MQTT 5.0 §1.5.5. */
 const REMAINING_MAX = 268_435_455;
+/** Short runs are rewritten here, and staged from here at once. */
+const scratch = new Uint8Array(16 * 1024);
 
 /**
  * The run in `context.run` gets the topic that the rules give it.
@@ -108,7 +110,8 @@ export function namesOf({ clientId, identity, owner }: Session): ClientNames {
 /** The frames of a run with another topic; all else stays, byte for byte. Null: one would be longer than a packet can be. */
 function withTopic(source: Uint8Array, offset: number, length: number, count: number, topic: Uint8Array): Uint8Array | null {
   // A remaining length may take up to three bytes more than before.
-  const writer = new WireWriter(new Uint8Array(length + count * (topic.length + 3)));
+  const bytesMax = length + count * (topic.length + 3);
+  const writer = new WireWriter(bytesMax <= scratch.length ? scratch : new Uint8Array(bytesMax));
   let at = offset;
   for (let i = 0; i < count; i += 1) {
     const frame = frameLength(source, at);
