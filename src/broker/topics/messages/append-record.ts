@@ -8,8 +8,9 @@ import type { LogTarget } from '../../core/model.js';
 import { markOpenBatch } from '../publish/trusted-batch.js';
 import { KeyBuilder } from '../streams/key-template.js';
 import { HEADER } from './header-names.js';
+import { LeadingProperties } from './leading-properties.js';
 import { plainHeadersOf } from './plain-headers.js';
-import { RecordHeaders } from './record-headers.js';
+import { forEachUserProperty, RecordHeaders } from './record-headers.js';
 
 /*
   PUBLISH frames become records of the log; record.ts makes frames of them again.
@@ -21,6 +22,7 @@ import { RecordHeaders } from './record-headers.js';
 /** Offset and length of the payloads of a run. */
 let places = new Int32Array(512);
 const headers = new RecordHeaders();
+const leading = new LeadingProperties();
 /** The texts of a frame are checked where it enters the broker. */
 const view = new PublishView(false);
 /** The key of the records that are being appended. */
@@ -79,7 +81,7 @@ export function appendPlainRun(
   const qos = (first >> 1) & 3;
   selectKey(target, bytes, offset);
   const { writer } = batch;
-  const plain = target.keyIsTopic && arrival.own === 0 && arrival.origin === null ? plainHeadersOf(first) : null;
+  const plain = isUsual(target, arrival) ? plainHeadersOf(first) : null;
   if (plain === null) {
     headers.begin();
     addFlags(qos, first & 1, target, bytes, offset, nowMs, arrival);
@@ -117,6 +119,11 @@ export function appendPlainRun(
   batch.added(count);
 }
 
+/** Whether the record needs no header for its topic, its session or its origin. */
+function isUsual({ keyIsTopic }: LogTarget, { own, origin }: Arrival): boolean {
+  return keyIsTopic && own === 0 && origin === null;
+}
+
 /** Points `key` at the key with which the frame at `offset` is stored. */
 function selectKey(target: LogTarget, bytes: Uint8Array, offset: number): void {
   const from = topicOffsetOf(bytes, offset);
@@ -152,15 +159,25 @@ export function appendFrame(
   nowMs: number,
   arrival: Arrival = UNTOLD,
 ): void {
-  decodePublishProperties(bytes, offset, length, version, view);
   selectKey(target, bytes, offset);
   headers.begin();
-  addFlags(view.qos, view.isRetained ? 1 : 0, target, bytes, offset, nowMs, arrival);
-  addOrigin(batch, arrival);
-  headers.addProperties(view, bytes, nowMs);
+  let payloadAt: number;
+  if (version === 5 && isUsual(target, arrival) && leading.read(bytes, offset, length, nowMs)) {
+    addOrder(arrival, nowMs);
+    headers.addKept(leading.headers);
+    payloadAt = leading.payloadAt;
+    forEachUserProperty(bytes, leading.usersAt, payloadAt, headers.addUser);
+  } else {
+    decodePublishProperties(bytes, offset, length, version, view);
+    addFlags(view.qos, view.isRetained ? 1 : 0, target, bytes, offset, nowMs, arrival);
+    addOrigin(batch, arrival);
+    headers.addProperties(view, bytes, nowMs);
+    payloadAt = view.payloadOffset;
+  }
+  const payloadLength = offset + length - payloadAt;
   const checksumAt = headers.addWrote();
   if (checksumAt >= 0 && !target.keyIsTopic)
-    writeChecksum(headers.bytes, checksumAt, messageChecksum(addressOf(bytes, offset), bytes, view.payloadOffset, view.payloadLength));
+    writeChecksum(headers.bytes, checksumAt, messageChecksum(addressOf(bytes, offset), bytes, payloadAt, payloadLength));
   headers.finish();
   batch.writer.append(
     nowMs,
@@ -168,14 +185,14 @@ export function appendFrame(
     key.offset,
     key.length,
     bytes,
-    view.payloadOffset,
-    view.payloadLength,
+    payloadAt,
+    payloadLength,
     headers.bytes,
     headers.start,
     headers.end - headers.start,
   );
   if (checksumAt >= 0 && target.keyIsTopic)
-    batch.writer.deferChecksum(key.length, view.payloadLength, headers.end - headers.start, checksumAt - headers.start);
+    batch.writer.deferChecksum(key.length, payloadLength, headers.end - headers.start, checksumAt - headers.start);
   batch.added(1);
 }
 

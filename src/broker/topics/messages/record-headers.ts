@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import { ShortCopier, wordsOf } from '../../../base/short-copier.js';
 import { CHECKSUM_DIGITS, writeChecksum } from '../../../journal/record-checksum.js';
 import { crc32c } from '../../../wire/crc32c.js';
 import { PROPERTY } from '../../../wire/frame/constants.js';
@@ -29,14 +30,21 @@ const ORDER_HEAD_BYTES: number = 1 + ORDER_NAME.length + 1;
 export const ORDER_BYTES_MAX: number = ORDER_HEAD_BYTES + 17;
 /** The two lengths of a header take at most five bytes each. */
 const LENGTHS_BYTES_MAX = 10;
-/** The name of the expiry header, its two lengths, and any number as text. */
-const EXPIRY_BYTES_MAX = 48;
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const START_BYTES = 1024;
 
 export function isReservedName(name: string): boolean {
   return name === HEADER.contentType || RESERVED_PREFIXES.some((prefix) => name.startsWith(prefix));
+}
+
+/** Encoded headers that several records share. */
+export interface KeptHeaders {
+  readonly bytes: Uint8Array;
+  length: number;
+  count: number;
+  readonly fingerprints: number[];
+  fingerprintCount: number;
 }
 
 /** Builds the header block of one record. Reused: what it gives is good until the next `begin`. */
@@ -49,8 +57,9 @@ export class RecordHeaders {
   /** Fingerprints of the delivery headers that were added. The array never shrinks, because growing it again would allocate. */
   readonly #fingerprints: number[] = [];
   #fingerprintCount = 0;
-  /** The last expiry header, because the messages of a turn mostly expire together. */
-  readonly #expiry = { atMs: -1, bytes: new Uint8Array(EXPIRY_BYTES_MAX), length: 0, fingerprint: 0 };
+  #words: DataView = wordsOf(this.bytes);
+  readonly #copier = new ShortCopier();
+  readonly #keptCopier = new ShortCopier();
 
   begin(): void {
     this.end = COUNT_BYTES_MAX;
@@ -101,13 +110,36 @@ export class RecordHeaders {
 
   /** The properties of a PUBLISH that was read into `view` from `bytes`. Its topic alias and the expiry interval stay behind: neither is of the message. */
   addProperties(view: PublishView, bytes: Uint8Array, nowMs: number): void {
+    this.addKnownProperties(view, bytes, nowMs);
+    forEachUserProperty(bytes, view.propertiesOffset, view.propertiesOffset + view.propertiesLength, this.addUser);
+  }
+
+  /** Like `addProperties`, without the user properties. */
+  addKnownProperties(view: PublishView, bytes: Uint8Array, nowMs: number): void {
     if (view.propertiesLength === 0) return;
     if (view.payloadFormat >= 0) this.#addInteger(PAYLOAD_FORMAT, view.payloadFormat);
-    if (view.expirySeconds >= 0) this.#addExpiry(nowMs + view.expirySeconds * 1000);
+    if (view.expirySeconds >= 0) this.#addNumber(EXPIRES_AT, nowMs + view.expirySeconds * 1000);
     this.#addValue(CONTENT_TYPE, view, bytes, PROPERTY.contentType);
     this.#addValue(RESPONSE_TOPIC, view, bytes, PROPERTY.responseTopic);
     this.#addValue(CORRELATION_DATA, view, bytes, PROPERTY.correlationData);
-    forEachUserProperty(bytes, view.propertiesOffset, view.propertiesOffset + view.propertiesLength, this.addUser);
+  }
+
+  /** Saves all headers so far for `addKept`. They must fit into the memory of `kept`. */
+  keep(kept: KeptHeaders): void {
+    kept.length = this.end - COUNT_BYTES_MAX;
+    kept.count = this.#count;
+    kept.fingerprintCount = this.#fingerprintCount;
+    for (let i = 0; i < kept.length; i += 1) kept.bytes[i] = this.bytes[COUNT_BYTES_MAX + i];
+    for (let i = 0; i < kept.fingerprintCount; i += 1) kept.fingerprints[i] = this.#fingerprints[i];
+  }
+
+  addKept({ bytes, length, count, fingerprints, fingerprintCount }: KeptHeaders): void {
+    this.#reserve(length);
+    this.#keptCopier.copy(this.bytes, this.#words, this.end, bytes, 0, length);
+    this.end += length;
+    this.#count += count;
+    for (let i = 0; i < fingerprintCount; i += 1) this.#fingerprints[this.#fingerprintCount + i] = fingerprints[i];
+    this.#fingerprintCount += fingerprintCount;
   }
 
   /** Adds a header that is not in `HEADER`, and whose name is already encoded. */
@@ -139,24 +171,6 @@ export class RecordHeaders {
     const length = double < 0x80 ? 1 : double < 0x4000 ? 2 : double < 0x20_0000 ? 3 : 4;
     this.start = COUNT_BYTES_MAX - length;
     writeVarint(this.bytes, this.start, double);
-  }
-
-  #addExpiry(atMs: number): void {
-    const expiry = this.#expiry;
-    if (atMs !== expiry.atMs) {
-      const start = this.end;
-      this.#addNumber(EXPIRES_AT, atMs);
-      expiry.atMs = atMs;
-      expiry.length = this.end - start;
-      expiry.fingerprint = this.#fingerprints[this.#fingerprintCount - 1];
-      for (let i = 0; i < expiry.length; i += 1) expiry.bytes[i] = this.bytes[start + i];
-      return;
-    }
-    this.#reserve(expiry.length);
-    this.#copy(expiry.bytes, 0, expiry.length);
-    this.#count += 1;
-    this.#fingerprints[this.#fingerprintCount] = expiry.fingerprint;
-    this.#fingerprintCount += 1;
   }
 
   #addValue(name: HeaderName, view: PublishView, bytes: Uint8Array, property: number): void {
@@ -202,11 +216,8 @@ export class RecordHeaders {
   }
 
   #copy(source: Uint8Array, offset: number, length: number): void {
-    const target = this.bytes;
-    const at = this.end;
-    if (length <= 64) for (let i = 0; i < length; i += 1) target[at + i] = source[offset + i];
-    else target.set(source.subarray(offset, offset + length), at);
-    this.end = at + length;
+    this.#copier.copy(this.bytes, this.#words, this.end, source, offset, length);
+    this.end += length;
   }
 
   #writeLength(length: number): void {
@@ -218,6 +229,7 @@ export class RecordHeaders {
     const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.end + more));
     grown.set(this.bytes);
     this.bytes = grown;
+    this.#words = wordsOf(grown);
   }
 }
 

@@ -1,6 +1,7 @@
 import { SeededRandom } from '../../../base/random.js';
 import type { Front } from '../../core/peers/ports.js';
 import { affinity } from './affinity.js';
+import type { Given } from './given.js';
 import type { SessionName } from './offers.js';
 import type { SharedStrategy } from './ports.js';
 
@@ -33,6 +34,8 @@ export class QueueMember {
   isGone = false;
   /** Batches that wait for a commit: what follows waits behind them. */
   heldBatches = 0;
+  /** What the member gets in this turn. */
+  given: Given | null = null;
   #period = 0;
   #acknowledged = 0;
   #acknowledgedBefore = 0;

@@ -46,8 +46,8 @@ export class SharedQueue implements QueuedGroup {
   /** Who waits for its rows to be durable; null: they are. */
   beginning: (() => void)[] | null = null;
   readonly #desk: QueueDesk;
-  /** What this turn gives, by consumer. */
-  readonly #given: Map<QueueMember, Given> = new Map();
+  /** The members that this turn gives messages to. */
+  readonly #served: QueueMember[] = [];
   /** Where the next turn begins, so that one part does not keep the others waiting. */
   #partTurn = 0;
 
@@ -117,8 +117,11 @@ export class SharedQueue implements QueuedGroup {
     }
     for (const part of parts) part.committed?.clear();
     if (parts.length > 0) this.#partTurn = (this.#partTurn + 1) % parts.length;
-    for (const [member, given] of this.#given) this.#desk.give(this, member, given);
-    this.#given.clear();
+    for (const member of this.#served.splice(0)) {
+      const { given } = member;
+      member.given = null;
+      if (given !== null) this.#desk.give(this, member, given);
+    }
     return hasMore;
   }
 
@@ -285,10 +288,11 @@ export class SharedQueue implements QueuedGroup {
       return;
     }
     this.members.take(member, host.frameLength);
-    let given = this.#given.get(member);
-    if (given === undefined) {
+    let { given } = member;
+    if (given === null) {
       given = this.#desk.takeGiven();
-      this.#given.set(member, given);
+      member.given = given;
+      this.#served.push(member);
     }
     given.add(part.log.id, sequence, host.frame, host.frameOffset, host.frameLength);
     part.handOver(sequence, member.consumer);
