@@ -60,7 +60,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
   const beginLead = (log: GroupLog): RetainedGroup => {
     outbox.resolve(log, RETAIN_BATCH, (reference, target) => changesOfRecords(log, reference, target, targets()));
     // New subscribers have missed the publishes whose changes are still in the outbox.
-    outbox.whenSettled(log, broker.retained.inFlight.begin(null));
+    outbox.whenSettled(log, broker.retained.inFlight.beginInherited());
     return new RetainedGroup(context, log, targets);
   };
   const groups = leadership.add(beginLead, 'on-disk');

@@ -23,8 +23,8 @@ interface Write {
 
 interface Waiter {
   readonly asker: Front;
-  /** The last write that began before it. */
-  readonly ticket: number;
+  /** The last write that it waits for. */
+  ticket: number;
   readonly run: () => void;
 }
 
@@ -53,13 +53,20 @@ export class RetainedInFlight {
     return this.#writes.size;
   }
 
-  /**
-   * @param topic null for what an outbox had when its lead began.
-   * @returns the function to call when the write has arrived, or nobody should wait for it any longer.
-   */
+  /** @returns the function to call when the write has arrived, or subscriptions should stop waiting for it. */
   begin(topic: string | null): () => void {
     this.#topics.set(topic, (this.#topics.get(topic) ?? 0) + 1);
     return this.#add(topic);
+  }
+
+  /**
+   * Like `begin`, for the messages that an outbox holds when its lead begins. They include the committed writes of the previous lead, whose
+   * flights end without an outcome, so subscriptions that already wait must wait for these messages too.
+   */
+  beginInherited(): () => void {
+    const end = this.begin(null);
+    for (const waiter of this.#waiters) waiter.ticket = this.#ticketLast;
+    return end;
   }
 
   /** Like `begin`, for all writes that the batch has or will get. */
