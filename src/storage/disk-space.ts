@@ -7,6 +7,10 @@ export interface DiskSpace {
   readonly totalBytes: number;
 }
 
+/** A measurement is reused for this long, as long as it leaves the margin. Other writers cannot use up the margin in that time. */
+const REUSE_MS = 100;
+const MARGIN_BYTES = 4 * 2 ** 30;
+
 /**
  * Measures the file system of a directory. statfs(2) counts blocks in units of `frsize`. `bsize` is only the preferred size of a write,
  * and 256 times larger on the bind mounts of Docker Desktop. Node 20 and 22 do not report `frsize`, so the addon reads it, once.
@@ -14,6 +18,9 @@ export interface DiskSpace {
 export class DiskMeter {
   readonly #directory: string;
   #blockBytes = 0;
+  /** The free bytes at the last call of `hasRoom` that measured, less the writes since then. */
+  #estimatedBytes = 0;
+  #estimatedAtMs = 0;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -25,6 +32,17 @@ export class DiskMeter {
     this.#blockBytes ||= 'frsize' in stats && typeof stats.frsize === 'number' ? stats.frsize : this.#askAddon();
     this.#blockBytes ||= stats.bsize;
     return { freeBytes: stats.bavail * this.#blockBytes, totalBytes: stats.blocks * this.#blockBytes };
+  }
+
+  /** Whether a write of this size fits. Far from a full disk, most calls need no system call. @throws Error of the system. */
+  hasRoom(bytes: number): boolean {
+    const nowMs = performance.now();
+    if (this.#estimatedBytes - bytes < MARGIN_BYTES || nowMs - this.#estimatedAtMs >= REUSE_MS) {
+      this.#estimatedBytes = this.measure().freeBytes;
+      this.#estimatedAtMs = nowMs;
+    }
+    this.#estimatedBytes -= bytes;
+    return this.#estimatedBytes >= 0;
   }
 
   #askAddon(): number {

@@ -20,3 +20,21 @@ test('disk space: blocks count in the fragment size where the preferred size of 
   const { stdout } = await promisify(execFile)('strace', [...STRACE, ...command], { cwd: directory });
   assert.equal(stdout, `${2 ** 20} ${new DiskMeter(directory).measure().totalBytes}`);
 });
+
+test('disk space: a measurement is reused only while the disk has plenty of room', (context) => {
+  const meter = new DiskMeter(newDirectory(context));
+  let freeBytes = 6 * 2 ** 30;
+  const measure = context.mock.method(meter, 'measure', () => ({ freeBytes, totalBytes: 2 ** 40 }));
+  let nowMs = 1000;
+  context.mock.method(performance, 'now', () => nowMs);
+  assert.ok(meter.hasRoom(2 ** 30) && meter.hasRoom(2 ** 29));
+  assert.equal(measure.mock.callCount(), 1);
+  freeBytes = 100;
+  assert.equal(meter.hasRoom(2 ** 30), false, 'the writes since the measurement count');
+  assert.equal(meter.hasRoom(100), true);
+  freeBytes = 2 ** 40;
+  assert.equal(meter.hasRoom(101), true);
+  freeBytes = 0;
+  nowMs += 100;
+  assert.equal(meter.hasRoom(1), false, 'an old measurement is not used');
+});

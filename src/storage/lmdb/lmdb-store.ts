@@ -123,7 +123,7 @@ class LmdbStore implements SegmentStore {
     this.#disk = new DiskMeter(directory);
     const options = {
       deadlineMs: flushDeadlineMs,
-      hasRoom: (bytes: number) => this.#disk.measure().freeBytes >= bytes,
+      hasRoom: (bytes: number) => this.#disk.hasRoom(bytes),
       refusesWrites: () => refusesWrites(directory),
       prepare: () => this.#laneDirectory.flush(),
     };
