@@ -169,7 +169,8 @@ export class ClusterLinks implements ShardLinks {
     const peer = this.#open(to);
     if (peer === undefined) return;
     if (message.kind === 'response') peer.knowsOfDrops = false;
-    this.#send(to, peer, isBulk(message) ? FRAME.bulk : FRAME.control, 0, encodeControl(message));
+    this.#closeBatchesFor(to);
+    this.#write(to, peer, isBulk(message) ? FRAME.bulk : FRAME.control, 0, encodeControl(message));
   }
 
   forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
@@ -337,9 +338,13 @@ export class ClusterLinks implements ShardLinks {
 
   /** No frame overtakes a batch for the same shard. */
   #send(to: ShardId, peer: Peer, kind: number, extra: number, pieces: readonly Uint8Array[]): void {
+    this.#closeBatchesFor(to);
+    this.#write(to, peer, kind, extra, pieces);
+  }
+
+  #closeBatchesFor(to: ShardId): void {
     this.#runs.closeFor(to);
     this.#appends.closeFor(to);
-    this.#write(to, peer, kind, extra, pieces);
   }
 
   #write(to: ShardId, { address }: Peer, kind: number, extra: number, pieces: readonly Uint8Array[]): void {

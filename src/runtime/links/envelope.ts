@@ -1,4 +1,4 @@
-import { Packr } from 'msgpackr';
+import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
 import { assert } from '../../base/assert.js';
 import { lengthOf } from '../../base/byte-pieces.js';
 import type { PeerMessage } from '../../broker/topics/peer-messages.js';
@@ -34,9 +34,12 @@ const packr = new Packr({ useRecords: false });
 const BINARY_MARK = 0xc6;
 const BINARY_HEAD_BYTES = 5;
 
-/** @returns the pieces of the encoded message. They are good until the next call. */
+/**
+ * @returns the pieces of the encoded message. Copy them before anything else is packed on this thread, because msgpackr reuses their memory.
+ * Otherwise it would allocate a new buffer for every few batches of Kafka records, and V8 would collect the whole heap for those.
+ */
 export function encodeControl(message: PeerMessage): readonly Uint8Array[] {
-  if (message.kind !== 'response' || message.pieces === undefined) return [packr.pack(message)];
+  if (message.kind !== 'response' || message.pieces === undefined) return [packr.pack(message, RESET_BUFFER_MODE)];
   // The body is the last value, so the head of a binary value can replace the one byte of its null. That saves copying the pieces here.
   const { kind, ticket, pieces } = message;
   const head = Buffer.allocUnsafe(BINARY_HEAD_BYTES);
