@@ -28,7 +28,6 @@ import { Turns } from './turns.js';
 
 /** On a full disk the commits of a conversion do not end, and readers must not wait for them. */
 const CONVERSION_MS_MAX = 2000;
-const SKIPPING_LAG_MS_MIN = 1000;
 /** Ticks between two reports to main. */
 const STATUS_TICKS = 10;
 
@@ -185,13 +184,12 @@ export class Shard {
     const { engine, connections } = this.#parts;
     // The ticks of a member drive Raft, and a delayed message should be punctual.
     if (this.#member !== null || this.#phase !== 'serving' || engine.context.delayed.count > 0) return 'none';
-    // Skipped ticks look like a delay of the event loop.
-    if (this.#handOver.settings.mqtt.overload.lag_max < SKIPPING_LAG_MS_MIN) return 'bundle';
     return connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0 ? 'bundle' : 'skip';
   }
 
   #onTick(periods: number): void {
     this.#beat();
+    this.#parts.engine.context.overload.noteRest((periods - 1) * TICK_MS);
     // Retention must not run before the engine has read the records that outboxes refer to.
     if (this.#hasStarted) this.#turns.onTick();
     this.#member?.onTick();

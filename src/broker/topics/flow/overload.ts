@@ -55,6 +55,11 @@ export class Overload {
     this.#ticks = 0;
   }
 
+  /** The shard has rested for this long beyond the period of a tick, which is no delay of its event loop. */
+  noteRest(restedMs: number): void {
+    this.#tickedMs += restedMs;
+  }
+
   /** @param nowMs by a clock that only goes on. @returns true if the level changed. */
   onTick(nowMs: number): boolean {
     const { lagMaxMs, memoryMaxBytes, memoryBytes } = this.#limits;

@@ -69,3 +69,11 @@ test('overload: switched off it sheds nothing', () => {
   assert.equal(overload.onTick(60_000), false);
   assert.equal(overload.level, SHED.nothing);
 });
+
+test('overload: the ticks that a resting shard skips are no delay', () => {
+  const { overload, tick } = open();
+  for (let wake = 0; wake < 3; wake += 1) {
+    overload.noteRest(4000);
+    assert.equal(tick(4000), SHED.nothing);
+  }
+});
