@@ -2,7 +2,7 @@ import { checksum } from '../storage/checksum.js';
 
 /* A checksum that identifies a message by its topic, key and value, wherever its record is copied to. */
 
-/** A header has a checksum as so many hexadecimal digits. */
+/** The number of hexadecimal digits of a checksum in a header. */
 export const CHECKSUM_DIGITS = 8;
 const HEX: Uint8Array = Buffer.from('0123456789abcdef');
 

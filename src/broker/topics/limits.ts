@@ -12,7 +12,7 @@ export interface ShardLimits {
   readonly outputHighMarkBytes: number;
   readonly outputBytesMax: number;
   readonly retainsMessages: boolean;
-  /** From so many retained publishes per second on, their batches linger (retained/README.md). 0 means never. */
+  /** From this rate of retained publishes per second on, their batches linger (retained/README.md). 0 means never. */
   readonly retainedCollectRate: number;
   /** Longest time that a message may wait to be published. */
   readonly delayedMaxMs: number;

@@ -1,5 +1,5 @@
 import { PROPERTY } from './constants.js';
-import { behindTopicOf } from './frame.js';
+import { behindProperties, behindProperty, firstPropertyAt, propertiesLengthAt } from './property-walk.js';
 
 /* The Message Expiry Interval of MQTT 5 PUBLISH frames that were checked or built by the broker, and have no Subscription Identifier. */
 
@@ -13,23 +13,9 @@ export function hasTopicAlias(bytes: Uint8Array, offset: number): boolean {
 }
 
 function propertyOffsetOf(bytes: Uint8Array, offset: number, wanted: number): number {
-  let at = behindTopicOf(bytes, offset) + (((bytes[offset] >> 1) & 3) > 0 ? 2 : 0);
-  let length = bytes[at] & 0x7f;
-  for (let shift = 7; bytes[at] >= 0x80; shift += 7) {
-    at += 1;
-    length |= (bytes[at] & 0x7f) << shift;
-  }
-  at += 1;
-  for (const end = at + length; at < end; ) {
-    const identifier = bytes[at];
-    at += 1;
-    if (identifier === wanted) return at;
-    if (identifier === PROPERTY.payloadFormatIndicator) at += 1;
-    else if (identifier === PROPERTY.messageExpiryInterval) at += 4;
-    else if (identifier === PROPERTY.topicAlias) at += 2;
-    else if (identifier === PROPERTY.userProperty) at = fieldEnd(bytes, fieldEnd(bytes, at));
-    else at = fieldEnd(bytes, at);
-  }
+  const lengthAt = propertiesLengthAt(bytes, offset);
+  const end = behindProperties(bytes, lengthAt);
+  for (let at = firstPropertyAt(bytes, lengthAt); at < end; at = behindProperty(bytes, at)) if (bytes[at] === wanted) return at + 1;
   return -1;
 }
 
@@ -43,8 +29,4 @@ export function writeExpiry(bytes: Uint8Array, at: number, seconds: number): voi
   bytes[at + 1] = seconds >>> 16;
   bytes[at + 2] = seconds >>> 8;
   bytes[at + 3] = seconds;
-}
-
-function fieldEnd(bytes: Uint8Array, at: number): number {
-  return at + 2 + ((bytes[at] << 8) | bytes[at + 1]);
 }

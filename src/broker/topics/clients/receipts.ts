@@ -37,7 +37,7 @@ export class Receipt {
   ackReason = 0;
   /** This shard knew of no subscriber when the frames came. In a cluster their leaders may know one. */
   mayBeUnheard = false;
-  /** The acknowledgement says that nobody is subscribed. The first stored run decides that, and sets `hasStoredRun`. */
+  /** The acknowledgement says that the topic has no subscribers. The first stored run decides that, and sets `hasStoredRun`. */
   isUnheard = false;
   hasStoredRun = false;
   /** The receipt counts in `Session.pendingQos2`. */

@@ -5,7 +5,7 @@ import type { RunNote } from '../intake/verdicts.js';
 import { RUN_WORDS, RunRows } from '../messages/run-rows.js';
 import { LoggedRun } from '../publish/logged-run.js';
 
-/** A ticket is the number of its page, followed by so many bits for its row. */
+/** A ticket is the number of its page, followed by this number of bits for its row. */
 const ROW_BITS = 7;
 export const PAGE_ROWS: number = 1 << ROW_BITS;
 const PAGE_NUMBER_MASK = 0x7fff_ffff >>> ROW_BITS;
@@ -33,7 +33,7 @@ export class UnansweredRuns {
   readonly #spare: SentPage[] = [];
   #numberLast: number;
 
-  /** @param seed is random, because what a shard that died had sent may still be answered to this one. */
+  /** @param seed is random, because this shard may still get answers to the runs of its dead predecessor. */
   constructor(seed: number) {
     this.#numberLast = seed & PAGE_NUMBER_MASK;
   }

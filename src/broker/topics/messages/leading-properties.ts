@@ -1,6 +1,6 @@
 import { PROPERTY } from '../../../wire/frame/constants.js';
-import { behindTopicOf, qosOf } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
+import { behindProperties, behindProperty, firstPropertyAt, propertiesLengthAt } from '../../../wire/frame/property-walk.js';
 import { HEADER } from './header-names.js';
 import { type KeptHeaders, RecordHeaders } from './record-headers.js';
 
@@ -20,7 +20,7 @@ export class LeadingProperties {
   payloadAt = 0;
   readonly #encoder = new RecordHeaders();
   readonly #view = new PublishView(false);
-  /** What the headers were made from. The time decides the expiry. */
+  /** The properties, flags and time from which the headers were made. The time decides the expiry. */
   readonly #leading = new Uint8Array(LEADING_BYTES_MAX);
   #leadingLength = 0;
   #flags = -1;
@@ -28,19 +28,14 @@ export class LeadingProperties {
 
   /** @returns false if those properties are long, or if others follow a user property. */
   read(bytes: Uint8Array, offset: number, length: number, nowMs: number): boolean {
-    let from = behindTopicOf(bytes, offset) + (qosOf(bytes[offset]) > 0 ? 2 : 0);
-    let propertiesLength = bytes[from] & 0x7f;
-    for (let shift = 7; bytes[from] >= 0x80; shift += 7) {
-      from += 1;
-      propertiesLength |= (bytes[from] & 0x7f) << shift;
-    }
-    from += 1;
-    const end = from + propertiesLength;
+    const lengthAt = propertiesLengthAt(bytes, offset);
+    const from = firstPropertyAt(bytes, lengthAt);
+    const end = behindProperties(bytes, lengthAt);
     let at = from;
-    while (at < end && bytes[at] !== PROPERTY.userProperty) at = propertyEnd(bytes, at);
+    while (at < end && bytes[at] !== PROPERTY.userProperty) at = behindProperty(bytes, at);
     this.usersAt = at;
     this.payloadAt = end;
-    while (at < end && bytes[at] === PROPERTY.userProperty) at = fieldEnd(bytes, fieldEnd(bytes, at + 1));
+    while (at < end && bytes[at] === PROPERTY.userProperty) at = behindProperty(bytes, at);
     if (at < end || this.usersAt - from > LEADING_BYTES_MAX) return false;
     if (!this.#isKnown(bytes, from, bytes[offset] & FLAGS, nowMs)) this.#encode(bytes, offset, length, from, nowMs);
     return true;
@@ -68,16 +63,4 @@ export class LeadingProperties {
     this.#leadingLength = this.usersAt - from;
     for (let at = 0; at < this.#leadingLength; at += 1) this.#leading[at] = bytes[from + at];
   }
-}
-
-/** Skips a property of a PUBLISH that is no user property. */
-function propertyEnd(bytes: Uint8Array, at: number): number {
-  const identifier = bytes[at];
-  if (identifier === PROPERTY.payloadFormatIndicator) return at + 2;
-  if (identifier === PROPERTY.topicAlias) return at + 3;
-  return identifier === PROPERTY.messageExpiryInterval ? at + 5 : fieldEnd(bytes, at + 1);
-}
-
-function fieldEnd(bytes: Uint8Array, at: number): number {
-  return at + 2 + ((bytes[at] << 8) | bytes[at + 1]);
 }

@@ -48,7 +48,7 @@ export class LoggedRun {
   note: RunNote | null = null;
   /** The time of arrival on the publisher's shard, which orders the messages of different log groups. */
   orderUs = 0;
-  /** The answer goes to the receipt if there is one, or else to the front with the ticket. With OWN_FRONT nobody waits. */
+  /** The answer goes to the receipt if there is one, or else to the front with the ticket. With OWN_FRONT no answer is needed. */
   receipt: Receipt | null = null;
   from: Front = OWN_FRONT;
   ticket = 0;

@@ -19,7 +19,7 @@ export function chooseRetaining(context: ShardContext, run: LoggedRun, source: G
   const isStalled = outbox.hasStalledLine(source) && outbox.isStalled(source, retainedBatches.targetOf(lastOf(run, nowMs)).group);
   if (outbox.hasRoom(source) && !isStalled) return 'with-entry';
   if (qosOf(run.slab.bytes[run.offset]) > 0) return 'refuse';
-  // No acknowledgement slows QoS 0 down, and nobody would send it again.
+  // QoS 0 has no acknowledgement that could slow its publisher down, and the publisher would not repeat a refused message.
   retainPassing(context, run);
   return 'none';
 }

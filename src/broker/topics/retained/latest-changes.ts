@@ -1,7 +1,7 @@
 import { ChangeBatchWriter, type ChangeView } from './change-batch.js';
 
 const SLOTS_FIRST = 64;
-/** A client can choose topics with the same hash. After so many probes a change is added without looking for its predecessor. */
+/** A client can choose topics with the same hash. After this number of probes a change is added without looking for its predecessor. */
 const PROBES_MAX = 16;
 const NONE = -1;
 

@@ -18,15 +18,19 @@ export class CommittedFrames {
   /** Twice the offset of each frame, and one more for MQTT 5. */
   readonly #places: number[] = [];
   readonly #memories: Uint8Array[] = [];
+  /** The arrays keep their length, because an emptied array would have to grow again in every turn. */
+  #count = 0;
   #next = 0;
 
   add(sequence: Sequence, count: number, bytes: Uint8Array, offset: number, version: 4 | 5): void {
     const sequences = this.#sequences;
-    if (sequences.length + count > FRAMES_MAX || (sequences.length > 0 && sequence <= sequences[sequences.length - 1])) return;
+    const first = this.#count;
+    if (first + count > FRAMES_MAX || (first > 0 && sequence <= sequences[first - 1])) return;
+    this.#count += count;
     for (let index = 0, at = offset; index < count; index += 1) {
-      sequences.push(sequence + index);
-      this.#places.push(2 * at + (version === 5 ? 1 : 0));
-      this.#memories.push(bytes);
+      sequences[first + index] = sequence + index;
+      this.#places[first + index] = 2 * at + (version === 5 ? 1 : 0);
+      this.#memories[first + index] = bytes;
       if (index + 1 < count) at += frameLength(bytes, at);
     }
   }
@@ -34,9 +38,9 @@ export class CommittedFrames {
   /** Looks for a frame behind the one that was found last. */
   find(sequence: Sequence): boolean {
     const sequences = this.#sequences;
-    while (this.#next < sequences.length && sequences[this.#next] < sequence) this.#next += 1;
+    while (this.#next < this.#count && sequences[this.#next] < sequence) this.#next += 1;
     const index = this.#next;
-    if (index === sequences.length || sequences[index] !== sequence) return false;
+    if (index === this.#count || sequences[index] !== sequence) return false;
     this.bytes = this.#memories[index];
     this.offset = this.#places[index] >>> 1;
     this.version = (this.#places[index] & 1) === 1 ? 5 : 4;
@@ -44,9 +48,8 @@ export class CommittedFrames {
   }
 
   clear(): void {
-    this.#sequences.length = 0;
-    this.#places.length = 0;
-    this.#memories.length = 0;
+    this.#memories.fill(NO_BYTES, 0, this.#count);
+    this.#count = 0;
     this.#next = 0;
     this.bytes = NO_BYTES;
   }

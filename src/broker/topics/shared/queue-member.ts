@@ -90,7 +90,7 @@ export class QueueMembers {
   readonly all: QueueMember[] = [];
   strategy: SharedStrategy;
   #turn = 0;
-  /** A member keeps its turn for so many messages, and has had so many of them. */
+  /** The number of messages for which a member keeps its turn, and how many of them it has had. */
   #rangeLength = 1;
   #rangeTaken = 0;
   /** The messages that are left before members take turns with single ones again. */
