@@ -46,6 +46,7 @@ import { releaseRuns } from './topics/publish/held-runs.js';
 import { appendMadeBatch, serveBatches } from './topics/publish/publish-batch.js';
 import { handlePublishes } from './topics/publish/publish-in-group.js';
 import type { RemoteBatches } from './topics/publish/remote-batches.js';
+import { NO_SLAB } from './topics/publish/staging.js';
 import { handleCopies } from './topics/publish/store-copy.js';
 import { handleMarks } from './topics/publish/transactions.js';
 import { ForwardedRuns } from './topics/pushes/forwarded-runs.js';
@@ -376,6 +377,7 @@ export class BrokerEngine {
     context.streamChanges.onTick();
     releaseRuns(context);
     context.waiting.releaseFinished();
+    context.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.
     releaseStalled(context);
     watchOverload(context);
     context.largeDeliveries.onTick();

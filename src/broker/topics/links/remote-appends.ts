@@ -139,6 +139,7 @@ export class RemoteAppends implements AppendLink {
     rows.bytes = run.slab.bytes;
     const flows = run.note === null ? runLinks.append(leader, rows, at) : runLinks.append(leader, this.#addNote(rows, at, run.note), 0);
     rows.forgetFrames();
+    if (run.note !== null) this.#withNote.forgetFrames();
     if (!flows && connection !== null) linkWaiters.hold(connection, leader);
   }
 

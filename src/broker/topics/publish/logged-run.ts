@@ -28,14 +28,14 @@ import type { RunView } from '../messages/run-view.js';
 import { NO_PUBLISHER, OWN_FRONT } from '../ports.js';
 import type { Plan } from '../routes/ports.js';
 import type { Tenant } from '../tenants/tenants.js';
-import type { Staging, StagingSlab } from './staging.js';
+import { NO_SLAB, type Staging, type StagingSlab } from './staging.js';
 
 /**
  * Describes a run on its way into a log group. Each shard fills one such object again for every run, so it is valid only during a call.
  * Only a run that is held, repeated or diverted gets a copy of its own.
  */
 export class LoggedRun {
-  slab!: StagingSlab;
+  slab: StagingSlab = NO_SLAB;
   offset = 0;
   length = 0;
   count = 0;

@@ -2,21 +2,19 @@ import { DEFAULT_TENANT, routingName } from '../../../base/tenant-names.js';
 import type { GroupLog, OpenBatch } from '../../../journal/ports.js';
 import { framesLength, qosOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
-import { ChangeView, type RetainedChange } from '../retained/change-batch.js';
+import type { ChangeView, RetainedChange } from '../retained/change-batch.js';
 import { retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
 import { endWait } from './committed-runs.js';
 import type { LoggedRun } from './logged-run.js';
 import { WAITS_FOR_RETAINED, type WaitingPage } from './waiting-runs.js';
-
-const last = new ChangeView();
 
 /**
  * Decides how the last message of a run that is about to be appended is retained.
  * @returns `refuse` if that is not possible soon, and `none` if it has been sent to its store without the outbox.
  */
 export function chooseRetaining(context: ShardContext, run: LoggedRun, source: GroupLog): 'with-entry' | 'none' | 'refuse' {
-  const { outbox, retainedBatches, nowMs } = context;
-  const isStalled = outbox.hasStalledLine(source) && outbox.isStalled(source, retainedBatches.targetOf(lastOf(run, nowMs)).group);
+  const { outbox, retainedBatches } = context;
+  const isStalled = outbox.hasStalledLine(source) && outbox.isStalled(source, retainedBatches.targetOf(lastOf(context, run)).group);
   if (outbox.hasRoom(source) && !isStalled) return 'with-entry';
   if (qosOf(run.slab.bytes[run.offset]) > 0) return 'refuse';
   // QoS 0 has no acknowledgement that could slow its publisher down, and the publisher would not repeat a refused message.
@@ -28,7 +26,7 @@ export function chooseRetaining(context: ShardContext, run: LoggedRun, source: G
 export function retainWithRun(context: ShardContext, run: LoggedRun, records: OpenBatch, page: WaitingPage, row: number): void {
   const { retainedBatches, nowMs } = context;
   const source = records.partition.group.onDisk;
-  const change = lastOf(run, nowMs);
+  const change = lastOf(context, run);
   const batch = retainedBatches.addRecorded(source, run, records, change, nowMs);
   if (batch?.lingers === true) return;
   page.states[row] |= WAITS_FOR_RETAINED;
@@ -42,7 +40,7 @@ export function retainWithRun(context: ShardContext, run: LoggedRun, records: Op
 
 /** Retains the last message of a run of QoS 0 without an outbox. */
 export function retainPassing(context: ShardContext, run: LoggedRun): void {
-  retainDirectly(context, { ...copyOf(lastOf(run, context.nowMs)), isBestEffort: true }, () => {});
+  retainDirectly(context, { ...copyOf(lastOf(context, run)), isBestEffort: true }, () => {});
 }
 
 /** Makes the callback that ends the rows' wait for the store. */
@@ -53,7 +51,9 @@ function releaseOf(context: ShardContext, pages: readonly WaitingPage[], rows: r
 }
 
 /** Describes the run's last frame. The result is valid until the next call. */
-function lastOf({ slab, tenant, offset, length, count, version, orderUs }: LoggedRun, nowMs: number): ChangeView {
+function lastOf({ retainedBatches, nowMs }: ShardContext, run: LoggedRun): ChangeView {
+  const { slab, tenant, offset, length, count, version, orderUs } = run;
+  const last = retainedBatches.change;
   const skipped = framesLength(slab.bytes, offset, count - 1);
   last.key = tenant.name === DEFAULT_TENANT ? '' : routingName(tenant.name, topicOfFrame(slab.bytes, offset));
   last.bytes = slab.bytes;

@@ -19,6 +19,8 @@ export class StagingSlab {
   }
 }
 
+export const NO_SLAB: StagingSlab = new StagingSlab(new Uint8Array(0), -1);
+
 /**
  * Frames that wait for their commit: copied out of the arena once, delivered and acknowledged from here. A slab is used again when the last of
  * its runs is done with and the transport has executed the commands that point into it: not before the next turn.

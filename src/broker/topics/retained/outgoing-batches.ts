@@ -7,7 +7,7 @@ import type { Outbox, OutboxKind } from '../../core/outbox/ports.js';
 import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
 import type { ShardLimits } from '../limits.js';
 import type { LoggedRun } from '../publish/logged-run.js';
-import type { ChangeView } from './change-batch.js';
+import { ChangeView } from './change-batch.js';
 import { OutgoingBatch, type Refusals } from './outgoing-batch.js';
 import { keepsRecords, RecordReferences } from './record-references.js';
 import type { RetainedInFlight } from './retained-in-flight.js';
@@ -51,6 +51,8 @@ export interface OutgoingBatchesParts {
 
 /** Collects this shard's changes of retained messages: logged ones until their commit is closed, and direct ones until the turn ends. */
 export class OutgoingBatches {
+  /** Callers describe their change here, so that it needs no object. Each tick replaces it, or it would keep a large packet alive. */
+  change: ChangeView = new ChangeView();
   readonly #parts: OutgoingBatchesParts;
   readonly #direct = new Map<GroupId, OutgoingBatch>();
   #keyBytes: Buffer = Buffer.alloc(0);
@@ -109,6 +111,7 @@ export class OutgoingBatches {
   onTick(): void {
     this.#recordedBefore = this.#recordedInTick;
     this.#recordedInTick = 0;
+    if (this.change.length > 0) this.change = new ChangeView();
   }
 
   /** Adds a change that is made in memory alone if the disk is full. @returns null if the cluster has no batches yet. */
