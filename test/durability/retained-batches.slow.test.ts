@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { generate } from 'mqtt-packet';
+import { RETAINED_DELETE, RETAINED_LIST, RETAINED_SHOW } from '../../src/admin/questions/mqtt-retained.js';
 import { partitionOfKey } from '../../src/base/murmur2.js';
 import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
@@ -111,4 +112,20 @@ test('retained batches: a collected message that is rebuilt after a crash does n
   await broker.kill();
   await broker.start();
   await expectRetained(context, broker, 'state', ['state=direct']);
+});
+
+test('retained batches: an operator sees a collected message at once, and it stays deleted after a crash', async (context) => {
+  const broker = await BrokerProcess.start(context, COLLECTING, 'runtime.shards=3');
+  const ask = ({ name }: { name: string }, given: object) => broker.ask({ verb: 'ask', question: name, ask: given });
+  const client = await RawClient.connect(context, broker.url);
+  await publishAcknowledged(client, [['t/shown', 'first']]);
+  assert.equal(RETAINED_SHOW.answers.parse(await ask(RETAINED_SHOW, { topic: 't/shown' })).message.payload, 'first');
+  await publishAcknowledged(client, [['t/listed', 'second']]);
+  const listed = RETAINED_LIST.answers.parse(await ask(RETAINED_LIST, {})).items.map(({ topic }) => topic);
+  assert.deepEqual(listed, ['t/listed', 't/shown']);
+  await publishAcknowledged(client, [['t/deleted', 'third']]);
+  await ask(RETAINED_DELETE, { topic: 't/deleted' });
+  await broker.kill();
+  await broker.start();
+  await expectRetained(context, broker, 't/#', ['t/listed=second', 't/shown=first']);
 });

@@ -1,6 +1,7 @@
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { RetainedPlace, StoredMessage } from '../core/model.js';
 import type { ShardContext } from '../topics/context.js';
+import { awaitRows } from '../topics/flow/patience.js';
 import { afterCollected, retainDirectly } from '../topics/retained/retain.js';
 import { FirstKeys, firstRows } from './first-keys.js';
 
@@ -40,6 +41,7 @@ async function listRetained(
     await forEachPage(context, filter, offer, (topic) => first.wants(topic));
     return first;
   };
+  await awaitCollected(context, filter);
   const { rows, isCut } = await firstRows(limit, find, (topic) => {
     const message = context.broker.firstRetained(topic).messages.at(0);
     return message === undefined ? null : factsOf(message);
@@ -48,10 +50,11 @@ async function listRetained(
 }
 
 /** Null: this shard has none of this topic. */
-function showRetained(
+async function showRetained(
   context: ShardContext,
   { topic }: { readonly topic: string },
-): (RetainedFacts & { readonly payload: Uint8Array }) | null {
+): Promise<(RetainedFacts & { readonly payload: Uint8Array }) | null> {
+  await awaitCollected(context, topic);
   const message = context.broker.firstRetained(topic).messages.at(0);
   if (message === undefined) return null;
   const facts = factsOf(message); // Decodes.
@@ -76,6 +79,17 @@ async function deleteRetained(context: ShardContext, { filter }: { readonly filt
   await new Promise((resolve) => afterCollected(context, filter, () => resolve(forEachPage(context, filter, deleteAll))));
   await Promise.all(outcomes);
   return deleted;
+}
+
+/** Waits for the messages that leaders are still collecting. A leader that does not answer delays a reader by only a second. */
+function awaitCollected(context: ShardContext, filter: string): Promise<void> {
+  return new Promise((resolve) => {
+    const stopWaiting = awaitRows(context, resolve, 0);
+    afterCollected(context, filter, () => {
+      stopWaiting();
+      resolve();
+    });
+  });
 }
 
 /** Visits pages, each in a turn of the shard. */
