@@ -46,8 +46,8 @@ class Cutter {
   uint32_t cutPrefixed(Connection& connection, uint32_t from, uint32_t end, RowBatch& batch);
   int32_t* frameRow(RowBatch& batch, const Connection& connection, uint32_t at, uint32_t header, uint32_t total);
   static bool continues(const Run& run, const uint8_t* body, uint32_t remaining, uint8_t version);
-  // The row of a PUBLISH that does not continue a run. False if there is none: a fault, or the batch must end first.
   uint32_t prefetchTopics(uint32_t from, uint32_t end) const;
+  // The row of a PUBLISH that does not continue a run. False if there is none: a fault, or the batch must end first.
   bool startRun(Connection& connection, uint32_t at, uint32_t header, uint32_t total, RowBatch& batch, Run& run);
   static int32_t publishFault(uint8_t version, const uint8_t* frame, uint32_t header, uint32_t total, uint32_t& topicLength, bool& hasProperties);
   // FAULT_* or 0; `topic` may be TopicTable::full.

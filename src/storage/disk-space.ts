@@ -7,7 +7,7 @@ export interface DiskSpace {
   readonly totalBytes: number;
 }
 
-/** A measurement is reused for this long, as long as it leaves the margin. Other writers cannot use up the margin in that time. */
+/** A measurement is reused for this long if at least MARGIN_BYTES stay free. Other writers cannot use up the margin in that time. */
 const REUSE_MS = 100;
 const MARGIN_BYTES = 4 * 2 ** 30;
 

@@ -29,7 +29,7 @@ export class RestingTicks {
     this.#timer = loop.every(TICK_MS, () => this.#onTimer());
   }
 
-  /** Call it for each turn that is not a tick. The ticks that are owed are left out, because they would shorten the timeouts that this turn starts. */
+  /** Call it for each turn that is not a tick. Pending ticks are dropped, because they would shorten the timeouts that this turn starts. */
   onWork(): void {
     this.#quietTicks = 0;
     this.#setRest('none');

@@ -55,7 +55,7 @@ export class Overload {
     this.#ticks = 0;
   }
 
-  /** The shard has rested for this long beyond the period of a tick, which is no delay of its event loop. */
+  /** The shard has rested for this long beyond the period of a tick, which does not count as a delay of its event loop. */
   noteRest(restedMs: number): void {
     this.#tickedMs += restedMs;
   }

@@ -5,13 +5,13 @@ import { HEADER } from './header-names.js';
 import { type KeptHeaders, RecordHeaders } from './record-headers.js';
 
 const LEADING_BYTES_MAX = 128;
-/** The headers have longer names than the properties, and say the QoS and the retain flag too. */
+/** The headers have longer names than the properties, and also hold the QoS and the retain flag. */
 const HEADERS_BYTES_MAX = 512;
 const FLAGS = 0b111;
 
 /**
- * The headers for the flags of a checked MQTT 5 frame and for the properties before its user properties. The devices of a fleet mostly
- * agree in those, so the headers are encoded again only when they differ from those of the frame before.
+ * The headers for the flags of a checked MQTT 5 frame and for the properties before its user properties. The devices of a fleet usually
+ * send the same ones, so the headers are encoded again only when they differ from those of the frame before.
  */
 export class LeadingProperties {
   readonly headers: KeptHeaders = { bytes: new Uint8Array(HEADERS_BYTES_MAX), length: 0, count: 0, fingerprints: [], fingerprintCount: 0 };

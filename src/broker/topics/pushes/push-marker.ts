@@ -4,9 +4,9 @@ import type { ShardContext } from '../context.js';
 import { PUSH_MARKS, type PushMarks, RENEW_MARKS } from './ports.js';
 
 /**
- * A single node sends each mark to every other shard, which costs the square of their number. So it lets this time pass between marks,
- * unless there are many new records. Without any it sends marks only on request, because their time tells a front which subscriptions are
- * older than all it can have missed. A cluster below feature level 6 always sends those.
+ * A single node sends each mark to every other shard, so the cost is quadratic in the number of shards. It lets this time pass between
+ * marks, unless there are many new records. Without new records it sends marks only on request: their time tells a front which
+ * subscriptions are older than all it can have missed. A cluster below feature level 6 sends such marks without a request.
  */
 const PAUSE_MS = 1000;
 const MANY_RECORDS = 1024;

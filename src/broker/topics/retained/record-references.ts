@@ -18,7 +18,7 @@ type Reference = readonly [partitions: number, stretches: readonly Readonly<Stre
 
 /** The row is written again with each commit, so it must stay short. */
 const STRETCHES_MAX = 64;
-/** With these limits a record outlasts its reference by far. A leader replaces that within a second, or when its lead begins. */
+/** With these limits a record outlasts its reference by far. A leader replaces the reference within a second, or when its lead begins. */
 const RETENTION_MS_MIN = 60_000;
 const RETENTION_BYTES_MIN = 256 * 1024 * 1024;
 

@@ -30,6 +30,7 @@ export class RetainedGroup implements GroupRole {
     this.#log = log;
     this.#targets = targets;
     this.#store = context.broker.retained.open(log.id, (topic) => this.#erase(topic));
+    this.#store.onExpired = (topic, node) => this.#order.noteExpired(topic, node);
     for (const target of targets()) if (target.group === log.id) this.#load(target);
   }
 
@@ -83,7 +84,7 @@ export class RetainedGroup implements GroupRole {
   #append(change: ChangeBatchReader, positions: ReadonlyMap<string, number>, way: number): void {
     const nowMs = this.#context.clock.nowMs();
     const target = { ...this.#targets()[0] }; // The partitions share the stream and its settings.
-    const arrival = { ...UNTOLD, sourceMark: Math.max(0, way + 1) };
+    const arrival = { ...UNTOLD, sourceMark: sourceMarkFor(way) };
     let records: OpenBatch | null = null;
     let partition = -1;
     for (const [topic, position] of positions) {
@@ -106,7 +107,9 @@ export class RetainedGroup implements GroupRole {
     if (this.#context.journal.state !== 'writable') return;
     const { stream, partition, settings } = this.#context.resolveRetained(topic);
     const nowMs = this.#context.clock.nowMs();
-    appendTombstone(this.#log.partition(stream, partition, settings).open(nowMs), Buffer.from(topic), nowMs);
+    const last = this.#order.lastDeletionOf(topic);
+    const arrival = last === undefined ? UNTOLD : { ...UNTOLD, orderUs: last.orderUs, sourceMark: sourceMarkFor(last.way) };
+    appendTombstone(this.#log.partition(stream, partition, settings).open(nowMs), Buffer.from(topic), nowMs, arrival);
   }
 
   #load({ stream, partition, settings }: LogTarget): void {
@@ -144,4 +147,9 @@ export class RetainedGroup implements GroupRole {
       else this.#erase(topic); // Its tenant was deleted while the node was down.
     }
   }
+}
+
+/** Records do not tell the direct ways apart. */
+function sourceMarkFor(way: number): number {
+  return Math.max(0, way + 1);
 }

@@ -51,6 +51,8 @@ export interface PageLimits {
  * Expired messages are never given out. They leave the memory when they are met, or at the latest when the sweep comes by.
  */
 export class RetainedStore {
+  /** Called for each message that a sweep removes, with the node that it had. */
+  onExpired: (topic: string, node: number) => void = () => {};
   readonly #tree: LevelTree<KeptMessage>;
   readonly #levelsMax: number;
   #limits: RetainedLimits;
@@ -316,6 +318,7 @@ export class RetainedStore {
       if (message !== undefined && !isAlive(message, nowMs)) {
         this.#usage.count(message, -1);
         tree.deleteAt(this.#sweepAt);
+        this.onExpired(message.topic, this.#sweepAt);
         onSwept(message.topic);
       }
       this.#sweepAt += 1;

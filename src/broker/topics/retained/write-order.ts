@@ -1,6 +1,6 @@
 import { NO_NODE } from '../routes/level-tree.js';
 
-/** The memory of one generation of deleted topics, and what a topic counts beside its name. */
+/** The memory of one generation of deleted topics, and the overhead of each entry. */
 const GENERATION_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 64;
 
@@ -26,8 +26,17 @@ export class WriteOrder {
   /** Whether a later write of the topic has arrived already. @param node of the topic's message in the store, or NO_NODE. */
   isOvertaken(topic: string, node: number, way: number, orderUs: number): boolean {
     if (node !== NO_NODE) return this.#ways[node] !== way && this.#ordersUs[node] > orderUs;
-    const last = this.#deleted.get(topic) ?? this.#deletedEarlier.get(topic);
+    const last = this.lastDeletionOf(topic);
     return last !== undefined && last.way !== way && last.orderUs > orderUs;
+  }
+
+  lastDeletionOf(topic: string): LastWrite | undefined {
+    return this.#deleted.get(topic) ?? this.#deletedEarlier.get(topic);
+  }
+
+  /** The message at this node has expired. It still outranks the earlier writes that are on their way. */
+  noteExpired(topic: string, node: number): void {
+    this.noteDeleted(topic, this.#ways[node], this.#ordersUs[node]);
   }
 
   noteStored(node: number, way: number, orderUs: number): void {

@@ -13,7 +13,7 @@ import type { MissingPart, SharedGiven, SharedQueueHost } from './ports.js';
 import { GIVEN } from './requests.js';
 import { recallOffers, whenFrontsCaughtUp, whenHomesServe } from './taking.js';
 
-/** A message with a shorter expiry interval may have expired during a slow commit, which only its record tells. */
+/** A message with a shorter expiry interval may have expired during a slow commit, and only its record shows that. */
 const EXPIRY_SECONDS_MIN = 60;
 
 /** What the queues of shared subscriptions need of their shard: records become frames. */

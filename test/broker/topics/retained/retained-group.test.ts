@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { generate } from 'mqtt-packet';
+import type { ShardContext } from '../../../../src/broker/topics/context.js';
+import { ChangeBatchWriter, ChangeView } from '../../../../src/broker/topics/retained/change-batch.js';
+import { RetainedGroup } from '../../../../src/broker/topics/retained/retained-group.js';
+import { RetainedMessages } from '../../../../src/broker/topics/retained/retained-messages.js';
+import type { GroupLog } from '../../../../src/journal/ports.js';
+
+const START_MS = 1_000_000;
+const DIRECT = -1;
+const OUTBOX = 3;
+
+function batchOf(orderUs: number, expiresAtMs: number): Uint8Array {
+  const frame = generate({ cmd: 'publish', topic: 't', payload: 'x', qos: 0, retain: true, dup: false }, { protocolVersion: 5 });
+  const message = { topic: 't', frame, version: 5, receivedAtMs: START_MS, expiresAtMs } as const;
+  const writer = new ChangeBatchWriter();
+  writer.add(new ChangeView().set({ topic: 't', orderUs, message }), 0);
+  return writer.bytes;
+}
+
+test('retained group: a message that has expired still outranks an earlier one that arrives late', () => {
+  let nowMs = START_MS;
+  const limits = { messagesMax: 100, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 };
+  const clock = { nowMs: () => nowMs };
+  const retained = new RetainedMessages(clock, limits, () => null, 1);
+  const context = { nowMs, clock, arrivals: { next: () => nowMs * 1000 }, counts: [], broker: { retained }, journal: { state: 'full' } };
+  const group = new RetainedGroup(context as unknown as ShardContext, { id: 0 } as GroupLog, () => []);
+  group.apply(batchOf(500, START_MS + 1000), DIRECT, false);
+  assert.equal(retained.count, 1);
+  nowMs += 1100;
+  retained.onTick(nowMs);
+  group.apply(batchOf(499, 0), OUTBOX, false);
+  assert.equal(retained.count, 0);
+  group.apply(batchOf(501, 0), OUTBOX, false);
+  assert.equal(retained.count, 1);
+});
