@@ -11,8 +11,10 @@ const START_MS = 1_000_000;
 const DIRECT = -1;
 const OUTBOX = 3;
 
-function batchOf(orderUs: number, expiresAtMs: number): Uint8Array {
-  const frame = generate({ cmd: 'publish', topic: 't', payload: 'x', qos: 0, retain: true, dup: false }, { protocolVersion: 5 });
+function batchOf(orderUs: number, expirySeconds: number): Uint8Array {
+  const publish = { cmd: 'publish', topic: 't', payload: 'x', qos: 0, retain: true, dup: false } as const;
+  const frame = generate({ ...publish, properties: { messageExpiryInterval: expirySeconds } }, { protocolVersion: 5 });
+  const expiresAtMs = START_MS + 1000 * expirySeconds;
   const message = { topic: 't', frame, version: 5, receivedAtMs: START_MS, expiresAtMs } as const;
   const writer = new ChangeBatchWriter();
   writer.add(new ChangeView().set({ topic: 't', orderUs, message }), 0);
@@ -26,12 +28,12 @@ test('retained group: a message that has expired still outranks an earlier one t
   const retained = new RetainedMessages(clock, limits, () => null, 1);
   const context = { nowMs, clock, arrivals: { next: () => nowMs * 1000 }, counts: [], broker: { retained }, journal: { state: 'full' } };
   const group = new RetainedGroup(context as unknown as ShardContext, { id: 0 } as GroupLog, () => []);
-  group.apply(batchOf(500, START_MS + 1000), DIRECT, false);
+  group.apply(batchOf(500, 1), DIRECT, false);
   assert.equal(retained.count, 1);
   nowMs += 1100;
   retained.onTick(nowMs);
-  group.apply(batchOf(499, 0), OUTBOX, false);
+  group.apply(batchOf(499, 60), OUTBOX, false);
   assert.equal(retained.count, 0);
-  group.apply(batchOf(501, 0), OUTBOX, false);
+  group.apply(batchOf(501, 60), OUTBOX, false);
   assert.equal(retained.count, 1);
 });
