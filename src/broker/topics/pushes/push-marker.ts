@@ -4,12 +4,10 @@ import type { ShardContext } from '../context.js';
 import { PUSH_MARKS, type PushMarks, RENEW_MARKS } from './ports.js';
 
 /**
- * A single node sends each mark to every other shard, so the cost is quadratic in the number of shards. It lets this time pass between
- * marks, unless there are many new records. Without new records it sends marks only on request: their time tells a front which
- * subscriptions are older than all it can have missed. A cluster below feature level 6 sends such marks without a request.
+ * The least time between marks without new records. Their time tells a front which subscriptions are older than all it can have missed.
+ * Each mark wakes every other shard, so a single node sends these only on request. A cluster below feature level 6 always does.
  */
-const PAUSE_MS = 1000;
-const MANY_RECORDS = 1024;
+const IDLE_MS = 1000;
 /** A front without filters here gets a mark after this many records. That bounds what it reads if it subscribes during an election. */
 const UNMARKED_RECORDS_MAX = 65_536;
 
@@ -76,21 +74,18 @@ export class PushMarker {
   #markAll(): void {
     const { peers } = this.#context;
     const last = this.#last;
-    if (last !== null && !this.#isOutdated(last)) return;
+    if (last !== null && !this.#needsNewTime(last) && last.groups.every(([group, end]) => this.#ends.get(group)?.() === end)) return;
     const marks = this.#marks();
     this.#last = marks;
     this.#isRequested = false;
     for (const front of peers.fronts) if (front !== peers.self) peers.askFront(PUSH_MARKS, front, marks);
   }
 
-  #isOutdated(last: PushMarks): boolean {
+  #needsNewTime(last: PushMarks): boolean {
     const { peers, nowMs } = this.#context;
-    let records = 0;
-    for (const [group, end] of last.groups) records += Math.abs((this.#ends.get(group)?.() ?? 0) - end);
     const ageMs = nowMs - last.atMs;
-    if (records >= MANY_RECORDS || ageMs <= -PAUSE_MS) return true; // The clock may have been set back.
-    const isWanted = this.#isRequested || peers.isClustered;
-    return ageMs >= PAUSE_MS ? records > 0 || isWanted : records > 0 && isWanted;
+    if (ageMs <= -IDLE_MS) return true; // The clock was set back.
+    return ageMs >= IDLE_MS && (this.#isRequested || peers.isClustered);
   }
 
   #marks(): PushMarks {
