@@ -137,8 +137,6 @@ export class History {
   splits = 0;
   /** Without a fault, a packet takes up to so long from a thread of one node to a thread of another; 0 for a broker by itself. */
   networkMsMax = 0;
-  /** The times at which a process ended because it could not start on a full disk. */
-  readonly failedStartsMs: number[] = [];
   /** Warnings and errors in the broker's log. */
   readonly complaints: { readonly event: string; readonly text: string; readonly atMs: number }[] = [];
   /** Those that were sent, in that order. */

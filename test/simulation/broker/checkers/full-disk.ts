@@ -9,12 +9,13 @@ const ENDS: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshar
  * The one limit of the promises about sessions and wills. A full disk must not keep readers out, so CONNACK does not wait for it. What such a
  * CONNECT began is only in memory, and is lost if its shard or its lead ends before the disk can be written again.
  */
-export function mayNeverBeStored({ faults, failedStartsMs }: History, acceptedMs: number): boolean {
+export function mayNeverBeStored({ faults }: History, acceptedMs: number): boolean {
   const outage = outagesOf(faults).find(({ fromMs, toMs }) => fromMs <= acceptedMs && acceptedMs <= toMs);
   if (outage === undefined) return false;
   // A CONNACK may still be on its way when its shard ends.
-  const endsMs = [...failedStartsMs, ...faults.filter(({ kind }) => ENDS.includes(kind)).map(({ fromMs }) => fromMs)];
-  return endsMs.some((endMs) => endMs >= Math.max(outage.fromMs, acceptedMs - 100) && endMs <= outage.toMs);
+  return faults.some(
+    ({ kind, fromMs }) => ENDS.includes(kind) && fromMs >= Math.max(outage.fromMs, acceptedMs - 100) && fromMs <= outage.toMs,
+  );
 }
 
 /** The times in which the broker cannot commit: from a full disk until it has seen that there is room. */

@@ -135,10 +135,8 @@ export class Machine {
       },
       onFatal: (error) => {
         const wasDiskFull = this.#history.faults.some(({ kind, toMs }) => kind === 'full-disk' && toMs >= startedMs);
-        if (wasDiskFull) {
-          this.#history.failedStartsMs.push(this.#actor.nowMs);
-          this.killProcess(null);
-        } else this.#actor.fail(error);
+        if (wasDiskFull) this.killProcess(null);
+        else this.#actor.fail(error);
       },
     });
   }
