@@ -169,7 +169,7 @@ export class ClusterLinks implements ShardLinks {
     const peer = this.#open(to);
     if (peer === undefined) return;
     if (message.kind === 'response') peer.knowsOfDrops = false;
-    this.#closeBatchesFor(to);
+    this.#closeBatchesFor(to); // This comes first, because the encoded message must be copied at once.
     this.#write(to, peer, isBulk(message) ? FRAME.bulk : FRAME.control, 0, encodeControl(message));
   }
 

@@ -34,7 +34,7 @@ export class QueueMember {
   isGone = false;
   /** Batches that wait for a commit: what follows waits behind them. */
   heldBatches = 0;
-  /** What the member gets in this turn. */
+  /** The batch of messages that the member gets in this turn. */
   given: Given | null = null;
   #period = 0;
   #acknowledged = 0;
