@@ -18,6 +18,7 @@ function healthOf(report: LaneReport | null, membership: Partial<Membership> = {
   const view: ClusterView = {
     ...{ plan, reportOf: () => report, fronts: () => [], isServing: () => true },
     isAvailable: true,
+    hasOpenFronts: true,
     awaitsLeader: () => false,
     ...{ askShard: () => {}, askNode: () => {}, serveNodes: () => {} },
     health: { faultOf: () => null, roomOf: () => null },

@@ -56,6 +56,7 @@ export class FakeClusterViews {
       isLinked,
       isServing,
       isAvailable: true,
+      hasOpenFronts: true,
       awaitsLeader: () => false,
       fronts: () => this.members.filter(isLinked).flatMap((id) => Array.from({ length: THREADS }, (_, thread) => frontNumber(id, thread))),
       reportOf: (lane) => this.reports[lane],

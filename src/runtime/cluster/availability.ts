@@ -9,8 +9,11 @@ const MINORITY_MS_MAX = 1000;
 const PAUSE_MS_MIN = 1500;
 /** After all lanes were down, they elect their leaders at about the same time. Clients wait this long for the rest, instead of getting refusals. */
 const RETURN_MS_MAX = 1000;
-/** The elections of a cluster that starts take longer. A node that has had no clients yet waits this long for lanes that have a majority. */
-const FIRST_RETURN_MS_MAX = 5000;
+/**
+ * A node that has had no clients yet waits this long for the lanes that have a majority. When a whole cluster starts on busy machines,
+ * opening the lanes takes longer than an election does later.
+ */
+const FIRST_RETURN_MS_MAX = 30_000;
 
 const STARTING = 'this node has not reached the leaders of all lanes of its cluster yet';
 const MINORITY = 'this node cannot reach a majority of its cluster';
@@ -34,6 +37,7 @@ export class Availability {
   #wokeMs = Number.NEGATIVE_INFINITY;
   #hasServed = false;
   #allDownMs = Number.NEGATIVE_INFINITY;
+  #firstLookMs: number | null = null;
 
   /** @returns whether the reason has changed. */
   look(directory: Directory, plan: ClusterPlan, nowMs: number): boolean {
@@ -48,8 +52,10 @@ export class Availability {
     const isMinority = lacksMajority && (!failsByLane || isCutOff(directory, plan));
     this.#minoritySinceMs = isMinority ? (this.#minoritySinceMs ?? nowMs) : null;
     if (down.length === plan.lanes.length) this.#allDownMs = nowMs;
-    const isElecting = !this.#hasServed && down.some((lane) => reachesMajority(directory, plan, lane));
-    const isReturning = down.length > 0 && nowMs - this.#allDownMs < (isElecting ? FIRST_RETURN_MS_MAX : RETURN_MS_MAX);
+    this.#firstLookMs ??= nowMs;
+    const isStarting = !this.#hasServed && nowMs - Math.max(this.#firstLookMs, this.#allDownMs) < FIRST_RETURN_MS_MAX;
+    const isOpening = isStarting && down.some((lane) => reachesMajority(directory, plan, lane));
+    const isReturning = isOpening || (down.length > 0 && nowMs - this.#allDownMs < RETURN_MS_MAX);
     const before = this.reason;
     if (this.#wasLeftBehind(directory, plan, nowMs)) this.reason = PAUSED;
     else if (this.#minoritySinceMs !== null && nowMs - this.#minoritySinceMs >= MINORITY_MS_MAX) this.reason = MINORITY;

@@ -43,6 +43,7 @@ export class MainView implements ClusterView {
   readonly #asked = new Map<number, Asked>();
   #outages = new LaneOutages();
   #availability = new Availability();
+  #hadOpenFronts = false;
   #directory: Directory | null = null;
   #answer: (question: unknown) => Promise<unknown> = () => Promise.resolve(null);
   #ticketLast = 0;
@@ -66,7 +67,18 @@ export class MainView implements ClusterView {
   }
 
   get isAvailable(): boolean {
-    return this.hasAllLanes || (this.plan !== null && this.#availability.reason === null);
+    return this.hasOpenFronts && (this.hasAllLanes || (this.plan !== null && this.#availability.reason === null));
+  }
+
+  /** Each shard decides by itself when it takes clients, and one that is busy with opening lanes does so later than this thread. */
+  get hasOpenFronts(): boolean {
+    const { plan } = this;
+    if (plan === null || this.#directory === null) return false;
+    const isBroker = plan.nodes.find(({ id }) => id === plan.self)?.roles.includes('broker') === true;
+    const threads = this.#directory.threadsOf(plan.self);
+    this.#hadOpenFronts ||=
+      !isBroker || (threads.length > 0 && threads.every(([, state]) => state.takesClients && state.threads === threads.length));
+    return this.#hadOpenFronts;
   }
 
   /** The node is a member from now on, or its hub was replaced. */
@@ -75,6 +87,7 @@ export class MainView implements ClusterView {
     this.plan = plan;
     this.#outages = new LaneOutages();
     this.#availability = new Availability();
+    this.#hadOpenFronts = false;
     const incarnation = this.#incarnation;
     this.#directory = new Directory(this.#channel, plan.lanes.length, {
       ownState: () => ({

@@ -39,6 +39,8 @@ export interface ClusterView {
   readonly plan: ClusterPlan | null;
   /** Whether this node reaches enough of its cluster to serve clients (availability.ts). */
   readonly isAvailable: boolean;
+  /** Whether all shards of this node have begun to take clients. It is true without the role `broker`. */
+  readonly hasOpenFronts: boolean;
   /** The disks and clocks of the journal nodes, as they last announced them. */
   readonly health: Pick<NodeHealth, 'faultOf' | 'roomOf'>;
   /** Whether the link to a node is open. The link of this node to itself counts too. */

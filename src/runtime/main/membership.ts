@@ -87,7 +87,10 @@ export class Membership {
     if (mode.kind === 'alone') return [];
     if (mode.kind === 'waiting') return [{ name: 'cluster', isWell: false, isNeeded: true, sentence: reason }];
     const lanes = this.commands.unreachableLanes;
+    const { isAvailable, hasOpenFronts } = this.#options.cluster();
+    if (lanes.length === 0 && !hasOpenFronts)
+      return [{ name: 'cluster', isWell: false, isNeeded: true, sentence: 'the shards do not take clients yet' }];
     const sentence = lanes.length === 0 ? 'all lanes have a leader' : `lanes without a reachable leader: ${lanes.join(', ')}`;
-    return [{ name: 'cluster', isWell: lanes.length === 0, isNeeded: !this.#options.cluster().isAvailable, sentence }];
+    return [{ name: 'cluster', isWell: lanes.length === 0, isNeeded: !isAvailable, sentence }];
   }
 }

@@ -62,7 +62,7 @@ test('availability: two nodes of five send their clients away, and so do three i
   }
 });
 
-test('availability: after all lanes were down, clients wait a second for the lanes that return later, and five at the start', () => {
+test('availability: after all lanes were down, clients wait a second for the lanes that return later, and thirty at the start', () => {
   const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
   const takesClients = (ledLanes: number[], afterMs: number, hasServed = true): boolean => {
     const availability = new Availability();
@@ -73,5 +73,16 @@ test('availability: after all lanes were down, clients wait a second for the lan
     return availability.reason === null;
   };
   assert.deepEqual([takesClients([0], 900), takesClients([0], 1000), takesClients([0, 1], 100)], [false, true, true]);
-  assert.deepEqual([takesClients([0], 4900, false), takesClients([0], 5000, false), takesClients([0, 1], 100, false)], [false, true, true]);
+  assert.deepEqual(
+    [takesClients([0], 29_900, false), takesClients([0], 30_000, false), takesClients([0, 1], 100, false)],
+    [false, true, true],
+  );
+});
+
+test('availability: a node that starts waits for a lane that opens slowly, also if another lane has had a leader all the time', () => {
+  const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
+  const availability = new Availability();
+  let nowMs = 0;
+  for (; availability.reason !== null; nowMs += 100) availability.look(linkedTo(2, 3), plan, nowMs);
+  assert.equal(nowMs, 30_100);
 });
