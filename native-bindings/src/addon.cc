@@ -1,4 +1,4 @@
-// The module: three classes, some functions and the table of shared numbers.
+// The module: its classes, some functions and the table of shared numbers.
 #include <fcntl.h>
 #include <malloc.h>
 #include <node_api.h>
@@ -25,6 +25,7 @@
 #include "records.h"
 #include "thread-slice.h"
 #include "tls-binding.h"
+#include "waker.h"
 
 namespace robust {
 
@@ -218,6 +219,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   napi_set_named_property(env, exports, "Acceptor", robust::defineAcceptor(env));
   napi_set_named_property(env, exports, "Arrivals", robust::defineArrivals(env));
   napi_set_named_property(env, exports, "FlushedFile", robust::defineFlushedFile(env));
+  napi_set_named_property(env, exports, "Waker", robust::defineWaker(env));
   napi_set_named_property(env, exports, "layout", robust::layoutTable(env));
   napi_set_named_property(env, exports, "hasOpenSsl", robust::toBoolean(env, robust::hasOpenSsl()));
   robust::explainBusErrors();
@@ -240,6 +242,7 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "releaseLargeBlocksAtOnce", robust::releaseLargeBlocksAtOnce);
   robust::defineFunction(env, exports, "aliasOf", robust::aliasOf);
   robust::defineFunction(env, exports, "sendDatagram", robust::sendDatagram);
+  robust::defineFunction(env, exports, "wakeCell", robust::wakeCell);
   return exports;
 }
 

@@ -7,6 +7,7 @@ namespace robust {
 namespace {
 
 // enum uv_handle_type of libuv 1.
+constexpr int handleAsync = 1;
 constexpr int handleIdle = 6;
 constexpr int handlePoll = 8;
 constexpr int handleTimer = 13;
@@ -32,6 +33,18 @@ uv_handle_s* LoopHandles::add(int type, void* owner, int fd) {
     std::free(handle);
     return nullptr;
   }
+  return own(handle, owner);
+}
+
+uv_handle_s* LoopHandles::addAsync(void* owner, robust_uv_cb onSent) {
+  uv_handle_s* handle = static_cast<uv_handle_s*>(std::calloc(1, uv_handle_size(handleAsync)));
+  // Only the first such handle of a loop can fail, and libuv itself has opened that one.
+  if (handle == nullptr || uv_async_init(loop_, handle, onSent) != 0) abort();
+  uv_unref(handle);
+  return own(handle, owner);
+}
+
+uv_handle_s* LoopHandles::own(uv_handle_s* handle, void* owner) {
   Slot* slot = new Slot{this, owner, handle, false};
   uv_handle_set_data(handle, slot);
   slots_.push_back(slot);

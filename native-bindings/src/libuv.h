@@ -26,6 +26,9 @@ void uv_close(uv_handle_s* handle, robust_uv_cb onClosed);
 int uv_poll_init(uv_loop_s* loop, uv_handle_s* handle, int fd);
 int uv_poll_start(uv_handle_s* handle, int events, robust_uv_poll_cb onReady);
 int uv_poll_stop(uv_handle_s* handle);
+int uv_async_init(uv_loop_s* loop, uv_handle_s* handle, robust_uv_cb onSent);
+int uv_async_send(uv_handle_s* handle);
+void uv_unref(uv_handle_s* handle);
 int uv_idle_init(uv_loop_s* loop, uv_handle_s* handle);
 int uv_idle_start(uv_handle_s* handle, robust_uv_cb onIdle);
 int uv_idle_stop(uv_handle_s* handle);
@@ -59,6 +62,8 @@ class LoopHandles {
   uv_handle_s* addPoll(int fd, void* owner);
   uv_handle_s* addIdle(void* owner);
   uv_handle_s* addTimer(void* owner);
+  // Any thread may pass it to uv_async_send. It does not keep the loop alive.
+  uv_handle_s* addAsync(void* owner, robust_uv_cb onSent);
   // Closes one handle early; it is freed when the loop has let go of it.
   void closeOne(uv_handle_s* handle);
   void close(std::function<void()> onClosed);
@@ -68,6 +73,7 @@ class LoopHandles {
  private:
   struct Slot;
   uv_handle_s* add(int type, void* owner, int fd);
+  uv_handle_s* own(uv_handle_s* handle, void* owner);
   static void onHandleClosed(uv_handle_s* handle);
 
   uv_loop_s* loop_;

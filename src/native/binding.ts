@@ -108,6 +108,10 @@ export interface NativeFlushedFile {
   close(): void;
 }
 
+export interface NativeWaker {
+  close(): void;
+}
+
 export interface NativeBinding {
   readonly Reactor: new (config: ReactorConfig) => NativeReactor;
   readonly Acceptor: new (
@@ -121,6 +125,13 @@ export interface NativeBinding {
     memory: Uint8Array,
     onWritten: (errno: number) => void,
   ) => NativeFlushedFile;
+  /** Calls `onWoken` from this thread's event loop after `wakeCell` of any thread. Several wake-ups may come as one. */
+  readonly Waker: new (
+    cells: Int32Array,
+    cell: number,
+    onWoken: () => void,
+  ) => NativeWaker;
+  wakeCell(cells: Int32Array, cell: number): void;
   readonly Arrivals: new (ready: Int32Array, onReady: (count: number) => void) => NativeArrivals;
   /** Whether the process exports OpenSSL 3, which native TLS needs. */
   readonly hasOpenSsl: boolean;
@@ -189,7 +200,7 @@ export interface NativeUnavailable {
 
 const BINARY = `robustmq-napi8-${process.arch}.node`;
 const FUNCTIONS = [
-  ...['Reactor', 'Acceptor', 'FlushedFile'],
+  ...['Reactor', 'Acceptor', 'FlushedFile', 'Waker', 'wakeCell'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
   ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch', 'outlineEntry'],
   'writeChecksums',

@@ -1,4 +1,4 @@
-import { assert } from '../base/assert.js';
+import { type CellWaits, systemWaits } from './cell-waits.js';
 
 /*
   How a thread that found nothing to do sleeps, and how another wakes it. One 32-bit cell per sleeping thread, shared by all
@@ -10,7 +10,7 @@ import { assert } from '../base/assert.js';
   The producer (a) publishes, then (b) loads the cell. Atomics are in one total order:
 
     - if (b) comes after (1), the producer sees ASLEEP, turns it to AWAKE and notifies. Either the wait of (3) stands and is
-      ended by the notification, or it comes later, finds AWAKE and does not begin: `waitAsync` compares and enlists in one step.
+      ended by the notification, or it comes later, finds AWAKE and does not begin: a wait enlists no later than it compares.
     - if (b) comes before (1), then (a) came before (1) too, and (2) finds what was published.
 
   A thread that is awake costs its producers one load. A wait that is pending does not keep a thread's event loop alive.
@@ -22,25 +22,8 @@ const ASLEEP = 1;
 /** 32-bit cells that a doorbell takes: two cache lines of its own. */
 export const DOORBELL_CELLS = 32;
 
-/** How threads wait on a cell and wake each other. It is passed in, so that a simulator can decide when a thread wakes. */
-export interface CellWaits {
-  /** Calls `onWoken` after the next `notify`. @returns false, and does not wait, if the cell does not hold `expected`. */
-  wait(cells: Int32Array, cell: number, expected: number, onWoken: () => void): boolean;
-  notify(cells: Int32Array, cell: number): void;
-}
-
-export const SYSTEM_WAITS: CellWaits = {
-  wait(cells, cell, expected, onWoken) {
-    const wait = Atomics.waitAsync(cells, cell, expected);
-    if (wait.async) void wait.value.then(onWoken);
-    else assert(wait.value === 'not-equal', 'a wait without a timeout begins or finds the cell changed');
-    return wait.async;
-  },
-  notify: (cells, cell) => void Atomics.notify(cells, cell),
-};
-
 /** Wakes the thread that sleeps on the cell; nothing if it is awake. Call it after publishing. @returns whether it slept. */
-export function ringDoorbell(cells: Int32Array, cell: number, waits: CellWaits = SYSTEM_WAITS): boolean {
+export function ringDoorbell(cells: Int32Array, cell: number, waits: CellWaits = systemWaits()): boolean {
   if (Atomics.load(cells, cell) !== ASLEEP || Atomics.compareExchange(cells, cell, ASLEEP, AWAKE) !== ASLEEP) return false;
   waits.notify(cells, cell);
   return true;
@@ -61,7 +44,7 @@ export class Doorbell {
    * @param hasWork looks for published work, at `sleep`.
    * @param onRung called on this thread after a ring, from the event loop. It works, and calls `sleep` again.
    */
-  constructor(cells: Int32Array, cell: number, hasWork: () => boolean, onRung: () => void, waits: CellWaits = SYSTEM_WAITS) {
+  constructor(cells: Int32Array, cell: number, hasWork: () => boolean, onRung: () => void, waits: CellWaits = systemWaits()) {
     this.#waits = waits;
     this.#cells = cells;
     this.#cell = cell;
@@ -90,9 +73,11 @@ export class Doorbell {
     this.#isClosed = true;
     Atomics.store(this.#cells, this.#cell, AWAKE);
     this.#waits.notify(this.#cells, this.#cell);
+    this.#waits.forget?.(this.#onWoken);
   }
 
   #wake(): void {
+    if (!this.#isWaiting) return;
     this.#isWaiting = false;
     if (!this.#isClosed) this.#onRung();
   }

@@ -3,6 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { SeededRandom } from '../../src/base/random.js';
+import { ATOMIC_WAITS, systemWaits } from '../../src/ring/cell-waits.js';
 import { Doorbell, ringDoorbell } from '../../src/ring/doorbell.js';
 import { createRing } from '../../src/ring/layout.js';
 import { RingConsumer } from '../../src/ring/ring-consumer.js';
@@ -26,28 +27,30 @@ test('doorbell: does not sleep while there is work', () => {
   assert.equal(doorbell.sleep(), false);
 });
 
-test('doorbell: a ring wakes the sleeper, once', async () => {
-  const cells = cellsOf(1);
-  let rung = 0;
-  const rings = new EventEmitter();
-  const doorbell = new Doorbell(
-    cells,
-    0,
-    () => false,
-    () => {
-      rung += 1;
-      rings.emit('rung');
-    },
-  );
-  assert.equal(doorbell.sleep(), true);
-  assert.equal(doorbell.sleep(), true, 'sleeping twice is one sleep');
-  ringDoorbell(cells, 0);
-  ringDoorbell(cells, 0);
-  const keepAlive = setTimeout(() => {}, DEADLINE_MS);
-  await once(rings, 'rung');
-  clearTimeout(keepAlive);
-  assert.equal(rung, 1);
-});
+for (const [kind, waits] of Object.entries({ 'the addon': systemWaits(), Atomics: ATOMIC_WAITS }))
+  test(`doorbell: a ring wakes the sleeper once, with ${kind}`, async () => {
+    const cells = cellsOf(1);
+    let rung = 0;
+    const rings = new EventEmitter();
+    const doorbell = new Doorbell(
+      cells,
+      0,
+      () => false,
+      () => {
+        rung += 1;
+        rings.emit('rung');
+      },
+      waits,
+    );
+    assert.equal(doorbell.sleep(), true);
+    assert.equal(doorbell.sleep(), true, 'sleeping twice is one sleep');
+    ringDoorbell(cells, 0, waits);
+    ringDoorbell(cells, 0, waits);
+    const keepAlive = setTimeout(() => {}, DEADLINE_MS);
+    await once(rings, 'rung');
+    clearTimeout(keepAlive);
+    assert.equal(rung, 1);
+  });
 
 test('doorbell: a ring between the last look and the wait is not lost', () => {
   const cells = cellsOf(1);

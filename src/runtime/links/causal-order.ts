@@ -8,6 +8,7 @@ import type { ThreadCells } from '../threads/thread-cells.js';
     type word    0 | stamp: 27 bits | kind of envelope: 4 bits
 
   Stamps come from one counter of the node. A shard takes one for all that it sends in a turn, and another when it has read a later one.
+  A sender sets its bit in the receiver's cells after each record, so a look at the rings of those senders finds all earlier records.
   A record that waits behind a full ring is not visible yet, and can be overtaken.
 */
 const KIND_BITS = 4;

@@ -5,7 +5,8 @@ import { APPEND_TICKET, PUSH_LOG_GROUP, RUN_COUNT, RUN_LENGTH, RUN_WORDS, type R
 import type { PeerMessage } from '../../broker/topics/peer-messages.js';
 import { NOT_LOGGED } from '../../broker/topics/ports.js';
 import { APPENDED, type Appended } from '../../broker/topics/publish/appended.js';
-import { type CellWaits, ringDoorbell } from '../../ring/doorbell.js';
+import type { CellWaits } from '../../ring/cell-waits.js';
+import { ringDoorbell } from '../../ring/doorbell.js';
 import { NO_RECORD } from '../../ring/ring-consumer.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { isLater, SendStamps } from './causal-order.js';
@@ -13,6 +14,7 @@ import { decodeControl, ENVELOPE, encodeControl, isBulk } from './envelope.js';
 import type { FramesBatch } from './frames-batch.js';
 import { type EnvelopeSink, InboundLink, type Spaces } from './inbound-link.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits, OutboundLink } from './outbound-link.js';
+import { PeerSet } from './peer-set.js';
 import type { ShardLinks } from './ports.js';
 
 /** `peer` of what main sends. */
@@ -80,6 +82,10 @@ export class Links implements ShardLinks {
   readonly #isStuck: Uint8Array;
   /** Whether each shard heard that runs were dropped, and no answer since that makes a session expect pushes. */
   readonly #knowsOfDrops: Uint8Array;
+  /** The peers whose rings may have records that were not read or not released. */
+  readonly #senders: PeerSet;
+  /** The peers that were sent something in this turn, or for which something waits. */
+  readonly #receivers: PeerSet;
   #droppedByReplaced = 0;
   #hasBatches = false;
 
@@ -92,6 +98,8 @@ export class Links implements ShardLinks {
     this.#isHeldBack = new Uint8Array(this.shardCount);
     this.#knowsOfDrops = new Uint8Array(this.shardCount);
     this.#isStuck = new Uint8Array(this.shardCount);
+    this.#senders = new PeerSet(this.shardCount);
+    this.#receivers = new PeerSet(this.shardCount);
     this.#sink = {
       buffers: this.buffers,
       onRuns: (from, rows, first, end) => this.onRuns(from, rows, first, end),
@@ -104,7 +112,8 @@ export class Links implements ShardLinks {
     for (const [peer, rings] of options.peers.entries()) {
       assert((rings === null) === (peer === this.self), 'there are rings to every shard but the own');
       this.#inbound.push(rings === null ? null : new InboundLink(peer, rings.incoming, options.spaces, this.#sink));
-      this.#outbound.push(rings === null ? null : this.#openOutbound(rings.outgoing));
+      this.#outbound.push(rings === null ? null : this.#openOutbound(peer, rings.outgoing));
+      if (rings !== null) this.#senders.add(peer);
     }
   }
 
@@ -124,7 +133,7 @@ export class Links implements ShardLinks {
 
   send(to: ShardId, message: PeerMessage): void {
     this.closeBatches();
-    const link = this.#outboundTo(to);
+    const link = this.#use(to);
     if (message.kind === 'response') this.#knowsOfDrops[to] = 0;
     if (link.sendControl(isBulk(message) ? ENVELOPE.bulk : ENVELOPE.control, encodeControl(message)) || this.#isStuck[to] === 1) return;
     this.#isStuck[to] = 1;
@@ -132,7 +141,7 @@ export class Links implements ShardLinks {
   }
 
   forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
-    const link = this.#outboundTo(to);
+    const link = this.#use(to);
     const dropped = link.droppedMessages;
     for (let at = first; at < end; ) {
       const next = this.#sendRows(link, link.runs, rows, at, end);
@@ -143,7 +152,7 @@ export class Links implements ShardLinks {
   }
 
   append(to: ShardId, rows: RunRows, at: number): boolean {
-    const link = this.#outboundTo(to);
+    const link = this.#use(to);
     const isSent = this.#sendRows(link, link.appends, rows, at, at + RUN_WORDS) > at;
     // What did not leave is not in the log: its publisher hears so.
     if (!isSent) this.onAppended(to, rows.words[at + APPEND_TICKET], 1, APPENDED.full);
@@ -157,8 +166,15 @@ export class Links implements ShardLinks {
   closeBatches(): void {
     if (!this.#hasBatches) return;
     this.#hasBatches = false;
-    for (const link of this.#outbound) link?.sendBatch(link.runs);
-    for (const link of this.#outbound) link?.sendBatch(link.appends);
+    const receivers = this.#receivers;
+    for (let peer = receivers.next(0); peer >= 0; peer = receivers.next(peer + 1)) {
+      const link = this.#outboundTo(peer);
+      link.sendBatch(link.runs);
+    }
+    for (let peer = receivers.next(0); peer >= 0; peer = receivers.next(peer + 1)) {
+      const link = this.#outboundTo(peer);
+      link.sendBatch(link.appends);
+    }
   }
 
   isFull(to: ShardId): boolean {
@@ -167,20 +183,25 @@ export class Links implements ShardLinks {
 
   /** Answers of one turn leave together, at `flush`. */
   answerAppend(to: ShardId, ticket: number, outcome: Appended): void {
-    this.#outboundTo(to).answers.add(ticket, outcome);
+    this.#use(to).answers.add(ticket, outcome);
   }
 
   /** Hands out envelopes that came in, a bounded number, in the order of their stamps. @returns how many records. */
   receive(): number {
+    const senders = this.#senders;
+    let records = 0;
     // Main closes the connections that do not fit into the ring, which is worse than a long turn.
-    let records = this.#fromMain.receive(this.#fromMain.isHalfFull ? RECEIVE_RECORDS_MAX : ADOPTED_PER_TURN, RECEIVE_BYTES_MAX);
+    if (this.#hasAccepted)
+      records = this.#fromMain.receive(this.#fromMain.isHalfFull ? RECEIVE_RECORDS_MAX : ADOPTED_PER_TURN, RECEIVE_BYTES_MAX);
     const recordsMax = records + RECEIVE_RECORDS_MAX * (this.shardCount - 1);
     while (records < recordsMax) {
       let first: InboundLink | null = null;
       let earliest = NO_RECORD;
       let rival = NO_RECORD;
-      for (const link of this.#inbound) {
-        const typeWord = link === null ? NO_RECORD : link.look();
+      for (let word = 0; word < senders.words.length; word += 1) senders.words[word] |= this.#options.cells.takeSenders(this.self, word);
+      for (let peer = senders.next(0); peer >= 0; peer = senders.next(peer + 1)) {
+        const link = this.#inboundFrom(peer);
+        const typeWord = link.look();
         if (typeWord === NO_RECORD) continue;
         if (first === null || isLater(earliest, typeWord)) {
           rival = earliest;
@@ -199,18 +220,25 @@ export class Links implements ShardLinks {
   /** Gives back the space of what was received. After the transport's `submit`: its commands may point into the rings. */
   release(): void {
     this.#fromMain.release(); // Main never waits for space.
-    for (const link of this.#inbound) if (link?.release()) this.#wake(link.peer);
+    const senders = this.#senders;
+    for (let peer = senders.next(0); peer >= 0; peer = senders.next(peer + 1)) {
+      const link = this.#inboundFrom(peer);
+      if (link.release()) this.#wake(peer);
+      if (!link.hasRecords) senders.delete(peer);
+    }
   }
 
   /** End of a turn: moves on what waits, wakes the peers that have something new, tells publishers that were held back. */
   flush(): void {
     this.closeBatches();
-    for (let peer = 0; peer < this.shardCount; peer += 1) {
-      const link = this.#outbound[peer];
-      if (link === null) continue;
+    const receivers = this.#receivers;
+    for (let peer = receivers.next(0); peer >= 0; peer = receivers.next(peer + 1)) {
+      const link = this.#outboundTo(peer);
       if (link.answers.length > 0) link.sendAnswers();
       const isEmpty = link.pump();
       if (link.takePublished()) this.#wake(peer);
+      // An earlier peer's relief may have put runs into this link's batches.
+      if (isEmpty && !this.#hasBatches) receivers.delete(peer);
       if (isEmpty && this.#isHeldBack[peer] === 1) {
         this.#isHeldBack[peer] = 0;
         this.onLinkRelieved(peer);
@@ -221,11 +249,17 @@ export class Links implements ShardLinks {
 
   /** True if `receive` or `flush` would get on. The doorbell asks this before it sleeps. */
   get hasWork(): boolean {
-    if (this.#hasBatches || this.#fromMain.hasRecords) return true;
-    for (let peer = 0; peer < this.shardCount; peer += 1) {
-      if (this.#inbound[peer]?.hasRecords || this.#outbound[peer]?.mayPump) return true;
-    }
+    const senders = this.#senders;
+    const receivers = this.#receivers;
+    if (this.#hasBatches || this.#hasAccepted) return true;
+    for (let word = 0; word < senders.words.length; word += 1) if (this.#options.cells.sendersOf(this.self, word) !== 0) return true;
+    for (let peer = senders.next(0); peer >= 0; peer = senders.next(peer + 1)) if (this.#inboundFrom(peer).hasRecords) return true;
+    for (let peer = receivers.next(0); peer >= 0; peer = receivers.next(peer + 1)) if (this.#outboundTo(peer).mayPump) return true;
     return false;
+  }
+
+  get #hasAccepted(): boolean {
+    return this.#fromMain.hasRecords && !this.#options.cells.holdsAccepted;
   }
 
   /**
@@ -234,8 +268,7 @@ export class Links implements ShardLinks {
    * @param submit the transport's, before space of the old ring is given up.
    */
   replacePeer(peer: ShardId, rings: PeerRings, submit: () => void): void {
-    const inbound = this.#inbound[peer];
-    assert(inbound !== null && inbound !== undefined, 'a peer is another shard');
+    const inbound = this.#inboundFrom(peer);
     while (inbound.hasRecords) {
       inbound.receive(RECEIVE_RECORDS_MAX, RECEIVE_BYTES_MAX);
       submit();
@@ -246,7 +279,9 @@ export class Links implements ShardLinks {
     inbound.close();
     this.#droppedByReplaced += this.#outboundTo(peer).droppedMessages;
     this.#inbound[peer] = new InboundLink(peer, rings.incoming, this.#options.spaces, this.#sink);
-    this.#outbound[peer] = this.#openOutbound(rings.outgoing);
+    this.#outbound[peer] = this.#openOutbound(peer, rings.outgoing);
+    this.#senders.add(peer);
+    this.#receivers.add(peer);
     this.#isStuck[peer] = 0;
     this.#knowsOfDrops[peer] = 0;
     this.onPeerReplaced(peer);
@@ -280,8 +315,22 @@ export class Links implements ShardLinks {
     return isFree;
   }
 
-  #openOutbound(memory: SharedArrayBuffer): OutboundLink {
-    return new OutboundLink(memory, this.#options.limits ?? LINK_LIMITS_DEFAULT, this.#stamps);
+  #openOutbound(peer: ShardId, memory: SharedArrayBuffer): OutboundLink {
+    const { cells, limits = LINK_LIMITS_DEFAULT } = this.#options;
+    return new OutboundLink(memory, limits, this.#stamps, () => cells.noteSender(this.self, peer));
+  }
+
+  /** Returns the link to a peer, and has `flush` visit it. */
+  #use(peer: ShardId): OutboundLink {
+    const link = this.#outboundTo(peer);
+    this.#receivers.add(peer);
+    return link;
+  }
+
+  #inboundFrom(peer: ShardId): InboundLink {
+    const link = this.#inbound[peer];
+    assert(link !== null && link !== undefined, 'a peer is another shard');
+    return link;
   }
 
   #outboundTo(peer: ShardId): OutboundLink {

@@ -37,13 +37,17 @@ export class OutboundLink {
   readonly #outbox = new Outbox();
   readonly #limits: LinkLimits;
   readonly #stamps: SendStamps;
+  readonly #onPublished: () => void;
   /** Where the record claimed last is filled in. */
   #bytes: Uint8Array;
   #words: Int32Array;
   #isInRing = true;
   /** Something was published since the last `takePublished`. */
   #hasPublished = false;
-  constructor(memory: SharedArrayBuffer, limits: LinkLimits, stamps: SendStamps) {
+
+  /** @param onPublished is called when new records are visible in the ring, before any other link gets one. */
+  constructor(memory: SharedArrayBuffer, limits: LinkLimits, stamps: SendStamps, onPublished: () => void) {
+    this.#onPublished = onPublished;
     this.#stamps = stamps;
     assert(limits.bytesMax >= limits.runBytesMax, 'control messages may use what runs may not');
     this.#ring = new RingProducer(memory);
@@ -126,7 +130,7 @@ export class OutboundLink {
       this.#ring.askForSpace();
       moved += this.#outbox.pump(this.#ring); // What was released before we asked brings no call.
     }
-    if (moved > 0) this.#hasPublished = true;
+    if (moved > 0) this.#notePublished();
     return this.#outbox.isEmpty;
   }
 
@@ -168,7 +172,12 @@ export class OutboundLink {
   #commit(): void {
     if (!this.#isInRing) return;
     this.#ring.commit();
+    this.#notePublished();
+  }
+
+  #notePublished(): void {
     this.#hasPublished = true;
+    this.#onPublished();
   }
 
   /** Sends an envelope that is longer than a record. Its pieces are joined, and cut again where a record is full. */

@@ -5,7 +5,7 @@ import { type EventLoop, SYSTEM_LOOP } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import { type Random, SystemRandom } from '../../base/random.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../journal/replication/limits.js';
-import { type CellWaits, SYSTEM_WAITS } from '../../ring/doorbell.js';
+import { type CellWaits, systemWaits } from '../../ring/cell-waits.js';
 import type { Settings } from '../../settings/schema.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import type { LmdbStoreOptions } from '../../storage/lmdb/store-options.js';
@@ -58,7 +58,7 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     clock: new SystemClock(),
     random: new SystemRandom(),
     loop: SYSTEM_LOOP,
-    waits: SYSTEM_WAITS,
+    waits: systemWaits(),
     linkLimits: LINK_LIMITS_DEFAULT,
     garbage: new GarbageWatch(peers.length),
     openArrivals: (anchor) => new ArrivalClock(anchor),

@@ -4,14 +4,17 @@ import { DOORBELL_CELLS } from '../../ring/doorbell.js';
 /*
   A few numbers that every thread of the node can see, 32 bits each. One block per shard, then one of the node:
 
-    shard:  +0 doorbell (a line pair of its own)   +32 heartbeat   +33 connections   +34 adopted   +35 must close
+    shard:  +0 doorbell, and from +1 a bit for each peer that has sent a record (a line pair of their own)
+            +32 heartbeat   +33 connections   +34 adopted   +35 must close
             +36 sheds for memory   +37 seconds in which its memory budgets were short
-    node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame   +32 send stamps (a line pair of its own)
+    node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame   +3 holds accepted sockets
+            +32 send stamps (a line pair of its own)
 
   heartbeat, connections and must close are written by the shard, and read by main.
   adopted counts, modulo 2^32, the descriptors the shard took from main: what main dealt less this is still on its way.
 */
 const BLOCK_CELLS = DOORBELL_CELLS * 2;
+const SENDERS = 1;
 const HEARTBEAT = DOORBELL_CELLS;
 const CONNECTIONS = DOORBELL_CELLS + 1;
 const ADOPTED = DOORBELL_CELLS + 2;
@@ -21,6 +24,7 @@ const MEMORY_SHORTAGES = DOORBELL_CELLS + 5;
 const LOG_LEVEL = 0;
 const PROCESS_ENDS = 1;
 const OVERSIZE_READER = 2;
+const HOLDS_ACCEPTED = 3;
 const SEND_STAMPS = DOORBELL_CELLS;
 
 export class ThreadCells {
@@ -45,6 +49,29 @@ export class ThreadCells {
 
   doorbellOf(shard: number): number {
     return this.#block(shard);
+  }
+
+  /** Call it after each record that `from` has published in its ring to `to`. */
+  noteSender(from: number, to: number): void {
+    Atomics.or(this.cells, to * BLOCK_CELLS + SENDERS + (from >> 5), 1 << from);
+  }
+
+  /** The bits of the peers from `32 * word` on that have published a record since `takeSenders`. */
+  sendersOf(shard: number, word: number): number {
+    return Atomics.load(this.cells, shard * BLOCK_CELLS + SENDERS + word);
+  }
+
+  takeSenders(shard: number, word: number): number {
+    return this.sendersOf(shard, word) === 0 ? 0 : Atomics.exchange(this.cells, shard * BLOCK_CELLS + SENDERS + word, 0);
+  }
+
+  /** While this is true, the shards leave accepted sockets in their rings. */
+  set holdsAccepted(holds: boolean) {
+    Atomics.store(this.cells, this.#node() + HOLDS_ACCEPTED, Number(holds));
+  }
+
+  get holdsAccepted(): boolean {
+    return Atomics.load(this.cells, this.#node() + HOLDS_ACCEPTED) === 1;
   }
 
   /** A number above all that were taken before, modulo 2^32. */

@@ -1,4 +1,4 @@
-import type { CellWaits } from '../../../../src/ring/doorbell.js';
+import type { CellWaits } from '../../../../src/ring/cell-waits.js';
 import type { Actor } from '../scheduler.js';
 
 const WAKE_MS = 0.2;
