@@ -36,6 +36,17 @@ export class Dealer {
     this.#dealt = new Int32Array(options.rings.length);
     this.#loads = new Int32Array(options.rings.length);
     this.#isRung = new Uint8Array(options.rings.length);
+    options.cells.holdsAccepted = true;
+  }
+
+  /**
+   * Lets the shards take their connections. Call it when all of them have started: a shard that fails to start ends the process, which
+   * would lose the wills and sessions that the others had accepted on a full disk.
+   */
+  open(): void {
+    const { cells } = this.#options;
+    cells.holdsAccepted = false;
+    for (let shard = 0; shard < this.#rings.length; shard += 1) ringDoorbell(cells.cells, cells.doorbellOf(shard));
   }
 
   /** Connections of the node, and what is on its way to a shard. */

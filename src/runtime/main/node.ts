@@ -248,8 +248,9 @@ export class RunningNode {
   }
 
   async #startThreads(): Promise<void> {
-    const { shards, supervisor, metadata, membership, auth, settings, log } = this.#parts;
+    const { shards, supervisor, metadata, membership, auth, settings, dealer, log } = this.#parts;
     await shards.start(() => createBootstrapAccounts(settings.inForce.bootstrap, metadata, log, () => this.#stopped === null));
+    dealer.open();
     await auth.ready();
     supervisor.onFatal = (error) => this.onFatal(error);
     metadata.onFatal = (error) => this.onFatal(error);

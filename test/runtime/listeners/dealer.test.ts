@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { BufferPool } from '../../../src/base/buffer-pool.js';
 import { createRing } from '../../../src/ring/layout.js';
 import { InboundLink } from '../../../src/runtime/links/inbound-link.js';
+import { Links } from '../../../src/runtime/links/links.js';
 import { Dealer } from '../../../src/runtime/listeners/dealer.js';
 import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
 import { FakeSpaces } from '../fake-spaces.js';
@@ -89,4 +90,15 @@ test('dealer: what a dead shard had not taken is dealt to the others', () => {
   cells.clearShard(0);
   dealer.replace(0, createRing(4096));
   assert.deepEqual(take(1), [1, 2, 3]);
+});
+
+test('dealer: a shard takes no connection before the dealer is opened', () => {
+  const { cells, rings, dealer, deal } = setUp(1);
+  const links = new Links({ self: 0, peers: [null], fromMain: rings[0], cells, spaces: new FakeSpaces() });
+  const adopted: number[] = [];
+  links.onAccepted = (_tag, descriptors) => adopted.push(...descriptors);
+  deal(10, 11);
+  assert.deepEqual([links.hasWork, links.receive(), adopted], [false, 0, []]);
+  dealer.open();
+  assert.deepEqual([links.hasWork, links.receive(), adopted], [true, 2, [10, 11]]);
 });

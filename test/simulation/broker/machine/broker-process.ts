@@ -102,10 +102,10 @@ export class BrokerProcess {
     }, options.onFatal);
   }
 
-  /** Connects to the first shard that serves, from the wanted one on. @returns null if none does. */
+  /** Connects to the first shard that serves, from the wanted one on. @returns null if none does, or if the start is not over. */
   dial(protocol: Protocol, wantedShard: number, endpoint: Endpoint): Link | null {
     const tag = this.#listeners.find((listener) => listener.protocol === protocol)?.tag;
-    if (tag === undefined || this.phase === 'stopping' || this.phase === 'ended') return null;
+    if (tag === undefined || this.phase !== 'serving') return null;
     for (let tried = 0; tried < this.threads.length; tried += 1) {
       const shard = (wantedShard + tried) % this.threads.length;
       const { actor, transport } = this.threads[shard];
