@@ -4,12 +4,17 @@ import type { ShardContext } from '../context.js';
 import { PUSH_MARKS, type PushMarks, RENEW_MARKS } from './ports.js';
 
 /**
- * The least time between marks without new records. Their time tells a front which subscriptions are older than all it can have missed.
- * Each mark wakes every other shard, so a single node sends these only on request. A cluster below feature level 6 always does.
+ * The time between marks without new records in a cluster below feature level 6. Elsewhere such marks follow a subscription. Their time
+ * tells a front which subscriptions are older than all it can have missed.
  */
 const IDLE_MS = 1000;
 /** A front without filters here gets a mark after this many records. That bounds what it reads if it subscribes during an election. */
 const UNMARKED_RECORDS_MAX = 65_536;
+
+/** Whether marks go only to the fronts that have subscribers. Otherwise every leader would wake every front at each tick. */
+export function marksOnlySubscribers({ routes, peers }: ShardContext): boolean {
+  return routes.isEnabled || !peers.isClustered;
+}
 
 /** Tells the other fronts how far the groups of this shard have been pushed. Runs are pushed in the turn that learns of their commit. */
 export class PushMarker {
@@ -17,8 +22,7 @@ export class PushMarker {
   /** For each group, the sequence below which everything has been pushed. */
   readonly #ends: ReadonlyMap<GroupId, () => Sequence>;
   #last: PushMarks | null = null;
-  #isRequested = false;
-  /** From feature level 6 on: the sum of the sequences at the last tick, and in the last mark that went to all fronts. */
+  /** The sum of the sequences at the last tick, and in the last mark that went to all fronts. */
   #tickSum = 0;
   #broadcastSum = 0;
   /** The fronts that get a mark whenever there are new records. */
@@ -29,9 +33,7 @@ export class PushMarker {
   constructor(context: ShardContext) {
     this.#context = context;
     this.#ends = context.leadership.addLasting((log) => () => log.nextSequence);
-    context.peers.serve(RENEW_MARKS, () => {
-      this.#isRequested = true;
-    });
+    context.peers.serve(RENEW_MARKS, (_, { from }) => this.#subscribed.add(from));
     if (this.#ends.size > 0) context.broker.onPeerSubscribed = (front) => this.#onSubscribed(front);
     if (this.#ends.size > 0) context.peers.onFrontLost((front) => context.peers.askFront(PUSH_MARKS, front, this.#marks()));
   }
@@ -39,53 +41,49 @@ export class PushMarker {
   /** Also at the start, before the shard confirms any subscription. */
   onTick(): void {
     if (this.#ends.size === 0) return;
-    if (this.#context.routes.isEnabled) this.#markSubscribers();
+    if (marksOnlySubscribers(this.#context)) this.#markSubscribers();
     else this.#markAll();
   }
 
   #onSubscribed(front: Front): void {
-    const { routes, peers } = this.#context;
-    if (!routes.isEnabled) return;
+    const { peers } = this.#context;
+    if (!marksOnlySubscribers(this.#context)) return;
     if (this.#following.has(front)) this.#subscribed.add(front);
     else peers.askFront(PUSH_MARKS, front, this.#marks());
     this.#following.add(front);
   }
 
   #markSubscribers(): void {
-    const { peers, broker } = this.#context;
+    const { peers, broker, nowMs } = this.#context;
+    // The fronts of a single node get their first positions from this, and newer times after the clock was set back.
+    const isOutdated = !peers.isClustered && (this.#last === null || nowMs <= this.#last.atMs - IDLE_MS);
     let sum = 0;
     for (const endOf of this.#ends.values()) sum += endOf();
     const hasRecords = sum !== this.#tickSum;
-    if (!hasRecords && this.#subscribed.size === 0) return;
-    const isForAll = sum - this.#broadcastSum >= UNMARKED_RECORDS_MAX;
+    if (!hasRecords && !isOutdated && this.#subscribed.size === 0) return;
+    const isForAll = isOutdated || sum - this.#broadcastSum >= UNMARKED_RECORDS_MAX;
     if (isForAll) this.#broadcastSum = sum;
     this.#tickSum = sum;
     const marks = this.#marks();
+    this.#last = marks;
     this.#following.clear();
     for (const front of peers.fronts) {
       const isFollowing = broker.pushesTo(front);
       if (isFollowing) this.#following.add(front);
-      const isDue = isForAll || (isFollowing && (hasRecords || this.#subscribed.has(front)));
+      const isDue = isForAll || this.#subscribed.has(front) || (isFollowing && hasRecords);
       if (isDue && front !== peers.self) peers.askFront(PUSH_MARKS, front, marks);
     }
     this.#subscribed.clear();
   }
 
   #markAll(): void {
-    const { peers } = this.#context;
+    const { peers, nowMs } = this.#context;
     const last = this.#last;
-    if (last !== null && !this.#needsNewTime(last) && last.groups.every(([group, end]) => this.#ends.get(group)?.() === end)) return;
+    if (last !== null && Math.abs(nowMs - last.atMs) < IDLE_MS && last.groups.every(([group, end]) => this.#ends.get(group)?.() === end))
+      return;
     const marks = this.#marks();
     this.#last = marks;
-    this.#isRequested = false;
     for (const front of peers.fronts) if (front !== peers.self) peers.askFront(PUSH_MARKS, front, marks);
-  }
-
-  #needsNewTime(last: PushMarks): boolean {
-    const { peers, nowMs } = this.#context;
-    const ageMs = nowMs - last.atMs;
-    if (ageMs <= -IDLE_MS) return true; // The clock was set back.
-    return ageMs >= IDLE_MS && (this.#isRequested || peers.isClustered);
   }
 
   #marks(): PushMarks {

@@ -18,6 +18,7 @@ import { RETAINED, type StreamDefinition } from '../streams/definition.js';
 import { ownTopicOf } from '../streams/held-topics.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
 import { type MissedPage, READ_MISSED, START_OF_LEAD } from './ports.js';
+import { marksOnlySubscribers } from './push-marker.js';
 
 /** The limits of one page, which is read in one turn. */
 const PAGE_RECORDS = 1024;
@@ -30,12 +31,12 @@ const found = new Float64Array(1);
 
 /** The leader's side of catching up. No index has the filters of clean sessions, so it reads all records of the group. */
 export function serveMissed(context: ShardContext, streams: Pick<StreamResolver, 'streams'>): void {
-  const { peers, leadership, routes, broker } = context;
+  const { peers, leadership, broker } = context;
   const starts = leadership.addLasting((log) => log.nextSequence);
   peers.serve(READ_MISSED, (asked, call) => {
     const { log, from: front } = call;
     const from = asked === START_OF_LEAD ? (starts.get(log.id) ?? asked) : asked;
-    const wantsNothing = routes.isEnabled && !broker.pushesTo(front);
+    const wantsNothing = marksOnlySubscribers(context) && !broker.pushesTo(front);
     call.answer(new PageReader(context, streams, log, front).read(wantsNothing ? log.nextSequence : from));
   });
 }
