@@ -19,12 +19,20 @@ export class UnreadRecords {
     return this.#ledger.again.length > 0;
   }
 
-  /** Lists the next unread records without taking them: at most `max`, and no more than can be held. @returns how many. */
-  list(into: Float64Array, max: number): number {
+  /**
+   * Lists the next unread records without taking them: at most `max`, and no more than can be held.
+   * @param from is where the list begins. @param reserved is the number of unread records before it, which the caller may still hold.
+   * @returns how many.
+   */
+  list(into: Float64Array, max: number, from = 0, reserved = 0): number {
     const { settled, slab, tail } = this.#ledger;
-    const room = Math.min(max, slab.slotsMax - slab.count, this.#ledger.options.heldMax - slab.countOf(PHASE.held));
+    const room = Math.min(max, Math.min(slab.slotsMax - slab.count, this.#ledger.options.heldMax - slab.countOf(PHASE.held)) - reserved);
     let count = 0;
-    for (let at = this.#ledger.nextUnread(); at < tail && count < room; at = settled.nextUnsettled(at + 1)) {
+    for (
+      let at = settled.nextUnsettled(Math.max(from, this.#ledger.nextUnread()));
+      at < tail && count < room;
+      at = settled.nextUnsettled(at + 1)
+    ) {
       if (slab.find(at) >= 0) continue;
       into[count] = at;
       count += 1;

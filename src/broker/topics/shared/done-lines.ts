@@ -18,6 +18,9 @@ export class DoneLines {
   readonly #features: Features;
   /** The lines, keyed by the group that stands for a leader, and then by the member's number. */
   #lines: Map<GroupId, Map<number, Line>> = new Map();
+  /** A member acknowledges many messages of one log group in a row. */
+  #lastLine: Line | null = null;
+  #lastGroup: GroupId = -1;
 
   constructor(peers: GroupRequests, features: Features) {
     this.#features = features;
@@ -54,10 +57,12 @@ export class DoneLines {
     if (this.#lines.size === 0) return;
     const lines = this.#lines;
     this.#lines = new Map();
+    this.#lastLine = null;
     for (const [leader, members] of lines) this.#peers.tell(ORDER, leader, { kind: 'shared-done', members: [...members.values()] });
   }
 
   #lineOf(member: number, group: GroupId): Line {
+    if (this.#lastLine?.member === member && this.#lastGroup === group) return this.#lastLine;
     const leader = this.#peers.leaderOf(group);
     let members = this.#lines.get(leader);
     if (members === undefined) {
@@ -69,6 +74,8 @@ export class DoneLines {
       line = { member, settled: [], settledRanges: [], finished: 0, released: [], refused: [] };
       members.set(member, line);
     }
+    this.#lastLine = line;
+    this.#lastGroup = group;
     return line;
   }
 }

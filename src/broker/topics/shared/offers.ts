@@ -45,6 +45,10 @@ export class Offers {
     }
   }
 
+  get isEmpty(): boolean {
+    return this.#bySequence.size === 0;
+  }
+
   get(sequence: Sequence): Offer | undefined {
     return this.#bySequence.size === 0 ? undefined : this.#bySequence.get(sequence);
   }

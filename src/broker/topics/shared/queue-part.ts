@@ -7,6 +7,7 @@ import type { GroupLog, RecordVisitor, Sequence, StateTable } from '../../../jou
 import { unlessBusy } from '../../../storage/ports.js';
 import { WireViolation } from '../../../wire/violation.js';
 import type { CommittedFrames } from './committed-frames.js';
+import { HeldRanges } from './held-ranges.js';
 import { Offers } from './offers.js';
 
 const TABLE = 'shared';
@@ -55,7 +56,13 @@ export class QueuePart {
   committed: CommittedFrames | null = null;
   readonly #table: StateTable;
   readonly #number: number;
-  readonly #cursor: QueueCursor;
+  /** Use it directly only for what does not depend on who holds a record. Otherwise use `#cursor`. */
+  readonly #bareCursor: QueueCursor;
+  readonly #ranges = new HeldRanges();
+  /** The list of `next` while it is being handed over in its order, and how far that is. The count is 0 otherwise. */
+  #listed: Float64Array = indexPage;
+  #listedCount = 0;
+  #listedAt = 0;
   readonly #sink: RowSink;
   readonly #waiter = new Waiter({ consumer: NOBODY, messages: Number.POSITIVE_INFINITY });
   readonly #taken = newTaken();
@@ -73,7 +80,7 @@ export class QueuePart {
     this.start = start;
     this.#number = number;
     this.#table = log.table(TABLE);
-    this.#cursor = cursor;
+    this.#bareCursor = cursor;
     this.#tail = tail;
     this.#tailWritten = tail;
     this.#sink = {
@@ -133,18 +140,18 @@ export class QueuePart {
 
   /** What nobody has yet. */
   get waiting(): number {
-    const { ready, delayed } = this.#cursor.stats();
-    return ready + delayed + unlessBusy(() => this.log.index(this.filter)?.countFrom(this.#tail) ?? 0, 1); // Or more.
+    const { ready, delayed } = this.#bareCursor.stats();
+    return ready - this.#ranges.count + delayed + unlessBusy(() => this.log.index(this.filter)?.countFrom(this.#tail) ?? 0, 1); // Or more.
   }
 
   get held(): number {
-    return this.#cursor.stats().unacked;
+    return this.#bareCursor.stats().unacked + this.#ranges.count;
   }
 
   /** The oldest record that is not settled; 0 if there is none. */
   get oldest(): Sequence {
     const found = new Float64Array(1);
-    if (this.#cursor.unsettledBelow(this.#tail, found) > 0) return found[0];
+    if (this.#bareCursor.unsettledBelow(this.#tail, found) > 0) return found[0];
     return this.#read(this.#tail, found) > 0 ? found[0] : 0;
   }
 
@@ -176,20 +183,26 @@ export class QueuePart {
    * as NOBODY. A range of unread records is only listed, so releasing one of them costs nothing. @returns how many.
    */
   next(nowMs: number, into: Float64Array, max: number): number {
-    const cursor = this.#cursor;
+    const cursor = this.#bareCursor;
+    const ranges = this.#ranges;
     if (cursor.unread.hasReleased) return this.take(nowMs, into, Math.min(max, PAGE));
-    while (cursor.ready < max && this.#readOn());
-    return cursor.unread.list(into, max);
+    while (cursor.ready - ranges.count < max && this.#readOn());
+    this.#listed = into;
+    this.#listedAt = 0;
+    this.#listedCount = cursor.unread.list(into, max, ranges.end, ranges.count);
+    return this.#listedCount;
   }
 
   handOver(sequence: Sequence, consumer: number): void {
-    if (!this.#cursor.unread.hold(sequence, consumer)) this.#cursor.handOver(sequence, ANY_TOKEN, consumer);
+    const isNext = this.#listedAt < this.#listedCount && this.#listed[this.#listedAt] === sequence;
+    if (isNext && this.#ranges.add(sequence, consumer)) this.#listedAt += 1;
+    else if (!this.#cursor.unread.hold(sequence, consumer)) this.#cursor.handOver(sequence, ANY_TOKEN, consumer);
     if (this.publishers.size > 0) this.publishers.delete(sequence);
   }
 
   /** Whether the consumer has any record. */
   isHolder(consumer: number): boolean {
-    return this.#cursor.isHolder(consumer);
+    return this.#ranges.isHolder(consumer) || this.#bareCursor.isHolder(consumer);
   }
 
   /** The consumer that has the record; below NOBODY if none does. */
@@ -197,11 +210,33 @@ export class QueuePart {
     return this.#cursor.holderOf(sequence);
   }
 
+  /** The consumer has acknowledged these records. Those that another member has by now are not settled. */
+  settleRange(first: Sequence, count: number, consumer: number): void {
+    const end = first + count;
+    let at = first;
+    while (at < end && this.offers.isEmpty && this.refusals.size === 0) {
+      const settled = this.#ranges.removeFirst(at, end - at, consumer);
+      if (settled === 0) break;
+      this.#bareCursor.settleRange(at, at + settled);
+      this.#isDirty = true;
+      at += settled;
+    }
+    for (; at < end; at += 1) {
+      // The cursor holds single records itself. Settling one of those leaves the ranges as they are.
+      if (this.#bareCursor.holderOf(at) === consumer) this.#settle(this.#bareCursor, at);
+      else if (this.holderOf(at) <= NOBODY || this.holderOf(at) === consumer) this.settle(at);
+    }
+  }
+
   /** Done with, whoever has it. */
   settle(sequence: Sequence): void {
     // After a crash somebody may know of records that the cursor has not got to again.
     while (sequence >= this.#tail && this.#readOn());
-    if (this.#cursor.settle(sequence, ANY_TOKEN) === 'done') this.#isDirty = true;
+    this.#settle(this.#cursor, sequence);
+  }
+
+  #settle(cursor: QueueCursor, sequence: Sequence): void {
+    if (cursor.settle(sequence, ANY_TOKEN) === 'done') this.#isDirty = true;
     // An index that cannot be read now must not make it forget that the record is taken.
     if (sequence < this.#tail) this.offers.delete(sequence);
     else if (this.offers.get(sequence) !== undefined) this.offers.put(sequence, { session: null, consumer: NOBODY });
@@ -240,7 +275,7 @@ export class QueuePart {
 
   /** What was put off is ready again. @returns whether something is. */
   wake(nowMs: number): boolean {
-    if (this.#cursor.nextDeadline > nowMs) return false;
+    if (this.#bareCursor.nextDeadline > nowMs) return false;
     return this.#cursor.expire(nowMs, PAGE, ignore, ignore) > 0;
   }
 
@@ -264,7 +299,7 @@ export class QueuePart {
       this.#sink.put('t', value);
       this.#tailWritten = this.#tail;
     }
-    this.#isDirty = this.#cursor.drain(this.#sink);
+    this.#isDirty = this.#bareCursor.drain(this.#sink);
   }
 
   get isDirty(): boolean {
@@ -278,6 +313,14 @@ export class QueuePart {
     for (const [key] of [...this.#table.entries()]) if (key.startsWith(prefix)) this.#table.delete(key);
   }
 
+  /** The cursor, after it has taken over the records of the ranges one by one. */
+  get #cursor(): QueueCursor {
+    const cursor = this.#bareCursor;
+    this.#listedCount = 0;
+    if (this.#ranges.count > 0) this.#ranges.drain((sequence, consumer) => cursor.unread.hold(sequence, consumer));
+    return cursor;
+  }
+
   /** Sequences of its index. @returns how many; 0 also while the store is busy. */
   #read(from: Sequence, into: Float64Array): number {
     return unlessBusy(() => this.log.index(this.filter)?.read(from, into) ?? 0, 0);
@@ -289,7 +332,7 @@ export class QueuePart {
     const page = indexPage;
     const count = this.#read(this.#tail, page);
     if (count === 0) return false;
-    const cursor = this.#cursor;
+    const cursor = this.#bareCursor;
     const before = this.#tail;
     this.#tail = page[count - 1] + 1;
     cursor.append(this.#tail);

@@ -3,7 +3,7 @@ import { isBusy } from '../../../storage/ports.js';
 import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
 import type { QueuedGroup, QueueView, SharedPolicy, SharedQueueHost } from './ports.js';
-import { type QueueMember, QueueMembers } from './queue-member.js';
+import { BASE_WINDOW, type QueueMember, QueueMembers } from './queue-member.js';
 import { NOBODY, oldestTimeOf, PAGE, QueuePart, RECALLING } from './queue-part.js';
 
 /** What one turn gives of one group of the journal. */
@@ -132,12 +132,7 @@ export class SharedQueue implements QueuedGroup {
 
   /** The member has acknowledged these messages. Those that another member has by now are not settled. */
   settleRange(member: QueueMember, group: GroupId, first: Sequence, count: number): void {
-    const part = this.parts.get(group);
-    if (part === undefined) return;
-    for (let sequence = first; sequence < first + count; sequence += 1) {
-      const holder = part.holderOf(sequence);
-      if (holder <= NOBODY || holder === member.consumer) part.settle(sequence);
-    }
+    this.parts.get(group)?.settleRange(first, count, member.consumer);
   }
 
   /** The session has the messages in its rows. A note about no offer of that session is about an earlier life of a group in memory. */
@@ -308,7 +303,8 @@ export class SharedQueue implements QueuedGroup {
 
   #messagesMax(waiting: number): number {
     const { messagesMax, bytesMax } = this.policy;
-    if (waiting === 0) return messagesMax;
+    // The members take these at once, so it is not worth reading records for their size.
+    if (waiting <= Math.min(this.members.room, BASE_WINDOW * this.members.all.length)) return messagesMax;
     const mean = this.#meanBytes();
     return mean === 0 ? messagesMax : Math.min(messagesMax, Math.floor(bytesMax / mean));
   }

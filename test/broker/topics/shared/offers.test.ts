@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { QueuePart } from '../../../../src/broker/topics/shared/queue-part.js';
+import { SeededRandom } from '../../../../src/base/random.js';
+import { NOBODY, QueuePart } from '../../../../src/broker/topics/shared/queue-part.js';
+import { TEST_SEED } from '../../../seed.js';
 import { FakeGroupLog } from './fake-group-log.js';
 
 const KEY = '$share/g/with space';
@@ -57,4 +59,46 @@ test('queue part: listed records stay in the queue until they are handed over, p
   assert.deepEqual(next(8), [1, 3]);
   part.handOver(1, 8);
   assert.equal(part.holderOf(1), 8);
+});
+
+test('queue part: handing out ranges has the same effect as holding each record in the cursor', () => {
+  const random = new SeededRandom(TEST_SEED);
+  for (let round = 0; round < 200; round += 1) {
+    const [ranged, single] = [groupWithQueue(), groupWithQueue()];
+    const held: { sequence: number; consumer: number }[] = [];
+    const both = <Result>(step: (side: typeof ranged) => Result): Result => {
+      const result = step(ranged);
+      assert.deepEqual(result, step(single), `seed ${TEST_SEED}`);
+      single.part.holderOf(0); // This moves the ranges into the cursor.
+      return result;
+    };
+    for (let step = 0; step < 60; step += 1) {
+      const [choice, consumer, count] = [random.below(20), 7 + random.below(2), 1 + random.below(8)];
+      if (choice < 6) {
+        const records = Array.from({ length: count }, (_, record) => (random.below(6) === 0 ? null : record));
+        for (const { log } of [ranged, single]) for (const record of records) log.append(record);
+        for (const { log } of [ranged, single]) log.commit();
+      } else if (choice < 12) {
+        const skipped = random.below(30);
+        const given = both(({ part }) => {
+          const into = new Float64Array(count);
+          const sequences = [...into.subarray(0, part.next(0, into, count))];
+          for (const [at, sequence] of sequences.entries())
+            if (at === skipped) part.release(sequence, NOBODY, 0);
+            else part.handOver(sequence, consumer);
+          return sequences.filter((_, at) => at !== skipped);
+        });
+        held.push(...given.map((sequence) => ({ sequence, consumer })));
+      } else if (choice < 19 && held.length > 0) {
+        const [acknowledged] = held.splice(choice === 18 ? random.below(held.length) : 0, 1);
+        both(({ part }) => part.settleRange(acknowledged.sequence, 1 + (count & 1), acknowledged.consumer));
+      } else both(({ part }) => part.releaseAll(consumer, 0));
+      both(({ part }) => [part.waiting, part.held, part.oldest, part.isHolder(7), part.isHolder(8)]);
+    }
+    both(({ part, log }) => {
+      part.write();
+      const into = new Float64Array(512);
+      return [...into.subarray(0, restore(log).take(0, into, into.length))];
+    });
+  }
 });
