@@ -12,7 +12,7 @@ const QUIET_MS = 50;
 export class MessageOutbox {
   readonly #network: ReplicaNetwork;
   readonly #clock: Clock;
-  readonly #waiting = new Map<NodeId, Message[]>();
+  #waiting = new Map<NodeId, Message[]>();
   /** The last append that went to each node. */
   readonly #appended = new Map<NodeId, { readonly atMs: number; readonly commit: LogIndex }>();
   #changeIndex: LogIndex = 0;
@@ -47,7 +47,9 @@ export class MessageOutbox {
   }
 
   flush(): void {
+    if (this.#waiting.size === 0) return;
     for (const [to, messages] of this.#waiting) this.#network.send(to, messages);
-    this.#waiting.clear();
+    // `clear` would keep the entries until a full collection: V8 leaves them in the cleared table, and links each table to the next.
+    this.#waiting = new Map();
   }
 }

@@ -54,13 +54,31 @@ export function encodedLengthOf(message: Message): number {
 
 /** Snapshots are those of a driver: their data are a mark. */
 export function encodeMessages(messages: readonly Message[]): Uint8Array {
+  return Buffer.concat(encodeMessagePieces(messages));
+}
+
+/** The same bytes in pieces, so that the data of the entries are not copied. */
+export function encodeMessagePieces(messages: readonly Message[]): Uint8Array[] {
   let length = 4;
-  for (const message of messages) length += encodedLengthOf(message);
+  for (const message of messages) {
+    length += encodedLengthOf(message);
+    for (const { data } of message.entries) length -= data.length;
+  }
   const writer = new WireWriter(Buffer.allocUnsafe(length));
+  const pieces: Uint8Array[] = [];
+  let from = 0;
   writer.writeU32(messages.length);
-  for (const message of messages) writeMessage(writer, message);
+  for (const message of messages) {
+    writeMessageHead(writer, message);
+    for (const entry of message.entries) {
+      writeEntryHead(writer, entry);
+      pieces.push(writer.bytes.subarray(from, writer.position), entry.data);
+      from = writer.position;
+    }
+  }
   assert(writer.position === length, 'messages are as long as was worked out');
-  return writer.bytes;
+  if (from < length) pieces.push(writer.bytes.subarray(from));
+  return pieces;
 }
 
 /** Data of entries are views of `bytes`. @throws WireViolation, and nothing else. */
@@ -74,7 +92,7 @@ export function decodeMessages(bytes: Uint8Array): Message[] {
   return messages;
 }
 
-function writeMessage(writer: WireWriter, message: Message): void {
+function writeMessageHead(writer: WireWriter, message: Message): void {
   const { context, snapshot, entries } = message;
   const type = NUMBERS.get(message.type);
   assert(type !== undefined, 'only what leaves a node is sent');
@@ -99,15 +117,13 @@ function writeMessage(writer: WireWriter, message: Message): void {
     writer.writeBytes(snapshot.data, 0, snapshot.data.length);
   }
   writer.writeU32(entries.length);
-  for (const entry of entries) writeEntry(writer, entry);
 }
 
-function writeEntry(writer: WireWriter, { term, index, type, data }: Entry): void {
+function writeEntryHead(writer: WireWriter, { term, index, type, data }: Entry): void {
   writeWide(writer, term);
   writeWide(writer, index);
   writer.writeU8(type === 'normal' ? 0 : 1);
   writer.writeU32(data.length);
-  writer.writeBytes(data, 0, data.length);
 }
 
 function readMessage(reader: WireReader): Message {

@@ -91,7 +91,7 @@ export class ClusterLinks implements ShardLinks {
   readonly #appends = new RunBatches(FRAME.appendBatch, (to, kind, pieces) => this.#sendBatch(to, kind, pieces));
   readonly #received = new RunRows(0);
   /** The packets whose frames the transport may still refer to. */
-  readonly #spaces = new Map<Uint8Array, SpaceId>();
+  #spaces = new Map<Uint8Array, SpaceId>();
   #isClosed = false;
 
   constructor({ self, incarnation, lanes, channel, shards, limits, features }: ClusterLinksOptions) {
@@ -257,8 +257,10 @@ export class ClusterLinks implements ShardLinks {
   }
 
   release(spaces: Spaces): void {
+    if (this.#spaces.size === 0) return;
     for (const space of this.#spaces.values()) spaces.unregisterSpace(space);
-    this.#spaces.clear();
+    // `clear` would keep the packets until a full collection: V8 leaves the entries in the cleared table, and links each table to the next.
+    this.#spaces = new Map();
   }
 
   #deliverRuns(frame: Frame, spaces: Spaces): number {

@@ -1,5 +1,5 @@
 import type { ReplicaNetwork } from '../../journal/replication/ports.js';
-import { encodeMessages } from '../../raft/codec/message-codec.js';
+import { encodeMessagePieces } from '../../raft/codec/message-codec.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Channel } from './channel.js';
@@ -18,16 +18,16 @@ export interface NetworkParts {
 
 /** Connects this thread's copy of a lane to the copies on other nodes. */
 export function networkOf(lane: number, { channel, directory, health, plan, isStopping }: NetworkParts): ReplicaNetwork {
-  const send = (node: NodeId, kind: number, body: () => Uint8Array, isFill = false): void => {
+  const send = (node: NodeId, kind: number, body: () => readonly Uint8Array[], isFill = false): void => {
     const thread = directory.threadOfCopy(node, lane);
     if (thread < 0) return;
     const head = { thread, kind, from: 0, to: lane, incarnation: 0, extra: 0 };
-    if (isFill) channel.sendFill(node, head, [body()]);
-    else channel.send(node, head, [body()]);
+    if (isFill) channel.sendFill(node, head, body());
+    else channel.send(node, head, body());
   };
   return {
-    send: (node, messages) => send(node, FRAME.raft, () => encodeMessages(messages)),
-    tell: (node, note) => send(node, FRAME.note, () => packValue(note), note.kind === 'filled' && note.answer.kind === 'part'),
+    send: (node, messages) => send(node, FRAME.raft, () => encodeMessagePieces(messages)),
+    tell: (node, note) => send(node, FRAME.note, () => [packValue(note)], note.kind === 'filled' && note.answer.kind === 'part'),
     isReachable: (node) => directory.threadOfCopy(node, lane) >= 0,
     isStopping: (node) => (node === plan().self ? isStopping() : directory.threadsOf(node).some(([, state]) => state.isStopping)),
     isDamaged: (node) => directory.threadsOf(node).some(([, state]) => state.damaged?.includes(lane)),
