@@ -16,7 +16,7 @@ import { SupervisedThread, type ThreadExit } from '../threads/supervised-thread.
 import type { ThreadCells } from '../threads/thread-cells.js';
 
 /**
- * A serving shard beats at least twice a second. Silent for this long it hangs, and is ended. Long, because a turn may be: of a fan-out to
+ * A serving shard beats at least every 2 s. Silent for this long it hangs, and is ended. Long, because a turn may be: of a fan-out to
  * all that are connected, on a slow machine. To end a shard that works costs its clients their connections.
  */
 export const HEARTBEAT_SILENCE_MS_MAX = 10_000;

@@ -3,13 +3,16 @@ import type { EventLoop, Timer } from '../../base/event-loop.js';
 export const TICK_MS = 100;
 /** A shard rests after this number of ticks without any other turn. */
 const IDLE_TICKS = 100;
-const RESTING_PERIODS = 5;
 
 /**
- * How far a shard without work may rest. It wakes only twice a second then, so its timers are up to 400 ms late. With `bundle` it runs
- * five ticks back to back, because the timers of connections count ticks. With `skip` it runs one, and its housekeeping slows down.
+ * How far a shard without work may rest. With `bundle` and `skip` it wakes twice a second, so its timers are up to 400 ms late. With
+ * `bundle` it runs five ticks back to back, because the timers of connections count ticks. With `skip` it runs one, and its housekeeping
+ * slows down. With `sleep` nobody waits for a timer, and the shard wakes only for its heartbeat and for retention.
  */
-export type Rest = 'none' | 'bundle' | 'skip';
+export type Rest = 'none' | 'bundle' | 'skip' | 'sleep';
+
+/** The periods of TICK_MS between two wake-ups. */
+const PERIODS: Readonly<Record<Rest, number>> = { none: 1, bundle: 5, skip: 5, sleep: 20 };
 
 /** The timer of a shard's ticks. */
 export class RestingTicks {
@@ -42,9 +45,9 @@ export class RestingTicks {
 
   #onTimer(): void {
     this.#quietTicks += 1;
-    this.#tick(this.#rest === 'skip' ? RESTING_PERIODS : 1);
+    this.#tick(this.#rest === 'bundle' ? 1 : PERIODS[this.#rest]);
     // A tick that causes work ends the rest, and the bundle with it.
-    for (let tick = 1; tick < RESTING_PERIODS && this.#rest === 'bundle' && !this.#isClosed; tick += 1) this.#tick(1);
+    for (let tick = 1; tick < PERIODS.bundle && this.#rest === 'bundle' && !this.#isClosed; tick += 1) this.#tick(1);
     this.#setRest(this.#quietTicks >= IDLE_TICKS ? this.#allowedRest() : 'none');
   }
 
@@ -52,6 +55,6 @@ export class RestingTicks {
     if (rest === this.#rest || this.#isClosed) return;
     this.#rest = rest;
     this.#timer.cancel();
-    this.#timer = this.#loop.every(rest === 'none' ? TICK_MS : RESTING_PERIODS * TICK_MS, () => this.#onTimer());
+    this.#timer = this.#loop.every(PERIODS[rest] * TICK_MS, () => this.#onTimer());
   }
 }

@@ -181,10 +181,12 @@ export class Shard {
   }
 
   #allowedRest(): Rest {
-    const { engine, connections } = this.#parts;
+    const { engine, connections, cells, journal } = this.#parts;
     // The ticks of a member drive Raft, and a delayed message should be punctual.
     if (this.#member !== null || this.#phase !== 'serving' || engine.context.delayed.count > 0) return 'none';
-    return connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0 ? 'bundle' : 'skip';
+    if (connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0) return 'bundle';
+    // Clients of other shards may wait for the timers of this shard's queues and groups.
+    return cells.connections > 0 || engine.context.deadlines.length > 0 || journal.state !== 'writable' ? 'skip' : 'sleep';
   }
 
   #onTick(periods: number): void {

@@ -37,6 +37,8 @@ test('resting ticks: an idle shard gets its ticks in bundles or skips them, and 
   assert.deepEqual(ticksOfSteps(101), [...new Array(100).fill(1), 0]);
   rest = 'skip';
   assert.deepEqual(ticksOfSteps(14), [0, 0, 0, 5, 0, 0, 0, 0, 1, 0, 0, 0, 0, 1]);
+  rest = 'sleep';
+  assert.deepEqual(ticksOfSteps(45), [0, 0, 0, 0, 1, ...new Array(19).fill(0), 1, ...new Array(19).fill(0), 1]);
   timer.close();
   assert.deepEqual(ticksOfSteps(10), new Array(10).fill(0));
 });
