@@ -9,7 +9,7 @@ import type { PeerMessage } from '../../broker/topics/peer-messages.js';
   RUNS      a batch of runs for the subscribers of another shard (frames-batch.ts); nothing in it is encoded
   APPENDS   a batch of runs for the log groups of another shard, in the same form
   ANSWERS   the answers to the APPENDS of one turn: ranges of tickets (answer-ranges.ts), to the end of the record
-  CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it. Requests and responses are arrays, which are faster to read
+  CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it. Requests and responses are arrays (PackedCall)
   BULK      a CONTROL with Kafka records or queue messages, which the receiver reads into a buffer of its pool
   ACCEPTED  from the main thread: +0 listener tag  +4... accepted descriptors, to the end of the record
   PART      a piece of a RUNS, APPENDS, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
@@ -34,6 +34,7 @@ const REQUEST = 0;
 const FRONT_REQUEST = 1;
 const RESPONSE = 2;
 
+/** msgpackr writes and reads an array faster than a map. Only rings carry this form; nodes exchange maps. */
 type PackedCall =
   | readonly [kind: typeof REQUEST, ticket: number, body: unknown, name: string, group: number]
   | readonly [kind: typeof FRONT_REQUEST, ticket: number, body: unknown, name: string]
@@ -48,26 +49,25 @@ const BINARY_HEAD_BYTES = 5;
  * Otherwise it would allocate a new buffer for every few batches of Kafka records, and V8 would collect the whole heap for those.
  */
 export function encodeControl(message: PeerMessage): readonly Uint8Array[] {
-  if (message.kind !== 'response' || message.pieces === undefined) return [packr.pack(packedFormOf(message), RESET_BUFFER_MODE)];
+  if (message.kind !== 'response' || message.pieces === undefined) return [packr.pack(message, RESET_BUFFER_MODE)];
   // The body is the last value, so the head of a binary value can replace the one byte of its null. That saves copying the pieces here.
-  const { ticket, pieces } = message;
+  const { kind, ticket, pieces } = message;
   const head = Buffer.allocUnsafe(BINARY_HEAD_BYTES);
   head[0] = BINARY_MARK;
   head.writeUInt32BE(lengthOf(pieces), 1);
-  return [packr.pack([RESPONSE, ticket, null]).subarray(0, -1), head, ...pieces];
+  return [packr.pack({ kind, ticket, body: null }).subarray(0, -1), head, ...pieces];
 }
 
-function packedFormOf(message: PeerMessage): PackedCall | PeerMessage {
+/** Like `encodeControl`, for another shard of this process. */
+export function encodeForRing(message: PeerMessage): readonly Uint8Array[] {
+  const call = packedCallOf(message);
+  return call === null ? encodeControl(message) : [packr.pack(call, RESET_BUFFER_MODE)];
+}
+
+function packedCallOf(message: PeerMessage): PackedCall | null {
   if (message.kind === 'request') return [REQUEST, message.ticket, message.body, message.name, message.group];
   if (message.kind === 'front-request') return [FRONT_REQUEST, message.ticket, message.body, message.name];
-  return message.kind === 'response' ? [RESPONSE, message.ticket, message.body] : message;
-}
-
-function callOf(packed: PackedCall): PeerMessage {
-  const ticket = packed[1];
-  const body = packed[2];
-  if (packed[0] === REQUEST) return { kind: 'request', ticket, name: packed[3], group: packed[4], body };
-  return packed[0] === FRONT_REQUEST ? { kind: 'front-request', ticket, name: packed[3], body } : { kind: 'response', ticket, body };
+  return message.kind === 'response' && message.pieces === undefined ? [RESPONSE, message.ticket, message.body] : null;
 }
 
 /** Whether the receiver releases the message's memory to its pool. Other messages may be kept, so they get memory of their exact size. */
@@ -92,8 +92,20 @@ const PEER_MESSAGE_KINDS: Readonly<Record<PeerMessage['kind'], true>> = {
 
 /** @param bytes memory of its own, kept by the message: binary fields are views of it. */
 export function decodeControl(bytes: Uint8Array): PeerMessage {
-  const message: unknown = packr.unpack(bytes);
-  if (Array.isArray(message)) return callOf(message as unknown as PackedCall);
+  return checked(packr.unpack(bytes));
+}
+
+/** Like `decodeControl`, for what `encodeForRing` has written. */
+export function decodeFromRing(bytes: Uint8Array): PeerMessage {
+  const packed: PackedCall | PeerMessage = packr.unpack(bytes);
+  if ('kind' in packed) return checked(packed);
+  const ticket = packed[1];
+  const body = packed[2];
+  if (packed[0] === REQUEST) return { kind: 'request', ticket, name: packed[3], group: packed[4], body };
+  return packed[0] === FRONT_REQUEST ? { kind: 'front-request', ticket, name: packed[3], body } : { kind: 'response', ticket, body };
+}
+
+function checked(message: unknown): PeerMessage {
   assert(isPeerMessage(message), 'a control envelope holds a message of the catalogue');
   return message;
 }

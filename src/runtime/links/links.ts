@@ -10,7 +10,7 @@ import { ringDoorbell } from '../../ring/doorbell.js';
 import { NO_RECORD } from '../../ring/ring-consumer.js';
 import type { ThreadCells } from '../threads/thread-cells.js';
 import { isLater, SendStamps } from './causal-order.js';
-import { decodeControl, ENVELOPE, encodeControl, isBulk } from './envelope.js';
+import { decodeFromRing, ENVELOPE, encodeForRing, isBulk } from './envelope.js';
 import type { FramesBatch } from './frames-batch.js';
 import { type EnvelopeSink, InboundLink, type Spaces } from './inbound-link.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits, OutboundLink } from './outbound-link.js';
@@ -105,7 +105,7 @@ export class Links implements ShardLinks {
       onRuns: (from, rows, first, end) => this.onRuns(from, rows, first, end),
       onAppends: (from, rows, first, end) => this.onAppends(from, rows, first, end),
       onAppended: (from, firstTicket, count, outcome) => this.onAppended(from, firstTicket, count, outcome),
-      onControl: (from, bytes) => this.onMessage(from, decodeControl(bytes)),
+      onControl: (from, bytes) => this.onMessage(from, decodeFromRing(bytes)),
       onAccepted: (tag, descriptors) => this.onAccepted(tag, descriptors),
     };
     this.#fromMain = new InboundLink(FROM_MAIN, options.fromMain, options.spaces, this.#sink);
@@ -135,7 +135,7 @@ export class Links implements ShardLinks {
     this.closeBatches();
     const link = this.#use(to);
     if (message.kind === 'response') this.#knowsOfDrops[to] = 0;
-    if (link.sendControl(isBulk(message) ? ENVELOPE.bulk : ENVELOPE.control, encodeControl(message)) || this.#isStuck[to] === 1) return;
+    if (link.sendControl(isBulk(message) ? ENVELOPE.bulk : ENVELOPE.control, encodeForRing(message)) || this.#isStuck[to] === 1) return;
     this.#isStuck[to] = 1;
     this.onPeerStuck(to);
   }
