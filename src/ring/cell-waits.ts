@@ -1,3 +1,4 @@
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 import { assert } from '../base/assert.js';
 import { loadNative, type NativeBinding, type NativeWaker } from '../native/binding.js';
 
@@ -39,12 +40,17 @@ function nativeWaits({ Waker, wakeCell }: NativeBinding): CellWaits {
   };
 }
 
+const KIND_KEY = 'robustmq.waits';
 let waits: CellWaits | null = null;
 
-/** The two kinds do not hear each other. All threads of a process load the same addon, so they choose the same kind. */
+/** The two kinds do not hear each other. So a thread inherits the main thread's choice, also if the addon was built or removed meanwhile. */
 export function systemWaits(): CellWaits {
   if (waits !== null) return waits;
-  const native = loadNative();
-  waits = 'unavailable' in native ? ATOMIC_WAITS : nativeWaits(native);
+  const inherited = getEnvironmentData(KIND_KEY);
+  const native = inherited === 'atomic' ? null : loadNative();
+  const isNative = native !== null && !('unavailable' in native);
+  if (inherited === 'native' && !isNative) throw new Error('the addon that the other threads use cannot be loaded any more');
+  setEnvironmentData(KIND_KEY, isNative ? 'native' : 'atomic');
+  waits = isNative ? nativeWaits(native) : ATOMIC_WAITS;
   return waits;
 }

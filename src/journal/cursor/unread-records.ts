@@ -21,7 +21,8 @@ export class UnreadRecords {
 
   /**
    * Lists the next unread records without taking them: at most `max`, and no more than can be held.
-   * @param from is where the list begins. @param reserved is the number of unread records before it, which the caller may still hold.
+   * @param from is where the list begins.
+   * @param reserved is the number of unread records before it, which the caller may still hold.
    * @returns how many.
    */
   list(into: Float64Array, max: number, from = 0, reserved = 0): number {

@@ -35,9 +35,14 @@ export class Availability {
   #minoritySinceMs: number | null = null;
   #lookedMs = Number.POSITIVE_INFINITY;
   #wokeMs = Number.NEGATIVE_INFINITY;
-  #hasServed = false;
+  #hasServed: boolean;
   #allDownMs = Number.NEGATIVE_INFINITY;
   #firstLookMs: number | null = null;
+
+  /** @param hasServed whether the node was running already, as it is for a thread or hub that replaces another. */
+  constructor(hasServed = false) {
+    this.#hasServed = hasServed;
+  }
 
   /** @returns whether the reason has changed. */
   look(directory: Directory, plan: ClusterPlan, nowMs: number): boolean {

@@ -83,10 +83,11 @@ export class MainView implements ClusterView {
 
   /** The node is a member from now on, or its hub was replaced. */
   open(plan: ClusterPlan, port: HubPort): void {
+    const hasServed = this.plan !== null && this.#hadOpenFronts;
     this.#channel.attach(port);
     this.plan = plan;
     this.#outages = new LaneOutages();
-    this.#availability = new Availability();
+    this.#availability = new Availability(hasServed);
     this.#hadOpenFronts = false;
     const incarnation = this.#incarnation;
     this.#directory = new Directory(this.#channel, plan.lanes.length, {

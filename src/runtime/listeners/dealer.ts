@@ -41,7 +41,7 @@ export class Dealer {
 
   /**
    * Lets the shards take their connections. Call it when all of them have started: a shard that fails to start ends the process, which
-   * would lose the wills and sessions that the others had accepted on a full disk.
+   * would lose the wills and sessions that the others had accepted on a full disk. Only the WebSocket engine `uws` does not wait for it.
    */
   open(): void {
     const { cells } = this.#options;

@@ -137,7 +137,7 @@ export class ShardListeners {
       const material = tls.get(tag);
       if (material !== undefined) this.setMaterial(tag, material);
       if (known?.handOver.descriptor !== listener.descriptor) this.acceptFrom(listener);
-      for (const early of this.#early.splice(0)) this.adopt(early.tag, early.descriptors, early.descriptors.length);
+      this.#adoptEarly();
     }
   }
 
@@ -161,8 +161,9 @@ export class ShardListeners {
   adopt(tag: number, descriptors: Int32Array, count: number): void {
     const { transport } = this.#parts;
     const listener = this.#byTag[tag];
-    if (listener === undefined) {
-      this.#early.push({ tag, descriptors: descriptors.slice(0, count) }); // Rings are quicker than orders: it is about to be opened.
+    // Rings are quicker than orders, so an unknown listener is about to be opened. The Node transport accepts while the node still starts.
+    if (listener === undefined || this.#parts.cells.holdsAccepted) {
+      this.#early.push({ tag, descriptors: descriptors.slice(0, count) });
       return;
     }
     const isPlain = listener.carried === null && listener.web === null;
@@ -197,6 +198,7 @@ export class ShardListeners {
 
   /** Every tick of the shard. */
   tick(): void {
+    if (this.#early.length > 0) this.#adoptEarly();
     this.#ticks += 1;
     if (this.#ticks % DEADLINE_TICKS !== 0) return;
     const nowMs = this.#parts.clock.monotonicMs();
@@ -229,6 +231,11 @@ export class ShardListeners {
     for (const listener of all) listener?.gate?.close();
     this.#deadlines.close();
     this.#arrivals?.close();
+  }
+
+  #adoptEarly(): void {
+    for (const { tag, descriptors } of this.#early.splice(0)) this.adopt(tag, descriptors, descriptors.length);
+    this.#parts.transport.submit();
   }
 
   #admits(listener: ListenerDefinition): boolean {

@@ -59,7 +59,7 @@ export class Member implements ClusterDirectory {
   readonly #health: NodeHealth;
   /** Null on a node without the role journal. */
   readonly #vitals: OwnVitals | null = null;
-  readonly #availability = new Availability();
+  readonly #availability: Availability;
   readonly #lanes = new Map<number, LaneShard>();
   /** Null until `start`. */
   #front: LinkedShard | null = null;
@@ -74,6 +74,7 @@ export class Member implements ClusterDirectory {
     const { loop, clock, random } = platform;
     this.plan = plan;
     this.#parts = parts;
+    this.#availability = new Availability(handOver.replacesDead);
     const disks = platform.openLaneDisks(handOver.settings, log);
     const health = new NodeHealth(clock, () => this.plan);
     this.#health = health;

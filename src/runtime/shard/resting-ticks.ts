@@ -7,7 +7,7 @@ const IDLE_TICKS = 100;
 /**
  * How far a shard without work may rest. With `bundle` and `skip` it wakes twice a second, so its timers are up to 400 ms late. With
  * `bundle` it runs five ticks back to back, because the timers of connections count ticks. With `skip` it runs one, and its housekeeping
- * slows down. With `sleep` nobody waits for a timer, and the shard wakes only for its heartbeat and for retention.
+ * slows down. With `sleep` no client is connected, and the shard wakes only every 2 s, for its heartbeat and its housekeeping.
  */
 export type Rest = 'none' | 'bundle' | 'skip' | 'sleep';
 

@@ -220,7 +220,7 @@ export class Shard {
     return connections.count === 0 && !engine.isSaving && this.#member?.hasHandedOver !== false;
   }
 
-  /** Tells main each second how the shard is. */
+  /** Tells main how the shard is, each second unless it sleeps. */
   #report(): void {
     this.#memoryWatch.look();
     this.#damageWatch.look();

@@ -1,7 +1,7 @@
 /** What one look adds to a silence at most. If it came later the whole process did not run, and the thread is not to blame. */
 const COUNTED_MS_MAX = 200;
 
-/** Notices that a thread which says something each second has stopped to. On the main thread, without a timer: `isSilent` is asked every 100 ms or so. */
+/** Notices that a thread has stopped its regular heartbeat. On the main thread, without a timer: `isSilent` is asked every 100 ms or so. */
 export class SilenceWatch {
   /** May be another one while the thread starts. */
   silenceMsMax: number;

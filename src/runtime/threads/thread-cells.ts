@@ -65,7 +65,7 @@ export class ThreadCells {
     return this.sendersOf(shard, word) === 0 ? 0 : Atomics.exchange(this.cells, shard * BLOCK_CELLS + SENDERS + word, 0);
   }
 
-  /** While this is true, the shards leave accepted sockets in their rings. */
+  /** While this is true, the shards let accepted sockets wait. */
   set holdsAccepted(holds: boolean) {
     Atomics.store(this.cells, this.#node() + HOLDS_ACCEPTED, Number(holds));
   }

@@ -81,8 +81,11 @@ test('availability: after all lanes were down, clients wait a second for the lan
 
 test('availability: a node that starts waits for a lane that opens slowly, also if another lane has had a leader all the time', () => {
   const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
-  const availability = new Availability();
-  let nowMs = 0;
-  for (; availability.reason !== null; nowMs += 100) availability.look(linkedTo(2, 3), plan, nowMs);
-  assert.equal(nowMs, 30_100);
+  const waitOf = (availability: Availability): number => {
+    let nowMs = 0;
+    for (; availability.reason !== null; nowMs += 100) availability.look(linkedTo(2, 3), plan, nowMs);
+    return nowMs;
+  };
+  assert.equal(waitOf(new Availability()), 30_100);
+  assert.equal(waitOf(new Availability(true)), 8100, 'the successor of a thread waits only for an election');
 });

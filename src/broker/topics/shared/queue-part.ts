@@ -246,7 +246,8 @@ export class QueuePart {
 
   /** Somebody else may have it. Only from who has it. */
   release(sequence: Sequence, consumer: number, nowMs: number): void {
-    if (this.#cursor.holderOf(sequence) !== consumer) return;
+    // No range is NOBODY's, so the ranges can stay when a record was only listed.
+    if ((consumer === NOBODY ? this.#bareCursor : this.#cursor).holderOf(sequence) !== consumer) return;
     this.#cursor.release(sequence, ANY_TOKEN, nowMs, RELEASE);
     if (consumer !== NOBODY) this.offers.delete(sequence);
   }
