@@ -198,7 +198,7 @@ export class ShardListeners {
 
   /** Every tick of the shard. */
   tick(): void {
-    if (this.#early.length > 0) this.#adoptEarly();
+    this.#adoptEarly();
     this.#ticks += 1;
     if (this.#ticks % DEADLINE_TICKS !== 0) return;
     const nowMs = this.#parts.clock.monotonicMs();
@@ -234,6 +234,7 @@ export class ShardListeners {
   }
 
   #adoptEarly(): void {
+    if (this.#early.length === 0) return;
     for (const { tag, descriptors } of this.#early.splice(0)) this.adopt(tag, descriptors, descriptors.length);
     this.#parts.transport.submit();
   }
