@@ -2,7 +2,6 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <node_api.h>
-#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -20,6 +19,7 @@
 #include "entry-outline.h"
 #include "flushed-file.h"
 #include "layout.h"
+#include "memory.h"
 #include "page-cache.h"
 #include "reactor-binding.h"
 #include "records.h"
@@ -86,14 +86,6 @@ napi_value endProcess(napi_env env, napi_callback_info info) {
   int code = static_cast<int>(arguments.integer(0, 0, 255));
   if (arguments.isGood()) ::_exit(code);
   return nullptr;
-}
-
-// Memory that is read all over costs a third more in pages of 4 KiB. Asked for before it is touched; a kernel that has none goes on as always.
-void preferLargePages(uint8_t* memory, size_t length) {
-  constexpr uintptr_t page = 4096;
-  uintptr_t from = (reinterpret_cast<uintptr_t>(memory) + page - 1) / page * page;
-  uintptr_t end = (reinterpret_cast<uintptr_t>(memory) + length) / page * page;
-  if (end > from) ::madvise(reinterpret_cast<void*>(from), end - from, MADV_HUGEPAGE);
 }
 
 // (memory, [type, KiB, passes, lanes], password, salt, hash, plain): `hash` is filled. The memory is the caller's, so that it can be used again.

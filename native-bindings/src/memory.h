@@ -20,6 +20,14 @@ inline void discardPages(uint8_t* bytes, size_t length) {
   if (from < to) madvise(reinterpret_cast<void*>(from), to - from, MADV_DONTNEED);
 }
 
+// Memory that is read all over costs a third more in pages of 4 KiB. Asked for before it is touched; a kernel that has none goes on as always.
+inline void preferLargePages(uint8_t* memory, size_t length) {
+  constexpr uintptr_t page = 4096;
+  uintptr_t from = (reinterpret_cast<uintptr_t>(memory) + page - 1) / page * page;
+  uintptr_t end = (reinterpret_cast<uintptr_t>(memory) + length) / page * page;
+  if (end > from) ::madvise(reinterpret_cast<void*>(from), end - from, MADV_HUGEPAGE);
+}
+
 // A queue of bytes: appended at the end, consumed at the front. Owns no memory while it is empty, so that an idle
 // connection costs its struct only.
 struct Buffer {

@@ -2,11 +2,15 @@
 
 #include <cstdlib>
 
+#include "memory.h"
+
 namespace robust {
 
 namespace {
 
 constexpr uint32_t evictAhead = 8;
+// So many slots fill a page of 2 MiB.
+constexpr uint32_t largePageSlots = 1 << 18;
 
 bool isContinuation(uint8_t byte) { return (byte & 0xc0) == 0x80; }
 
@@ -14,6 +18,12 @@ uint64_t load64(const uint8_t* bytes) {
   uint64_t value;
   std::memcpy(&value, bytes, 8);
   return value;
+}
+
+// Whether all eight bytes lie between ',' and '~', which leaves out control characters and both wildcards.
+bool isPlainAscii(uint64_t bytes) {
+  constexpr uint64_t ones = 0x0101010101010101ull;
+  return ((bytes | (bytes - ones * ',') | (bytes + ones)) & ones * 0x80) == 0;
 }
 
 uint64_t mix(uint64_t a, uint64_t b) {
@@ -27,6 +37,7 @@ TopicCheck checkTopicName(const uint8_t* bytes, uint32_t length) {
   if (length == 0) return TopicCheck::malformed;
   bool hasWildcard = false;
   uint32_t at = 0;
+  while (at + 8 <= length && isPlainAscii(load64(bytes + at))) at += 8;
   while (at < length) {
     uint8_t first = bytes[at];
     if (first < 0x80) {
@@ -78,8 +89,10 @@ uint32_t TopicTable::hashOf(const uint8_t* bytes, uint32_t length) const {
   uint64_t hash = seed_ ^ length;
   uint32_t at = 0;
   for (; at + 8 <= length; at += 8) hash = mix(hash ^ load64(bytes + at), 0x9e3779b97f4a7c15ull);
+  // The last eight bytes may overlap those before. That saves a call of memcpy with a variable length.
   uint64_t tail = 0;
-  std::memcpy(&tail, bytes + at, length - at);
+  if (length >= 8) tail = load64(bytes + length - 8);
+  else std::memcpy(&tail, bytes, length);
   hash = mix(hash ^ tail, 0xd6e8feb86659fd93ull ^ seed_);
   return static_cast<uint32_t>(hash ^ hash >> 32);
 }
@@ -113,6 +126,10 @@ int32_t TopicTable::internForBatch(const uint8_t* bytes, uint32_t length, TopicC
     if (check != TopicCheck::good) return none;
     if (pinned_ == pinnedMax_) return full;
     topic = add(bytes, length, hash);
+    pin(topic);
+    // Only a second use earns a second chance. Otherwise the clock would go round twice when no topic repeats.
+    topics_[topic].isUsed = 0;
+    return topic;
   }
   return pin(topic) ? topic : full;
 }
@@ -152,6 +169,7 @@ void TopicTable::growSlots() {
   uint32_t mask = slotMask_ * 2 + 1;
   uint64_t* slots = static_cast<uint64_t*>(std::calloc(static_cast<size_t>(mask) + 1, sizeof(uint64_t)));
   if (slots == nullptr) abort();
+  if (mask >= largePageSlots - 1) preferLargePages(reinterpret_cast<uint8_t*>(slots), (static_cast<size_t>(mask) + 1) * sizeof(uint64_t));
   for (uint32_t old = 0; old <= slotMask_; old++) {
     if (slots_[old] == 0) continue;
     uint32_t at = static_cast<uint32_t>(slots_[old] >> 32) & mask;
@@ -168,7 +186,8 @@ int32_t TopicTable::evict() {
   for (;;) {
     uint32_t at = hand_;
     hand_ = hand_ + 1 == max_ ? 0 : hand_ + 1;
-    // The slots of the next victims lie all over the table.
+    // The slots of the next victims lie all over the table, and their entries say where.
+    if (at + 2 * evictAhead < max_) __builtin_prefetch(&topics_[at + 2 * evictAhead], 1);
     if (at + evictAhead < max_) __builtin_prefetch(&slots_[topics_[at + evictAhead].hash & slotMask_]);
     Topic& entry = topics_[at];
     if (entry.batch == batch_ && max_ > 1) continue;

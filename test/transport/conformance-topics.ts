@@ -58,6 +58,19 @@ export function topicConformance(name: string, create: CreateUnderTest): void {
     });
   });
 
+  test(`${name}: every byte of a long topic name is checked`, async () => {
+    await withTransport(create, {}, async ({ transport }) => {
+      new Probe(transport);
+      for (let at = 0; at < 19; at += 1)
+        for (let byte = 0; byte < 256; byte += 1) {
+          const bytes = Buffer.alloc(19, 'a');
+          bytes[at] = byte;
+          const isAllowed = byte >= 0x20 && byte < 0x7f && !'+#'.includes(String.fromCharCode(byte));
+          assert.equal(transport.internTopic(bytes) >= 0, isAllowed, bytes.toString('hex'));
+        }
+    });
+  });
+
   test(`${name}: a full table evicts, and the generation of a number tells`, async () => {
     await withTransport(create, { topicsMax: 16 }, async ({ transport }) => {
       const probe = new Probe(transport);
