@@ -8,6 +8,8 @@ import { PUSH_MARKS, type PushMarks, RENEW_MARKS } from './ports.js';
  * tells a front which subscriptions are older than all it can have missed.
  */
 const IDLE_MS = 1000;
+/** A front with filters here gets a mark after this many records, or after IDLE_MS. A mark for every few records would wake it too often. */
+const FEW_RECORDS = 256;
 /** A front without filters here gets a mark after this many records. That bounds what it reads if it subscribes during an election. */
 const UNMARKED_RECORDS_MAX = 65_536;
 
@@ -22,10 +24,11 @@ export class PushMarker {
   /** For each group, the sequence below which everything has been pushed. */
   readonly #ends: ReadonlyMap<GroupId, () => Sequence>;
   #last: PushMarks | null = null;
-  /** The sum of the sequences at the last tick, and in the last mark that went to all fronts. */
-  #tickSum = 0;
+  /** The sum of the sequences in the last mark that went to all following fronts, and in the last one that went to all fronts. */
+  #followedSum = 0;
   #broadcastSum = 0;
-  /** The fronts that get a mark whenever there are new records. */
+  #followedAtMs = 0;
+  /** The fronts that get marks while there are new records. */
   readonly #following = new Set<Front>();
   /** The fronts that have subscribed since their last mark. */
   readonly #subscribed = new Set<Front>();
@@ -59,21 +62,31 @@ export class PushMarker {
     const isOutdated = !peers.isClustered && (this.#last === null || nowMs <= this.#last.atMs - IDLE_MS);
     let sum = 0;
     for (const endOf of this.#ends.values()) sum += endOf();
-    const hasRecords = sum !== this.#tickSum;
-    if (!hasRecords && !isOutdated && this.#subscribed.size === 0) return;
+    const isDueForRecords = this.#isMarkDue(sum);
+    if (!isDueForRecords && !isOutdated && this.#subscribed.size === 0) return;
     const isForAll = isOutdated || sum - this.#broadcastSum >= UNMARKED_RECORDS_MAX;
     if (isForAll) this.#broadcastSum = sum;
-    this.#tickSum = sum;
+    if (isDueForRecords) {
+      this.#followedSum = sum;
+      this.#followedAtMs = nowMs;
+    }
     const marks = this.#marks();
     this.#last = marks;
     this.#following.clear();
     for (const front of peers.fronts) {
       const isFollowing = broker.pushesTo(front);
       if (isFollowing) this.#following.add(front);
-      const isDue = isForAll || this.#subscribed.has(front) || (isFollowing && hasRecords);
+      const isDue = isForAll || this.#subscribed.has(front) || (isFollowing && isDueForRecords);
       if (isDue && front !== peers.self) peers.askFront(PUSH_MARKS, front, marks);
     }
     this.#subscribed.clear();
+  }
+
+  /** The sum falls when a group in memory begins anew. */
+  #isMarkDue(sum: number): boolean {
+    const added = sum - this.#followedSum;
+    if (added === 0) return false;
+    return added < 0 || added >= FEW_RECORDS || Math.abs(this.#context.nowMs - this.#followedAtMs) >= IDLE_MS;
   }
 
   #markAll(): void {
