@@ -90,7 +90,7 @@ test('bundled: the threshold of the compiler changes only when the caches are wr
       const threshold = new CompilerThreshold();
       threshold.onTick(0);
       console.log(v8.cachedDataVersionTag() === before ? 'same' : 'changed');
-      threshold.onTick(2000);
+      threshold.onTick(100);
       threshold.onTick(0);
       assert.equal(v8.cachedDataVersionTag(), before, 'a node that was busy has the default flags');
     });`;

@@ -5,8 +5,8 @@ import { hasUnwrittenCodeCaches, noteChangedFlags } from './code-caches.js';
 const DEFAULT_BUDGET_BYTES = 66 * 1024;
 /** With the default, even the timers and heartbeats of an idle node are optimised, which costs more than it saves. */
 const QUIET_BUDGET_BYTES = 512 * 1024;
-/** From this rate on, the node keeps the default, with which it reaches its full speed sooner. */
-const BUSY_MESSAGES_PER_SECOND = 2000;
+/** From this rate on, the node keeps the default. Its shards share the messages, so many shards would otherwise never optimise their code. */
+const BUSY_MESSAGES_PER_SECOND = 100;
 const BUDGET_FLAG = /^--interrupt[-_]budget(=|$)/;
 /** The V8 of Node.js 20. Later versions do not have the flag. */
 const V8_WITH_FLAG = '11.3.';
