@@ -1,6 +1,6 @@
 import type { Sequence } from '../../../journal/ports.js';
 
-/** Beyond this number, looking for a range costs more than a slot in the cursor for each record. */
+/** This bounds the linear search for a range. The cursor holds further records one by one. */
 const RANGES_MAX = 64;
 
 interface HeldRange {

@@ -56,8 +56,8 @@ export class QueuePart {
   committed: CommittedFrames | null = null;
   readonly #table: StateTable;
   readonly #number: number;
-  /** Use it directly only for what does not depend on who holds a record. Otherwise use `#cursor`. */
-  readonly #bareCursor: QueueCursor;
+  /** It counts the records of the ranges as unread. Call `#drainRanges` before anything that depends on who holds a record. */
+  readonly #cursor: QueueCursor;
   readonly #ranges = new HeldRanges();
   /** The list of `next` while it is being handed over in its order, and how far that is. The count is 0 otherwise. */
   #listed: Float64Array = indexPage;
@@ -80,7 +80,7 @@ export class QueuePart {
     this.start = start;
     this.#number = number;
     this.#table = log.table(TABLE);
-    this.#bareCursor = cursor;
+    this.#cursor = cursor;
     this.#tail = tail;
     this.#tailWritten = tail;
     this.#sink = {
@@ -140,18 +140,18 @@ export class QueuePart {
 
   /** What nobody has yet. */
   get waiting(): number {
-    const { ready, delayed } = this.#bareCursor.stats();
+    const { ready, delayed } = this.#cursor.stats();
     return ready - this.#ranges.count + delayed + unlessBusy(() => this.log.index(this.filter)?.countFrom(this.#tail) ?? 0, 1); // Or more.
   }
 
   get held(): number {
-    return this.#bareCursor.stats().unacked + this.#ranges.count;
+    return this.#cursor.stats().unacked + this.#ranges.count;
   }
 
   /** The oldest record that is not settled; 0 if there is none. */
   get oldest(): Sequence {
     const found = new Float64Array(1);
-    if (this.#bareCursor.unsettledBelow(this.#tail, found) > 0) return found[0];
+    if (this.#cursor.unsettledBelow(this.#tail, found) > 0) return found[0];
     return this.#read(this.#tail, found) > 0 ? found[0] : 0;
   }
 
@@ -168,7 +168,7 @@ export class QueuePart {
   take(nowMs: number, into: Float64Array, max: number): number {
     let count = 0;
     while (count < max) {
-      const status = this.#cursor.take(nowMs, this.#waiter, ALL, this.#taken);
+      const status = this.#drainRanges().take(nowMs, this.#waiter, ALL, this.#taken);
       if (status === 'taken') {
         into[count] = this.#taken.offset;
         count += 1;
@@ -183,7 +183,7 @@ export class QueuePart {
    * as NOBODY. A range of unread records is only listed, so releasing one of them costs nothing. @returns how many.
    */
   next(nowMs: number, into: Float64Array, max: number): number {
-    const cursor = this.#bareCursor;
+    const cursor = this.#cursor;
     const ranges = this.#ranges;
     if (cursor.unread.hasReleased) return this.take(nowMs, into, Math.min(max, PAGE));
     while (cursor.ready - ranges.count < max && this.#readOn());
@@ -196,18 +196,18 @@ export class QueuePart {
   handOver(sequence: Sequence, consumer: number): void {
     const isNext = this.#listedAt < this.#listedCount && this.#listed[this.#listedAt] === sequence;
     if (isNext && this.#ranges.add(sequence, consumer)) this.#listedAt += 1;
-    else if (!this.#cursor.unread.hold(sequence, consumer)) this.#cursor.handOver(sequence, ANY_TOKEN, consumer);
+    else if (!this.#drainRanges().unread.hold(sequence, consumer)) this.#cursor.handOver(sequence, ANY_TOKEN, consumer);
     if (this.publishers.size > 0) this.publishers.delete(sequence);
   }
 
   /** Whether the consumer has any record. */
   isHolder(consumer: number): boolean {
-    return this.#ranges.isHolder(consumer) || this.#bareCursor.isHolder(consumer);
+    return this.#ranges.isHolder(consumer) || this.#cursor.isHolder(consumer);
   }
 
   /** The consumer that has the record; below NOBODY if none does. */
   holderOf(sequence: Sequence): number {
-    return this.#cursor.holderOf(sequence);
+    return this.#drainRanges().holderOf(sequence);
   }
 
   /** The consumer has acknowledged these records. Those that another member has by now are not settled. */
@@ -217,13 +217,13 @@ export class QueuePart {
     while (at < end && this.offers.isEmpty && this.refusals.size === 0) {
       const settled = this.#ranges.removeFirst(at, end - at, consumer);
       if (settled === 0) break;
-      this.#bareCursor.settleRange(at, at + settled);
+      this.#cursor.settleRange(at, at + settled);
       this.#isDirty = true;
       at += settled;
     }
     for (; at < end; at += 1) {
       // The cursor holds single records itself. Settling one of those leaves the ranges as they are.
-      if (this.#bareCursor.holderOf(at) === consumer) this.#settle(this.#bareCursor, at);
+      if (this.#cursor.holderOf(at) === consumer) this.#settle(this.#cursor, at);
       else if (this.holderOf(at) <= NOBODY || this.holderOf(at) === consumer) this.settle(at);
     }
   }
@@ -232,7 +232,7 @@ export class QueuePart {
   settle(sequence: Sequence): void {
     // After a crash somebody may know of records that the cursor has not got to again.
     while (sequence >= this.#tail && this.#readOn());
-    this.#settle(this.#cursor, sequence);
+    this.#settle(this.#drainRanges(), sequence);
   }
 
   #settle(cursor: QueueCursor, sequence: Sequence): void {
@@ -247,8 +247,8 @@ export class QueuePart {
   /** Somebody else may have it. Only from who has it. */
   release(sequence: Sequence, consumer: number, nowMs: number): void {
     // No range is NOBODY's, so the ranges can stay when a record was only listed.
-    if ((consumer === NOBODY ? this.#bareCursor : this.#cursor).holderOf(sequence) !== consumer) return;
-    this.#cursor.release(sequence, ANY_TOKEN, nowMs, RELEASE);
+    if ((consumer === NOBODY ? this.#cursor : this.#drainRanges()).holderOf(sequence) !== consumer) return;
+    this.#drainRanges().release(sequence, ANY_TOKEN, nowMs, RELEASE);
     if (consumer !== NOBODY) this.offers.delete(sequence);
   }
 
@@ -260,12 +260,12 @@ export class QueuePart {
 
   /** Nobody can have it now; those behind it go first. */
   putOff(sequence: Sequence, nowMs: number): void {
-    this.#cursor.unread.hold(sequence, NOBODY);
+    this.#drainRanges().unread.hold(sequence, NOBODY);
     this.#cursor.release(sequence, ANY_TOKEN, nowMs, LATER);
   }
 
   releaseAll(consumer: number, nowMs: number): number {
-    return this.#cursor.releaseAll(consumer, nowMs, RELEASE);
+    return this.#drainRanges().releaseAll(consumer, nowMs, RELEASE);
   }
 
   refuse(sequence: Sequence, consumer: number): void {
@@ -276,8 +276,8 @@ export class QueuePart {
 
   /** What was put off is ready again. @returns whether something is. */
   wake(nowMs: number): boolean {
-    if (this.#bareCursor.nextDeadline > nowMs) return false;
-    return this.#cursor.expire(nowMs, PAGE, ignore, ignore) > 0;
+    if (this.#cursor.nextDeadline > nowMs) return false;
+    return this.#drainRanges().expire(nowMs, PAGE, ignore, ignore) > 0;
   }
 
   /** The oldest that nobody has are gone, at most `count`. @returns how many. */
@@ -300,7 +300,7 @@ export class QueuePart {
       this.#sink.put('t', value);
       this.#tailWritten = this.#tail;
     }
-    this.#isDirty = this.#bareCursor.drain(this.#sink);
+    this.#isDirty = this.#cursor.drain(this.#sink);
   }
 
   get isDirty(): boolean {
@@ -314,9 +314,9 @@ export class QueuePart {
     for (const [key] of [...this.#table.entries()]) if (key.startsWith(prefix)) this.#table.delete(key);
   }
 
-  /** The cursor, after it has taken over the records of the ranges one by one. */
-  get #cursor(): QueueCursor {
-    const cursor = this.#bareCursor;
+  /** Moves the records of the ranges into the cursor one by one, and ends the list of `next`. @returns the cursor. */
+  #drainRanges(): QueueCursor {
+    const cursor = this.#cursor;
     this.#listedCount = 0;
     if (this.#ranges.count > 0) this.#ranges.drain((sequence, consumer) => cursor.unread.hold(sequence, consumer));
     return cursor;
@@ -333,7 +333,7 @@ export class QueuePart {
     const page = indexPage;
     const count = this.#read(this.#tail, page);
     if (count === 0) return false;
-    const cursor = this.#bareCursor;
+    const cursor = this.#cursor;
     const before = this.#tail;
     this.#tail = page[count - 1] + 1;
     cursor.append(this.#tail);

@@ -303,10 +303,17 @@ export class SharedQueue implements QueuedGroup {
 
   #messagesMax(waiting: number): number {
     const { messagesMax, bytesMax } = this.policy;
-    // The members take these at once, so it is not worth reading records for their size.
-    if (waiting <= Math.min(this.members.room, BASE_WINDOW * this.members.all.length)) return messagesMax;
+    if (this.#leavesAtOnce(waiting)) return messagesMax;
     const mean = this.#meanBytes();
     return mean === 0 ? messagesMax : Math.min(messagesMax, Math.floor(bytesMax / mean));
+  }
+
+  /** Whether the members take all waiting records in this turn. Then it is not worth reading them for their size. */
+  #leavesAtOnce(waiting: number): boolean {
+    if (waiting > Math.min(this.members.room, BASE_WINDOW * this.members.all.length)) return false;
+    // A record that the free members have refused waits although there is room.
+    for (const { refusals } of this.parts.values()) if (refusals.size > 0) return false;
+    return true;
   }
 
   /** Of the oldest records that are not settled. */
