@@ -72,18 +72,12 @@ export class MainView implements ClusterView {
 
   /** Each shard decides by itself when it takes clients, and one that is busy with opening lanes does so later than this thread. */
   get hasOpenFronts(): boolean {
-    const { plan } = this;
-    if (plan === null || this.#directory === null) return false;
-    const isBroker = plan.nodes.find(({ id }) => id === plan.self)?.roles.includes('broker') === true;
-    const threads = this.#directory.threadsOf(plan.self);
-    this.#hadOpenFronts ||=
-      !isBroker || (threads.length > 0 && threads.every(([, state]) => state.takesClients && state.threads === threads.length));
-    return this.#hadOpenFronts;
+    return this.plan !== null && this.#hadOpenFronts;
   }
 
   /** The node is a member from now on, or its hub was replaced. */
   open(plan: ClusterPlan, port: HubPort): void {
-    const hasServed = this.plan !== null && this.#hadOpenFronts;
+    const hasServed = this.hasOpenFronts;
     this.#channel.attach(port);
     this.plan = plan;
     this.#outages = new LaneOutages();
@@ -110,11 +104,13 @@ export class MainView implements ClusterView {
       },
       health: this.health,
     });
+    this.#noteOpenFronts();
   }
 
   takePlan(plan: ClusterPlan): void {
     this.plan = withLaneCount(plan, this.#directory?.laneCount ?? 0);
     this.#directory?.raiseLaneCount(plan.lanes.length);
+    this.#noteOpenFronts();
   }
 
   close(): void {
@@ -187,8 +183,10 @@ export class MainView implements ClusterView {
   }
 
   #onFrame(frame: Frame): void {
-    if (frame.kind === FRAME.state) this.#directory?.onState(frame);
-    else if (frame.kind === FRAME.report) for (const report of readReports(frame)) this.#onReport(report);
+    if (frame.kind === FRAME.state) {
+      this.#directory?.onState(frame);
+      this.#noteOpenFronts();
+    } else if (frame.kind === FRAME.report) for (const report of readReports(frame)) this.#onReport(report);
     else if (frame.kind === FRAME.query) void this.#serve(frame, unpackValue(frame));
     else if (frame.kind === FRAME.answer && frame.incarnation === this.#incarnation) {
       const asked = this.#asked.get(frame.extra);
@@ -197,6 +195,16 @@ export class MainView implements ClusterView {
       this.#asked.delete(frame.extra);
       asked.done(answer ?? null);
     }
+  }
+
+  /** Notes when all shards of this node take clients for the first time. The restart of a shard does not undo that. */
+  #noteOpenFronts(): void {
+    const { plan } = this;
+    if (this.#hadOpenFronts || plan === null || this.#directory === null) return;
+    const isBroker = plan.nodes.find(({ id }) => id === plan.self)?.roles.includes('broker') === true;
+    const threads = this.#directory.threadsOf(plan.self);
+    const areOpen = threads.length > 0 && threads.every(([, state]) => state.takesClients && state.threads === threads.length);
+    this.#hadOpenFronts = !isBroker || areOpen;
   }
 
   #onReport(report: LaneReport): void {

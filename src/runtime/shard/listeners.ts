@@ -28,7 +28,7 @@ import type { ListenerHandOver, ShardHandOver } from './orders.js';
 import { originOf } from './origins.js';
 import type { ShardParts } from './parts.js';
 
-/** Sockets that wait for a handshake, by listener. */
+/** The limit for the sockets that wait for one listener's handshake, and for those that wait for the node or a listener to start. */
 const WAITING_MAX = 10_000;
 /** A socket that was told to end is closed after this time. */
 const LINGER_MS = 2000;
@@ -82,7 +82,7 @@ export class ShardListeners {
   readonly #byTag: (Listener | undefined)[] = [];
   /** That were replaced, or are gone: connections of theirs may be there still. */
   readonly #retired: Listener[] = [];
-  readonly #early: { readonly tag: number; readonly descriptors: Int32Array }[] = [];
+  readonly #early: { readonly tag: number; readonly descriptor: number }[] = [];
   readonly #deadlines: SocketDeadlines = new SocketDeadlines();
   /** The listener's tag, by ConnectionId. 0: it was not accepted. */
   readonly #tags: number[] = [];
@@ -163,7 +163,10 @@ export class ShardListeners {
     const listener = this.#byTag[tag];
     // Rings are quicker than orders, so an unknown listener is about to be opened. The Node transport accepts while the node still starts.
     if (listener === undefined || this.#parts.cells.holdsAccepted) {
-      this.#early.push({ tag, descriptors: descriptors.slice(0, count) });
+      for (const descriptor of descriptors.subarray(0, count)) {
+        if (this.#early.length < WAITING_MAX) this.#early.push({ tag, descriptor });
+        else transport.refuse(descriptor);
+      }
       return;
     }
     const isPlain = listener.carried === null && listener.web === null;
@@ -234,8 +237,8 @@ export class ShardListeners {
   }
 
   #adoptEarly(): void {
-    if (this.#early.length === 0) return;
-    for (const { tag, descriptors } of this.#early.splice(0)) this.adopt(tag, descriptors, descriptors.length);
+    if (this.#early.length === 0 || this.#parts.cells.holdsAccepted) return;
+    for (const { tag, descriptor } of this.#early.splice(0)) this.adopt(tag, Int32Array.of(descriptor), 1);
     this.#parts.transport.submit();
   }
 
