@@ -4,6 +4,7 @@ import { CHECKSUM_DIGITS, writeChecksum } from '../../../journal/record-checksum
 import { crc32c } from '../../../wire/crc32c.js';
 import { PROPERTY } from '../../../wire/frame/constants.js';
 import type { PublishView } from '../../../wire/frame/frame-view.js';
+import { behindProperty } from '../../../wire/frame/property-walk.js';
 import { HEADER } from './header-names.js';
 import { type HeaderName, headerNameOf, isReservedNameAt, RESERVED_PREFIXES } from './known-headers.js';
 
@@ -314,33 +315,10 @@ export function forEachUserProperty(
   to: number,
   visit: (bytes: Uint8Array, nameAt: number, nameLength: number, valueAt: number, valueLength: number) => void,
 ): void {
-  let at = from;
-  while (at < to) {
-    const identifier = bytes[at];
-    at += 1;
-    switch (identifier) {
-      case PROPERTY.payloadFormatIndicator:
-        at += 1;
-        break;
-      case PROPERTY.messageExpiryInterval:
-        at += 4;
-        break;
-      case PROPERTY.topicAlias:
-        at += 2;
-        break;
-      case PROPERTY.userProperty: {
-        const nameLength = readU16(bytes, at);
-        const value = at + 2 + nameLength;
-        visit(bytes, at + 2, nameLength, value + 2, readU16(bytes, value));
-        at = value + 2 + readU16(bytes, value);
-        break;
-      }
-      default:
-        assert(
-          identifier === PROPERTY.contentType || identifier === PROPERTY.responseTopic || identifier === PROPERTY.correlationData,
-          'the properties of a PUBLISH were checked',
-        );
-        at += 2 + readU16(bytes, at);
-    }
+  for (let at = from; at < to; at = behindProperty(bytes, at)) {
+    if (bytes[at] !== PROPERTY.userProperty) continue;
+    const nameLength = readU16(bytes, at + 1);
+    const value = at + 3 + nameLength;
+    visit(bytes, at + 3, nameLength, value + 2, readU16(bytes, value));
   }
 }
