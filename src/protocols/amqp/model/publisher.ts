@@ -91,7 +91,7 @@ interface Batch {
 export class Publisher {
   readonly #parts: ModelParts;
   readonly #onAnswered: () => void;
-  readonly #open = new Map<string, Batch>();
+  #open = new Map<string, Batch>();
   /** What a flush could not send, oldest first, and the requests that wait behind it. These batches own their bytes. */
   readonly #backlog = new Set<Batch | (() => void)>();
   readonly #answered = new Set<Receipts>();
@@ -211,7 +211,7 @@ export class Publisher {
 
   #sendOpen(): void {
     const batches = [...this.#open.values()];
-    this.#open.clear();
+    this.#open = new Map(); // V8 keeps the entries of a cleared map until the next full collection.
     let sent = 0;
     for (let bytes = 0; sent < batches.length && this.#backlog.size === 0 && this.#maySend(sent, bytes); sent += 1) {
       bytes += batches[sent].bytes;
