@@ -24,6 +24,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 10], format: 15 },
   { firstVersion: [0, 11], format: 16 },
   { firstVersion: [0, 11], firstBuild: 2, format: 17 },
+  { firstVersion: [0, 11], firstBuild: 3, format: 18 },
 ];
 
 /** The highest level that this build supports. */
@@ -108,6 +109,8 @@ const RULES = {
   'packed-flights': { level: 8 },
   /** The members of a shared subscription settle ranges of messages. */
   'settled-ranges': { level: 8 },
+  /** A stream may keep its partitions in blocks, each in one log group. */
+  'partition-blocks': { level: 9 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

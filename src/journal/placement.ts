@@ -1,3 +1,4 @@
+import { blockLengthOf } from '../base/stream-ids.js';
 import type { GroupId, StreamId } from './ports.js';
 
 /*
@@ -27,9 +28,10 @@ export function shapeOfLanes(groups: number, lanes: number): JournalShape {
   return { groups, groupLanes: lanes, lanes };
 }
 
-/** Whose partition of a stream is: spread evenly, neighbours apart. */
+/** The log group of a partition. Consecutive partitions, or blocks of them (base/stream-ids.ts), are in consecutive groups. */
 export function groupOf(stream: StreamId, partition: number, { groups }: JournalShape): GroupId {
-  const group = ((Math.imul(stream, 0x9e37_79b1) + partition) >>> 0) % groups;
+  const block = Math.floor(partition / blockLengthOf(stream));
+  const group = ((Math.imul(stream, 0x9e37_79b1) + block) >>> 0) % groups;
   return stream >= MEMORY_STREAMS_FROM ? MEMORY_GROUPS_FROM + group : group;
 }
 

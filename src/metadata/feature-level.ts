@@ -76,6 +76,7 @@ export function faultOfCommandLevel(reader: CatalogueReader, command: Command): 
 }
 
 function featureOfCommand(command: Command): Feature | null {
+  if (command.kind === 'create-stream' && command.hasBlocks !== undefined) return 'partition-blocks';
   if (command.kind === 'put-api-token' && command.value.compatibility !== undefined) return 'compatibility';
   if (command.kind === 'put-user' && command.value.roles !== undefined) return 'roles';
   if (command.kind === 'put-acl-rule' && command.value.principal.kind === 'role') return 'roles';

@@ -45,6 +45,10 @@ export const KAFKA_SCHEMA = z.strictObject({
     PARTITIONS_MAX,
     "Partitions of a topic that a client creates without a number (Kafka's num.partitions); 0: one, but 16 with a data directory of version 0.1",
   ),
+  partition_blocks: z
+    .boolean()
+    .default(true)
+    .describe('On a single node, keep the partitions of a topic that a Kafka client creates in blocks of eight, each on one shard'),
   transaction_timeout_max: duration(
     15 * 60 * SECOND,
     1,

@@ -1,3 +1,4 @@
+import { BLOCK_STREAMS_FROM, BLOCK_STREAMS_TO } from '../../base/stream-ids.js';
 import { INVALID_PREFIX } from '../../base/stream-intake.js';
 import type { Command, CommandOutcome, Refused } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
@@ -17,7 +18,7 @@ const SYSTEM_STREAMS: readonly string[] = ['mqtt', 'mqtt.retained'];
 /** Numbers of streams in memory end where a signed 32-bit integer does. */
 const MEMORY_STREAMS_TO = 0x8000_0000;
 
-export function createStream(edit: Edit, { stream }: Command<'create-stream'>): CommandOutcome {
+export function createStream(edit: Edit, { stream, hasBlocks = false }: Command<'create-stream'>): CommandOutcome {
   const current = edit.tables.get('stream', stream);
   const fault = faultOfStream(edit, stream);
   if (fault !== null) return fault;
@@ -26,7 +27,7 @@ export function createStream(edit: Edit, { stream }: Command<'create-stream'>): 
     return refuse('invalid', `origin: "${stream.name}" is not a built-in stream`);
   const full = edit.faultOfCount('stream', 1) ?? faultOfQuota(edit, stream.tenant) ?? faultOfIds(edit, stream);
   if (full !== null) return full;
-  const id = takeId(edit, stream);
+  const id = takeId(edit, stream, hasBlocks);
   edit.put('stream', { ...stream, id });
   return edit.accept(id);
 }
@@ -140,13 +141,14 @@ function faultOfQuota(edit: Edit, tenant: string): Refused | null {
 }
 
 function faultOfIds({ counters }: Edit, { storage }: StreamWish): Refused | null {
-  const isLeft = storage === 'memory' ? counters.memoryStreamIdNext < MEMORY_STREAMS_TO : counters.streamIdNext < MEMORY_STREAMS_FROM;
+  const isLeft = storage === 'memory' ? counters.memoryStreamIdNext < MEMORY_STREAMS_TO : counters.streamIdNext < BLOCK_STREAMS_FROM;
   return isLeft ? null : refuse('limit', 'no stream ids are left for this storage type');
 }
 
-function takeId({ counters }: Edit, { storage }: StreamWish): number {
+/** A stream in memory has no commits to share, so it never gets blocks. */
+function takeId({ counters }: Edit, { storage }: StreamWish, hasBlocks: boolean): number {
   const id = storage === 'memory' ? counters.memoryStreamIdNext : counters.streamIdNext;
   if (storage === 'memory') counters.memoryStreamIdNext += 1;
   else counters.streamIdNext += 1;
-  return id;
+  return hasBlocks && BLOCK_STREAMS_FROM + id < BLOCK_STREAMS_TO ? BLOCK_STREAMS_FROM + id : id;
 }

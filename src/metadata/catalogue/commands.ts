@@ -92,7 +92,8 @@ interface SpecialCommands {
   /** With everything in it: streams, users, rules, offsets, whatever has its name. */
   readonly 'clear-tenant': Delete<'tenant'>;
   /** Allocates the id. */
-  readonly 'create-stream': { readonly stream: StreamWish };
+  /** With `hasBlocks` the stream keeps its partitions in blocks (base/stream-ids.ts). That needs feature level 9. */
+  readonly 'create-stream': { readonly stream: StreamWish; readonly hasBlocks?: boolean | undefined };
   readonly 'change-stream': { readonly stream: StreamWish; readonly expected: Expected };
   /** Offsets of consumers in it go with it. */
   readonly 'delete-stream': Delete<'stream'>;

@@ -232,6 +232,13 @@ export const optionalText: Form<string | undefined> = {
   read: (reader) => text.read(reader),
 };
 
+/** Like `optionalList`, for a flag. */
+export const optionalFlag: Form<boolean | undefined> = {
+  bytesMax: (value) => (value === undefined ? 0 : flag.bytesMax(value)),
+  write: (writer, value) => flag.write(writer, value ?? false),
+  read: (reader) => flag.read(reader),
+};
+
 class RecordForm<T extends object> implements Form<T> {
   readonly #names: readonly (keyof T)[];
   readonly #forms: readonly Form<T[keyof T]>[];

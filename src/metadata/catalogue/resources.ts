@@ -156,7 +156,7 @@ export interface TopicConfig {
 }
 
 export interface StreamValue extends StreamWish {
-  /** For good; from 1, or MEMORY_STREAMS_FROM if the records are in memory. Never used again. */
+  /** It never changes and is never used again. Its range says where the partitions are (base/stream-ids.ts). */
   readonly id: number;
 }
 

@@ -54,6 +54,8 @@ export interface KafkaNodeSettings {
   readonly autoCreatesTopics: boolean;
   /** Partitions of a topic that is created without a number. */
   readonly defaultPartitions: number;
+  /** New topics keep their partitions in blocks, unless the node is in a cluster. */
+  readonly prefersBlocks: boolean;
   readonly transactionTimeoutMsMax: number;
   readonly requestBytesMax: number;
 }

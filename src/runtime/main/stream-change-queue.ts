@@ -105,7 +105,10 @@ export class StreamChangeQueue {
       if (exceeded !== null) return { kind: 'limit', message: exceeded };
       const plain: StreamWish = { ...this.#defaults, tenant, name, partitions: change.partitionCount, origin: 'command' };
       const stream = this.#configured(plain, change.configs, true);
-      return 'message' in stream ? stream : { kind: 'create-stream', stream };
+      if ('message' in stream) return stream;
+      // A cluster spreads the partitions, so that its nodes share the leads of each topic.
+      const hasBlocks = change.prefersBlocks === true && this.#streams.isOnSingleNode;
+      return hasBlocks ? { kind: 'create-stream', stream, hasBlocks } : { kind: 'create-stream', stream };
     }
     if (current === undefined || current.id !== streamIdOf(change.topicId)) return { kind: 'missing', message: 'the topic does not exist' };
     if (change.kind === 'delete') return { kind: 'delete-stream', key: { tenant, name }, expected: null };

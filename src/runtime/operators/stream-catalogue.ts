@@ -9,6 +9,8 @@ import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../metadata/catalogue/stream-intake.js';
 import { type TierChange, tierOf, withModeOf, withTier } from '../../metadata/catalogue/stream-tier.js';
+import { liveNodes } from '../../metadata/cluster-records.js';
+import { levelOf } from '../../metadata/feature-level.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
 import { faultOfIntake } from '../../metadata/intake-rules.js';
 import { faultOfTier } from '../../metadata/tier-rules.js';
@@ -57,6 +59,12 @@ export class StreamCatalogue {
   /** Streams of all tenants. */
   get all(): readonly StreamDefinition[] {
     return this.#catalogue.streams;
+  }
+
+  /** Whether this node has never formed a cluster with another. */
+  get isOnSingleNode(): boolean {
+    const { reader } = this.#catalogue;
+    return levelOf(reader) === 0 && liveNodes(reader).length < 2;
   }
 
   find(name: string, tenant: string = TENANT_DEFAULT): StreamDefinition | undefined {

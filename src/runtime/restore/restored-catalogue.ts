@@ -1,3 +1,4 @@
+import { counterOfStream } from '../../base/stream-ids.js';
 import { NewerVersion } from '../../metadata/catalogue/forms.js';
 import { capturedRecords, decodeState, encodeState, type StateHead } from '../../metadata/catalogue/full-state.js';
 import { RESOURCE_KINDS } from '../../metadata/catalogue/record-forms.js';
@@ -58,7 +59,7 @@ export class RestoredCatalogue {
    */
   admit(id: number, partition: number): boolean {
     const stream = this.tables.streamOfId(id);
-    this.#head = { ...this.#head, streamIdNext: Math.max(this.#head.streamIdNext, id + 1) };
+    this.#head = { ...this.#head, streamIdNext: Math.max(this.#head.streamIdNext, counterOfStream(id) + 1) };
     if (stream === null) return false;
     const tiered = wasEverTiered(stream)
       ? stream

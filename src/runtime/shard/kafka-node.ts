@@ -52,6 +52,7 @@ export class AdvertisedNode implements KafkaNode {
       const settings = {
         autoCreatesTopics: from.auto_create_topics,
         defaultPartitions: from.default_partitions || defaultPartitionsOf(this.#catalogue.reader),
+        prefersBlocks: from.partition_blocks,
         transactionTimeoutMsMax: from.transaction_timeout_max,
         requestBytesMax: from.request_bytes_max,
       };

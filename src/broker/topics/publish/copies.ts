@@ -1,3 +1,4 @@
+import { blockLengthOf } from '../../../base/stream-ids.js';
 import { type JournalView, PARTITIONS_PER_STREAM_MAX, type PartitionSettings } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
 
@@ -26,6 +27,6 @@ export function settingsOfCopies({ flush, retention }: PartitionSettings): Parti
 /** Where a message of the topic is stored once more. @param log of the topic. @param topic UTF-8. */
 export function copyTarget(journal: JournalView, log: LogTarget, topic: Uint8Array): LogTarget {
   let partition = COPIES_FROM;
-  while (journal.groupOf(log.stream, partition) !== log.group) partition += 1;
+  while (journal.groupOf(log.stream, partition) !== log.group) partition += blockLengthOf(log.stream);
   return { ...log, partition, settings: settingsOfCopies(log.settings), key: topic, keyIsTopic: true };
 }

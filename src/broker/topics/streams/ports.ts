@@ -53,9 +53,18 @@ interface DryRun {
   readonly isDryRun?: boolean;
 }
 
+interface NewTopic {
+  readonly kind: 'create';
+  readonly name: string;
+  readonly partitionCount: number;
+  readonly configs: readonly ConfigChange[];
+  /** On a single node, the stream keeps its partitions in blocks (base/stream-ids.ts). */
+  readonly prefersBlocks?: boolean;
+}
+
 export type TopicChange = DryRun &
   (
-    | { readonly kind: 'create'; readonly name: string; readonly partitionCount: number; readonly configs: readonly ConfigChange[] }
+    | NewTopic
     | (ExistingTopic & { readonly kind: 'grow'; readonly partitionCount: number })
     | (ExistingTopic & { readonly kind: 'configure'; readonly configs: readonly ConfigChange[]; readonly replacesAll: boolean })
     | (ExistingTopic & { readonly kind: 'delete' })

@@ -77,7 +77,7 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
 function createMissing({ kafka, client }: Exchange<Response>, entries: readonly { readonly entry: Wanted }[]): Sliced<readonly Outcome[]> {
   const { topics, broker, node } = kafka;
   const allowance = topics.allowanceOf(client.tenantName);
-  const partitionCount = node.settings.defaultPartitions;
+  const { defaultPartitions: partitionCount, prefersBlocks } = node.settings;
   const planOf = ({ entry }: (typeof entries)[number]): Plan => {
     const { name } = entry;
     if (name === null || lookUp(kafka, client, entry) !== ERROR.unknownTopicOrPartition) return DONE;
@@ -85,7 +85,9 @@ function createMissing({ kafka, client }: Exchange<Response>, entries: readonly 
     const refusedName = refusalOfNewName(kafka, client, name);
     if (refusedName !== null) return refusedName;
     const exceeded = allowance.take(0, partitionCount);
-    return exceeded === null ? { kind: 'create', name, partitionCount, configs: [] } : refusal(ERROR.policyViolation, exceeded);
+    return exceeded === null
+      ? { kind: 'create', name, partitionCount, configs: [], prefersBlocks }
+      : refusal(ERROR.policyViolation, exceeded);
   };
   return changeTopics(kafka, client, entries, planOf, ERROR.invalidTopic);
 }

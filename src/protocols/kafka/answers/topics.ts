@@ -90,7 +90,8 @@ function planTopic(exchange: Exchange<Response>, cluster: KafkaCluster, topic: N
   }
   const partitionCount = partitionCountOf(exchange, topic);
   const exceeded = allowance.take(0, partitionCount);
-  return exceeded === null ? { kind: 'create', name, partitionCount, configs } : refusal(ERROR.policyViolation, exceeded);
+  const { prefersBlocks } = exchange.kafka.node.settings;
+  return exceeded === null ? { kind: 'create', name, partitionCount, configs, prefersBlocks } : refusal(ERROR.policyViolation, exceeded);
 }
 
 /** The last value of a repeated name counts. The list ends at the first unknown name, which makes it invalid. */

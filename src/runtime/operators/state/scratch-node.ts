@@ -1,3 +1,4 @@
+import { counterOfStream } from '../../../base/stream-ids.js';
 import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import type { NodeConnectors } from '../../../connectors/control/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
@@ -27,7 +28,7 @@ class ScratchCatalogue {
     reader.revision = original.revision;
     for (const { id } of [...reader.capture('stream'), ...reader.capture('deleted-stream')]) {
       const counter = id < MEMORY_STREAMS_FROM ? 'streamIdNext' : 'memoryStreamIdNext';
-      counters[counter] = Math.max(counters[counter], id + 1);
+      counters[counter] = Math.max(counters[counter], counterOfStream(id) + 1);
     }
   }
 
