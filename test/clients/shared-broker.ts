@@ -15,7 +15,7 @@ import { changesBetween, threadsOf } from '../../src/settings/changes.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import type { Settings } from '../../src/settings/schema.js';
 import { FAILURE_LOGGER } from '../harness/failure-log.js';
-import { THREE_SHARDS } from './three-shards.js';
+import { NO_PARTITION_BLOCKS, THREE_SHARDS } from './three-shards.js';
 
 /*
   A start of a broker costs more than most tests. Those of one process share brokers, one after the other: one broker for each set of settings that a running one
@@ -43,7 +43,7 @@ export function sharedBroker(...assignments: readonly string[]): Promise<Running
 /** @param change is asked for settings that are easier to write as they are read. */
 export async function sharedBrokerWith(change: (settings: Settings) => Settings, ...assignments: readonly string[]): Promise<RunningNode> {
   const settingsAt = (dataPath: string): Settings => {
-    const all = [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, UNHURRIED, ...assignments];
+    const all = [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, NO_PARTITION_BLOCKS, UNHURRIED, ...assignments];
     return change(loadSettings({ configPath: null, environment: {}, assignments: all }).settings);
   };
   for (const broker of brokers) {

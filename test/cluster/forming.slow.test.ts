@@ -2,13 +2,17 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { blockLengthOf } from '../../src/base/stream-ids.js';
+import { streamIdOf } from '../../src/broker/topics/streams/topic-id.js';
 import { CatalogueService } from '../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { ClusterService } from '../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../src/metadata/grpc/wire-words.js';
 import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
+import { expectKafka, fillKafka } from '../durability/formats/kafka-content.js';
 import { ClusterNode, ctlAt, DEADLINE_MS, TOKEN } from '../harness/cluster-node.js';
 import { NO_ID, openClient } from '../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../metadata/grpc/raw-calls.js';
+import { createTopic } from '../protocols/kafka/batches.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
 
@@ -24,9 +28,13 @@ async function subscribeAndLeave(node: ClusterNode): Promise<void> {
   await client.endAsync();
 }
 
-async function commitOffset(node: ClusterNode, groupId: string, committedOffset: number): Promise<void> {
+async function kafkaPortOf(node: ClusterNode): Promise<number> {
   const url = (await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.url ?? '';
-  const client = await KafkaClient.connect(Number(new URL(url).port));
+  return Number(new URL(url).port);
+}
+
+async function commitOffset(node: ClusterNode, groupId: string, committedOffset: number): Promise<void> {
+  const client = await KafkaClient.connect(await kafkaPortOf(node));
   const topics = [{ name: 'mqtt', topicId: '', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: '' }] }];
   const answer = await client.ask(OFFSET_COMMIT, 8, { groupId, memberId: '', topics }).finally(() => client.close());
   assert.equal(answer.topics[0].partitions[0].errorCode, 0);
@@ -57,6 +65,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
   const third = await ClusterNode.startAlone(context, 'n3', 'metadata.token=', 'node.zone=c');
   await subscribeAndLeave(first);
   await publish(first, 'alone');
+  await fillKafka(await kafkaPortOf(first));
   await publish(first, 'of the first', true);
   await publish(second, 'of the second', true);
   await subscribeAndLeave(second);
@@ -88,6 +97,10 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
   );
   const { groups } = JSON.parse(await second.ctl('cluster', 'groups', '-o', 'json'));
   assert.deepEqual([groups.length, groups[3].group, groups[3].lane, groups[3].copies.length], [128, 3, 1, 3]);
+  await expectKafka(await kafkaPortOf(third));
+  const kafka = await KafkaClient.connect(await kafkaPortOf(third));
+  const topicId = await createTopic(kafka, 'spread', 2).finally(() => kafka.close());
+  assert.equal(blockLengthOf(streamIdOf(topicId)), 1, 'a cluster spreads the partitions of a new topic');
   assert.doesNotMatch(await first.ctl('alarm', 'list'), /shard-restarted/, 'a change of the mode is no failure');
 
   await assert.rejects(second.ctl('cluster', 'leave', 'n1'), /RMQ-1025/);

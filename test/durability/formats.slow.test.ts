@@ -15,6 +15,7 @@ import { expectQueues } from './formats/amqp-content.js';
 import { clockOf, unpackData } from './formats/archive.js';
 import { expectConnectors } from './formats/connector-content.js';
 import { expectAccounts, expectContent } from './formats/content.js';
+import { expectKafka } from './formats/kafka-content.js';
 import { expectRocketMq } from './formats/rocketmq-content.js';
 import { NEEDS_ROOT } from './full-lane.js';
 import { mountSmall } from './mounts.js';
@@ -23,6 +24,7 @@ import { TEST_DISK } from './run-options.js';
 const ARCHIVES = fileURLToPath(new URL('../../../test/durability/formats/', import.meta.url));
 const MAKE = fileURLToPath(new URL('./formats/make.js', import.meta.url));
 const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
+const WITH_KAFKA = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
 
 function newFolder(context: TestContext): string {
   const folder = mkdtempSync(join(TEST_DISK, 'robustmq-format-'));
@@ -38,7 +40,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   for (const lane of readdirSync(journal).filter((entry) => entry.startsWith('lane-')))
     await verifyLane(join(journal, lane), (finding) => isDamage(finding) && damage.push(finding));
   assert.deepEqual(damage, []);
-  const broker = new BrokerProcess({ dataPath, environment, settings: [...WITH_AMQP, ...WITH_ROCKETMQ] });
+  const broker = new BrokerProcess({ dataPath, environment, settings: [...WITH_AMQP, ...WITH_ROCKETMQ, ...WITH_KAFKA] });
   context.after(() => broker.dispose());
   await broker.start();
   await expectContent(broker.url);
@@ -46,10 +48,11 @@ async function expectWhole(context: TestContext, archive: string, format: number
   if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
   if (format >= 13) await expectRocketMq(broker.portOf('rocketmq.broker'));
   if (format >= 14) await expectConnectors(context, dataPath, format);
+  if (format >= 18) await expectKafka(broker.portOf('kafka.tcp'));
   assert.deepEqual(broker.alarms(), []);
   const shape = JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8'));
   if (shape.member === undefined) assert.ok(shape.groupLanes > 1, 'the one lane was split');
-  assert.equal(shape.format, 17, 'older versions keep their hands off');
+  assert.equal(shape.format, 18, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -58,8 +61,8 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
-  await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', MAIN, archive]);
-  await expectWhole(context, archive, 17);
+  await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', '--kafka', MAIN, archive]);
+  await expectWhole(context, archive, 18);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

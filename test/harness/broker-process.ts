@@ -9,7 +9,7 @@ import { onlyListeners } from '../../bench/robust-bench/free-ports.js';
 import { askControl } from '../../src/launcher/control-client.js';
 import type { ControlRequest } from '../../src/launcher/control-wire.js';
 import { STATUS_REPORT, type StatusReport } from '../../src/launcher/status-page.js';
-import { THREE_SHARDS } from '../clients/three-shards.js';
+import { NO_PARTITION_BLOCKS, THREE_SHARDS } from '../clients/three-shards.js';
 import { TEST_DISK } from '../durability/run-options.js';
 import { ROOT } from '../source-files.js';
 import { reportLogLine } from './failure-log.js';
@@ -23,7 +23,7 @@ export const NO_SHEDDING = 'mqtt.overload.enabled=false';
 /** Set if robust-ctl is to reach the brokers over HTTPS. */
 export const IS_CTL_REMOTE: boolean = process.env.CTL_REMOTE === '1';
 
-const DEFAULTS = [...onlyListeners('mqtt.tcp'), 'log.format=json', THREE_SHARDS, NO_SHEDDING];
+const DEFAULTS = [...onlyListeners('mqtt.tcp'), 'log.format=json', THREE_SHARDS, NO_PARTITION_BLOCKS, NO_SHEDDING];
 const START_MS_MAX = 120_000;
 const STOP_MS_MAX = 60_000;
 const ASK_MS_MAX = 30_000;
@@ -58,7 +58,7 @@ export interface BrokerOptions {
   /** By default a real disk. `tmpdir()` may be in memory. */
   readonly disk?: string;
   readonly configPath?: string;
-  /** Replaces the usual settings: three shards, MQTT over TCP only, and no load shedding. */
+  /** Replaces the usual settings: three shards, no partition blocks, MQTT over TCP only, and no load shedding. */
   readonly defaults?: readonly string[];
   /** Assignments as for `--set`. They win over the defaults. */
   readonly settings?: readonly string[];

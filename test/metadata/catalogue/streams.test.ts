@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BLOCK_STREAMS_FROM } from '../../../src/base/stream-ids.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../../src/broker/topics/streams/definition.js';
 import { type JournalShape, MEMORY_STREAMS_FROM as MEMORY_STREAMS_OF_JOURNAL } from '../../../src/journal/placement.js';
 import type { Command, RefusalCode } from '../../../src/metadata/catalogue/commands.js';
@@ -63,6 +64,21 @@ test('streams: numbers grow, those in memory have their own, and none is used ag
   assert.deepEqual(machine.catalogue.reader.deletedStreams, [2, MEMORY_STREAMS_FROM]);
   assert.equal(machine.catalogue.reader.streamOfId(2), null);
   assert.equal(machine.catalogue.reader.streamOfId(3)?.name, 'b');
+});
+
+test('streams: those with blocks of partitions share the counter of the others, and keep their id', () => {
+  const machine = new Machine();
+  const withBlocks = (name: string, changes = {}): Command => ({
+    kind: 'create-stream',
+    stream: streamWish(name, changes),
+    hasBlocks: true,
+  });
+  assert.equal(machine.accept(withBlocks('a')).id, BLOCK_STREAMS_FROM + 1);
+  assert.equal(machine.accept(create('b')).id, 2);
+  assert.equal(machine.accept(withBlocks('m', MEMORY)).id, MEMORY_STREAMS_FROM);
+  assert.equal(machine.accept(change('a', { partitions: 99 })).id, BLOCK_STREAMS_FROM + 1);
+  machine.accept(remove('a'));
+  assert.equal(machine.accept(withBlocks('a')).id, BLOCK_STREAMS_FROM + 3);
 });
 
 test('streams: partitions never become fewer, the storage and the compaction of the system stay', () => {

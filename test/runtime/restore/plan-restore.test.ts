@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { SeededRandom } from '../../../src/base/random.js';
+import { BLOCK_STREAMS_FROM } from '../../../src/base/stream-ids.js';
 import { GroupOffsets } from '../../../src/broker/topics/groups/group-offsets.js';
 import { clusterHashOf, topicIdOf } from '../../../src/broker/topics/streams/topic-id.js';
 import { listCheckpoints } from '../../../src/journal/checkpoints/checkpoint-object.js';
@@ -183,4 +184,11 @@ test('restore: it gives the same records again after it was interrupted at any u
     const second = await plan(world, {}, 'new-cluster');
     assert.deepEqual([second.report.streams, second.report.oldClusterId], [first.report.streams, uploadsMax < 2 ? OLD : 'new-cluster']);
   }
+});
+
+test('restore: a lost stream with blocks of partitions raises the counter of ids, and does not move it into their range', async () => {
+  const world = new CheckpointWorld();
+  await new CatalogueWorld(world).putStream('events');
+  await world.write(['a'], BLOCK_STREAMS_FROM + STREAM + 5);
+  assert.equal((await plan(world)).catalogue.head.streamIdNext, STREAM + 6);
 });
