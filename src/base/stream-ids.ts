@@ -1,10 +1,10 @@
 /*
   The id of a stream says where its partitions are, so that the journal can place them without the catalogue:
 
-    1 ..              on the disk, each partition in the next log group
-    0x2000_0000 ..    on the disk, each block of eight partitions in the next log group (format 18)
-    0x3fff_fffb ..    the broker's own streams, which the catalogue does not have
-    0x4000_0000 ..    in memory
+    1           to 0x1fff_ffff    on the disk, each partition in the next log group
+    0x2000_0000 to 0x2fff_ffff    on the disk, each block of eight partitions in the next log group (format 18)
+    0x3fff_fffb to 0x3fff_ffff    the broker's own streams, which the catalogue does not have
+    0x4000_0000 to 0x7fff_ffff    in memory
 
   The first two ranges share one counter of the catalogue.
 */
@@ -17,7 +17,7 @@ export const BLOCK_STREAMS_TO = 0x3000_0000;
  */
 const BLOCK_PARTITIONS = 8;
 
-function hasBlocks(stream: number): boolean {
+export function hasBlocks(stream: number): boolean {
   return stream >= BLOCK_STREAMS_FROM && stream < BLOCK_STREAMS_TO;
 }
 

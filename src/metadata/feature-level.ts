@@ -1,4 +1,5 @@
 import { FEATURES, type Feature, LEVEL_MAX, levelHas, levelOfVersion, needsCluster } from '../base/features.js';
+import { hasBlocks } from '../base/stream-ids.js';
 import { hasAmqpRecords, isAmqpCommand } from './amqp-rules.js';
 import type { Command } from './catalogue/commands.js';
 import { RECORDS_MAX } from './catalogue/limits.js';
@@ -56,10 +57,15 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
     reader.count('secret') > 0 ? FEATURES.connectors.level : 0,
     reader.count('schema-registration') + reader.count('schema-config') > 0 ? FEATURES.connectors.level : 0,
     !levelHas(known, 'roles') && hasRoles(reader) ? FEATURES.roles.level : 0,
+    !levelHas(known, 'partition-blocks') && hasHadBlocks(reader) ? FEATURES['partition-blocks'].level : 0,
     levelHas(levelAlone, 'amqp') ? levelAlone : 0,
   );
   if (known >= needed) return null;
   return `the cluster is at feature level ${needed}, and version ${version} supports only level ${known}; upgrade the node`;
+}
+
+function hasHadBlocks(reader: CatalogueReader): boolean {
+  return reader.deletedStreams.some(hasBlocks) || reader.list('stream', { limit: RECORDS_MAX.stream }).some(({ id }) => hasBlocks(id));
 }
 
 function hasRoles(reader: CatalogueReader): boolean {

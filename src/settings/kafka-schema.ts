@@ -48,7 +48,9 @@ export const KAFKA_SCHEMA = z.strictObject({
   partition_blocks: z
     .boolean()
     .default(true)
-    .describe('On a single node, keep the partitions of a topic that a Kafka client creates in blocks of eight, each on one shard'),
+    .describe(
+      'Keep the partitions of a topic that a Kafka client creates in blocks of eight, each on one shard; ignored once the node has been in a cluster',
+    ),
   transaction_timeout_max: duration(
     15 * 60 * SECOND,
     1,

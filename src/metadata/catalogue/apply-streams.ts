@@ -77,7 +77,7 @@ export function importStreams(edit: Edit, command: Command<'import'>): CommandOu
 }
 
 function faultOfImport({ streams, deleted, streamIdNext, memoryStreamIdNext }: Command<'import'>): Refused | null {
-  if (streamIdNext > MEMORY_STREAMS_FROM || memoryStreamIdNext < MEMORY_STREAMS_FROM || memoryStreamIdNext > MEMORY_STREAMS_TO)
+  if (streamIdNext > BLOCK_STREAMS_FROM || memoryStreamIdNext < MEMORY_STREAMS_FROM || memoryStreamIdNext > MEMORY_STREAMS_TO)
     return refuse('invalid', 'the next stream id is out of range');
   const isGivenOut = (id: number): boolean => id >= 1 && id < (id >= MEMORY_STREAMS_FROM ? memoryStreamIdNext : streamIdNext);
   const ids = [...streams.map(({ id }) => id), ...deleted];
@@ -145,10 +145,12 @@ function faultOfIds({ counters }: Edit, { storage }: StreamWish): Refused | null
   return isLeft ? null : refuse('limit', 'no stream ids are left for this storage type');
 }
 
-/** A stream in memory has no commits to share, so it never gets blocks. */
 function takeId({ counters }: Edit, { storage }: StreamWish, hasBlocks: boolean): number {
-  const id = storage === 'memory' ? counters.memoryStreamIdNext : counters.streamIdNext;
-  if (storage === 'memory') counters.memoryStreamIdNext += 1;
-  else counters.streamIdNext += 1;
+  if (storage === 'memory') {
+    counters.memoryStreamIdNext += 1;
+    return counters.memoryStreamIdNext - 1;
+  }
+  const id = counters.streamIdNext;
+  counters.streamIdNext += 1;
   return hasBlocks && BLOCK_STREAMS_FROM + id < BLOCK_STREAMS_TO ? BLOCK_STREAMS_FROM + id : id;
 }

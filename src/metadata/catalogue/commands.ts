@@ -91,8 +91,7 @@ interface SpecialCommands {
   readonly 'delete-tenant': Delete<'tenant'>;
   /** With everything in it: streams, users, rules, offsets, whatever has its name. */
   readonly 'clear-tenant': Delete<'tenant'>;
-  /** Allocates the id. */
-  /** With `hasBlocks` the stream keeps its partitions in blocks (base/stream-ids.ts). That needs feature level 9. */
+  /** Allocates the id. With `hasBlocks`, which needs feature level 9, the stream keeps its partitions in blocks (base/stream-ids.ts). */
   readonly 'create-stream': { readonly stream: StreamWish; readonly hasBlocks?: boolean | undefined };
   readonly 'change-stream': { readonly stream: StreamWish; readonly expected: Expected };
   /** Offsets of consumers in it go with it. */

@@ -1,3 +1,4 @@
+import { hasBlocks } from '../../base/stream-ids.js';
 import { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
 import { WireWriter } from '../../wire/writer.js';
@@ -21,7 +22,9 @@ import type { ResourceKind, ResourceRecord } from './resources.js';
   The same state has the same bytes, however it came about.
 */
 
-const FORMAT_VERSION = 1;
+const FIRST_VERSION = 1;
+/** The version of a state in which a stream has blocks of partitions. Older builds would misplace those, so they must refuse the state. */
+const BLOCKS_VERSION = 2;
 const CHUNK_BYTES = 64 * 1024;
 /** A part is closed when it has so many bytes: with its last record it seldom needs a second chunk. */
 const PART_BYTES = CHUNK_BYTES - 4 * 1024;
@@ -56,15 +59,23 @@ export interface CapturedRecords {
   readonly write: (writer: WireWriter, index: number) => void;
   readonly number: number;
   readonly count: number;
+  /** The version that a state with these records needs. */
+  readonly version: number;
 }
 
 export function capturedRecords<K extends ResourceKind>(kind: K, records: readonly ResourceRecord<K>[]): CapturedRecords {
+  const areStreams = kind === 'stream' || kind === 'deleted-stream';
   return {
     number: RESOURCE_NUMBERS[kind],
     count: records.length,
+    version: areStreams && records.some(isOfBlocks) ? BLOCKS_VERSION : FIRST_VERSION,
     bytesMax: (index) => recordBytesMax(kind, records[index]),
     write: (writer, index) => writeRecord(writer, kind, records[index]),
   };
+}
+
+function isOfBlocks(stream: object): boolean {
+  return 'id' in stream && typeof stream.id === 'number' && hasBlocks(stream.id);
 }
 
 /** Encodes as it is asked for chunks, each a little work. */
@@ -72,7 +83,7 @@ export function* encodeState({ head, records, requests }: CapturedState): Genera
   const parts = new PartWriter();
   let recordCount = 0;
   parts.begin(PART.head, 1 + stateHead.bytesMax(head));
-  parts.writer.writeU8(FORMAT_VERSION);
+  parts.writer.writeU8(Math.max(FIRST_VERSION, ...records.map(({ version }) => version)));
   stateHead.write(parts.writer, head);
   yield* parts.end();
   for (const { number, count, bytesMax, write } of records) {
@@ -170,7 +181,7 @@ export function decodeState(chunks: Iterable<Uint8Array>, sink: StateSink): void
 
 function readHead(reader: WireReader): StateHead {
   const version = reader.readU8();
-  if (version > FORMAT_VERSION) throw new NewerVersion(`unknown format ${version} of a state`);
+  if (version > BLOCKS_VERSION) throw new NewerVersion(`unknown format ${version} of a state`);
   return stateHead.read(reader);
 }
 

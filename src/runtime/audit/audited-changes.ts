@@ -63,5 +63,6 @@ export function changedByCommand(command: Command): AuditedRequest | null {
   const { kind: _, ...fields }: Record<string, unknown> = { ...shown };
   const subject = fields.key ?? fields.value ?? fields.stream ?? fields.schema ?? fields;
   const expected = 'expected' in fields ? { expected: fields.expected } : {};
-  return { question: command.kind, ask: { ...subject, ...expected } };
+  const blocks = fields.hasBlocks === true ? { hasBlocks: true } : {};
+  return { question: command.kind, ask: { ...subject, ...expected, ...blocks } };
 }

@@ -27,7 +27,7 @@ const MADE_AT: Readonly<Record<string, string>> = {
   'format-15.gz': '2026-12-29T17:01Z',
   'format-16.gz': '2026-12-31T12:18Z',
   'format-17.gz': '2026-12-31T18:44Z',
-  'format-18.gz': '2027-01-01T03:51Z',
+  'format-18.gz': '2027-01-01T04:01Z',
 };
 
 /** Files of a data directory, whose broker does not run, as one file. */

@@ -200,3 +200,15 @@ test('requests: one that comes again gets the outcome it had, also after a resto
   }
   assert.deepEqual(copy.snapshot(), machine.snapshot());
 });
+
+test('catalogue: a state has version 2, which older builds refuse, only once a stream has had blocks of partitions', () => {
+  const machine = new Machine();
+  const versionOf = (): number => machine.snapshot()[0][2];
+  machine.accept({ kind: 'create-stream', stream: streamWish('spread') });
+  assert.equal(versionOf(), 1);
+  const { id } = machine.accept({ kind: 'create-stream', stream: streamWish('blocks'), hasBlocks: true });
+  assert.equal(versionOf(), 2);
+  assert.equal(restored(machine.snapshot()).reader.streamOfId(id)?.name, 'blocks');
+  machine.accept({ kind: 'delete-stream', key: { tenant: T, name: 'blocks' }, expected: null });
+  assert.equal(versionOf(), 2);
+});

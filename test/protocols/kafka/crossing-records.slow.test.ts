@@ -66,6 +66,7 @@ for (const shards of [1, 3])
     const settings = [
       `runtime.shards=${shards}`,
       `journal.groups=${shards}`,
+      `kafka.partition_blocks=${shards === 1}`,
       `streams=${streams}`,
       'kafka.tcp.enabled=true',
       'kafka.tcp.port=0',

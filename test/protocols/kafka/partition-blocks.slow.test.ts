@@ -17,7 +17,7 @@ function startBroker(context: TestContext, ...settings: string[]): Promise<Broke
 
 /** The lengths of the runs of consecutive partitions that are on one shard. Four shards divide the log groups evenly. */
 async function blocksOf(broker: BrokerProcess, name: string): Promise<number[]> {
-  const shards: number[] = (await read(broker, 'stream', 'describe', name)).partitionRows.map(({ shard }: { shard: number }) => shard);
+  const shards: number[] = (await read(broker, 'stream', 'describe', name)).partitions.map(({ shard }: { shard: number }) => shard);
   const lengths: number[] = [];
   for (const [at, shard] of shards.entries()) {
     if (shard === shards[at - 1]) lengths[lengths.length - 1] += 1;

@@ -8,6 +8,7 @@ import { faultOfVersion, levelOf, usableLevel } from '../../../src/metadata/feat
 import type { NodeAccess } from '../../../src/metadata/node-access.js';
 import { lanesOnDisk } from '../../../src/runtime/data-directory/journal-check.js';
 import { unite } from '../../../src/runtime/metadata/uniting.js';
+import { streamWish } from '../../metadata/catalogue/samples.js';
 import { FormingCluster, type FormingNode } from './forming-cluster.js';
 
 const PEERS = { metadata: { peers: ['n1=a:1', 'n2=b:1', 'n3=c:1'] } };
@@ -231,6 +232,17 @@ test('feature level: it follows from the version, and a version below the level 
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
   assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 9, and version 0\.3\.0 supports only level 0/);
+});
+
+test('feature level: a stream with blocks of partitions keeps out every older node, also before the level is recorded', (context) => {
+  const cluster = new FormingCluster(context);
+  cluster.add({ version: PRODUCT_VERSION });
+  assert.equal(faultOfVersion(cluster.reader, '0.3.0'), null);
+  assert.ok(cluster.apply({ kind: 'create-stream', stream: streamWish('orders'), hasBlocks: true })[0].isOk);
+  cluster.add({ version: PRODUCT_VERSION });
+  assert.equal(levelOf(cluster.reader), 0);
+  for (const version of ['0.3.0', '0.10.0', '0.11.0-dev.2']) assert.match(faultOfVersion(cluster.reader, version) ?? '', /feature level 9/);
+  assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
 });
 
 for (const [protocol, level, first, before] of [

@@ -187,8 +187,7 @@ test('restore: it gives the same records again after it was interrupted at any u
 });
 
 test('restore: a lost stream with blocks of partitions raises the counter of ids, and does not move it into their range', async () => {
-  const world = new CheckpointWorld();
-  await new CatalogueWorld(world).putStream('events');
+  const [world] = await filledWorld();
   await world.write(['a'], BLOCK_STREAMS_FROM + STREAM + 5);
   assert.equal((await plan(world)).catalogue.head.streamIdNext, STREAM + 6);
 });
