@@ -3,6 +3,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { FORMAT_NEWEST, writeShape } from '../../../src/runtime/data-directory/journal-shape.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { Cluster } from '../../harness/cluster.js';
 import type { ClusterNode } from '../../harness/cluster-node.js';
 import { eventually } from '../../resilience/deadline.js';
@@ -20,6 +21,7 @@ const MATRIX = process.env.DAMAGE_MATRIX;
 const DISPENSABLE_FILES = ['metadata/table.version', 'metadata/write-ahead.log', 'metadata/table.mdb-lock'];
 const LANES = MATRIX === undefined ? 3 : 3 * DAMAGES.length;
 const SETTINGS = [
+  NO_PARTITION_BLOCKS, // The first node creates a topic while it is alone, and each partition must have a lane of its own.
   'runtime.shards=1', // One shard: a node restarts faster.
   `journal.groups=${LANES}`,
   'journal.segment_bytes=1MiB',
