@@ -39,6 +39,7 @@ test('partition blocks: topics of Kafka clients have them, also when they grow, 
 });
 
 test('partition blocks: a topic keeps them and its records over a crash, with more shards and the setting turned off', async (context) => {
+  // Two shards: their lanes split evenly for the four of the second start.
   const broker = await startBroker(context, 'runtime.shards=2');
   await fillKafka(broker.portOf('kafka.tcp'));
   await broker.kill();
