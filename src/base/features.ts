@@ -25,6 +25,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 11], format: 16 },
   { firstVersion: [0, 11], firstBuild: 2, format: 17 },
   { firstVersion: [0, 11], firstBuild: 3, format: 18 },
+  { firstVersion: [0, 11], firstBuild: 4, format: 19 },
 ];
 
 /** The highest level that this build supports. */
