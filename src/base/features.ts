@@ -112,6 +112,8 @@ const RULES = {
   'settled-ranges': { level: 8 },
   /** A stream may keep its partitions in blocks, each in one log group. */
   'partition-blocks': { level: 9 },
+  /** Offline sessions leave the memory, log groups index filters by their shapes, and the rows of sessions are packed or split. */
+  'sleeping-sessions': { level: 10 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

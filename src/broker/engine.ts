@@ -1,9 +1,11 @@
 import type { Identity, Origin } from '../auth/ports.js';
+import { finishSteps, type Steps } from '../base/steps.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupLog } from '../journal/ports.js';
 import type { PayloadCheckers } from '../schemas/ports.js';
 import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
+import { StepQueue } from './core/step-queue.js';
 import { ShardWrites } from './core/writes/shard-writes.js';
 import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
@@ -105,6 +107,8 @@ export class BrokerEngine {
   /** Work remains that no event will trigger, so the runtime must schedule another turn. */
   wantsTurn = false;
   #ticks = 0;
+  #isLoaded = false;
+  readonly #relocations = new StepQueue((run) => this.context.later(run));
   readonly #replays: ReplayServer;
   readonly #pushes: LivePushes;
   readonly #forwarded: ForwardedRuns;
@@ -239,14 +243,21 @@ export class BrokerEngine {
 
   /** Topics may be stored in other log groups now, so the filters of persistent sessions follow them. */
   onStreamsChanged(): void {
-    const { versions } = this.context.broker.filters;
     this.context.routes.onStreamsChanged();
-    this.context.homes.relocate((filter) => versions.hasNewGroups(filter));
+    this.context.homes.relocate(this.context.broker.filters.versions.testOfLatestChange());
     this.context.streamChanges.onChange();
   }
 
-  /** Opens what the groups of this shard have stored. It waits for no other shard. */
+  /** Reads the stored sessions. The caller may leave the event loop between the steps, but must begin no turn before `start`. */
+  *load(): Steps {
+    if (this.#isLoaded) return;
+    yield* this.context.homes.load();
+    this.#isLoaded = true;
+  }
+
+  /** Opens what the groups of this shard have stored, and finishes `load` if the caller has not. It waits for no other shard. */
   start(): void {
+    finishSteps(this.load());
     const { context } = this;
     const { broker, peers } = context;
     this.#marks.onTick();
@@ -276,7 +287,11 @@ export class BrokerEngine {
   }
 
   get sessionCount(): number {
-    return this.context.sessions.size;
+    return this.context.sessions.size + this.context.homes.sleeping.total.sessions;
+  }
+
+  get subscriptionCount(): number {
+    return this.context.broker.subscriptionCount + this.context.homes.sleeping.total.subscriptions;
   }
 
   /** Before anything else of a turn: the commands of the turn before have been executed. */
@@ -297,6 +312,7 @@ export class BrokerEngine {
       doneLines.flush();
       this.wantsTurn = broker.queues.turn() || !doneLines.isEmpty;
     }
+    context.holder.offline.endTurn();
     context.holder.saves.flush();
     if (context.endTurnOfLeads()) this.wantsTurn = true; // They may have changed something.
     if (context.routes.endTurn()) this.wantsTurn = true;
@@ -347,7 +363,7 @@ export class BrokerEngine {
     context.broker.retained.inFlight.forgetAsker(peer); // What follows must not answer the old link's questions on the new one.
     context.peers.onShardReplaced(peer, hasKeptMemory);
     context.remoteAppends.onShardReplaced(peer);
-    if (context.peers.leadsGroups(peer)) relocateFilters(context);
+    if (context.peers.leadsGroups(peer)) this.#relocations.add(relocateFilters(context));
     context.linkWaiters.release(peer);
   }
 
@@ -374,6 +390,7 @@ export class BrokerEngine {
     context.nowMs = nowMs;
     context.homes.onTick(nowMs);
     context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    context.holder.offline.onTick();
     context.streamChanges.onTick();
     releaseRuns(context);
     context.waiting.releaseFinished();

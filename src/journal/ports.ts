@@ -202,6 +202,8 @@ export interface SequenceIndex {
   countFrom(from: Sequence): number;
   /** Last committed sequence; 0 if there was none. */
   readonly last: Sequence;
+  /** It has no entries, and no commit that is open or under way adds any. */
+  readonly isEmpty: boolean;
   /** The records `from` to `from + count - 1` of the batch, which is of the open commit, belong to this index. In rising order within a batch. */
   add(batch: OpenBatch, from: number, count: number): void;
   /** Committed sequences >= `from` in rising order, at most `into.length`. @returns how many. @throws StoreError busy. */
@@ -253,6 +255,7 @@ export interface GroupLog {
   openIndex(key: string): SequenceIndex;
   dropIndex(key: string): void;
   indexKeys(): IterableIterator<string>;
+  readonly indexCount: number;
   table(name: string): StateTable;
   /**
    * Makes the group's next commit prove that this node still leads it, so that an answer which waits for that commit is not that of a deposed

@@ -59,6 +59,14 @@ const mqtt = z.strictObject({
     .enum(['drop-oldest', 'drop-newest'])
     .default('drop-oldest')
     .describe('Which messages are dropped when the queue of an offline session is full'),
+  sleep_after: duration(10 * SECOND, 0, DAY, 'Time after which an offline session is kept only as stored rows; sooner if many go offline'),
+  filter_shapes_from: count(
+    16,
+    0,
+    1_000_000_000,
+    'Number of similar filters of persistent sessions on a shard from which they are indexed by their common shape',
+  ),
+  filter_indexes_max: count(32_768, 0, 10_000_000, 'Indexes in a log group from which further filters of a shape share their indexes'),
   subscriptions_max: count(10_000, 1, 10_000_000, 'Subscriptions that one session may have'),
   shared_subscription_strategy: SHARED_STRATEGY_SCHEMA,
   shared_groups: SHARED_GROUPS_SCHEMA,

@@ -6,10 +6,12 @@ import { EXPIRY_NEVER, type Session } from '../topics/clients/session.js';
 import type { ShardContext } from '../topics/context.js';
 import { whenSaved } from '../topics/cursors/turn.js';
 import type { DurableSession } from '../topics/sessions/durable-session.js';
+import { withSession } from '../topics/sessions/find-session.js';
+import type { SessionView } from '../topics/sessions/from-rows.js';
 import { endSession } from '../topics/sessions/session-end.js';
 import { dropsNow } from './drops-now.js';
 import { FirstKeys, firstRows } from './first-keys.js';
-import { forEachSession, type SessionPatterns } from './matching-sessions.js';
+import { forEachSession, type SessionPatterns, viewOf } from './matching-sessions.js';
 import type { PlaceInOrder, SessionSort } from './ports.js';
 
 /* What an operator sees of the sessions of this shard, and the end of one by his hand. */
@@ -103,17 +105,43 @@ async function listSessions({ context }: SessionSite, { ask }: { readonly ask: S
   const find = async (count: number): Promise<FirstKeys> => {
     const first = new FirstKeys(after, count, afterValue);
     total = 0;
-    await forEachSession(context, ask, (session) => {
+    const offer = (key: string, rank: number): void => {
       total += 1;
-      first.offer(session.key, rankOf(context, session, sort));
-    });
+      first.offer(key, rank);
+    };
+    await forEachSession(
+      context,
+      ask,
+      (session) => offer(session.key, rankOf(context, session, sort)),
+      (key) => offer(key, rankOfSleeping(context, key, sort)),
+    );
     return first;
   };
   const { rows } = await firstRows(limit, find, (key) => {
-    const session = context.sessions.get(key);
-    return session === undefined ? null : { ...summaryOf(context, session), rank: rankOf(context, session, sort) };
+    const view = viewOf(context, key);
+    if (view === null) return null;
+    const { durable } = view.session;
+    const backlog = context.survey.ofSleeping(key);
+    if (durable !== null && backlog !== undefined) {
+      durable.waitingInLogs = backlog.waiting;
+      durable.oldestInLogsMs = backlog.oldestMs;
+    }
+    return { ...summaryOf(context, view), rank: rankOf(context, view.session, sort) };
   });
   return { sessions: rows, total };
+}
+
+function rankOfSleeping({ homes, survey }: ShardContext, key: string, sort: SessionSort): number {
+  switch (sort) {
+    case 'name':
+      return 0;
+    case 'queued':
+      return survey.ofSleeping(key)?.waiting ?? 0;
+    case 'drops':
+      return homes.sleeping.sleepOf(key)?.drops ?? 0;
+    case 'behindMs':
+      return TIME_MS_MAX - Math.min(TIME_MS_MAX, survey.ofSleeping(key)?.oldestMs ?? TIME_MS_MAX);
+  }
 }
 
 function rankOf(context: ShardContext, session: Session, sort: SessionSort): number {
@@ -143,15 +171,19 @@ export function behindOf(context: ShardContext, session: Session): number | null
   return sinceMs === Number.POSITIVE_INFINITY ? null : Math.max(0, context.nowMs - sinceMs);
 }
 
-function showSession({ context }: SessionSite, { clientId: key }: { readonly clientId: string }): SessionDetails | null {
-  const session = context.sessions.get(key);
-  if (session === undefined) return null;
+function showSession({ context, inTurn }: SessionSite, { clientId: key }: { readonly clientId: string }): Promise<SessionDetails | null> {
+  const show = (session: Session | undefined): SessionDetails | null => (session === undefined ? null : detailsOf(context, session));
+  return new Promise((resolve) => inTurn(() => resolve(withSession(context, key, show))));
+}
+
+function detailsOf(context: ShardContext, session: Session): SessionDetails {
+  const subscriptions = context.broker.subscriptionsOf(session);
   const { durable } = session;
   const will = session.connection?.will ?? session.pendingWill;
   return {
-    ...summaryOf(context, session),
+    ...summaryOf(context, { session, subscriptions }),
     queuedBytes: session.queue?.bytes ?? 0,
-    filters: context.broker.subscriptionsOf(session).map(({ filter, options }) => ({ filter: plainFilter(filter), options })),
+    filters: subscriptions.map(({ filter, options }) => ({ filter: plainFilter(filter), options })),
     cursors: [...(durable?.cursors.values() ?? [])].map(({ group, floor, next, length, isLive }) => {
       return { group, floor, next, taken: length, isLive };
     }),
@@ -202,7 +234,7 @@ function endSessionByOperator(context: ShardContext, key: string, done: () => vo
   return true;
 }
 
-function summaryOf(context: ShardContext, session: Session): SessionSummary {
+function summaryOf(context: ShardContext, { session, subscriptions }: SessionView): SessionSummary {
   const { durable, endsAtMs, expirySeconds } = session;
   const isAway = session.connection === null;
   const isForEver = expirySeconds === EXPIRY_NEVER;
@@ -216,7 +248,7 @@ function summaryOf(context: ShardContext, session: Session): SessionSummary {
     endsAtMs: isAway && Number.isFinite(endsAtMs) ? endsAtMs : null,
     version: session.version,
     isDurable: durable !== null,
-    subscriptions: context.broker.subscriptionsOf(session).length,
+    subscriptions: subscriptions.length,
     queued: session.queue?.length ?? 0,
     inFlight: (session.outbound?.inFlight ?? 0) + (durable?.restored?.flights.length ?? 0),
     drops: dropsNow(context, session),

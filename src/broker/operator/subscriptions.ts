@@ -1,13 +1,14 @@
 import { matchesFilter } from '../../base/filter-match.js';
 import { matchesGlob } from '../../base/glob.js';
-import { isRoutingName, plainFilter, routingFilter, sessionKey } from '../../base/tenant-names.js';
+import { isRoutingName, plainFilter, routingFilter, sessionKey, splitSessionKey } from '../../base/tenant-names.js';
 import type { SubscribeRequest, SubscriptionOptions } from '../core/model.js';
 import type { Session } from '../topics/clients/session.js';
 import type { ShardContext } from '../topics/context.js';
 import { checkFilter, parseShared } from '../topics/names/topic-syntax.js';
+import { withSession } from '../topics/sessions/find-session.js';
 import { subscribeSession, unsubscribeSession } from '../topics/sessions/subscribe.js';
 import { FirstKeys } from './first-keys.js';
-import { forEachSession, type SessionPatterns } from './matching-sessions.js';
+import { forEachSession, type SessionPatterns, subscriptionsOf } from './matching-sessions.js';
 
 /* Subscriptions of the sessions of this shard, as operators see and change them. */
 
@@ -36,25 +37,23 @@ export interface SubscriptionPage {
 /** By session and filter. */
 async function listSubscriptions(context: ShardContext, ask: SubscriptionsAsk): Promise<SubscriptionPage> {
   const first = new FirstKeys(ask.afterFilter === '' ? ask.afterKey : '', ask.limit);
-  await forEachSession(context, ask, (session) => {
-    const { key } = session;
-    if (key >= ask.afterKey && first.wants(key) && wantedOf(context, session, ask).length > 0) first.offer(key);
-  });
+  const visit = (key: string): void => {
+    if (key >= ask.afterKey && first.wants(key) && wantedOf(context, key, ask).length > 0) first.offer(key);
+  };
+  await forEachSession(context, ask, ({ key }) => visit(key), visit);
   const subscriptions: SubscriptionFacts[] = [];
   for (const key of new Set(first.keys)) {
-    const session = context.sessions.get(key);
-    if (session === undefined) continue;
-    for (const { filter, options } of wantedOf(context, session, ask).sort((left, right) => (left.filter < right.filter ? -1 : 1)))
-      subscriptions.push({ key, clientId: session.clientId, tenant: session.tenant, filter, ...options });
+    const { tenant, clientId } = splitSessionKey(key);
+    for (const { filter, options } of wantedOf(context, key, ask).sort((left, right) => (left.filter < right.filter ? -1 : 1)))
+      subscriptions.push({ key, clientId, tenant, filter, ...options });
     if (subscriptions.length > ask.limit) return { subscriptions: subscriptions.slice(0, ask.limit), seenKey: key };
   }
   return { subscriptions, seenKey: first.isCut ? (first.keys.at(-1) ?? null) : null };
 }
 
-function wantedOf(context: ShardContext, session: Session, ask: SubscriptionsAsk): SubscribeRequest[] {
-  const behind = session.key === ask.afterKey ? ask.afterFilter : '';
-  return context.broker
-    .subscriptionsOf(session)
+function wantedOf(context: ShardContext, key: string, ask: SubscriptionsAsk): SubscribeRequest[] {
+  const behind = key === ask.afterKey ? ask.afterFilter : '';
+  return subscriptionsOf(context, key)
     .map(({ filter, options }) => ({ filter: plainFilter(filter), options }))
     .filter(({ filter }) => filter > behind && isWanted(filter, ask));
 }
@@ -64,15 +63,21 @@ function isWanted(filter: string, ask: SubscriptionsAsk): boolean {
   return ask.topic === '' || matchesFilter(parseShared(filter)?.filter ?? filter, ask.topic);
 }
 
+interface SubscriptionName {
+  readonly tenant: string;
+  readonly clientId: string;
+  readonly filter: string;
+}
+
 export type Subscribed = 'done' | 'no-session' | 'bad-filter' | 'too-many';
 
 /** Subscribes a session of this shard, also while its client is away. What is retained is not sent: nobody asked for it. */
-function addSubscription(
-  context: ShardContext,
-  ask: SubscriptionOptions & { readonly tenant: string; readonly clientId: string; readonly filter: string },
-): Subscribed | Promise<Subscribed> {
-  const session = context.sessions.get(sessionKey(ask.tenant, ask.clientId));
-  if (session === undefined) return 'no-session';
+function addSubscription(context: ShardContext, ask: SubscriptionOptions & SubscriptionName): Promise<Subscribed> {
+  const key = sessionKey(ask.tenant, ask.clientId);
+  return withSession(context, key, (session) => (session === undefined ? 'no-session' : subscribe(context, session, ask)));
+}
+
+function subscribe(context: ShardContext, session: Session, ask: SubscriptionOptions & SubscriptionName): Subscribed | Promise<Subscribed> {
   const check = checkFilter(ask.filter, context.limits.topicLevelsMax);
   if ((check !== 'ok' && check !== 'shared') || isRoutingName(parseShared(ask.filter)?.filter ?? ask.filter)) return 'bad-filter';
   const { qos, noLocal, retainAsPublished, retainHandling, identifier } = ask;
@@ -86,14 +91,10 @@ function addSubscription(
 }
 
 /** Null: there is no such session here. Else whether it had the filter. */
-function removeSubscription(
-  context: ShardContext,
-  ask: { readonly tenant: string; readonly clientId: string; readonly filter: string },
-): boolean | null {
-  const session = context.sessions.get(sessionKey(ask.tenant, ask.clientId));
-  if (session === undefined) return null;
-  const [existed] = unsubscribeSession(context, session, [routingFilter(ask.tenant, ask.filter)]);
-  return existed;
+function removeSubscription(context: ShardContext, { tenant, clientId, filter }: SubscriptionName): Promise<boolean | null> {
+  return withSession(context, sessionKey(tenant, clientId), (session) =>
+    session === undefined ? null : unsubscribeSession(context, session, [routingFilter(tenant, filter)])[0],
+  );
 }
 
 export const SUBSCRIPTION_QUERIES = [

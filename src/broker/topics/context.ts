@@ -28,7 +28,7 @@ import type { TopicConnection } from './clients/topic-connection.js';
 import { EndedSessions } from './cursors/ended-sessions.js';
 import { LateProgress } from './cursors/late-progress.js';
 import { Pulls } from './cursors/pulls.js';
-import { BacklogSurvey } from './cursors/survey.js';
+import type { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
 import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
@@ -124,7 +124,7 @@ export interface LedGroup {
 /** The parts of the context that need the context themselves. The engine makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
-  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate'
+  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate' | 'survey'
 >;
 
 /** The core of a shard, and the state of its topics, connections and sessions. Take `ShardCore` instead where that is enough. */
@@ -182,7 +182,7 @@ export class ShardContext implements ShardCore {
   intake: Intake | null = null;
   readonly extensions: Extension[] = [];
   readonly observed: Observed = { queues: [], delayed: [] };
-  readonly survey: BacklogSurvey = new BacklogSurvey();
+  readonly survey: BacklogSurvey;
   /** What `$SYS` says now. */
   currentValues: CurrentValues = new Map();
   /** The tenants of the node. */
@@ -328,6 +328,7 @@ export class ShardContext implements ShardCore {
     });
     const features = openFeatures(this);
     this.gate = features.gate;
+    this.survey = features.survey;
     this.plans = features.plans;
     this.deliveries = features.deliveries;
     this.receiverLag = features.receiverLag;

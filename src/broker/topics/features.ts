@@ -1,5 +1,6 @@
 import type { GroupId } from '../../journal/ports.js';
 import type { ContextFeatures, ShardContext } from './context.js';
+import { BacklogSurvey } from './cursors/survey.js';
 import { DirectLine } from './direct/direct-line.js';
 import { ShardGate } from './gate/shard-gate.js';
 import { SessionHomes } from './homes/session-homes.js';
@@ -10,6 +11,7 @@ import { GroupAppends } from './publish/group-appends.js';
 import { storeBatch } from './publish/publish-batch.js';
 import { LaggingReceivers } from './routes/lagging-receivers.js';
 import { ShardPlans } from './routes/plans.js';
+import { viewOfSleeping } from './sessions/from-rows.js';
 import { SessionHolder } from './sessions/holder.js';
 import { GroupPartitions } from './streams/group-partitions.js';
 
@@ -22,6 +24,7 @@ export function openFeatures(context: ShardContext, leaderOf: (group: GroupId) =
     receiverLag: new LaggingReceivers(context),
     homes: new SessionHomes(context),
     holder: new SessionHolder(context),
+    survey: new BacklogSurvey((key) => viewOfSleeping(context, key)?.session.durable ?? null),
     remoteAppends: new RemoteAppends(context, leaderOf),
     linkWaiters: new LinkWaiters(context),
     direct: new DirectLine(context),

@@ -7,6 +7,12 @@ export interface ShardLimits {
   readonly queueBytesMax: number;
   /** Of more than that the oldest are dropped, else the newest. */
   readonly queueDropsOldest: boolean;
+  /** An offline session leaves the memory after this time, or sooner if many do. */
+  readonly sleepAfterMs: number;
+  /** The homes of a shard use a shape once they watch this many of its filters with wildcards (filters/README.md). */
+  readonly filterShapesFrom: number;
+  /** Shapes create no more indexes in a log group that has this many. */
+  readonly filterIndexesMax: number;
   readonly topicLevelsMax: number;
   /** Waiting in the output of a connection: from there on it is congested. */
   readonly outputHighMarkBytes: number;

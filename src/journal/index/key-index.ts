@@ -1,10 +1,12 @@
-import type { OpenBatch, Sequence, SequenceIndex } from '../ports.js';
+import type { CommitNumber, OpenBatch, Sequence, SequenceIndex } from '../ports.js';
 import type { IndexParts } from './index-parts.js';
 import { NO_RUN, type PendingList, type PendingRuns } from './pending-runs.js';
 
 /** Where an index says that the open commit adds to it. */
 export interface PendingIndexes {
   readonly pending: PendingRuns;
+  /** The oldest commit with index entries that is under way; infinite if there is none. */
+  readonly oldestFlight: CommitNumber;
   noteAdded(index: KeyIndex): void;
 }
 
@@ -15,6 +17,8 @@ export class KeyIndex implements SequenceIndex, PendingList {
   isDropped = false;
   head: number = NO_RUN;
   tail: number = NO_RUN;
+  /** The last commit that added to the index. */
+  lastCommit: CommitNumber = -1;
   readonly #owner: PendingIndexes;
 
   constructor(key: string, parts: IndexParts, owner: PendingIndexes) {
@@ -33,6 +37,10 @@ export class KeyIndex implements SequenceIndex, PendingList {
 
   get last(): Sequence {
     return this.parts.last;
+  }
+
+  get isEmpty(): boolean {
+    return this.head === NO_RUN && this.lastCommit < this.#owner.oldestFlight && this.parts.firstWanted === Number.POSITIVE_INFINITY;
   }
 
   add(batch: OpenBatch, from: number, count: number): void {

@@ -58,6 +58,14 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
     return this.pending.length > 0;
   }
 
+  get count(): number {
+    return this.#byKey.size;
+  }
+
+  get oldestFlight(): CommitNumber {
+    return this.#flights[0]?.commit ?? Number.POSITIVE_INFINITY;
+  }
+
   /** The least sequence that an index still wants; infinite if none wants any. */
   get firstWanted(): Sequence {
     let lowest = Number.POSITIVE_INFINITY;
@@ -122,8 +130,8 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
 
   collect(sink: BlockSink, commit: CommitNumber): void {
     const flight = this.#spare.pop() ?? { commit: 0, segment: 0, bytes: new Uint8Array(BLOCK_BYTES_FIRST), length: 0 };
-    this.#encode(flight);
     flight.commit = commit;
+    this.#encode(flight);
     flight.segment = sink.place.segment;
     this.#flights.push(flight);
     const at = sink.begin(BLOCK.index, flight.length);
@@ -208,6 +216,7 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
       const count = index.isDropped ? 0 : pending.gather(index, base);
       index.head = NO_RUN;
       index.tail = NO_RUN;
+      index.lastCommit = flight.commit;
       if (count === 0) continue;
       at = writeInteger(bytes, at, index.parts.number);
       at = writeInteger(bytes, at, count);

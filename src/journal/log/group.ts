@@ -181,6 +181,10 @@ export class Group implements GroupLog, RecordsOwner {
     return this.indexes.keys();
   }
 
+  get indexCount(): number {
+    return this.indexes.count;
+  }
+
   table(name: string): StateTable {
     return this.tables.table(name);
   }

@@ -9,7 +9,7 @@ export function shardStatus(all: readonly ShardParts[], bridges: readonly Bridge
   return {
     connections: connections.count,
     sessions: sumOf((parts) => parts.engine.sessionCount),
-    subscriptions: sumOf(({ broker }) => broker.subscriptionCount),
+    subscriptions: sumOf((parts) => parts.engine.subscriptionCount),
     retained: sumOf(({ broker }) => broker.retainedCount),
     linkBytesWaiting: links.bytesWaiting,
     linkDroppedMessages: sumOf((parts) => parts.links.droppedMessages),

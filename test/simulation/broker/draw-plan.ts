@@ -74,12 +74,14 @@ class Planner {
   readonly #readers: string[] = [];
   readonly #hasKafka: boolean;
   readonly #collectsRetained: boolean;
+  readonly #fleet: Setup['fleet'];
 
   constructor(seed: number, choices: Choices) {
     this.#random = new SeededRandom(seed);
     this.#choices = choices;
     this.#hasKafka = this.#chance(0.6);
     this.#collectsRetained = seed % 2 === 0;
+    this.#fleet = ([undefined, 'sleep', 'shapes', 'shapes', 'buckets'] as const)[seed % 5];
   }
 
   plan(): Plan {
@@ -92,6 +94,7 @@ class Planner {
       segmentBytes: this.#pick([2 ** 14, 2 ** 16, 2 ** 27]),
       cacheBytes: this.#pick([2 ** 14, 2 ** 20]),
       collectsRetained: this.#collectsRetained,
+      fleet: this.#fleet,
     };
     const allowed = this.#choices.faults.filter(isBrokerFault);
     const setup: Setup = this.#choices.nodes === undefined ? alone : this.#clusterSetup(alone, this.#choices.nodes);

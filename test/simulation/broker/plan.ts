@@ -81,6 +81,8 @@ export interface Setup {
   readonly cacheBytes: number;
   /** Shards collect retained messages for a tick, as they do under load. */
   readonly collectsRetained?: boolean;
+  /** Offline sessions fall asleep at once. With `shapes` all filters are indexed by their shapes, and with `buckets` they share indexes too. */
+  readonly fleet?: 'sleep' | 'shapes' | 'buckets' | undefined;
   /** Absent for a broker by itself. `shards` is then of each node. */
   readonly nodes?: number;
   /** The size of a segment of a lane's Raft log, if it is not the simulator's usual one. */

@@ -1,12 +1,11 @@
-import { plainFilter } from '../../../base/tenant-names.js';
+import { plainFilter, splitSessionKey } from '../../../base/tenant-names.js';
+import { DEFAULT_PROTOCOL } from '../../topics/clients/protocol.js';
 import type { Session } from '../../topics/clients/session.js';
 import type { ShardContext } from '../../topics/context.js';
+import { matchesAtMost } from '../../topics/cursors/filter-overlap.js';
 import { behindOf } from '../inspection.js';
-import { forEachSession } from '../matching-sessions.js';
+import { forEachSession, subscriptionsOf } from '../matching-sessions.js';
 import type { ConsumerFacts, ConsumerSearch, ConsumerSource } from './ports.js';
-
-/** Filters of one session that are compared with each other. Beyond that, all are taken to overlap. */
-const COMPARED_FILTERS_MAX = 100;
 
 /** Persistent sessions with a subscription of their own, and others with queued messages. A stream's readers include all subscribers. */
 export const SESSION_CONSUMERS: ConsumerSource<ShardContext> = {
@@ -14,16 +13,23 @@ export const SESSION_CONSUMERS: ConsumerSource<ShardContext> = {
   knowsWholeLag: true,
   async visit(context: ShardContext, { wanted, ...patterns }: ConsumerSearch, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
     await context.survey.known(context);
-    await forEachSession(context, patterns, (session) => {
-      if (wanted !== null) {
-        const filters = context.broker.subscriptionsOf(session).map(({ filter }) => plainFilter(filter));
-        const streams = wanted.readBy(
-          session.tenant,
-          filters.filter((filter) => !filter.startsWith('$share/')),
-        );
-        if (streams.length > 0) visit({ ...factsOf(context, session), streams });
-      } else if ((session.durable?.filters.size ?? 0) > 0 || (session.queue?.length ?? 0) > 0) visit(factsOf(context, session));
-    });
+    const streamsOf = (key: string): NonNullable<ConsumerFacts['streams']> => {
+      const filters = subscriptionsOf(context, key).map(({ filter }) => plainFilter(filter));
+      const own = filters.filter((filter) => !filter.startsWith('$share/'));
+      return wanted?.readBy(splitSessionKey(key).tenant, own) ?? [];
+    };
+    const visitAny = (key: string, isConsumer: boolean, describe: () => ConsumerFacts): void => {
+      const streams = wanted === null ? null : streamsOf(key);
+      if (streams === null && isConsumer) visit(describe());
+      else if (streams !== null && streams.length > 0) visit({ ...describe(), streams });
+    };
+    await forEachSession(
+      context,
+      patterns,
+      (session) =>
+        visitAny(session.key, (session.durable?.filters.size ?? 0) + (session.queue?.length ?? 0) > 0, () => factsOf(context, session)),
+      (key) => visitAny(key, (context.homes.sleeping.sleepOf(key)?.keptFilters ?? 0) > 0, () => factsOfSleeping(context, key)),
+    );
     return true;
   },
 };
@@ -50,21 +56,20 @@ function factsOf(context: ShardContext, session: Session): ConsumerFacts {
   };
 }
 
-/** An upper bound for the number of these filters that one topic can match. */
-export function matchesAtMost(filters: readonly string[]): number {
-  if (filters.length === 1 || filters.length > COMPARED_FILTERS_MAX) return filters.length;
-  if (!filters.some((filter) => /[+#]/.test(filter))) return 1;
-  const all = filters.map((filter) => filter.split('/'));
-  // If n filters match one topic, each of them overlaps at least n filters, itself included.
-  const overlaps = all.map((levels) => all.filter((other) => overlap(levels, other)).length).sort((left, right) => right - left);
-  return overlaps.filter((count, at) => count > at).length;
-}
-
-function overlap(left: readonly string[], right: readonly string[]): boolean {
-  for (let level = 0; level < Math.max(left.length, right.length); level += 1) {
-    if (left[level] === '#' || right[level] === '#') return true;
-    if (level >= left.length || level >= right.length) return false;
-    if (left[level] !== right[level] && left[level] !== '+' && right[level] !== '+') return false;
-  }
-  return true;
+function factsOfSleeping({ survey, nowMs }: ShardContext, key: string): ConsumerFacts {
+  const { tenant, clientId } = splitSessionKey(key);
+  const backlog = survey.ofSleeping(key);
+  return {
+    kind: 'session',
+    protocol: DEFAULT_PROTOCOL,
+    tenant,
+    name: clientId,
+    filter: '',
+    state: 'Offline',
+    members: 0,
+    backlog: backlog === undefined ? 0 : Math.ceil(backlog.waiting / backlog.countedAtMost),
+    oldestAtMs: backlog === undefined ? null : Math.min(nowMs, backlog.oldestMs),
+    isLowerBound: (backlog?.countedAtMost ?? 1) > 1,
+    positions: [],
+  };
 }

@@ -23,8 +23,8 @@ async function countTenantUsage(context: ShardContext, tenants: readonly string[
       connections: 0,
       messagesPerSecond: 0,
       bytesPerSecond: 0,
-      sessions: 0,
-      subscriptions: 0,
+      sessions: context.homes.sleeping.countsOf(tenant).sessions,
+      subscriptions: context.homes.sleeping.countsOf(tenant).subscriptions,
       retained: broker.retained.countOf(tenant),
       storageBytes: (stored.get(tenant) ?? 0) + broker.retainedBytesOf(tenant),
     }),
@@ -38,12 +38,17 @@ async function countTenantUsage(context: ShardContext, tenants: readonly string[
     usage.messagesPerSecond += messagesInRate;
     usage.bytesPerSecond += bytesInRate;
   });
-  await forEachSession(context, { match: '', tenant: '' }, (session) => {
-    const usage = byTenant.get(session.tenant);
-    if (usage === undefined) return;
-    usage.sessions += 1;
-    usage.subscriptions += broker.subscriptionsOf(session).length;
-  });
+  await forEachSession(
+    context,
+    { match: '', tenant: '' },
+    (session) => {
+      const usage = byTenant.get(session.tenant);
+      if (usage === undefined) return;
+      usage.sessions += 1;
+      usage.subscriptions += broker.subscriptionsOf(session).length;
+    },
+    null,
+  );
   return usages;
 }
 

@@ -4,6 +4,7 @@ import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { indexesOf } from '../filters/filter-indexes.js';
 import { dropFor } from '../observe/drop-for.js';
 import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
@@ -11,7 +12,7 @@ import type { GroupCursor } from './group-cursor.js';
 import { pull } from './pull.js';
 import { type Backlog, QueueRoom } from './queue-room.js';
 import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
-import { wantedOf } from './serve-pull.js';
+import { firstIn, wantedOf } from './serve-pull.js';
 import { noteProgress } from './turn.js';
 
 /*
@@ -110,11 +111,10 @@ export function countWaiting(call: Call<unknown>, { filters, from: positions }: 
     if (log === undefined) continue;
     let count = 0;
     for (const [filter, since] of filters) {
-      const index = log.index(filter);
-      if (index === undefined) continue;
-      let first = start;
-      for (const [group, later] of since) if (group === id) first = Math.max(first, later);
-      if (index.last >= first) count += index.countFrom(first);
+      for (const index of indexesOf(log, filter)) {
+        const first = firstIn(log, since, start);
+        if (index.last >= first) count += index.countFrom(first);
+      }
     }
     if (count > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence]);
   }

@@ -3,6 +3,7 @@ import { NOT_LOADED, unlessNotLoaded } from '../../../storage/ports.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
 import type { Call } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
+import { indexesOf, recordTestOf } from '../filters/filter-indexes.js';
 import { addMessage, addPlainRecord, isPlainRecord, orderOf, readMessage } from '../messages/record.js';
 import type { FilterPositions } from '../ports.js';
 import { PullAnswer } from './pull-answer.js';
@@ -21,7 +22,9 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
     if (log === undefined) continue;
     const before = answer.count;
     const wanted = wantedOf(log, message.filters, start, message.messagesMax);
+    const isMatch = wanted.count === 0 ? null : recordTestOf(log, message.filters);
     const visit: RecordVisitor = (sequence, partition, batch) => {
+      if (isMatch !== null && !isMatch(batch)) return true;
       const large = message.takesReferences === true ? referenceOf(id, sequence, batch, message.session, context.nowMs) : null;
       if (large === null) return add(sequence, partition, batch);
       answer.large.push(large);
@@ -111,22 +114,28 @@ export interface Wanted {
   readonly isCut: boolean;
 }
 
+/** Where a filter counts from in a log group: at the session's position, unless the filter was added later. */
+export function firstIn(log: GroupLog, since: FilterPositions[number][1], start: Sequence): Sequence {
+  let first = start;
+  for (const [group, later] of since) if (group === log.id) first = Math.max(first, later);
+  return first;
+}
+
 /** What the indexes of the filters have from `start` on, each record once, at most `limit`. */
 export function wantedOf(log: GroupLog, filters: FilterPositions, start: Sequence, limit: number): Wanted {
   const lists: Float64Array[] = [];
   let end = Number.POSITIVE_INFINITY;
   for (const [filter, since] of filters) {
-    const index = log.index(filter);
-    if (index === undefined) continue;
-    let first = start;
-    for (const [group, from] of since) if (group === log.id) first = Math.max(first, from);
-    if (index.last < first) continue;
-    const list = new Float64Array(limit);
-    const count = index.read(first, list);
-    if (count === 0) continue;
-    // Beyond what was read of one, nothing of the others may be taken either.
-    if (count === limit) end = Math.min(end, list[count - 1]);
-    lists.push(list.subarray(0, count));
+    for (const index of indexesOf(log, filter)) {
+      const first = firstIn(log, since, start);
+      if (index.last < first) continue;
+      const list = new Float64Array(limit);
+      const count = index.read(first, list);
+      if (count === 0) continue;
+      // Beyond what was read of one, nothing of the others may be taken either.
+      if (count === limit) end = Math.min(end, list[count - 1]);
+      lists.push(list.subarray(0, count));
+    }
   }
   if (lists.length === 0) return { sequences: NOTHING, count: 0, isCut: false };
   if (lists.length === 1) return { sequences: lists[0], count: lists[0].length, isCut: lists[0].length === limit };

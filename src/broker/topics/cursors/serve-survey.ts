@@ -1,11 +1,15 @@
 import type { GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Call } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
+import { indexesOf, recordTestOf } from '../filters/filter-indexes.js';
 import type { FilterPositions } from '../ports.js';
 import type { RecordTimes } from './record-times.js';
 import type { SurveyedSession, SurveyFinding } from './requests.js';
+import { firstIn, wantedOf } from './serve-pull.js';
 
 const FIRST = new Float64Array(1);
+const SAMPLE_RECORDS = 64;
+const SAMPLE_BYTES_MAX = 256 * 1024;
 
 /** On the shard that has the logs. @throws StoreError busy: ask again later. */
 export function surveyLogs(
@@ -36,14 +40,35 @@ function waitingIn(log: GroupLog, filters: FilterPositions, next: Sequence): num
   let count = 0;
   let first = Number.POSITIVE_INFINITY;
   for (const [filter, since] of filters) {
-    const index = log.index(filter);
-    if (index === undefined) continue;
-    let start = next;
-    for (const [group, later] of since) if (group === log.id) start = Math.max(start, later);
-    if (index.last < start || index.read(start, FIRST) === 0) continue;
-    count += Math.max(1, index.countFrom(start));
-    first = Math.min(first, FIRST[0]);
+    for (const index of indexesOf(log, filter)) {
+      const start = firstIn(log, since, next);
+      if (index.last < start || index.read(start, FIRST) === 0) continue;
+      count += Math.max(1, index.countFrom(start));
+      first = Math.min(first, FIRST[0]);
+    }
   }
-  FIRST[0] = first;
-  return count;
+  const sample = count === 0 ? null : sampleBuckets(log, filters, next);
+  FIRST[0] = sample?.first ?? first;
+  return sample === null ? count : Math.round(count * sample.share);
+}
+
+/**
+ * Reads the first records that the indexes of the filters have, if some of the filters share their index with others.
+ * @returns the share of those records that match, and the first such record; null if the indexes are exact.
+ */
+export function sampleBuckets(log: GroupLog, filters: FilterPositions, from: Sequence): { share: number; first: Sequence | null } | null {
+  const isMatch = recordTestOf(log, filters);
+  if (isMatch === null) return null;
+  const wanted = wantedOf(log, filters, from, SAMPLE_RECORDS);
+  let read = 0;
+  let matches = 0;
+  let first: Sequence | null = null;
+  log.sampleRecords(wanted.sequences, 0, wanted.count, SAMPLE_BYTES_MAX, (sequence, _partition, batch) => {
+    read += 1;
+    if (!isMatch(batch)) return true;
+    matches += 1;
+    first ??= sequence;
+    return true;
+  });
+  return { share: read === 0 ? 1 : matches / read, first };
 }

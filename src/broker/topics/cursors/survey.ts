@@ -2,7 +2,9 @@ import type { Clock } from '../../../base/clock.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
+import type { SleepingSessions } from '../homes/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
+import { matchesAtMost } from './filter-overlap.js';
 import { SURVEY, type SurveyedSession, type SurveyFinding } from './requests.js';
 
 /*
@@ -19,18 +21,35 @@ const QUICK_MS = 100;
 
 /** A leader that has not answered by then is left out. */
 const ANSWER_MS_MAX = 1000;
+/** A list that has waited this long for a survey uses what is known by then. */
+const WAIT_MS_MAX = 1500;
 
 /** What it needs of its shard. */
 export interface SurveyHost {
   readonly clock: Clock;
   readonly sessions: ReadonlyMap<string, Session>;
+  readonly homes: { readonly sleeping: Pick<SleepingSessions, 'keys' | 'sleepOf'> };
   readonly peers: Pick<GroupRequests, 'ask' | 'forget' | 'byLeader'>;
   later(run: () => void): void;
 }
 
+/** What the last survey found for a sleeping session. */
+export interface SleepingBacklog {
+  readonly waiting: number;
+  readonly oldestMs: number;
+  /** A message is counted once for each filter that matches it, so at most this often. */
+  readonly countedAtMost: number;
+}
+
+interface Surveyed {
+  readonly durable: DurableSession;
+  /** Null for a session in memory. */
+  readonly sleepingKey: string | null;
+}
+
 /** The sessions that the groups are asked about now. */
 interface Batch {
-  readonly sessions: readonly DurableSession[];
+  readonly sessions: readonly Surveyed[];
   readonly tickets: number[];
   /** How many leaders have yet to answer. */
   awaited: number;
@@ -42,26 +61,43 @@ interface Batch {
 /** On the shard that has the sessions. */
 export class BacklogSurvey {
   #batch: Batch | null = null;
-  #left: IterableIterator<Session> | null = null;
+  #left: Iterator<Surveyed | null> | null = null;
   #beganMs = 0;
   #endedMs = Number.NEGATIVE_INFINITY;
   #freshMs = 0;
   readonly #waiters: (() => void)[] = [];
+  /** Only sessions for which something waits have an entry. */
+  readonly #sleeping = new Map<string, SleepingBacklog>();
+  readonly #readSleeping: (key: string) => DurableSession | null;
+
+  constructor(readSleeping: (key: string) => DurableSession | null) {
+    this.#readSleeping = readSleeping;
+  }
+
+  ofSleeping(key: string): SleepingBacklog | undefined {
+    return this.#sleeping.get(key);
+  }
+
+  /** The session has woken. */
+  forget(key: string): void {
+    this.#sleeping.delete(key);
+  }
 
   /** What durable sessions say of their backlog is known when this resolves; where there are many, as of some time ago. */
   async known(host: SurveyHost): Promise<void> {
     const nowMs = host.clock.monotonicMs();
     if (this.#left === null && this.#batch === null && nowMs - this.#endedMs >= this.#freshMs) {
       this.#beganMs = nowMs;
-      this.#left = host.sessions.values();
+      this.#left = this.#candidates(host);
       host.later(() => this.#step(host));
     }
     const isUnderWay = this.#left !== null || this.#batch !== null;
-    if (isUnderWay && (this.#endedMs === Number.NEGATIVE_INFINITY || this.#freshMs === 0))
+    if (isUnderWay && nowMs - this.#beganMs < WAIT_MS_MAX && (this.#endedMs === Number.NEGATIVE_INFINITY || this.#freshMs === 0))
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
   }
 
   onTick(host: SurveyHost): void {
+    if (this.#waiters.length > 0 && host.clock.monotonicMs() - this.#beganMs >= WAIT_MS_MAX) this.#releaseWaiters();
     const batch = this.#batch;
     if (batch === null || host.clock.monotonicMs() - batch.askedMs < ANSWER_MS_MAX) return;
     for (const ticket of batch.tickets) host.peers.forget(ticket);
@@ -69,25 +105,35 @@ export class BacklogSurvey {
     this.#maybeNext(host, batch);
   }
 
+  /** Yields null for each session that needs no survey. */
+  *#candidates({ sessions, homes }: SurveyHost): Iterator<Surveyed | null> {
+    for (const { durable } of sessions.values()) {
+      const isBehind = durable !== null && !durable.isLive && durable.filters.size > 0;
+      if (durable !== null && !isBehind) durable.waitingInLogs = 0;
+      yield isBehind ? { durable, sleepingKey: null } : null;
+    }
+    for (const key of homes.sleeping.keys()) {
+      const durable = homes.sleeping.sleepOf(key)?.keptFilters === 0 ? null : this.#readSleeping(key);
+      yield durable && { durable, sleepingKey: key };
+    }
+  }
+
   #step(host: SurveyHost): void {
-    const sessions: DurableSession[] = [];
+    const sessions: Surveyed[] = [];
     for (let looks = 0; looks < LOOKS_MAX && sessions.length < SESSIONS_MAX; looks += 1) {
       const next = this.#left?.next();
       if (next === undefined || next.done === true) {
         this.#left = null;
         break;
       }
-      const { durable } = next.value;
-      if (durable === null) continue;
-      if (durable.isLive || durable.filters.size === 0) durable.waitingInLogs = 0;
-      else sessions.push(durable);
+      if (next.value !== null) sessions.push(next.value);
     }
     this.#ask(host, sessions);
   }
 
-  #ask(host: SurveyHost, sessions: readonly DurableSession[]): void {
-    const filters = sessions.map((durable) => durable.positions());
-    const places = sessions.flatMap(({ cursors }, at) =>
+  #ask(host: SurveyHost, sessions: readonly Surveyed[]): void {
+    const filters = sessions.map(({ durable }) => durable.positions());
+    const places = sessions.flatMap(({ durable: { cursors } }, at) =>
       [...cursors.values()].filter(({ isLive }) => !isLive).map(({ group, next }) => ({ at, group, next })),
     );
     const byLeader = host.peers.byLeader(places, ({ group }) => group);
@@ -103,7 +149,8 @@ export class BacklogSurvey {
     if (batch.awaited === 0) this.#maybeNext(host, batch);
     for (const ofLeader of byLeader) {
       const positions = new Map<number, (readonly [GroupId, Sequence])[]>();
-      for (const { at, group, next } of ofLeader) positions.set(at, [...(positions.get(at) ?? []), [group, next]]);
+      for (const { at, group, next } of ofLeader)
+        if (positions.get(at)?.push([group, next]) === undefined) positions.set(at, [[group, next]]);
       const request = [...positions].map(([at, from]): SurveyedSession => [at, filters[at], from]);
       // If a lead ends, what its groups have is not known this time.
       batch.tickets.push(host.peers.ask(SURVEY, ofLeader[0].group, request, (found) => this.#onAnswer(host, batch, found ?? [])));
@@ -122,9 +169,10 @@ export class BacklogSurvey {
   #maybeNext(host: SurveyHost, { sessions, awaited, waiting, oldestMs }: Batch): void {
     if (awaited > 0) return;
     this.#batch = null;
-    for (const [at, durable] of sessions.entries()) {
+    for (const [at, { durable, sleepingKey }] of sessions.entries()) {
       durable.waitingInLogs = waiting[at];
       durable.oldestInLogsMs = oldestMs[at];
+      if (sleepingKey !== null) this.#noteSleeping(host, sleepingKey, durable);
     }
     if (this.#left !== null) {
       host.later(() => this.#step(host));
@@ -133,6 +181,15 @@ export class BacklogSurvey {
     this.#endedMs = host.clock.monotonicMs();
     const tookMs = this.#endedMs - this.#beganMs;
     this.#freshMs = tookMs < QUICK_MS ? 0 : tookMs * FRESH_TIMES;
+    this.#releaseWaiters();
+  }
+
+  #noteSleeping({ homes }: SurveyHost, key: string, { waitingInLogs: waiting, oldestInLogsMs: oldestMs, filters }: DurableSession): void {
+    if (waiting === 0 || homes.sleeping.sleepOf(key) === null) this.#sleeping.delete(key);
+    else this.#sleeping.set(key, { waiting, oldestMs, countedAtMost: matchesAtMost([...filters.keys()]) });
+  }
+
+  #releaseWaiters(): void {
     for (const resolve of this.#waiters.splice(0)) resolve();
   }
 }

@@ -18,6 +18,12 @@ export function noteProgress(context: ShardContext, session: Session): void {
   context.holder.saves.noteChanged(session);
 }
 
+/** Both rows are written at the end of the turn. */
+export function noteRows(context: ShardContext, session: Session): void {
+  noteRecord(context, session);
+  noteProgress(context, session);
+}
+
 /** Packet ids of QoS 2, and of what follows it: the client hears of them when the row that names them is durable. */
 export function holdPublishes(context: ShardContext, session: Session, firstPacketId: number, count: number): void {
   const { durable } = session;

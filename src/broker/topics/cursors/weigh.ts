@@ -4,6 +4,7 @@ import { contentLength } from '../../../wire/frame/frame.js';
 import type { Call } from '../../core/peers/ports.js';
 import { readLater } from '../../core/read-later.js';
 import type { ShardContext } from '../context.js';
+import { recordTestOf } from '../filters/filter-indexes.js';
 import { isPlainRecord, messageOf, orderOf } from '../messages/record.js';
 import type { WeighedGroup, WeighedStretch, WeighRequest } from './requests.js';
 import { wantedOf } from './serve-pull.js';
@@ -104,9 +105,10 @@ class Weighing {
     this.#open ??= { wanted: Float64Array.from(this.#found.slice(-STRETCH_RECORDS)), at: 0, first: 0, order: 0, messages: 0, bytes: 0 };
     const stretch = this.#open;
     const { wanted } = stretch;
+    const isMatch = recordTestOf(this.#log, this.#question.filters);
     const visit: RecordVisitor = (sequence, _partition, batch) => {
       while (wanted[stretch.at] <= sequence) stretch.at += 1;
-      const weight = this.#weightOf(batch);
+      const weight = isMatch === null || isMatch(batch) ? this.#weightOf(batch) : 0;
       if (weight === 0) this.#count -= 1;
       else {
         if (stretch.messages === 0) {

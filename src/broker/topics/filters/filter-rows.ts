@@ -3,7 +3,7 @@ import type { GroupId, GroupLog } from '../../../journal/ports.js';
 /*
   The filters that a log group indexes, in a table of the group. A group in memory uses the rows of its sibling on disk.
 
-    filter    routing name of the filter -> the homes that watch it: group ids, u16 big-endian each
+    filter    routing name of the filter, or a shape (filter-shapes.ts) -> the homes that watch it: group ids, u16 big-endian each
 
   A home is a group that has the rows of sessions. The row goes with its last home.
 */
@@ -29,9 +29,10 @@ export function* filterRows(log: GroupLog, skip = 0): Generator<readonly [filter
 }
 
 /** @returns whether the row is new. */
-export function addHome(log: GroupLog, filter: string, home: GroupId): boolean {
+export function addHomes(log: GroupLog, filter: string, added: readonly GroupId[]): boolean {
   const homes = homesOf(log, filter);
-  if (!homes.includes(home)) log.table(TABLE).put(filter, encodeHomes([...homes, home]));
+  const missing = added.filter((home) => !homes.includes(home));
+  if (missing.length > 0) log.table(TABLE).put(filter, encodeHomes([...homes, ...missing]));
   return homes.length === 0;
 }
 

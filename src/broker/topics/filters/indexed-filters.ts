@@ -1,10 +1,14 @@
 import { compactList } from '../../../base/compact-list.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { TopicTrie } from '../routes/topic-trie.js';
-import { addHome, filterRows, hasFilterRow, removeHome } from './filter-rows.js';
+import { BUCKETS_MARK, isBucket } from './filter-indexes.js';
+import { addHomes, filterRows, hasFilterRow, removeHome } from './filter-rows.js';
+import { isShape, patternOf, shapesOf } from './filter-shapes.js';
 
 const NO_FILTERS: readonly string[] = [];
+const SWEEP_STEP = 256;
 
 export interface IndexedFiltersParts {
   readonly seed: number;
@@ -25,25 +29,30 @@ export class IndexedFilters {
   readonly #logs = new Map<GroupId, GroupLog>();
   /** Holds at least the filters of all groups. The tables decide, so a lost commit needs no undo here. */
   readonly #candidates: TopicTrie<string>;
+  /** The same for shapes, by their patterns. */
+  readonly #shapes: TopicTrie<readonly string[]>;
+  #mayHaveUnclaimed = false;
 
   constructor(parts: IndexedFiltersParts) {
     this.#parts = parts;
     this.#candidates = new TopicTrie(parts.seed);
+    this.#shapes = new TopicTrie(parts.seed);
   }
 
   get isEmpty(): boolean {
-    return this.#candidates.size === 0;
+    return this.#candidates.size === 0 && this.#shapes.size === 0;
   }
 
-  /** The filters whose indexes in a group get the records of a topic. None if another shard leads the group. */
+  /** The filters and shapes whose indexes in a group get the records of a topic. None if another shard leads the group. */
   matching(group: GroupId, routing: string): readonly string[] {
     return this.among(this.candidatesOf(routing), group);
   }
 
-  /** The filters that match a topic, and that some group of this shard may index. */
+  /** The filters and shapes that match a topic, and that some group of this shard may index. */
   candidatesOf(routing: string): readonly string[] {
     const filters: string[] = [];
     this.#candidates.match(routing, (filter) => filters.push(filter));
+    this.#shapes.match(routing, (shapes) => filters.push(...shapes));
     return compactList(filters);
   }
 
@@ -52,14 +61,15 @@ export class IndexedFilters {
     return this.#logs.has(group) ? candidates.filter((filter) => this.#isIndexed(group, filter)) : NO_FILTERS;
   }
 
+  /** Whether some group may index this filter, or a shape with this pattern. */
   isCandidate(filter: string): boolean {
-    return this.#candidates.get(filter) !== undefined;
+    return this.#candidates.get(filter) !== undefined || this.#shapes.get(filter) !== undefined;
   }
 
   /** The lead of a group begins. */
   load(log: GroupLog): void {
     this.#logs.set(log.id, log);
-    for (const [filter] of filterRows(log)) if (!this.isCandidate(filter)) this.onWanted(filter);
+    for (const [filter] of filterRows(log)) if (this.#candidates.get(filter) === undefined) this.onWanted(filter);
     this.#parts.onLoaded();
   }
 
@@ -68,37 +78,71 @@ export class IndexedFilters {
     return hasFilterRow(log, filter) || this.withSibling(log).some((one) => one.index(filter) !== undefined);
   }
 
-  watch(log: GroupLog, filter: string, home: GroupId): void {
-    if (addHome(log, filter, home)) this.onWanted(filter);
+  watch(log: GroupLog, filter: string, homes: readonly GroupId[]): void {
+    if (addHomes(log, filter, homes)) this.onWanted(filter);
   }
 
   unwatch(log: GroupLog, filter: string, home: GroupId): void {
     if (removeHome(log, filter, home)) this.onUnwanted(this.withSibling(log), filter);
   }
 
-  /** A group has a new row or queue for the filter. */
-  onWanted(filter: string): void {
-    this.#candidates.set(filter, filter);
-    this.#parts.onChanged(filter);
+  /** A group has a new row or queue for the filter or shape. */
+  onWanted(name: string): void {
+    const pattern = patternOf(name);
+    if (isShape(name)) this.#shapes.set(pattern, [...this.#otherShapes(name), name]);
+    else this.#candidates.set(name, name);
+    this.#parts.onChanged(pattern);
   }
 
-  /** These groups have lost a row or a queue for the filter. Its index ends where that was the last. */
-  onUnwanted(logs: readonly GroupLog[], filter: string): void {
-    for (const log of logs) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
-    if (![...this.#logs.keys()].some((id) => this.#isIndexed(id, filter))) this.#candidates.delete(filter);
-    this.#parts.onChanged(filter);
+  /** These groups have lost a row or a queue. The index of a filter ends where that was the last, and those of a shape at the next sweep. */
+  onUnwanted(logs: readonly GroupLog[], name: string): void {
+    if (isShape(name)) this.#mayHaveUnclaimed = true;
+    else for (const log of logs) if (!this.#isIndexed(log.id, name) && !this.#hasShapeOf(log.id, name)) log.dropIndex(name);
+    if (![...this.#logs.keys()].some((id) => this.#isIndexed(id, name))) this.#forget(name);
+    this.#parts.onChanged(patternOf(name));
   }
 
-  /** Drops the indexes of format 8 and before that no home has claimed. Every home must have watched its filters by now. */
-  dropUnclaimed(): void {
-    for (const log of this.#logs.values())
-      for (const filter of [...log.indexKeys()]) if (!this.#isIndexed(log.id, filter)) log.dropIndex(filter);
+  /** Lets the next sweep drop the indexes that no home has claimed, such as those of format 8. Every home must have watched its filters. */
+  onAllClaimed(): void {
+    this.#mayHaveUnclaimed = true;
+  }
+
+  /** Drops the indexes that no filter or shape claims, and those of shapes whose records are gone. */
+  *sweep(): Steps {
+    const checksClaims = this.#mayHaveUnclaimed;
+    this.#mayHaveUnclaimed = false;
+    if (!checksClaims && this.#shapes.size === 0) return;
+    for (const log of this.#logs.values()) {
+      yield* eachInSteps(log.indexKeys(), SWEEP_STEP, (key) => {
+        if (key === BUCKETS_MARK) return;
+        const isUseless = log.index(key)?.isEmpty === true || (checksClaims && !isBucket(key) && !this.#hasShapeOf(log.id, key));
+        if (isUseless && !this.#isIndexed(log.id, key)) log.dropIndex(key);
+      });
+    }
   }
 
   /** A group on disk, and its sibling in memory. */
   withSibling(log: GroupLog): readonly GroupLog[] {
     const sibling = this.#logs.get(memorySiblingOf(log.id));
     return sibling === undefined ? [log] : [log, sibling];
+  }
+
+  #forget(name: string): void {
+    const pattern = patternOf(name);
+    const others = this.#otherShapes(name);
+    if (!isShape(name)) this.#candidates.delete(name);
+    else if (others.length === 0) this.#shapes.delete(pattern);
+    else this.#shapes.set(pattern, others);
+  }
+
+  #otherShapes(shape: string): readonly string[] {
+    return (this.#shapes.get(patternOf(shape)) ?? NO_FILTERS).filter((other) => other !== shape);
+  }
+
+  #hasShapeOf(group: GroupId, filter: string): boolean {
+    if (this.#shapes.size === 0) return false;
+    const { numbered, loose } = shapesOf(filter);
+    return (numbered !== null && this.#isIndexed(group, numbered)) || (loose !== null && this.#isIndexed(group, loose));
   }
 
   #isIndexed(group: GroupId, filter: string): boolean {

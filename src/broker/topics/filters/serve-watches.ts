@@ -1,9 +1,14 @@
-import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Call } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
+import { indexesOf } from './filter-indexes.js';
 import { filterRows, isFilterRowSaved } from './filter-rows.js';
+import type { IndexedFilters } from './indexed-filters.js';
 import {
   LIST_WATCHED,
+  LOCATE,
+  type Locate,
+  type Located,
   PAGE_CHARACTERS_MAX,
   PAGE_FILTERS_MAX,
   UNWATCH,
@@ -24,6 +29,7 @@ export function serveWatches(context: ShardContext): void {
     if (request.awaitsUploads === true) context.direct.whenPassed(() => onWatch(context, request, call, leadBeganMs));
     else onWatch(context, request, call, leadBeganMs);
   });
+  peers.serve(LOCATE, (request, call) => call.answer({ ...locate(broker.filters.indexed, request, call), leadBeganMs }));
   peers.serve(UNWATCH, ({ home, filters }, call) => {
     for (const filter of filters) broker.filters.indexed.unwatch(call.log, filter, home);
     leadership.whenCommitted(call.log, () => call.answer(true), askedAgain);
@@ -32,12 +38,12 @@ export function serveWatches(context: ShardContext): void {
 }
 
 function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Call<Watched>, leadBeganMs: number): void {
-  const { home, filters, formerFilters, queues, awaitsCommit } = request;
+  const { home, homes, filters, formerFilters, queues, awaitsCommit } = request;
   const { indexed } = broker.filters;
   const { log } = call;
   const kept = formerFilters.filter((filter) => indexed.has(log, filter));
   const watched = [...filters, ...kept];
-  for (const filter of watched) indexed.watch(log, filter, home);
+  for (const [at, filter] of watched.entries()) indexed.watch(log, filter, homes?.[at] ?? [home]);
   for (const [key, group] of queues) broker.queues.extend(key, group);
   const logs = indexed.withSibling(log);
   const positions = logs.map(({ id, nextSequence }) => [id, nextSequence] as const);
@@ -53,6 +59,20 @@ function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Cal
   };
   // Only the loss of the group on disk repeats the request. Nothing of its sibling is promised to last.
   for (const one of logs) leadership.whenCommitted(one, settle, one === log ? askedAgain : settle);
+}
+
+function locate(filtersOfShard: IndexedFilters, { groups, filters }: Locate, call: Call<Located>): Omit<Located, 'leadBeganMs'> {
+  const positions: (readonly [GroupId, Sequence])[] = [];
+  const indexed: (readonly [number, GroupId])[] = [];
+  for (const group of groups) {
+    const onDisk = call.logOf(group);
+    for (const log of onDisk === undefined ? [] : filtersOfShard.withSibling(onDisk)) {
+      positions.push([log.id, log.nextSequence]);
+      if (log.indexCount === 0) continue;
+      for (const [at, filter] of filters.entries()) if (indexesOf(log, filter).length > 0) indexed.push([at, log.id]);
+    }
+  }
+  return { positions, indexed };
 }
 
 function pageOf(log: GroupLog, asked: ReadonlySet<GroupId>, skip: number): WatchedPage {

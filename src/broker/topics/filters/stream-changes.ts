@@ -3,6 +3,7 @@ import type { GroupId, GroupLog, Journal } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
+import { StepQueue } from '../../core/step-queue.js';
 import type { Homes } from '../homes/ports.js';
 import { DRAIN_PUSHES } from '../pushes/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
@@ -29,6 +30,8 @@ const DESCRIBE_ACTIVE: RequestKind<{ readonly revision: number }, ActiveVersion 
 /* Table `streams` of each home: 'active' -> the revision that every home had prepared, as a big-endian 64-bit float. */
 const TABLE = 'streams';
 const ACTIVE = 'active';
+/** Indexes that shapes no longer need are dropped once a minute. */
+const INDEX_SWEEP_TICKS = 600;
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters; readonly queues: Pick<SharedQueueOwner, 'missingParts'> };
@@ -38,6 +41,7 @@ interface Host {
   readonly watches: Watches;
   readonly homes: Pick<Homes, 'whenTold'>;
   readonly nowMs: number;
+  later(run: () => void): void;
 }
 
 /*
@@ -64,6 +68,8 @@ export class StreamChanges {
   isBlocked = false;
   readonly #context: Host;
   #hasSwept = false;
+  readonly #indexSweeps: StepQueue;
+  #ticks = 0;
   /** Counts the returns of lanes. Each begins a new activation. */
   #returns = 0;
   #hasStarted = false;
@@ -80,6 +86,7 @@ export class StreamChanges {
     this.#context = context;
     this.#homes = [...context.leadership.addLasting((log) => log, 'on-disk').values()];
     this.stalls = new Stalls(context);
+    this.#indexSweeps = new StepQueue((run) => context.later(run));
     const { versions } = context.broker.filters;
     if (this.#homes.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
     context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
@@ -129,6 +136,9 @@ export class StreamChanges {
 
   onTick(): void {
     this.stalls.onTick();
+    this.#ticks += 1;
+    const isDue = this.#hasSwept && this.#ticks % INDEX_SWEEP_TICKS === 0 && this.#indexSweeps.isIdle;
+    if (isDue) this.#indexSweeps.add(this.#context.broker.filters.indexed.sweep());
   }
 
   #extendQueues(isMeant: (filter: string) => boolean): void {
@@ -173,7 +183,8 @@ export class StreamChanges {
       }
       if (this.#hasSwept) return;
       this.#hasSwept = true;
-      broker.filters.indexed.dropUnclaimed();
+      broker.filters.indexed.onAllClaimed();
+      this.#indexSweeps.add(broker.filters.indexed.sweep());
       this.#sweep(broker.filters.groupsOnDisk);
     };
     const drain = (): void => askAllLeaders(peers, (leader, settle) => peers.ask(DRAIN_PUSHES, leader, null, settle), activate);

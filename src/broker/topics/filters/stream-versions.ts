@@ -136,10 +136,18 @@ export class StreamVersions {
 
   /** Whether the latest version sends messages for the filter to a group that the version before it did not. */
   hasNewGroups(filter: string): boolean {
+    return this.testOfLatestChange()(filter);
+  }
+
+  /** Returns `hasNewGroups` as it is now, for work that goes on after further changes. */
+  testOfLatestChange(): (filter: string) => boolean {
     const previous = this.#versions.at(-2);
-    if (previous === undefined) return false;
-    const [before, now] = [this.#groupsBy(previous, filter), this.#groupsBy(this.#latest, filter)];
-    return now !== before && now.some((group) => !before.includes(group));
+    const latest = this.#latest;
+    if (previous === undefined) return () => false;
+    return (filter) => {
+      const [before, now] = [this.#groupsBy(previous, filter), this.#groupsBy(latest, filter)];
+      return now !== before && now.some((group) => !before.includes(group));
+    };
   }
 
   get #latest(): Version {

@@ -12,6 +12,8 @@ export interface Watch {
   readonly home: GroupId;
   /** The group indexes these filters from now on. */
   readonly filters: readonly string[];
+  /** Lists for each of `filters` the homes that watch it, in place of `home`. Since feature level 10, like shapes among the filters. */
+  readonly homes?: readonly (readonly GroupId[])[];
   /** The group keeps the indexes of these filters if it has any: their topics have moved away, and a session may not have read all. */
   readonly formerFilters: readonly string[];
   /** Shared queues that get a part in the group or in its sibling. */
@@ -30,6 +32,17 @@ export interface Watched {
   readonly isCommitted: boolean;
   /** When the leader began, and with it the sequences of the sibling in memory. Milliseconds since the epoch. */
   readonly leadBeganMs: number;
+}
+
+/** Asks the leader of several groups on disk where they and their siblings are. It changes nothing. */
+export interface Locate {
+  readonly groups: readonly GroupId[];
+  readonly filters: readonly string[];
+}
+
+export interface Located extends Pick<Watched, 'positions' | 'leadBeganMs'> {
+  /** The groups that have an index for a filter, which is named by its place in the request. */
+  readonly indexed: readonly (readonly [at: number, group: GroupId])[];
 }
 
 interface Unwatch {
@@ -53,6 +66,12 @@ export interface WatchedPage {
 }
 
 export const WATCH: RequestKind<Watch, Watched> = { name: 'watch', feature: 'one-broker', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const LOCATE: RequestKind<Locate, Located> = {
+  name: 'locate',
+  feature: 'sleeping-sessions',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 export const UNWATCH: RequestKind<Unwatch, true> = {
   name: 'unwatch',
   feature: 'one-broker',

@@ -1,6 +1,7 @@
+import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
-import { PAGE_CHARACTERS_MAX, PAGE_FILTERS_MAX, WATCH, type Watch, type Watched } from './watch-requests.js';
+import { LOCATE, type Locate, PAGE_CHARACTERS_MAX, PAGE_FILTERS_MAX, WATCH, type Watch, type Watched } from './watch-requests.js';
 
 /** What a round asks of one group for one home. */
 interface Wishes {
@@ -9,6 +10,7 @@ interface Wishes {
   readonly queues: (readonly [key: string, group: GroupId])[];
 }
 
+const NO_GROUPS: readonly GroupId[] = [];
 const NO_WISHES: Pick<Watch, 'filters' | 'formerFilters' | 'queues'> = { filters: [], formerFilters: [], queues: [] };
 
 /**
@@ -28,6 +30,14 @@ export class WatchRound {
   readonly #byHome = new Map<GroupId, Map<GroupId, Wishes>>();
   readonly #positions = new Map<GroupId, Sequence>();
   readonly #kept = new Map<GroupId, Set<string>>();
+  /** The watches of stored wants: for each group the filters and shapes, with the homes that watch them. */
+  readonly #byGroup = new Map<GroupId, Map<string, Set<GroupId>>>();
+  /** The groups on disk that are only asked for their positions, and the filters whose indexes they look for. */
+  readonly #located = new Set<GroupId>();
+  readonly #sought = new Set<string>();
+  readonly #indexed = new Map<string, GroupId[]>();
+  /** The groups that could not commit their rows, because their lanes are down. */
+  readonly #down = new Set<GroupId>();
   /** The counts of unanswered requests. Each begins at 1 for the call of `send`. */
   #unplaced = 1;
   #uncommitted = 1;
@@ -40,6 +50,35 @@ export class WatchRound {
     const wishes: Wishes = { filters: new Set(), formerFilters: new Set(), queues: [] };
     byGroup.set(group, wishes);
     return wishes;
+  }
+
+  /** Like a wish, but one request carries those of all homes. It may still be called from `onPlaced`. */
+  watch(home: GroupId, group: GroupId, name: string): void {
+    const byName = this.#byGroup.get(group) ?? new Map<string, Set<GroupId>>();
+    this.#byGroup.set(group, byName);
+    byName.set(name, (byName.get(name) ?? new Set<GroupId>()).add(home));
+  }
+
+  locate(groups: readonly GroupId[]): void {
+    for (const group of groups) this.#located.add(durableSiblingOf(group));
+  }
+
+  /** The located groups say whether they have an index for the filter. */
+  seek(filter: string): void {
+    this.#sought.add(filter);
+  }
+
+  groupsWithIndexOf(filter: string): readonly GroupId[] {
+    return this.#indexed.get(filter) ?? NO_GROUPS;
+  }
+
+  /** True within `onPlaced` if no row has to be waited for. */
+  get isCommitted(): boolean {
+    return this.#uncommitted === 1 && this.#byGroup.size === 0;
+  }
+
+  hasCommitted(group: GroupId): boolean {
+    return !this.#down.has(group);
   }
 
   positionOf(group: GroupId): Sequence | undefined {
@@ -66,8 +105,13 @@ export class WatchRound {
         for (const page of pagesOf(queues, ([key]) => key)) this.#ask(peers, group, { ...empty, queues: page });
       }
     this.#byHome.clear();
+    for (const [group, request] of this.#takeWatches()) this.#ask(peers, group, request);
+    const pages = this.#sought.size === 0 ? [[]] : [...pagesOf(this.#sought, (filter) => filter)];
+    if (this.#located.size > 0)
+      for (const groups of peers.byLeader(this.#located, (group) => group))
+        for (const filters of pages) this.#locate(peers, { groups, filters });
     for (const group of witnesses) this.#ask(peers, group, { ...NO_WISHES, home: group, awaitsCommit: false });
-    this.#onePlaced();
+    this.#onePlaced(peers);
   }
 
   #ask(peers: GroupRequests, group: GroupId, request: Watch): void {
@@ -75,20 +119,61 @@ export class WatchRound {
     peers.ask(WATCH, group, request, (watched) => {
       if (watched !== null) this.#notePositions(watched);
       for (const filter of watched?.kept ?? []) this.#kept.set(group, (this.#kept.get(group) ?? new Set<string>()).add(filter));
-      if (watched?.isCommitted !== true) {
-        // The whole request is repeated, because the group's lead may end before the commit and take the rows with it.
-        this.#uncommitted += 1;
-        peers.ask(WATCH, group, { ...request, awaitsCommit: true }, (committed) => {
-          // A lane that is down gets the watches when it is back, and no message before them.
-          if (committed === null) peers.fences.raise(group, () => this.#oneCommitted());
-          else this.#oneCommitted();
-        });
-      }
-      this.#onePlaced();
+      // The whole request is repeated, because the group's lead may end before the commit and take the rows with it.
+      if (watched?.isCommitted !== true) this.#awaitCommit(peers, group, request);
+      this.#onePlaced(peers);
     });
   }
 
-  #notePositions({ positions, leadBeganMs }: Watched): void {
+  #awaitCommit(peers: GroupRequests, group: GroupId, request: Watch): void {
+    this.#uncommitted += 1;
+    peers.ask(WATCH, group, { ...request, awaitsCommit: true }, (committed) => {
+      if (committed !== null) {
+        this.#oneCommitted();
+        return;
+      }
+      // A lane that is down gets the watches when it is back, and no message before them.
+      this.#down.add(group);
+      peers.fences.raise(group, () => this.#oneCommitted());
+    });
+  }
+
+  #takeWatches(): (readonly [GroupId, Watch])[] {
+    const requests: (readonly [GroupId, Watch])[] = [];
+    for (const [group, byName] of this.#byGroup) {
+      for (const page of pagesOf(byName, ([name]) => name)) {
+        const filters = page.map(([name]) => name);
+        const homes = page.map(([, watchers]) => [...watchers]);
+        requests.push([group, { ...NO_WISHES, home: group, filters, homes, awaitsCommit: false }]);
+      }
+    }
+    this.#byGroup.clear();
+    return requests;
+  }
+
+  #locate(peers: GroupRequests, request: Locate): void {
+    const { groups, filters } = request;
+    this.#unplaced += 1;
+    peers.ask(LOCATE, groups[0], request, (located) => {
+      if (located === null) this.#onLaneDown(peers, groups[0]);
+      else {
+        this.#notePositions(located);
+        for (const [at, group] of located.indexed) this.#indexed.set(filters[at], [...this.groupsWithIndexOf(filters[at]), group]);
+        // A split may have given some of the groups another leader.
+        const moved = groups.filter((group) => !located.positions.some(([id]) => id === group));
+        for (const group of moved) this.#locate(peers, { groups: [group], filters });
+      }
+      this.#onePlaced(peers);
+    });
+  }
+
+  /** The sessions get their positions in that lane when it is back, and it must take no message before that. */
+  #onLaneDown(peers: GroupRequests, group: GroupId): void {
+    this.#uncommitted += 1;
+    peers.fences.raise(group, () => this.#oneCommitted());
+  }
+
+  #notePositions({ positions, leadBeganMs }: Pick<Watched, 'positions' | 'leadBeganMs'>): void {
     this.newestLeadMs = Math.max(this.newestLeadMs, leadBeganMs);
     for (const [id, next] of positions) {
       if (this.#positions.has(id)) continue;
@@ -97,10 +182,11 @@ export class WatchRound {
     }
   }
 
-  #onePlaced(): void {
+  #onePlaced(peers: GroupRequests): void {
     this.#unplaced -= 1;
     if (this.#unplaced > 0) return;
     for (const done of this.onPlaced.splice(0)) done();
+    for (const [group, request] of this.#takeWatches()) this.#awaitCommit(peers, group, request);
     this.#oneCommitted();
   }
 

@@ -1,28 +1,25 @@
 import { assert } from '../../../base/assert.js';
+import type { Features } from '../../../base/features.js';
 import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
+import type { ShardLimits } from '../limits.js';
 import type { ShardFilters } from './shard-filters.js';
+import { NOT_STORED, type Want, Wants } from './wants.js';
 import { LIST_WATCHED, UNWATCH } from './watch-requests.js';
 import { pagesOf, WatchRound } from './watch-round.js';
 
-/** A filter that the sessions of one home have. */
-interface Want {
-  readonly home: GroupId;
-  readonly filter: string;
-  subscriptions: number;
-  /** The groups on disk that have been asked to watch it. */
-  readonly groups: GroupId[];
-  /** Counts how often its last subscription has ended, so that only the latest end unwatches it. */
-  ends: number;
-}
+/** @param isComplete every group that may have records of the filter has answered, so the session may sleep. */
+export type OnPlaced = (positions: GroupPositions, round: WatchRound, isComplete: boolean) => void;
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters };
   readonly peers: GroupRequests;
   readonly leadership: Leads;
+  readonly features: Features;
+  readonly limits: Pick<ShardLimits, 'filterShapesFrom'>;
   later(run: () => void): void;
 }
 
@@ -37,10 +34,11 @@ interface Host {
                            ---- unwatch ------------>   the row and the index end with their last home
 
   So a row exists for longer than any promise that depends on it. A crash can leave a row that no session needs; `sweep` removes it.
+  If the groups have confirmed the rows already, as for all but the first devices of a fleet, each leader is only asked for its positions.
 */
 export class Watches {
+  readonly wants: Wants;
   readonly #host: Host;
-  readonly #wants = new Map<GroupId, Map<string, Want>>();
   /** The round that collects watches, and those that are sent and not committed. */
   #open: WatchRound | null = null;
   readonly #inFlight = new Set<WatchRound>();
@@ -49,61 +47,83 @@ export class Watches {
 
   constructor(host: Host) {
     this.#host = host;
+    this.wants = new Wants(host);
+  }
+
+  /** Whether new wants are stored, which they must be before their sessions can sleep. */
+  get storesWants(): boolean {
+    return this.#host.features.has('sleeping-sessions');
   }
 
   /** One more subscription of the home has the filter. */
-  add(home: GroupLog, filter: string): void {
-    const wants = this.#wants.get(home.id) ?? new Map<string, Want>();
-    this.#wants.set(home.id, wants);
-    const want = wants.get(filter) ?? { home: home.id, filter, subscriptions: 0, groups: [], ends: 0 };
-    wants.set(filter, want);
-    want.subscriptions += 1;
-    if (want.subscriptions === 1) this.#host.broker.filters.interest.add(filter);
+  add(home: GroupLog, filter: string): Want {
+    return this.retain(this.wants.forFilter(home, filter, this.storesWants));
   }
 
-  /** One subscription less. The session's rows must lose it in this turn. */
-  remove(home: GroupLog, filter: string): void {
-    const want = this.#wantOf(home, filter);
-    want.subscriptions -= 1;
-    if (want.subscriptions > 0) return;
-    this.#host.broker.filters.interest.remove(filter);
+  /** The want has one more user. */
+  retain(want: Want): Want {
+    want.users += 1;
+    if (want.users > 1) return want;
+    this.#host.broker.filters.interest.add(want.pattern);
+    want.confirmed.clear(); // The next watch must prove that the other shards have heard the interest.
+    return want;
+  }
+
+  /** The want has one user less. The session's rows must lose it in this turn. */
+  remove(want: Want): void {
+    assert(want.users > 0, 'a want is retained before it is removed');
+    want.users -= 1;
+    if (want.users > 0) return;
+    this.#host.broker.filters.interest.remove(want.pattern);
+    this.maybeEnd(want);
+  }
+
+  /** Unwatches a want without users after the home's next commit. */
+  maybeEnd(want: Want): void {
+    if (want.users > 0) return;
     want.ends += 1;
     const ended = [want, want.ends] as const;
     const onCommitted = (): void => {
       if (this.#ended.push(ended) === 1) this.#host.later(() => this.#unwatchEnded());
     };
     // A change that is lost is written again in the turn of the loss.
-    const wait = (): void => this.#host.leadership.whenCommitted(home, onCommitted, wait);
+    const wait = (): void => this.#host.leadership.whenCommitted(want.home, onCommitted, wait);
     wait();
   }
 
   /**
-   * Has an added filter watched wherever its messages may go.
+   * Has a filter of a session watched wherever its messages may go.
    * @param read the groups that the session reads. Those that still have an index of the filter keep it for the session.
    * @param placed gets the next sequences of the groups that have the filter.
    */
-  watch(home: GroupLog, filter: string, read: readonly GroupId[], placed: (positions: GroupPositions, round: WatchRound) => void): void {
-    const want = this.#wantOf(home, filter);
-    const round = this.#round();
-    const told = this.#host.broker.filters.interest.places?.groupsOf(filter) ?? null;
-    if (told === null) round.witnesses = null;
-    else for (const group of told) round.witnesses?.add(group);
-    const groups = this.#host.broker.filters.versions.groupsOf(filter);
-    const former = read.filter((group) => !groups.includes(group));
-    for (const group of [...groups, ...former]) {
-      const sibling = durableSiblingOf(group);
-      const { filters, formerFilters } = round.wishesFor(home.id, sibling);
-      (groups.includes(group) ? filters : formerFilters).add(filter);
-      if (!want.groups.includes(sibling)) want.groups.push(sibling);
+  watch(want: Want, filter: string, read: readonly GroupId[], placed: OnPlaced): void {
+    if (want.id === NOT_STORED) {
+      this.#watchUnstored(want, read, placed);
+      return;
     }
+    this.#confirm(want);
+    const round = this.#round();
+    const groups = this.#host.broker.filters.versions.groupsOf(filter);
+    // A session that sleeps while its topics move reads a new group from the want's start, so it needs a cursor wherever older records are.
+    const others = [...want.groups, ...read].filter((group) => !groups.includes(group));
+    round.locate(groups);
+    round.locate(others);
+    if (others.length > 0) round.seek(filter);
     round.onPlaced.push(() => {
-      const positions: (readonly [GroupId, Sequence])[] = [];
-      for (const group of [...groups, ...former.filter((id) => round.isKept(durableSiblingOf(id), filter))]) {
-        const next = round.positionOf(group);
-        if (next !== undefined) positions.push([group, next]);
-      }
-      placed(positions, round);
+      const former = round.groupsWithIndexOf(filter).filter((group) => !groups.includes(group));
+      const unwatched = former.map(durableSiblingOf).filter((group) => !want.groups.includes(group));
+      if (unwatched.length > 0 && want.users > 0) this.#watchIn(round, want, unwatched, (run) => run());
+      const positions = positionsIn(round, [...groups, ...former]);
+      const isAnswered = (group: GroupId): boolean => round.positionOf(durableSiblingOf(group)) !== undefined;
+      placed(positions, round, groups.every(isAnswered) && others.every(isAnswered));
     });
+  }
+
+  /** Repeats the watch of a stored want, whose messages may go to other groups now, or whose groups may have missed it. */
+  renew(want: Want): void {
+    if (want.id === NOT_STORED || want.users === 0) return;
+    want.confirmed.clear();
+    this.#confirm(want);
   }
 
   /** Gives a shared queue a part in a group. @param home a group that has a part already. */
@@ -153,7 +173,7 @@ export class Watches {
   sweep(homes: readonly GroupId[], group: GroupId): void {
     if (homes.length === 0) return;
     const found = new Map<GroupId, string[]>();
-    const isUnwanted = (home: GroupId, filter: string): boolean => this.#wants.get(home)?.get(filter)?.groups.includes(group) !== true;
+    const isUnwanted = (home: GroupId, filter: string): boolean => this.wants.named(home, filter)?.groups.includes(group) !== true;
     const list = (skip: number): void => {
       this.#host.peers.ask(LIST_WATCHED, group, { home: homes[0], homes, skip }, (page) => {
         if (page !== null && page.homes === undefined && homes.length > 1) {
@@ -177,13 +197,64 @@ export class Watches {
     list(0);
   }
 
+  /** Asks the groups that have not confirmed the row of a stored want. */
+  #confirm(want: Want): void {
+    const { confirmed } = want;
+    const groups = this.#host.broker.filters.versions.groupsOf(want.pattern);
+    if (confirmed.size === want.groups.length && groups.every((group) => confirmed.has(durableSiblingOf(group)))) return;
+    const round = this.#round();
+    this.#addWitnesses(round, want);
+    const missing = [...new Set([...want.groups, ...groups.map(durableSiblingOf)])].filter((group) => !confirmed.has(group));
+    this.#watchIn(round, want, missing, (run) => round.onPlaced.push(run));
+  }
+
+  #watchIn(round: WatchRound, want: Want, groups: readonly GroupId[], whenPlaced: (run: () => void) => void): void {
+    for (const group of groups) {
+      round.watch(want.home.id, group, want.name);
+      if (!want.groups.includes(group)) want.groups.push(group);
+    }
+    whenPlaced(() => {
+      const begun = positionsIn(round, groups).filter(([group]) => !want.since.has(group));
+      for (const [group, next] of begun) want.since.set(group, next);
+      if (begun.length > 0) this.wants.write(want);
+    });
+    round.onCommitted.push(() => {
+      for (const group of groups) if (round.hasCommitted(group) && want.since.has(group)) want.confirmed.add(group);
+    });
+  }
+
+  /** Before feature level 10 each subscription is watched by itself, with one request for each group. */
+  #watchUnstored(want: Want, read: readonly GroupId[], placed: OnPlaced): void {
+    const { home, name: filter } = want;
+    const round = this.#round();
+    this.#addWitnesses(round, want);
+    const groups = this.#host.broker.filters.versions.groupsOf(filter);
+    const former = read.filter((group) => !groups.includes(group));
+    for (const group of [...groups, ...former]) {
+      const sibling = durableSiblingOf(group);
+      const { filters, formerFilters } = round.wishesFor(home.id, sibling);
+      (groups.includes(group) ? filters : formerFilters).add(filter);
+      if (!want.groups.includes(sibling)) want.groups.push(sibling);
+    }
+    round.onPlaced.push(() => {
+      const kept = former.filter((id) => round.isKept(durableSiblingOf(id), filter));
+      placed(positionsIn(round, [...groups, ...kept]), round, false);
+    });
+  }
+
+  #addWitnesses(round: WatchRound, { pattern }: Want): void {
+    const told = this.#host.broker.filters.interest.places?.groupsOf(pattern) ?? null;
+    if (told === null) round.witnesses = null;
+    else for (const group of told) round.witnesses?.add(group);
+  }
+
   #unwatchEnded(): void {
-    if (this.#ended.length === 0) return;
-    this.send(); // An unwatch must not overtake the watch of the same filter.
     const byHome = new Map<GroupId, Map<GroupId, string[]>>();
-    for (const [{ home, filter, subscriptions, groups, ends }, endsThen] of this.#ended.splice(0)) {
-      if (subscriptions > 0 || ends !== endsThen) continue;
-      this.#wants.get(home)?.delete(filter);
+    for (const [want, endsThen] of this.#ended.splice(0)) {
+      const { name: filter, groups } = want;
+      const home = want.home.id;
+      if (want.users > 0 || want.ends !== endsThen) continue;
+      this.wants.delete(want);
       const byGroup = byHome.get(home) ?? new Map<GroupId, string[]>();
       byHome.set(home, byGroup);
       for (const group of groups) if (byGroup.get(group)?.push(filter) === undefined) byGroup.set(group, [filter]);
@@ -192,6 +263,7 @@ export class Watches {
   }
 
   #unwatch(home: GroupId, group: GroupId, filters: readonly string[]): void {
+    this.send(); // An unwatch must not overtake the watch of the same filter, or of its shape.
     for (const page of pagesOf(filters, (filter) => filter)) this.#host.peers.ask(UNWATCH, group, { home, filters: page }, () => {});
   }
 
@@ -202,10 +274,13 @@ export class Watches {
     }
     return this.#open;
   }
+}
 
-  #wantOf(home: GroupLog, filter: string): Want {
-    const want = this.#wants.get(home.id)?.get(filter);
-    assert(want !== undefined && want.subscriptions > 0, 'a filter is added before it is watched or removed');
-    return want;
+function positionsIn(round: WatchRound, groups: readonly GroupId[]): GroupPositions {
+  const positions: (readonly [GroupId, Sequence])[] = [];
+  for (const group of groups) {
+    const next = round.positionOf(group);
+    if (next !== undefined) positions.push([group, next]);
   }
+  return positions;
 }

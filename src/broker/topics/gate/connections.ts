@@ -96,7 +96,10 @@ export function countInTenant(context: ShardContext, tenant: string, gauge: 'ses
 /** All that this shard has of a tenant, to or from its row. */
 export function countTenant(context: ShardContext, { name, quotaRow, storageKiB }: Tenant, sign: 1 | -1): void {
   const { rows } = context.quotas;
+  const sleeping = context.homes.sleeping.countsOf(name);
   rows.add(quotaRow, GAUGE.storage, sign * storageKiB);
+  rows.add(quotaRow, GAUGE.sessions, sign * sleeping.sessions);
+  rows.add(quotaRow, GAUGE.subscriptions, sign * sleeping.subscriptions);
   for (const session of context.sessions.values()) {
     if (session.tenant !== name) continue;
     rows.add(quotaRow, GAUGE.sessions, sign);

@@ -1,8 +1,21 @@
 import { isClusterFront } from '../../../base/shard-numbers.js';
+import { eachInSteps } from '../../../base/steps.js';
 import type { Call, Front, FrontRequests } from '../../core/peers/ports.js';
+import type { StepQueue } from '../../core/step-queue.js';
 import type { HomeRows } from './home-rows.js';
 import { REFUSED } from './ports.js';
-import { type Claim, type Grant, type Hold, RESTORE, REVOKE, type ReportedHold, SURRENDER } from './requests.js';
+import {
+  type Claim,
+  encodeWoken,
+  type Grant,
+  type Hold,
+  RESTORE,
+  REVOKE,
+  type ReportedHold,
+  type Restore,
+  SURRENDER,
+  type Woken,
+} from './requests.js';
 
 /** A holder that has not surrendered a session by then loses it. */
 const SURRENDER_MS_MAX = 10_000;
@@ -11,9 +24,23 @@ const UNLINKED_MS_MAX = 2000;
 /** Epochs follow the clock, so that a new leader does not repeat those that its predecessor had not stored. */
 const EPOCHS_PER_MS = 1000;
 
+const RESTORE_STEP = 16;
+
+/** The sleeping sessions of the home. They have no holder, and are not restored until they are needed. */
+export interface HomeSleep {
+  has(key: string): boolean;
+  /** Whether the claimant may simply go on with the session. Any other claim needs a holder to judge it. */
+  mayResume(claim: Claim): boolean;
+  /** Wakes the session for a holder that gets it in this turn. */
+  wake(key: string): Woken & Pick<Restore, 'isOver'>;
+}
+
 export interface HoldersParts {
   readonly rows: Pick<HomeRows, 'has' | 'read' | 'holderOf'>;
   readonly fronts: FrontRequests;
+  readonly sleep: HomeSleep;
+  /** Restores many sessions, a few in each turn. */
+  readonly restores: Pick<StepQueue, 'add'>;
   nowMs(): number;
   later(run: () => void): void;
   /** Calls back when no will of the session is on its way to its log, which may be at once. */
@@ -59,7 +86,8 @@ export class Holders {
   }
 
   /**
-   * The lead begins. Sessions whose holder cannot be alive are restored at once.
+   * The lead begins. Sessions whose holder cannot be alive are restored.
+   * @param keys the stored sessions that do not sleep.
    * @param mayBeAlive whether a front may have outlived the previous leader.
    */
   start(keys: readonly string[], mayBeAlive: (front: Front) => boolean): void {
@@ -70,7 +98,21 @@ export class Holders {
       if (front !== null && (mayBeAlive(front) || this.#maybeAwait(front))) this.#holders.set(key, { front, epoch, isPresumed: true });
       else orphans.push(key);
     }
-    for (const key of orphans) this.#restore(key);
+    this.#restoreAll(orphans);
+  }
+
+  /** Restores a stored session that has no holder, even if it sleeps. */
+  wake(key: string): void {
+    const { rows, fronts, sleep } = this.#parts;
+    if (this.#holders.has(key) || this.#unreadable.has(key)) return;
+    const stored = sleep.has(key) ? sleep.wake(key) : rows.read(key);
+    if (stored === null) return;
+    const holder = this.#hold(key, fronts.self);
+    fronts.askFront(RESTORE, fronts.self, { key, epoch: holder.epoch, ...stored }, (isRestored) => {
+      if (isRestored === true) return;
+      this.#unreadable.add(key);
+      if (this.#holders.get(key) === holder) this.#holders.delete(key);
+    });
   }
 
   frontOf(key: string): Front | undefined {
@@ -97,7 +139,7 @@ export class Holders {
   release(front: Front, hold: Hold): void {
     if (!this.isCurrent(front, hold)) return;
     this.#holders.delete(hold.key);
-    if (!this.#claims.has(hold.key)) this.#restore(hold.key);
+    this.#restore(hold.key);
   }
 
   /** The session has new rows. */
@@ -155,16 +197,18 @@ export class Holders {
   #takeBack(isMeant: (holder: Holder) => boolean): void {
     const keys: string[] = [];
     for (const [key, holder] of this.#holders) if (isMeant(holder)) keys.push(key);
-    for (const key of keys) {
-      this.#holders.delete(key);
-      this.#restore(key);
-    }
+    for (const key of keys) this.#holders.delete(key);
+    this.#restoreAll(keys);
+  }
+
+  #restoreAll(keys: readonly string[]): void {
+    if (keys.length > 0) this.#parts.restores.add(eachInSteps(keys, RESTORE_STEP, (key) => this.#restore(key)));
   }
 
   #serve(waiting: WaitingClaim): void {
     const { key } = waiting.claim;
     // The holder judges a claim and knows the form of a session, so even a session that is about to end is restored first.
-    if (!this.#holders.has(key)) this.#restore(key);
+    if (!this.#parts.sleep.mayResume(waiting.claim)) this.wake(key);
     const holder = this.#holders.get(key);
     if (!waiting.call.isOpen) this.#next(key);
     else if (holder !== undefined) this.#askHolder(waiting, holder);
@@ -211,8 +255,15 @@ export class Holders {
         this.#serve(waiting);
         return;
       }
+      const { sleep } = this.#parts;
+      const isAsleep = sleep.has(key);
+      if (isAsleep && !sleep.mayResume(claim)) {
+        this.#serve(waiting);
+        return;
+      }
+      const given = isAsleep ? encodeWoken(sleep.wake(key)) : state;
       const { epoch } = kept ?? this.#hold(key, call.from);
-      call.answer({ epoch, isKept: kept !== null, state });
+      call.answer({ epoch, isKept: kept !== null, state: given });
       this.#next(key);
     });
   }
@@ -223,20 +274,13 @@ export class Holders {
     if (waiting.length > 0) this.#parts.later(() => this.#serve(waiting[0]));
     else {
       this.#claims.delete(key);
-      if (!this.#holders.has(key)) this.#restore(key);
+      this.#restore(key);
     }
   }
 
   #restore(key: string): void {
-    const { rows, fronts } = this.#parts;
-    const stored = this.#unreadable.has(key) ? null : rows.read(key);
-    if (stored === null) return;
-    const holder = this.#hold(key, fronts.self);
-    fronts.askFront(RESTORE, fronts.self, { key, epoch: holder.epoch, ...stored }, (isRestored) => {
-      if (isRestored === true) return;
-      this.#unreadable.add(key);
-      if (this.#holders.get(key) === holder) this.#holders.delete(key);
-    });
+    // The server of a claim restores the session itself, unless it has the state of the last holder.
+    if (!this.#parts.sleep.has(key) && !this.#claims.has(key)) this.wake(key);
   }
 
   #hold(key: string, front: Front): Holder {

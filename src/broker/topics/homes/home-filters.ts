@@ -1,13 +1,18 @@
+import { assert } from '../../../base/assert.js';
 import { groupBy } from '../../../base/group-by.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import { isMemoryGroup } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Front, FrontRequests } from '../../core/peers/ports.js';
+import type { StreamVersions } from '../filters/stream-versions.js';
+import { NOT_STORED, type Want } from '../filters/wants.js';
 import { pagesOf, type WatchRound } from '../filters/watch-round.js';
-import type { Watches } from '../filters/watches.js';
+import type { OnPlaced, Watches } from '../filters/watches.js';
 import { cursorGroupsOf, keptFiltersOf } from '../sessions/rows.js';
-import type { HomeRows } from './home-rows.js';
+import type { HomeRows, StoredSleep } from './home-rows.js';
+import type { StoredSession } from './ports.js';
 import { type Follow, type Followed, PLACE } from './requests.js';
 
 export interface HomeFiltersParts {
@@ -16,6 +21,7 @@ export interface HomeFiltersParts {
   readonly watches: Watches;
   readonly leads: Leads;
   readonly fronts: FrontRequests;
+  readonly versions: Pick<StreamVersions, 'revision' | 'groupsOf'>;
   frontOf(key: string): Front | undefined;
   /** A front may have missed the starts of its sessions, so it must not go on with them. */
   onUntold(front: Front): void;
@@ -23,14 +29,17 @@ export interface HomeFiltersParts {
 
 const NO_STARTS: GroupPositions = [];
 const FIRST_SEQUENCE: Sequence = 1;
+const PLACE_STEP = 64;
 
 /**
  * The filters of the sessions of one home. The home has them watched, whoever holds the sessions. When a change of streams brings a filter's
- * topics to a group that a session has never read, the home stores where the session starts there, and tells the holder.
+ * topics to a group that a session has never read, the home stores where the session starts there, and tells the holder. A sleeping
+ * session is left alone: its wants note where they begin in new groups, and it gets its starts from them when it wakes.
  */
 export class HomeFilters {
   readonly #parts: HomeFiltersParts;
-  readonly #filters = new Map<string, Set<string>>();
+  /** The filters of the sessions that do not sleep, each with the want that covers it. */
+  readonly #filters = new Map<string, Map<string, Want>>();
   readonly #starts = new Map<string, GroupPositions>();
   /** Sessions with starts that their holders have not been sent. */
   readonly #untold = new Set<string>();
@@ -42,28 +51,67 @@ export class HomeFilters {
     this.#parts = parts;
   }
 
-  /** The lead begins. */
-  start(keys: readonly string[]): void {
-    const { rows, watches } = this.#parts;
-    for (const key of keys) {
-      const stored = rows.read(key);
-      if (stored === null) continue;
-      const starts = rows.startsOf(key);
-      if (starts.length > 0) this.#starts.set(key, starts);
-      const filters = this.#add(key, keptFiltersOf(stored.session));
-      if (filters.length > 0) this.#place(key, filters, stored.progress);
-    }
-    watches.whenPlaced(() => this.#tellHolders());
+  /** The lead begins, and the session does not sleep. `relocate` must follow. */
+  load(key: string): void {
+    const stored = this.#parts.rows.read(key);
+    if (stored === null) return;
+    this.#loadStarts(key);
+    this.#add(key, keptFiltersOf(stored.session));
+  }
+
+  /** The lead begins, and a session sleeps with these wants. */
+  loadSleeping({ wants }: StoredSleep): void {
+    for (const want of this.#wantsWith(wants)) this.#parts.watches.retain(want);
   }
 
   /** Messages for the filters that are meant may go to other groups from now on. */
-  relocate(isMeant: (filter: string) => boolean): void {
-    const { rows, watches } = this.#parts;
-    for (const [key, all] of this.#filters) {
-      const filters = [...all].filter(isMeant);
-      if (filters.length > 0) this.#place(key, filters, rows.read(key)?.progress ?? null);
+  *relocate(isMeant: (filter: string) => boolean): Steps {
+    const { log, watches } = this.#parts;
+    yield* eachInSteps(watches.wants.of(log.id), PLACE_STEP, (want) => {
+      if (isMeant(want.pattern)) watches.renew(want);
+    });
+    const placing = eachInSteps(this.#filters, PLACE_STEP, ([key, all]) => {
+      const filters = [...all].filter(([filter]) => isMeant(filter));
+      if (filters.length > 0) this.#place(key, filters);
+    });
+    for (let isDone = false; !isDone; ) {
+      isDone = placing.next().done === true;
+      watches.whenPlaced(() => this.#tellHolders());
+      if (!isDone) yield;
     }
-    watches.whenPlaced(() => this.#tellHolders());
+  }
+
+  /**
+   * The session falls asleep with these filters, and keeps each of their wants once.
+   * @returns the ids of the wants. Null means that it must be restored, because a want is not stored or it has not taken its starts.
+   */
+  sleep(key: string, filters: readonly string[], progress: Uint8Array): number[] | null {
+    const { watches } = this.#parts;
+    this.set(key, filters);
+    this.onProgress(key, progress);
+    const wants = new Set(this.#filters.get(key)?.values());
+    const ids = Array.from(wants, ({ id }) => id);
+    if (ids.includes(NOT_STORED) || this.#starts.has(key)) return null;
+    for (const want of wants) watches.retain(want);
+    this.onEnded(key);
+    return ids;
+  }
+
+  /** @returns whether the session has its positions already, so that it need not follow its filters. */
+  wake(key: string, stored: StoredSession, sleep: StoredSleep): boolean {
+    const { log, watches, versions } = this.#parts;
+    const held = new Set(this.#wantsWith(sleep.wants));
+    const known = new Map<string, Want>();
+    for (const filter of keptFiltersOf(stored.session)) {
+      const want = watches.wants.covering(log.id, filter, (one) => held.has(one));
+      if (want !== undefined) known.set(filter, watches.retain(want));
+    }
+    for (const want of held) watches.remove(want);
+    if (known.size > 0) this.#filters.set(key, known);
+    this.#loadStarts(key);
+    if (sleep.placedRevision === versions.revision && !this.#starts.has(key)) return true;
+    this.#startAtWants(key, known, stored.progress);
+    return false;
   }
 
   /** Calls back when the holders have taken all starts that were sent, or have died. */
@@ -73,37 +121,50 @@ export class HomeFilters {
   }
 
   follow({ key, filters, read, when, newestLeadMs: knownMs }: Follow, answer: (followed: Followed) => void): void {
-    const { log, watches } = this.#parts;
+    const { watches, versions } = this.#parts;
+    const replaced = when === 'soon' ? this.#takeUnstored(key) : [];
     const added = this.#add(key, filters);
     const groups = this.#withStarts(key, read);
     const positions: GroupPositions[] = [];
     const begunAnew = new Map<GroupId, Sequence>();
-    let newestLeadMs = 0;
-    const placed = (found: GroupPositions, round: WatchRound): void => {
+    const { revision } = versions;
+    let isComplete = true;
+    let placedBy: WatchRound | undefined;
+    const placed: OnPlaced = (found, round, areAllFound) => {
       positions.push(found);
-      newestLeadMs = round.newestLeadMs;
+      placedBy = round;
+      isComplete &&= areAllFound;
       // Such a group has indexed the filter from its first record on, and may have acknowledged publishes before this request came.
       for (const [group] of when === 'soon' ? found : [])
         if (isMemoryGroup(group) && round.leadBeganMsOf(group) > knownMs) begunAnew.set(group, FIRST_SEQUENCE);
     };
-    for (const filter of when === 'committed' ? added : filters) watches.watch(log, filter, groups, placed);
+    for (const filter of when === 'committed' ? added : filters) this.#watch(key, filter, groups, placed);
+    if (replaced.length > 0)
+      watches.whenCommitted(() => {
+        for (const want of replaced) watches.remove(want);
+      });
     if (when === 'committed') {
       watches.whenAllCommitted(() => answer({ positions: [], starts: NO_STARTS, newestLeadMs: 0 }));
       return;
     }
-    watches.whenPlaced(() => answer({ positions, starts: [...begunAnew, ...(this.#starts.get(key) ?? NO_STARTS)], newestLeadMs }));
+    watches.whenPlaced(() => {
+      if (when === 'soon' && isComplete) this.#dropIdleStarts(key, filters, positions);
+      const starts = [...begunAnew, ...(this.#starts.get(key) ?? NO_STARTS)];
+      const newestLeadMs = placedBy?.newestLeadMs ?? 0;
+      const isCommitted = placedBy?.isCommitted === true;
+      answer(isComplete ? { positions, starts, newestLeadMs, revision, isCommitted } : { positions, starts, newestLeadMs });
+    });
     if (when === 'now') watches.send();
   }
 
   /** The session's row has these filters as of this turn. */
   set(key: string, filters: readonly string[]): void {
-    const { log, watches } = this.#parts;
     const wanted = new Set(filters);
     const known = this.#filters.get(key);
-    for (const filter of known ?? []) if (!wanted.has(filter) && known?.delete(filter) === true) watches.remove(log, filter);
+    for (const [filter, want] of known ?? []) if (!wanted.has(filter) && known?.delete(filter) === true) this.#parts.watches.remove(want);
     if (known?.size === 0) this.#filters.delete(key);
     // Only a previous leader has heard the holder follow these.
-    for (const filter of this.#add(key, filters)) watches.watch(log, filter, [], () => {});
+    for (const filter of this.#add(key, filters)) this.#watch(key, filter, [], () => {});
   }
 
   /** A start is no longer needed once the session's progress has a cursor in its group. */
@@ -123,29 +184,82 @@ export class HomeFilters {
   /** @returns the filters that are new to the session. */
   #add(key: string, filters: readonly string[]): string[] {
     if (filters.length === 0) return [];
-    const known = this.#filters.get(key) ?? new Set<string>();
+    const known = this.#filters.get(key) ?? new Map<string, Want>();
     this.#filters.set(key, known);
     return filters.filter((filter) => {
       if (known.has(filter)) return false;
-      known.add(filter);
-      this.#parts.watches.add(this.#parts.log, filter);
+      known.set(filter, this.#parts.watches.add(this.#parts.log, filter));
       return true;
     });
   }
 
-  #place(key: string, filters: readonly string[], progress: Uint8Array | null): void {
+  #watch(key: string, filter: string, read: readonly GroupId[], placed: OnPlaced): void {
+    const want = this.#filters.get(key)?.get(filter);
+    assert(want !== undefined, 'a filter is added before it is watched');
+    this.#parts.watches.watch(want, filter, read, placed);
+  }
+
+  /** The cluster may have reached feature level 10 since the session subscribed. @returns the wants that the caller must remove. */
+  #takeUnstored(key: string): Want[] {
     const { log, watches } = this.#parts;
+    const known = this.#filters.get(key);
+    const replaced: Want[] = [];
+    for (const [filter, want] of known ?? []) {
+      if (want.id !== NOT_STORED || !watches.storesWants) continue;
+      replaced.push(want);
+      known?.set(filter, watches.add(log, filter));
+    }
+    return replaced;
+  }
+
+  #wantsWith(ids: readonly number[]): Want[] {
+    const { log, watches } = this.#parts;
+    return ids.flatMap((id) => watches.wants.withId(log.id, id) ?? []);
+  }
+
+  #loadStarts(key: string): void {
+    const starts = this.#parts.rows.startsOf(key);
+    if (starts.length > 0) this.#starts.set(key, starts);
+  }
+
+  /** The streams have changed during the sleep, so the session's topics may have been in any group of its wants. */
+  #startAtWants(key: string, filters: ReadonlyMap<string, Want>, progress: Uint8Array | null): void {
+    const read = new Set(this.#withStarts(key, progress === null ? [] : cursorGroupsOf(progress)));
+    const starts = new Map<GroupId, Sequence>();
+    for (const [filter, { since }] of filters) {
+      for (const [group, first] of since) if (!read.has(group)) starts.set(group, Math.min(first, starts.get(group) ?? first));
+      for (const group of this.#parts.versions.groupsOf(filter)) if (isMemoryGroup(group)) starts.set(group, FIRST_SEQUENCE);
+    }
+    if (starts.size > 0) this.#setStarts(key, [...(this.#starts.get(key) ?? NO_STARTS), ...starts]);
+  }
+
+  /** Drops the starts of `#startAtWants` in groups that neither have records of the session's filters nor can get any. */
+  #dropIdleStarts(key: string, filters: readonly string[], positions: readonly GroupPositions[]): void {
+    const starts = this.#starts.get(key);
+    if (starts === undefined) return;
+    const needed = new Set(positions.flat().map(([group]) => group));
+    const known = [...(this.#filters.get(key)?.keys() ?? [])];
+    const followed = new Set(filters);
+    if (!known.every((filter) => followed.has(filter))) return;
+    for (const filter of known) for (const group of this.#parts.versions.groupsOf(filter)) needed.add(group);
+    const kept = starts.filter(([group]) => needed.has(group));
+    if (kept.length < starts.length) this.#setStarts(key, kept);
+  }
+
+  #place(key: string, filters: readonly (readonly [string, Want])[]): void {
+    const { rows, watches } = this.#parts;
+    const progress = rows.read(key)?.progress ?? null;
     const read = progress === null ? [] : cursorGroupsOf(progress);
     const known = this.#filters.get(key);
     const placed = (positions: GroupPositions): void => {
-      if (this.#filters.get(key) !== known) return; // The session has ended.
+      if (this.#filters.get(key) !== known) return; // The session has ended, or sleeps.
       const starts = this.#starts.get(key) ?? NO_STARTS;
       const isNew = ([group]: readonly [GroupId, Sequence]): boolean => !read.includes(group) && !starts.some(([other]) => other === group);
       if (!positions.some(isNew)) return;
       this.#setStarts(key, [...starts, ...positions.filter(isNew)]);
       this.#untold.add(key);
     };
-    for (const filter of filters) watches.watch(log, filter, this.#withStarts(key, read), placed);
+    for (const [filter, want] of filters) watches.watch(want, filter, this.#withStarts(key, read), placed);
   }
 
   #withStarts(key: string, read: readonly GroupId[]): readonly GroupId[] {

@@ -1,15 +1,18 @@
 import { pack, unpack } from 'msgpackr';
+import type { Features } from '../../../base/features.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Front } from '../../core/peers/ports.js';
-import type { StoredSession } from './ports.js';
+import { deleteRow, readRow, writeRow } from './long-rows.js';
+import type { Sleep, StoredSession } from './ports.js';
 import type { Change } from './requests.js';
 
 /*
-  The tables of a home. Their keys are those of sessions (base/tenant-names.ts), and their values are msgpack.
+  The tables of a home; long-rows.ts splits the first two. Their keys are those of sessions (base/tenant-names.ts), and their values are msgpack.
 
     session, progress   written for the holder; sessions/rows.ts has their forms
     holder              [front, epoch, serial]: who saved the session last, and its last change that had wills or messages
+                        While the session sleeps (format 19), the fields of `Sleep` and the ids of its wants follow in the same array.
     starts              [[group, sequence], ...]: where the session begins in groups that its `progress` does not have yet
 */
 const SESSION = 'session';
@@ -19,15 +22,31 @@ const STARTS = 'starts';
 
 type HolderRow = readonly [front: Front, epoch: number, serial: number];
 
+type SleepFields = readonly [
+  dueMs: number,
+  subscriptions: number,
+  keptFilters: number,
+  drops: number,
+  placedRevision: number,
+  wants: readonly number[],
+];
+
+export interface StoredSleep extends Sleep {
+  /** The ids of the wants that cover its filters (filters/wants.ts). */
+  readonly wants: readonly number[];
+}
+
 export class HomeRows {
   readonly #log: GroupLog;
+  readonly #features: Features;
 
-  constructor(log: GroupLog) {
+  constructor(log: GroupLog, features: Features) {
     this.#log = log;
+    this.#features = features;
   }
 
-  keys(): string[] {
-    return Array.from(this.#log.table(SESSION).entries(), ([key]) => key);
+  *keys(): Iterable<string> {
+    for (const [key] of this.#log.table(SESSION).entries()) yield key;
   }
 
   has(key: string): boolean {
@@ -36,10 +55,8 @@ export class HomeRows {
 
   /** The bytes are copies. */
   read(key: string): StoredSession | null {
-    const session = this.#log.table(SESSION).get(key);
-    if (session === undefined) return null;
-    const progress = this.#log.table(PROGRESS).get(key);
-    return { session: new Uint8Array(session), progress: progress === undefined ? null : new Uint8Array(progress) };
+    const session = readRow(this.#log, SESSION, key);
+    return session === undefined ? null : { session, progress: readRow(this.#log, PROGRESS, key) ?? null };
   }
 
   /** Null for a session that was last saved in format 8 or before. */
@@ -47,20 +64,30 @@ export class HomeRows {
     return this.#unpack<HolderRow>(HOLDER, key);
   }
 
+  /** Null unless the last change of the session has put it to sleep. */
+  sleepOf(key: string): StoredSleep | null {
+    const row = this.#unpack<HolderRow | readonly [...HolderRow, ...SleepFields]>(HOLDER, key);
+    if (row === null || row.length === 3) return null;
+    const [, , , dueMs, subscriptions, keptFilters, drops, placedRevision, wants] = row;
+    return { dueMs, subscriptions, keptFilters, drops, placedRevision, wants };
+  }
+
   /** @returns false if the rows have this change already, so that its wills and messages must not be sent again. */
-  write(front: Front, { key, epoch, serial, session, progress, wills, messages, last }: Change): boolean {
+  write(front: Front, { key, epoch, serial, session, progress, wills, messages, last }: Change, sleep: StoredSleep | null): boolean {
     const log = this.#log;
     const holder = this.holderOf(key);
     const isKnown = holder !== null && holder[0] === front && holder[1] === epoch;
     if (isKnown && serial <= holder[2]) return false;
     if (last === 'ends') {
-      for (const name of [SESSION, PROGRESS, HOLDER, STARTS]) if (log.table(name).get(key) !== undefined) log.table(name).delete(key);
+      for (const name of [SESSION, PROGRESS, HOLDER, STARTS]) deleteRow(log, name, key);
       return true;
     }
-    if (session !== null) log.table(SESSION).put(key, session);
-    if (progress !== null) log.table(PROGRESS).put(key, progress);
+    const maySplit = this.#features.has('sleeping-sessions');
+    if (session !== null) writeRow(log, SESSION, key, session, maySplit);
+    if (progress !== null) writeRow(log, PROGRESS, key, progress, maySplit);
     const sends = wills.length + messages.length > 0;
-    if ((sends || !isKnown) && this.has(key)) log.table(HOLDER).put(key, pack([front, epoch, sends ? serial : 0]));
+    if (sleep !== null) log.table(HOLDER).put(key, pack([front, epoch, serial, ...fieldsOf(sleep)]));
+    else if ((sends || !isKnown) && this.has(key)) log.table(HOLDER).put(key, pack([front, epoch, sends ? serial : 0]));
     return true;
   }
 
@@ -85,4 +112,8 @@ export class HomeRows {
       return null;
     }
   }
+}
+
+function fieldsOf({ dueMs, subscriptions, keptFilters, drops, placedRevision, wants }: StoredSleep): SleepFields {
+  return [dueMs, subscriptions, keptFilters, drops, placedRevision, wants];
 }

@@ -1,3 +1,4 @@
+import type { Steps } from '../../../base/steps.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { Front } from '../../core/peers/ports.js';
 
@@ -10,15 +11,53 @@ export interface StoredSession {
   readonly progress: Uint8Array | null;
 }
 
+/** What is known of a sleeping session without reading its rows. */
+export interface Sleep {
+  /** When its will is due or it expires, whichever is earlier: milliseconds since the epoch, or Infinity. */
+  readonly dueMs: number;
+  readonly subscriptions: number;
+  /** The number of filters whose messages are kept for it. */
+  readonly keptFilters: number;
+  readonly drops: number;
+  /** See `DurableSession.placedRevision`. */
+  readonly placedRevision: number;
+}
+
+export interface SessionCounts {
+  readonly sessions: number;
+  readonly subscriptions: number;
+}
+
+/** The sessions that exist only as rows of the homes that this shard leads. */
+export interface SleepingSessions {
+  readonly total: SessionCounts;
+  countsOf(tenant: string): SessionCounts;
+  /** Sessions may wake and fall asleep while the caller iterates. */
+  keys(): Iterable<string>;
+  /** These two return null unless the session sleeps here. */
+  sleepOf(key: string): Sleep | null;
+  rowsOf(key: string): StoredSession | null;
+}
+
 /** The sessions whose keys hash to the log groups that this shard leads. */
 export interface Homes {
+  readonly sleeping: SleepingSessions;
   rowsOf(home: GroupLog, key: string): StoredSession | null;
   /** Undefined if there is no such session, or while it passes from one front to the next. */
   frontOf(home: GroupLog, key: string): Front | undefined;
+  /**
+   * Calls back when the session, if it exists and its home is here, is in some front's memory, and will stay there for a few seconds.
+   * For any other session it calls back at once.
+   */
+  whenAwake(key: string, done: () => void): void;
+  /** Ends the sleeping sessions of the tenants that are meant. */
+  endSleeping(isMeant: (tenant: string) => boolean): void;
   /** Calls back when the holders of the home's sessions know where those start after a change of streams. */
   whenTold(home: GroupLog, done: () => void): void;
   /** Messages for the filters that are meant may go to other groups from now on. */
   relocate(isMeant: (filter: string) => boolean): void;
+  /** Reads what the homes have stored. Nothing else may use the shard until `start`. */
+  load(): Steps;
   /** @param mayBeAlive whether a front may have outlived the previous leader. */
   start(mayBeAlive: (front: Front) => boolean): void;
   onTick(nowMs: number): void;

@@ -1,7 +1,8 @@
+import { pack } from 'msgpackr';
 import type { GroupId } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { FrontKind, RequestKind } from '../../core/peers/ports.js';
-import type { REFUSED } from './ports.js';
+import type { REFUSED, Sleep, StoredSession } from './ports.js';
 
 /*
   A session lives in its home, the log group that its key hashes to. One front at a time holds it, and works on a copy in memory.
@@ -13,6 +14,7 @@ import type { REFUSED } from './ports.js';
        |<--- epoch, state -----|
        |-- changes with epoch->|     The home refuses any other epoch, and that front drops its copy.
 
+  An offline session soon has no holder: it sleeps in its rows, and the next claimant gets those in place of a state.
   If a holder dies, the home restores the session from its rows. If the home's leader dies, the holders report to its successor.
   After a broken link the holder reports too. It loses its sessions only if it was away for so long that the home has restored them.
 */
@@ -74,6 +76,8 @@ export interface Change extends Hold {
   readonly messages: readonly Outgoing[];
   /** `leaves`: the holder gives the session up, and its rows stay. `ends`: the session is over. */
   readonly last: 'leaves' | 'ends' | null;
+  /** With `leaves`: no front needs to hold the session until its client returns. Since feature level 10. */
+  readonly sleep?: Sleep;
 }
 
 export interface Follow extends Hold {
@@ -93,11 +97,30 @@ export interface Followed {
   readonly starts: GroupPositions;
   /** See `DurableSession.newestLeadMs`. */
   readonly newestLeadMs: number;
+  /** The revision of the streams for which the positions are complete. It is absent if a lane is down, and before feature level 10. */
+  readonly revision?: number;
+  /** The groups have committed their rows already. Earlier versions do not say so. */
+  readonly isCommitted?: boolean;
 }
 
-export interface Restore extends Hold {
-  readonly session: Uint8Array;
-  readonly progress: Uint8Array | null;
+/** The rows of a session that has slept. */
+export interface Woken extends StoredSession {
+  /** See `DurableSession.placedRevision`. Null if the streams have changed, so that the session must follow its filters again. */
+  readonly placedRevision: number | null;
+}
+
+/** The form in which a grant carries the rows. The state of a holder is a map instead (sessions/session-state.ts). */
+export type PackedWoken = readonly [session: Uint8Array, progress: Uint8Array | null, placedRevision: number | null];
+
+export function encodeWoken({ session, progress, placedRevision }: Woken): Uint8Array {
+  return pack([session, progress, placedRevision] satisfies PackedWoken);
+}
+
+export interface Restore extends Hold, StoredSession {
+  /** Present if the session has slept. */
+  readonly placedRevision?: number | null;
+  /** Its tenant was deleted. */
+  readonly isOver?: boolean;
 }
 
 export const CLAIM: RequestKind<Claim, Grant | typeof REFUSED> = {
@@ -131,6 +154,8 @@ export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-s
 export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session', feature: 'one-broker' };
 /** The front holds the session from now on, offline. The answer is false if the rows cannot be read. */
 export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session', feature: 'one-broker' };
+/** An operator is about to ask for the session, so it must not fall asleep. The answer follows the change of one that just has. */
+export const KEEP_AWAKE: FrontKind<string, true> = { name: 'keep-session-awake', feature: 'sleeping-sessions' };
 /** A change of streams has brought topics of these sessions to groups in which they have no cursor. They start at these sequences. */
 export const PLACE: FrontKind<readonly (readonly [key: string, starts: GroupPositions])[], true> = {
   name: 'place-sessions',

@@ -1,11 +1,25 @@
+import { assert } from '../../../base/assert.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { Call, Front } from '../../core/peers/ports.js';
+import type { StepQueue } from '../../core/step-queue.js';
 import type { ShardContext } from '../context.js';
-import { Holders } from './holders.js';
+import { sessionRowOf } from '../sessions/rows.js';
+import { Holders, type HomeSleep } from './holders.js';
 import { HomeFilters } from './home-filters.js';
-import { HomeRows } from './home-rows.js';
+import { HomeRows, type StoredSleep } from './home-rows.js';
 import { HomeWills } from './home-wills.js';
-import type { Change } from './requests.js';
+import type { Change, Claim } from './requests.js';
+import type { Sleepers } from './sleepers.js';
+
+const LOAD_STEP = 256;
+
+export interface SharedByHomes {
+  readonly sleepers: Sleepers;
+  /** The sleeping sessions whose tenant was deleted. They are ended in steps, and meanwhile no client may resume them. */
+  readonly over: Set<string>;
+  readonly restores: StepQueue;
+}
 
 /** The sessions whose keys hash to one log group that this shard leads. requests.ts shows what fronts ask of it. */
 export class SessionHome {
@@ -18,15 +32,22 @@ export class SessionHome {
   /** Which changes of a request were refused. After a lost commit the request comes again, and gets the same answer. */
   readonly #verdicts = new WeakMap<readonly Change[], readonly number[]>();
 
-  constructor(context: ShardContext, log: GroupLog) {
+  readonly #shared: SharedByHomes;
+  /** The sessions that `load` has found awake, until `start`. */
+  #awake: string[] = [];
+
+  constructor(context: ShardContext, log: GroupLog, shared: SharedByHomes) {
     const { peers: fronts, leadership: leads, watches } = context;
     this.#context = context;
     this.#log = log;
-    this.rows = new HomeRows(log);
+    this.#shared = shared;
+    this.rows = new HomeRows(log, context.features);
     this.#wills = new HomeWills(context, log);
     this.holders = new Holders({
       rows: this.rows,
       fronts,
+      sleep: { has: (key) => shared.sleepers.has(key), mayResume: (claim) => this.#mayResume(claim), wake: (key) => this.#wake(key) },
+      restores: shared.restores,
       nowMs: () => context.nowMs,
       later: (run) => context.later(run),
       whenWillsArrived: (key, done) => this.#wills.whenArrived(key, done),
@@ -37,17 +58,36 @@ export class SessionHome {
       watches,
       leads,
       fronts,
+      versions: context.broker.filters.versions,
       frontOf: (key) => this.holders.frontOf(key),
       onUntold: (front) => this.holders.takeBackFrom(front),
     });
   }
 
+  /** Reads the wants of the home. Those of all homes come before any session, so that the shard knows its shapes. */
+  loadWants(): void {
+    this.#context.watches.wants.load(this.#log);
+  }
+
+  *loadSessions(): Steps {
+    const { watches } = this.#context;
+    yield* eachInSteps(this.rows.keys(), LOAD_STEP, (key) => {
+      const sleep = this.rows.sleepOf(key);
+      if (sleep === null) {
+        this.#awake.push(key);
+        this.filters.load(key);
+      } else {
+        this.filters.loadSleeping(sleep);
+        this.#shared.sleepers.add(key, sleep, this.rows);
+      }
+    });
+    for (const want of watches.wants.of(this.#log.id)) watches.maybeEnd(want);
+  }
+
   /** @param mayBeAlive whether a front may have outlived the previous leader. */
   start(mayBeAlive: (front: Front) => boolean): void {
-    const keys = this.rows.keys();
     this.#wills.start();
-    this.filters.start(keys);
-    this.holders.start(keys, mayBeAlive);
+    this.holders.start(this.#awake.splice(0), mayBeAlive);
   }
 
   save(changes: readonly Change[], call: Call<readonly number[]>): void {
@@ -63,8 +103,9 @@ export class SessionHome {
     const refused = changes.flatMap((change, at) => (this.holders.isCurrent(from, change) ? [] : [at]));
     this.#verdicts.set(changes, refused);
     const accepted = refused.length === 0 ? changes : changes.filter((_, at) => !refused.includes(at));
-    const areNew = this.#write(from, accepted);
-    for (const [at, change] of accepted.entries()) this.#note(from, change, areNew[at]);
+    const sleeps = accepted.map((change) => this.#sleepOf(change));
+    const areNew = this.#write(from, accepted, sleeps);
+    for (const [at, change] of accepted.entries()) this.#note(from, change, areNew[at], sleeps[at]);
     return refused;
   }
 
@@ -72,23 +113,52 @@ export class SessionHome {
    * The next holder may build on an accepted change when its sender has died, so after a lost commit the home writes it again by itself.
    * @returns for each change whether it was new to the rows.
    */
-  #write(from: Front, changes: readonly Change[]): boolean[] {
+  #write(from: Front, changes: readonly Change[], sleeps: readonly (StoredSleep | null)[]): boolean[] {
     const { outbox, leadership } = this.#context;
-    const again = (): void => void this.#write(from, changes);
+    const again = (): void => void this.#write(from, changes, sleeps);
     leadership.whenCommitted(this.#log, () => {}, again);
-    return changes.map((change) => {
-      if (!this.rows.write(from, change)) return false;
+    return changes.map((change, at) => {
+      if (!this.rows.write(from, change, sleeps[at])) return false;
       for (const will of change.wills) this.#wills.send(change.key, will);
       for (const [target, name, message] of change.messages) outbox.send(this.#log, target, { name }, message);
       return true;
     });
   }
 
+  /** Hands the filters of a session that falls asleep over to its wants. @returns null if it stays awake. */
+  #sleepOf({ key, sleep, filters, progress }: Change): StoredSleep | null {
+    if (sleep === undefined || filters === null || progress === null) return null;
+    const wants = this.filters.sleep(key, filters, progress);
+    return wants === null ? null : { ...sleep, wants };
+  }
+
+  #mayResume({ key, owner, discard }: Claim): boolean {
+    const { sleepers, over } = this.#shared;
+    const sleep = discard || over.has(key) ? null : sleepers.sleepOf(key);
+    const stored = sleep === null || sleep.dueMs <= this.#context.nowMs ? null : this.rows.read(key);
+    return stored !== null && sessionRowOf(stored.session)?.owner === owner;
+  }
+
+  /** The rows go on saying that the session sleeps until its new holder saves a change. */
+  #wake(key: string): ReturnType<HomeSleep['wake']> {
+    const { sleepers, over } = this.#shared;
+    const sleep = this.rows.sleepOf(key);
+    const stored = this.rows.read(key);
+    assert(sleep !== null && stored !== null, 'a sleeping session has its rows');
+    sleepers.delete(key, sleep);
+    this.#context.survey.forget(key);
+    const placedRevision = this.filters.wake(key, stored, sleep) ? sleep.placedRevision : null;
+    return { session: stored.session, progress: stored.progress, placedRevision, isOver: over.delete(key) };
+  }
+
   /** The effects of a change on memory, which a lost commit does not take back. */
-  #note(from: Front, change: Change, isNew: boolean): void {
+  #note(from: Front, change: Change, isNew: boolean, sleep: StoredSleep | null): void {
     const { key, session, progress, filters, last } = change;
     if (last === 'ends') this.filters.onEnded(key);
-    else if (isNew) {
+    else if (sleep !== null) {
+      this.holders.onSaved(key);
+      this.#shared.sleepers.add(key, sleep, this.rows);
+    } else if (isNew) {
       if (session !== null) this.holders.onSaved(key);
       if (filters !== null) this.filters.set(key, filters);
       if (progress !== null) this.filters.onProgress(key, progress);

@@ -1,19 +1,37 @@
 import { assert } from '../../../base/assert.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
+import { homeOf } from '../../core/leadership/ports.js';
 import type { Front } from '../../core/peers/ports.js';
+import { StepQueue } from '../../core/step-queue.js';
 import type { ShardContext } from '../context.js';
+import { countInTenant } from '../gate/connections.js';
 import type { Homes, StoredSession } from './ports.js';
 import { REFUSED } from './ports.js';
-import { CLAIM, FOLLOW, RELEASE, REPORT, SAVE } from './requests.js';
-import { SessionHome } from './session-home.js';
+import { CLAIM, FOLLOW, KEEP_AWAKE, RELEASE, REPORT, SAVE } from './requests.js';
+import { SessionHome, type SharedByHomes } from './session-home.js';
+import { Sleepers } from './sleepers.js';
+
+const WAKE_STEP = 16;
 
 /** The homes that this shard leads: one for each of its log groups on disk. */
 export class SessionHomes implements Homes {
+  readonly sleeping: Sleepers;
+  readonly #context: ShardContext;
   readonly #homes: ReadonlyMap<GroupId, SessionHome>;
+  readonly #shared: SharedByHomes;
+  /** Follows changes of streams. It is a queue of its own, because publishes wait for it. */
+  readonly #relocations: StepQueue;
 
   constructor(context: ShardContext) {
     const { leadership, peers } = context;
-    this.#homes = leadership.addLasting((log) => new SessionHome(context, log), 'on-disk');
+    const later = (run: () => void): void => context.later(run);
+    this.#context = context;
+    this.sleeping = new Sleepers((tenant, gauge, amount) => countInTenant(context, tenant, gauge, amount));
+    this.#shared = { sleepers: this.sleeping, over: new Set(), restores: new StepQueue(later) };
+    this.#relocations = new StepQueue(later);
+    this.#homes = leadership.addLasting((log) => new SessionHome(context, log, this.#shared), 'on-disk');
     peers.serve(CLAIM, (claim, call) => this.#of(call.log).holders.claim(claim, call));
     peers.serve(SAVE, (changes, call) => this.#of(call.log).save(changes, call));
     peers.serve(RELEASE, (hold, { log, from }) => this.#of(log).holders.release(from, hold));
@@ -36,20 +54,60 @@ export class SessionHomes implements Homes {
     return this.#of(log).holders.frontOf(key);
   }
 
+  whenAwake(key: string, done: () => void): void {
+    const { peers, features } = this.#context;
+    const holders = this.#homeOf(key)?.holders;
+    const front = holders?.frontOf(key);
+    const wake = (): void => {
+      holders?.wake(key);
+      done();
+    };
+    if (front === undefined || !features.has('sleeping-sessions')) wake();
+    else peers.askFront(KEEP_AWAKE, front, key, wake);
+  }
+
+  endSleeping(isMeant: (tenant: string) => boolean): void {
+    const tenants = new Set([...this.sleeping.tenants()].filter(isMeant));
+    if (tenants.size === 0) return;
+    const { over } = this.#shared;
+    for (const key of this.sleeping.keys()) if (tenants.has(splitSessionKey(key).tenant)) over.add(key);
+    this.#wakeAll(over);
+  }
+
   whenTold(log: GroupLog, done: () => void): void {
-    this.#of(log).filters.whenTold(done);
+    this.#relocations.after(() => this.#context.watches.whenAllCommitted(() => this.#of(log).filters.whenTold(done)));
+  }
+
+  *load(): Steps {
+    for (const home of this.#homes.values()) home.loadWants();
+    for (const home of this.#homes.values()) yield* home.loadSessions();
   }
 
   start(mayBeAlive: (front: Front) => boolean): void {
+    this.relocate(() => true);
     for (const home of this.#homes.values()) home.start(mayBeAlive);
+    // A tenant may have been deleted while this shard was not running.
+    this.endSleeping((tenant) => !this.#context.tenants.facts.has(tenant));
   }
 
   relocate(isMeant: (filter: string) => boolean): void {
-    for (const { filters } of this.#homes.values()) filters.relocate(isMeant);
+    for (const { filters } of this.#homes.values()) this.#relocations.add(filters.relocate(isMeant));
   }
 
   onTick(nowMs: number): void {
     for (const { holders } of this.#homes.values()) holders.onTick(nowMs);
+    this.sleeping.takeDue(nowMs, (keys) => this.#wakeAll(keys));
+  }
+
+  #wakeAll(keys: Iterable<string>): void {
+    const wake = (key: string): void => {
+      if (this.sleeping.has(key)) this.#homeOf(key)?.holders.wake(key);
+    };
+    this.#shared.restores.add(eachInSteps(keys, WAKE_STEP, wake));
+  }
+
+  #homeOf(key: string): SessionHome | undefined {
+    return this.#homes.get(homeOf(this.#context.journal, key));
   }
 
   #of(log: GroupLog): SessionHome {

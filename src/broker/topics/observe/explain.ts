@@ -8,6 +8,7 @@ import type { ShardContext } from '../context.js';
 import { filterToMatch, parseShared } from '../names/topic-syntax.js';
 import { namesOf } from '../rewrite/rewrite-names.js';
 import { targetFor } from '../rewrite/rewrite-rule.js';
+import { withSession } from '../sessions/find-session.js';
 import { rightsOf } from '../sessions/rights.js';
 import { type ExplainedPublisher, explainPublisher } from './explain-publisher.js';
 import type { RecentEvent } from './recent-events.js';
@@ -190,4 +191,8 @@ function rewrittenOf(context: ShardContext, tenant: string, session: Session | n
   return session === null ? whole : (targetFor(rewritten.parts, namesOf(session)) ?? whole);
 }
 
-export const EXPLAIN_QUERIES = [{ name: 'explain', on: 'all', isRepeatable: true, run: explainInCluster }] as const;
+function wakeAndExplain(context: ShardContext, ask: ExplainAsk): Promise<Explanation> {
+  return withSession(context, sessionKey(ask.tenant, ask.clientId), () => explainInCluster(context, ask));
+}
+
+export const EXPLAIN_QUERIES = [{ name: 'explain', on: 'all', isRepeatable: true, run: wakeAndExplain }] as const;

@@ -16,6 +16,9 @@ export interface RefusalFacts<Why> {
   readonly lastAtMs: number;
 }
 
+/** Part of the row of a sleeping session. */
+export type StoredRefusals<Why> = readonly [total: number, names: readonly RefusalFacts<Why>[]];
+
 /** What a client wanted and did not get: made when the first of it is refused, gone with the session object. */
 export class SessionRefusals {
   readonly publishes: RefusedNames<DropName> = new RefusedNames();
@@ -51,6 +54,15 @@ export class RefusedNames<Why> {
   /** The latest first. */
   list(): RefusalFacts<Why>[] {
     return [...this.#names].map(([name, facts]) => ({ name, ...facts })).sort((left, right) => right.lastAtMs - left.lastAtMs);
+  }
+
+  toStored(): StoredRefusals<Why> {
+    return [this.total, this.list()];
+  }
+
+  restore([total, names]: StoredRefusals<Why>): void {
+    for (const { name, why, count, lastAtMs } of names) this.note(name, why, count, lastAtMs);
+    this.total = total;
   }
 
   #forgetOldest(): void {

@@ -7,11 +7,14 @@ import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, type ReceivedId, receive } from '../cursors/received-ids.js';
 import { isDirect } from '../direct/ports.js';
 import { type HeldRun, RunBatch } from '../direct/run-batch.js';
+import { openIndexes } from '../filters/filter-indexes.js';
+import { isShape } from '../filters/filter-shapes.js';
 import { throttleByJournal } from '../flow/throttle.js';
 import { DivertedWriter, divertedFrame } from '../intake/diverted-records.js';
 import { intakeOn } from '../intake/ports.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
 import { type Arrival, appendBareFrame, appendFrame, appendPlainRun, type RecordSink, UNTOLD } from '../messages/append-record.js';
+import { routingOfFrame } from '../routes/route.js';
 import { APPENDED, type Appended } from './appended.js';
 import { endWait } from './committed-runs.js';
 import { isOfCopies } from './copies.js';
@@ -215,6 +218,16 @@ export class GroupAppends implements RunAppends {
     );
   }
 
+  #index(run: LoggedRun, batch: OpenBatch, recordIndex: number, names: readonly string[]): void {
+    if (!names.some(isShape)) {
+      for (let at = 0; at < names.length; at += 1) this.#log.openIndex(names[at]).add(batch, recordIndex, run.count);
+      return;
+    }
+    const routing = routingOfFrame(run.tenant, run.slab.bytes, run.offset);
+    const indexesMax = this.#context.limits.filterIndexesMax;
+    for (const index of openIndexes(this.#log, names, routing, indexesMax)) index.add(batch, recordIndex, run.count);
+  }
+
   /** The run's records are in the batch, from `recordIndex` on. */
   #awaitCommit(run: LoggedRun, batch: OpenBatch, recordIndex: number, durable: readonly string[], isRetained: boolean): void {
     const context = this.#context;
@@ -222,7 +235,7 @@ export class GroupAppends implements RunAppends {
     const { receipt } = run;
     context.commitTimes.note(batch.commit);
     // Filters of durable sessions that match get the records in their indexes.
-    for (let at = 0; at < durable.length; at += 1) this.#log.openIndex(durable[at]).add(batch, recordIndex, run.count);
+    if (durable.length > 0) this.#index(run, batch, recordIndex, durable);
     if (context.feed !== null) this.#feed(context.feed, run);
     // The stream's owner may have chosen to lose the last milliseconds in a crash rather than to wait for the disk.
     const isEarly = run.target.settings.flush === 'interval' || limits.acknowledgesBeforeFlush;

@@ -9,6 +9,7 @@ import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { LogTarget, StoredMessage } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { openIndexes } from '../filters/filter-indexes.js';
 import { HEADER } from '../messages/header-names.js';
 import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messages/record.js';
 import type { Route } from '../ports.js';
@@ -112,7 +113,9 @@ export class HandOut {
       const { route } = taken;
       const isAtHome = taken.isNamed && !route.isMoving && route.log?.partition === target.partition && route.log.stream === target.stream;
       const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
-      if (isIndexed) for (const filter of route.durable) batch.partition.group.openIndex(filter).add(batch, view.index, 1);
+      if (isIndexed && route.durable.length > 0)
+        for (const index of openIndexes(batch.partition.group, route.durable, route.routing, context.limits.filterIndexesMax))
+          index.add(batch, view.index, 1);
       if (!isAtHome && route.log !== null && needsCopy(context, route, this.#knowsAllTopics)) this.#copies.add(route.log, taken.frame);
       else if (isWanted(context, route)) this.#deliverWhenDurable(target, batch, view);
       return true;

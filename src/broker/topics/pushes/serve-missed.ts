@@ -8,6 +8,8 @@ import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { Front } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { indexesOf } from '../filters/filter-indexes.js';
+import { filterOfShape } from '../filters/filter-shapes.js';
 import { isLogOnly } from '../intake/log-only.js';
 import { isTooLong, messageOf, topicOf } from '../messages/record.js';
 import type { Route } from '../ports.js';
@@ -104,8 +106,9 @@ class PageReader {
   /** A record that an index has was pushed from where it is, even if a change of streams has moved its topic since. */
   #isIndexed({ routing }: Route<Session>, sequence: Sequence): boolean {
     const log = this.#log;
-    const filters = this.#context.broker.filters.indexed.matching(log.id, routing);
-    return filters.some((filter) => log.index(filter)?.read(sequence, found) === 1 && found[0] === sequence);
+    const names = this.#context.broker.filters.indexed.matching(log.id, routing);
+    const indexes = names.flatMap((name) => indexesOf(log, filterOfShape(name, routing)));
+    return indexes.some((index) => index.read(sequence, found) === 1 && found[0] === sequence);
   }
 
   #routeOf({ tenant }: StreamDefinition, topic: Uint8Array | null): Route<Session> | null {

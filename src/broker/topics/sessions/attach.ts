@@ -68,6 +68,7 @@ export function attachSession(
 ): void {
   assert(session.connection === null, 'the earlier connection of the session was closed');
   keepSession(context, session);
+  if (session.durable !== null) context.holder.offline.delete(session);
   session.claimedAtMs = Math.max(context.nowMs, session.claimedAtMs + 1);
   session.expirySeconds = expirySeconds;
   session.endsAtMs = 0;

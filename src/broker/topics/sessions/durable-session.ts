@@ -35,6 +35,8 @@ export interface RestoredFlight {
   readonly message?: MessageCopy | RetainedReference | null;
 }
 
+export const UNPLACED = -1;
+
 /** What a session keeps in the journal: its record, its subscriptions, and how far it is in each group. */
 export class DurableSession {
   /** Random, for good: names the session to the owners of logs. */
@@ -53,6 +55,15 @@ export class DurableSession {
    * session has not seen, so the session reads it from its first record. In an older one that would repeat messages.
    */
   newestLeadMs = 0;
+  /**
+   * The session has a cursor in every group that may have records for it, as of this revision of the streams. It is infinite before the
+   * first answer of its home, and UNPLACED if a group has not answered. Only a placed session may sleep.
+   */
+  placedRevision: number = Number.POSITIVE_INFINITY;
+  /** The monotonic time before which it does not fall asleep, because an operator has asked for it. */
+  awakeUntilMs = 0;
+  /** The number of unanswered requests for positions. */
+  following = 0;
   /** False if it is certain that no log group has a QoS 2 packet identifier of the session. Its rows do not say that. */
   mayHaveReceived = true;
   /** Those of `filters` whose subscriptions have QoS 0 by now (cursors/downgraded.ts); null: none. */

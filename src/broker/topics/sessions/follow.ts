@@ -1,3 +1,4 @@
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
@@ -6,11 +7,13 @@ import { pull } from '../cursors/pull.js';
 import { noteProgress } from '../cursors/turn.js';
 import { REFUSED } from '../homes/ports.js';
 import { FOLLOW, type Follow, type Followed } from '../homes/requests.js';
-import type { DurableSession } from './durable-session.js';
+import { type DurableSession, UNPLACED } from './durable-session.js';
 
 /*
   A session gets a cursor in every group that indexes one of its filters. Its home has the filters watched, and passes the positions on.
 */
+
+const FOLLOW_STEP = 64;
 
 /** Adds filters to a session, or confirms those that it has. `done` when it has its positions and every group has committed its row. */
 export function followNew(
@@ -28,18 +31,15 @@ export function followNew(
     durable.filters.set(filter, since);
     durable.opening.add(filter);
   }
-  let open = 2;
-  const settle = (): void => {
-    open -= 1;
-    if (open === 0) done();
-  };
   ask(context, session, durable, filters, 'now', (followed) => {
     for (const filter of added.keys()) durable.opening.delete(filter);
     if (added.size > 0) durable.openedCount += 1;
     if (followed !== null) place(context, session, durable, followed, (at) => added.get(filters[at]));
-    settle();
+    // A filter that was given up meanwhile must not be added to the home again.
+    const kept = followed?.isCommitted === true ? [] : filters.filter((filter) => durable.filters.has(filter));
+    if (kept.length === 0) done();
+    else ask(context, session, durable, kept, 'committed', done);
   });
-  ask(context, session, durable, filters, 'committed', settle);
 }
 
 /** Filters that the session has had before, on another front or in another process: `done` when it has a position in each of their logs. */
@@ -51,19 +51,22 @@ export function resumeFilters(
   done: () => void,
 ): void {
   for (const [filter, since] of filters) durable.filters.set(filter, new Map(since));
-  followAgain(context, session, durable, done);
+  // Only a session that has slept through no change of streams comes with a revision.
+  if (Number.isFinite(durable.placedRevision)) done();
+  else followAgain(context, session, durable, done);
 }
 
 /** Groups in memory have begun anew, so the sessions need new positions there. */
-export function relocateFilters(context: ShardContext): void {
-  for (const session of context.sessions.values()) {
+export function relocateFilters(context: ShardContext): Steps {
+  return eachInSteps(context.sessions.values(), FOLLOW_STEP, (session) => {
     const { durable, holding } = session;
     // Requests to a home that is down would pile up. Its return causes another call.
     if (durable !== null && holding !== null && !context.peers.isDown(holding.home)) followAgain(context, session, durable, () => {});
-  }
+  });
 }
 
-function followAgain(context: ShardContext, session: Session, durable: DurableSession, done: () => void): void {
+export function followAgain(context: ShardContext, session: Session, durable: DurableSession, done: () => void): void {
+  durable.placedRevision = Number.POSITIVE_INFINITY;
   if (durable.filters.size === 0) {
     done();
     return;
@@ -90,10 +93,11 @@ function place(
   context: ShardContext,
   session: Session,
   durable: DurableSession,
-  { positions, starts, newestLeadMs }: Followed,
+  { positions, starts, newestLeadMs, revision = UNPLACED }: Followed,
   sinceOf: (at: number) => Map<GroupId, Sequence> | undefined,
 ): void {
   durable.newestLeadMs = Math.max(durable.newestLeadMs, newestLeadMs); // It is saved with the first change of a cursor.
+  durable.placedRevision = Math.min(durable.placedRevision, revision);
   // The sequences of a group in memory may have begun anew since the start was stored.
   const nextOf = new Map(starts.length === 0 ? [] : positions.flat());
   const reachable = starts.map(([group, first]) => [group, Math.min(first, nextOf.get(group) ?? first)] as const);
@@ -128,7 +132,9 @@ function ask(
   }
   const { key, epoch, home } = holding;
   const { cursors, newestLeadMs } = durable;
+  durable.following += 1;
   context.peers.ask(FOLLOW, home, { key, epoch, filters, read: [...cursors.keys()], when, newestLeadMs }, (followed) => {
+    durable.following -= 1;
     if (followed === REFUSED) context.holder.fence(holding);
     done(followed === REFUSED || session.holding === null ? null : followed);
   });

@@ -6,8 +6,9 @@ import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pagesOf } from '../filters/watch-round.js';
-import { REFUSED } from '../homes/ports.js';
+import { REFUSED, type Sleep } from '../homes/ports.js';
 import { CLAIM, type Claim, type Grant, type Hold, RELEASE, REPORT } from '../homes/requests.js';
+import { FallingAsleep } from './falling-asleep.js';
 import { Holding, type Unsaved } from './holding.js';
 import type { ClaimOutcome, Holder } from './ports.js';
 import { Saves } from './saves.js';
@@ -15,12 +16,14 @@ import { Saves } from './saves.js';
 export class SessionHolder implements Holder {
   onFenced: (session: Session, isTakenBack: boolean) => void = () => {};
   readonly saves: Saves;
+  readonly offline: FallingAsleep;
   readonly #context: ShardContext;
   readonly #holdings = new Map<string, Holding<Session>>();
 
   constructor(context: ShardContext) {
     this.#context = context;
     this.saves = new Saves(context, (hold) => this.fence(hold));
+    this.offline = new FallingAsleep(context);
     context.peers.onNewLeader({
       before: (groups, hasKeptMemory) => this.#report(groups, hasKeptMemory),
       after: (groups) => this.endReport(groups),
@@ -69,11 +72,11 @@ export class SessionHolder implements Holder {
     this.#context.peers.tell(RELEASE, holding.home, { key, epoch: holding.epoch });
   }
 
-  giveUp(session: Session, last: 'leaves' | 'ends'): void {
+  giveUp(session: Session, last: 'leaves' | 'ends', sleep?: Sleep): void {
     const { holding } = session;
     if (holding === null) return;
     this.#forget(holding);
-    if (holding.hasRows || holding.unsaved !== null) this.saves.sendNow(holding, session, last);
+    if (holding.hasRows || holding.unsaved !== null) this.saves.sendNow(holding, session, last, sleep);
     else this.#context.peers.tell(RELEASE, holding.home, { key: holding.key, epoch: holding.epoch });
   }
 

@@ -105,6 +105,7 @@ export function onOffline(context: ShardContext, session: Session): void {
   durable.postponedReleases = null;
   noteRecord(context, session);
   durable.isProgressDirty = true;
+  context.holder.offline.add(session);
 }
 
 /** The client is back: what was in flight has gone out again, and the rest follows. */
@@ -119,5 +120,6 @@ export function endDurable(context: ShardContext, session: Session): void {
   forgetPulls(context, durable);
   durable.goBehind();
   durable.filters.clear();
+  context.holder.offline.delete(session);
   if (!session.isMoving) forgetReceivedOf(context, durable);
 }

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../../journal/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Session } from '../clients/session.js';
-import type { REFUSED } from '../homes/ports.js';
+import type { REFUSED, Sleep } from '../homes/ports.js';
 import type { Change, Claim, Hold } from '../homes/requests.js';
 import type { Holding, Unsaved } from './holding.js';
 
@@ -16,7 +16,20 @@ export interface SessionSaves {
   /** Sends what was noted. Called at the end of each turn. */
   flush(): void;
   /** Sends the session's change ahead of whatever this front tells its home next. */
-  sendNow(holding: Holding<Session>, session: Session, last: Change['last']): void;
+  sendNow(holding: Holding<Session>, session: Session, last: Change['last'], sleep?: Sleep): void;
+}
+
+/** Puts the offline sessions of this front to sleep: their rows stay in their homes, and their memory is freed. */
+export interface OfflineSessions {
+  /** The client has gone, or the session was restored without it. */
+  add(session: Session): void;
+  /** The client is back, or the session has left this front. */
+  delete(session: Session): void;
+  /** An operator is asking for the session, so it stays in memory for a few seconds. */
+  keepAwake(session: Session): void;
+  /** Called before the changes of the turn are saved. */
+  endTurn(): void;
+  onTick(): void;
 }
 
 /** The sessions that this front holds for their homes. homes/requests.ts shows the conversation. */
@@ -24,6 +37,7 @@ export interface Holder {
   /** Set once: the home has ended the epoch of this session, and nothing of it is saved any more. See `Revocation` for the flag. */
   onFenced: (session: Session, isTakenBack: boolean) => void;
   readonly saves: SessionSaves;
+  readonly offline: OfflineSessions;
   /**
    * Calls `done` when no other connection has the session any more. Unless the claim is refused, this front holds the session then, and the
    * caller binds a session to it or calls `release` before it returns.
@@ -38,8 +52,8 @@ export interface Holder {
   find(hold: Hold): Holding<Session> | undefined;
   /** Gives a claim back if no session was made for it. */
   release(key: string): void;
-  /** Sends the last change of a session that ends, or leaves for another front. */
-  giveUp(session: Session, last: 'leaves' | 'ends'): void;
+  /** Sends the last change of a session that ends, or leaves for another front, or falls asleep. */
+  giveUp(session: Session, last: 'leaves' | 'ends', sleep?: Sleep): void;
   /** Drops a holding without a word to its home. */
   abandon(hold: Hold): void;
   /** Drops a holding that its home no longer accepts, and the session's copy with it. */

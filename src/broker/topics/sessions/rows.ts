@@ -9,13 +9,15 @@ import type { SettledStretch } from '../cursors/group-cursor.js';
 import { NOT_LOGGED } from '../ports.js';
 import type { DurableSession, RestoredFlight } from './durable-session.js';
 import { unpackFlights } from './packed-flights.js';
+import { fromShortRow, type ShortRow, shortRowOf } from './short-row.js';
+import { countersOf, type StoredCounters } from './stored-counters.js';
 import { flightsToStore, packFlights, storesQos1 } from './stored-flights.js';
 import type { Will } from './will.js';
 
 /*
   What is kept of a session, in two tables of its home (homes/home-rows.ts). The values are msgpack:
 
-    session    what changes with its connections and subscriptions: SessionRow
+    session    what changes with its connections and subscriptions: SessionRow, or its short form (short-row.ts)
     progress   what changes with its messages: ProgressRow
 */
 
@@ -55,6 +57,8 @@ export interface ProgressRow {
   readonly newestLeadMs?: number;
   /** The entries of `SentRetained`. Since format 15, and only if there are some. */
   readonly sentRetained?: readonly number[];
+  /** Only in the row with which a session falls asleep. */
+  readonly counters?: StoredCounters;
 }
 
 interface StoredProgress extends ProgressRow {
@@ -84,7 +88,7 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
     willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
     ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
-  return pack(row);
+  return pack((context.features.has('sleeping-sessions') ? shortRowOf(row) : null) ?? row);
 }
 
 /** A session that ends with its connection is kept as long as its will is. */
@@ -108,7 +112,7 @@ function protocolOf({ protocol }: Session): { readonly protocol?: string } {
   return protocol.name === DEFAULT_PROTOCOL ? {} : { protocol: protocol.name };
 }
 
-export function encodeProgress(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
+export function encodeProgress(context: ShardContext, session: Session, durable: DurableSession, fallsAsleep = false): Uint8Array {
   durable.forgetSince();
   const packedFlights = durable.restored === null ? packFlights(context, session) : null;
   const flights = packedFlights === null ? flightsToStore(context, session).concat(durable.restored?.flights ?? []) : [];
@@ -128,6 +132,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
     nextPacketId: durable.restored?.nextPacketId ?? session.outbound?.nextPacketId ?? 1,
     newestLeadMs: durable.newestLeadMs,
     ...(packedFlights === null ? {} : { packedFlights }),
+    ...(fallsAsleep ? { counters: countersOf(session) } : {}),
   };
   return pack(sentRetained.length > 0 && context.features.has('stored-flights') ? { ...row, sentRetained } : row);
 }
@@ -135,7 +140,8 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
 /** Null if the row has another form than any version gave it. */
 export function sessionRowOf(value: Uint8Array): SessionRow | null {
   try {
-    const row: unknown = unpack(value);
+    const stored: unknown = unpack(value);
+    const row = Array.isArray(stored) ? fromShortRow(stored as unknown as ShortRow) : stored; // The check below covers both.
     return isSessionRow(row) ? row : null;
   } catch {
     return null; // No msgpack.

@@ -2,6 +2,7 @@ import type { GroupId } from '../../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { takeHeld } from '../cursors/turn.js';
+import type { Sleep } from '../homes/ports.js';
 import { type Change, type Hold, SAVE } from '../homes/requests.js';
 import type { Holding } from './holding.js';
 import type { SessionSaves } from './ports.js';
@@ -63,20 +64,20 @@ export class Saves implements SessionSaves {
     for (const batch of batches) this.#send(batch);
   }
 
-  sendNow(holding: Holding<Session>, session: Session, last: Change['last']): void {
+  sendNow(holding: Holding<Session>, session: Session, last: Change['last'], sleep?: Sleep): void {
     const batch: Batch = { home: holding.home, changes: [], senders: [], bytes: 0 };
     this.#changed.delete(session);
     holding.isDeferred = false;
-    this.#add(batch, holding, session, last);
+    this.#add(batch, holding, session, last, sleep);
     this.#send(batch);
   }
 
-  #add(batch: Batch, holding: Holding<Session>, session: Session, last: Change['last']): void {
+  #add(batch: Batch, holding: Holding<Session>, session: Session, last: Change['last'], sleep?: Sleep): void {
     const { key, epoch, unsaved } = holding;
     const durable = last === 'ends' ? null : session.durable;
     const isRecordDirty = durable?.isRecordDirty === true;
     const row = isRecordDirty ? encodeSession(this.#context, session, durable) : (unsaved?.transientRow ?? null);
-    const progress = durable?.isProgressDirty === true ? encodeProgress(this.#context, session, durable) : null;
+    const progress = durable?.isProgressDirty === true ? encodeProgress(this.#context, session, durable, sleep !== undefined) : null;
     const filters = isRecordDirty ? [...durable.filters.keys(), ...durable.coming.map(([filter]) => filter)] : null;
     let waiters: readonly (() => void)[] = unsaved?.waiters ?? NONE;
     if (durable !== null) {
@@ -91,7 +92,8 @@ export class Saves implements SessionSaves {
     holding.serial += 1;
     holding.saving += 1;
     const { wills = NONE, messages = NONE } = unsaved ?? {};
-    batch.changes.push({ key, epoch, serial: holding.serial, session: row, progress, filters, wills, messages, last });
+    const change: Change = { key, epoch, serial: holding.serial, session: row, progress, filters, wills, messages, last };
+    batch.changes.push(sleep === undefined ? change : { ...change, sleep });
     batch.senders.push({ holding, waiters });
     batch.bytes += key.length + (row?.length ?? 0) + (progress?.length ?? 0);
   }

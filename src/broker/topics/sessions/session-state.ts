@@ -1,4 +1,5 @@
 import { pack, Unpackr } from 'msgpackr';
+import { assert } from '../../../base/assert.js';
 import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
@@ -6,7 +7,8 @@ import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/group-cursor.js';
-import { noteProgress, noteRecord } from '../cursors/turn.js';
+import { noteRows } from '../cursors/turn.js';
+import type { PackedWoken } from '../homes/requests.js';
 import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
@@ -18,8 +20,10 @@ import { handedOver, isShared } from '../shared/places.js';
 import { DurableSession } from './durable-session.js';
 import { restoreExclusive } from './exclusive.js';
 import { resumeFilters } from './follow.js';
+import { sessionOfRows } from './from-rows.js';
 import { flightsByReference } from './large-moves.js';
 import { type InFlight, Outbound } from './outbound.js';
+import { sessionRowOf } from './rows.js';
 
 /*
   A session on its way to another shard of this node. Written and read by the same program, never stored; frames stay binary.
@@ -141,10 +145,13 @@ function asOwn(entry: InFlight): InFlight {
 export interface MovedSession {
   readonly session: Session;
   readonly subscriptions: readonly SubscribeRequest[];
+  /** It comes from its rows, so these need not be written before it changes. */
+  readonly hasSlept: boolean;
 }
 
 export function decodeSessionState(context: ShardContext, clientId: string, bytes: Uint8Array): MovedSession {
-  const state = UNPACKR.unpack(bytes) as SessionState; // Our own words: `encodeSessionState` of another thread wrote them.
+  const state = UNPACKR.unpack(bytes) as SessionState | PackedWoken; // Another thread of the broker has written them.
+  if (!('protocol' in state)) return decodeWoken(context, clientId, state);
   const session = context.makeSession(clientId, state.protocol);
   // The holders of a run were counted in the budget of the other shard.
   for (const { delivery } of state.queue) delivery.run.holders = 0;
@@ -173,16 +180,25 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
     const received = session.openReceived();
     for (const packetId of state.received) received.add(packetId);
   }
-  return { session, subscriptions: state.subscriptions };
+  return { session, subscriptions: state.subscriptions, hasSlept: false };
+}
+
+function decodeWoken(context: ShardContext, key: string, [stored, progress, placedRevision]: PackedWoken): MovedSession {
+  const row = sessionRowOf(stored);
+  assert(row !== null, 'the home has read the row');
+  const session = sessionOfRows(context, key, row, progress);
+  if (session.durable !== null) session.durable.placedRevision = placedRevision ?? Number.POSITIVE_INFINITY;
+  return { session, subscriptions: row.subscriptions, hasSlept: true };
 }
 
 /**
  * Subscribes for a session that moved here; its retained messages were sent long ago. `done` when every shard routes to it. Not called if it
  * was taken further meanwhile, or has ended.
  */
-export function restoreSubscriptions(context: ShardContext, { session, subscriptions }: MovedSession, done: () => void): void {
+export function restoreSubscriptions(context: ShardContext, { session, subscriptions, hasSlept }: MovedSession, done: () => void): void {
   const requests = subscriptions.map(({ filter, options }) => ({ filter, options: { ...options, retainHandling: 2 as const } }));
   restoreExclusive(context, session, requests);
+  if (!hasSlept) noteRows(context, session);
   arrive(context, session, requests, done);
 }
 
@@ -201,8 +217,6 @@ export function arrive(context: ShardContext, session: Session, requests: readon
   };
   context.broker.subscribe(session, requests, settle);
   joinShared(context, session, requests, settle);
-  noteRecord(context, session);
-  noteProgress(context, session);
   if (durable === null) settle();
   else {
     const { coming } = durable;

@@ -14,6 +14,10 @@ const NOT_GRANTED: SubscribeResult = { status: 'quota-exceeded', isNew: false, r
 /** Only sessions with an unanswered SUBSCRIBE have an entry. */
 const openSubscribes = new WeakMap<Session, OpenSubscribes>();
 
+export function hasOpenSubscribes(session: Session): boolean {
+  return openSubscribes.has(session);
+}
+
 /**
  * Subscribes a session to filters that its protocol has checked and its rights allow. `done` when every shard routes by them, and the rows of a session
  * that outlives its connection are durable; or, on a full disk, after a second, with what can be promised: nothing new. Results in order of the requests.

@@ -6,8 +6,9 @@ import { afterLinksFlushed } from '../../core/peers/round-trip.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { noteRecord } from '../cursors/turn.js';
 import { REFUSED } from '../homes/ports.js';
-import { PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
+import { KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
 import { takeStarts } from './follow.js';
 import { carriesLargeMessage } from './large-moves.js';
@@ -24,6 +25,11 @@ export function serveHomes(context: ShardContext): void {
   peers.serveFront(SURRENDER, (surrender, answer) => onSurrender(context, surrender, answer));
   peers.serveFront(REVOKE, (revocation) => holder.fence(revocation, revocation.isTakenBack));
   peers.serveFront(RESTORE, (restore, answer) => answer(restoreSession(context, restore)));
+  peers.serveFront(KEEP_AWAKE, (key, answer) => {
+    const session = sessions.get(key);
+    if (session !== undefined) holder.offline.keepAwake(session);
+    answer(true);
+  });
   peers.serveFront(PLACE, (placed, answer) => {
     for (const [key, starts] of placed) {
       const session = sessions.get(key);
@@ -109,7 +115,8 @@ function dropFenced(context: ShardContext, session: Session, isTakenBack: boolea
   dropCopy(context, session);
 }
 
-function dropCopy(context: ShardContext, session: Session): void {
+/** The session goes on elsewhere, so its end here changes no rows and sends no will. */
+export function dropCopy(context: ShardContext, session: Session): void {
   session.isMoving = true;
   session.pendingWill = null;
   endSession(context, session);
@@ -121,6 +128,8 @@ export function keepOrphan(context: ShardContext, key: string, state: Uint8Array
   keepSession(context, moved.session);
   restoreSubscriptions(context, moved, () => {});
   scheduleExpiry(context, moved.session);
+  noteRecord(context, moved.session);
+  context.holder.offline.add(moved.session);
 }
 
 /**

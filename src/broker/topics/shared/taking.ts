@@ -66,6 +66,7 @@ export function leadQueues(context: ShardContext): void {
   peers.serve(RECALL_AT_HOME, (recall, { log }) => {
     const [key, uid] = recall.session;
     const rows = context.homes.rowsOf(log, key);
+    if (context.homes.sleeping.sleepOf(key) !== null) context.homes.whenAwake(key, () => {});
     const front = context.homes.frontOf(log, key);
     const hasEnded = rows === null || sessionRowOf(rows.session)?.uid !== uid;
     if (hasEnded) outbox.send(log, durableSiblingOf(recall.group), RECALLED, [recall.ticket, uid]);

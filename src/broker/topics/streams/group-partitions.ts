@@ -3,6 +3,7 @@ import type { GroupLog, Offset, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { LogTarget } from '../../core/model.js';
 import { wantedOf } from '../cursors/serve-pull.js';
+import { sampleBuckets } from '../cursors/serve-survey.js';
 import type { FilterPositions } from '../ports.js';
 import type { KnownProducer } from '../publish/ports.js';
 import { producersOf } from '../publish/producers.js';
@@ -32,7 +33,8 @@ export class GroupPartitions implements Partitions {
   }
 
   countIndexed(filters: FilterPositions, from: Sequence, countMax: number): { readonly count: number; readonly isCut: boolean } {
-    return wantedOf(this.#log, filters, from, countMax);
+    const { count, isCut } = wantedOf(this.#log, filters, from, countMax);
+    return { count: Math.round(count * (sampleBuckets(this.#log, filters, from)?.share ?? 1)), isCut };
   }
 
   deleteBelow({ stream, partition }: LogTarget, offset: Offset): void {

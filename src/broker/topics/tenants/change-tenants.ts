@@ -16,6 +16,7 @@ export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string
   context.plans.clear();
   for (const session of [...context.sessions.values()])
     if (deleted.has(session.tenant) || !tenants.has(session.tenant)) endByTenant(context, session);
+  context.homes.endSleeping((tenant) => deleted.has(tenant) || !tenants.has(tenant));
   if (deleted.size > 0) endConnectionsOf(context, deleted);
   // At the start too: a tenant may have been deleted while this shard was not running.
   if (deleted.size > 0 || (isFirst && tenants.size > 0))

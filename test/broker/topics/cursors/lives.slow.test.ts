@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SESSION_SHOW } from '../../../../src/admin/questions/mqtt-sessions.js';
+import { SESSION_LIST, SESSION_SHOW } from '../../../../src/admin/questions/mqtt-sessions.js';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
@@ -14,9 +14,16 @@ const ROUNDS = 3;
 const STEPS = 12;
 const QUEUE_MESSAGES_MAX = 60;
 
-for (const shards of [1, 3])
-  test(`lives: a durable session gets what a plain queue would give it, on ${shards} shard(s)`, async (context) => {
-    const broker = new BrokerProcess({ settings: [`runtime.shards=${shards}`, `mqtt.queue_messages_max=${QUEUE_MESSAGES_MAX}`] });
+const SLEEPING = ['mqtt.sleep_after=0', 'mqtt.filter_shapes_from=0', 'mqtt.filter_indexes_max=8'];
+const VARIANTS = [
+  [1, '', []],
+  [3, '', []],
+  [3, ', although it sleeps and shares its indexes', SLEEPING],
+] as const;
+
+for (const [shards, although, more] of VARIANTS)
+  test(`lives: a durable session gets what a plain queue would give it, on ${shards} shard(s)${although}`, async (context) => {
+    const broker = new BrokerProcess({ settings: [`runtime.shards=${shards}`, `mqtt.queue_messages_max=${QUEUE_MESSAGES_MAX}`, ...more] });
     context.after(() => broker.dispose());
     await broker.start();
     const seen: LifeBroker = {
@@ -24,6 +31,15 @@ for (const shards of [1, 3])
         return Number(new URL(broker.url).port);
       },
       async isAway(clientId) {
+        if (more === SLEEPING) {
+          // Showing the session would wake it.
+          const list = await askControl(
+            broker.dataPath,
+            { verb: 'ask', question: SESSION_LIST.name, ask: { match: clientId, tenant: 'default' } },
+            20_000,
+          );
+          return SESSION_LIST.answers.parse(list?.body).sessions[0]?.state === 'away';
+        }
         const answer = await askControl(broker.dataPath, { verb: 'ask', question: SESSION_SHOW.name, ask: { clientId } }, 20_000);
         return SESSION_SHOW.answers.parse(answer?.body).session?.state === 'away';
       },

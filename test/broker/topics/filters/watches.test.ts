@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { finishSteps } from '../../../../src/base/steps.js';
 import { Leadership } from '../../../../src/broker/core/leadership/leadership.js';
 import { Peers } from '../../../../src/broker/core/peers/peers.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
@@ -7,8 +8,9 @@ import { filterRows } from '../../../../src/broker/topics/filters/filter-rows.js
 import { serveWatches } from '../../../../src/broker/topics/filters/serve-watches.js';
 import { ShardFilters } from '../../../../src/broker/topics/filters/shard-filters.js';
 import { StreamChanges } from '../../../../src/broker/topics/filters/stream-changes.js';
+import type { Want } from '../../../../src/broker/topics/filters/wants.js';
 import { PAGE_FILTERS_MAX } from '../../../../src/broker/topics/filters/watch-requests.js';
-import { Watches } from '../../../../src/broker/topics/filters/watches.js';
+import { type OnPlaced, Watches } from '../../../../src/broker/topics/filters/watches.js';
 import { AWAIT_CATCH_UP } from '../../../../src/broker/topics/pushes/ports.js';
 import { PushDrain } from '../../../../src/broker/topics/pushes/push-drain.js';
 import type { StreamDefinition } from '../../../../src/broker/topics/streams/definition.js';
@@ -44,7 +46,8 @@ class FilterRig {
   readonly #host: { nowMs: number };
   readonly #later: (() => void)[] = [];
 
-  constructor(disk: MemoryDisk, streams: readonly StreamDefinition[]) {
+  /** @param shapesFrom null stands for a cluster below feature level 10. */
+  constructor(disk: MemoryDisk, streams: readonly StreamDefinition[], shapesFrom: number | null = null) {
     this.rig = new JournalRig({ store: openMemoryStore(disk) });
     const { journal } = this.rig;
     const allGroups = journal.groups.map(({ id }) => id);
@@ -64,7 +67,7 @@ class FilterRig {
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
-    this.watches = new Watches(host);
+    this.watches = new Watches({ ...host, features: { has: () => shapesFrom !== null }, limits: { filterShapesFrom: shapesFrom ?? 0 } });
     const hasReserve = (): boolean => this.hasReserve;
     const shardJournal = {
       get hasReserve(): boolean {
@@ -95,9 +98,12 @@ class FilterRig {
     return rig;
   }
 
-  subscribe(filter: string): void {
-    this.watches.add(this.home, filter);
-    this.watches.watch(this.home, filter, NO_CURSORS, () => {});
+  subscribe(filter: string, read = NO_CURSORS, placed: OnPlaced = () => {}): void {
+    this.watches.watch(this.watches.add(this.home, filter), filter, read, placed);
+  }
+
+  want(name: string): Want {
+    return this.watches.wants.named(this.home.id, name) ?? assert.fail(`the home wants ${name}`);
   }
 
   change(streams: readonly StreamDefinition[]): void {
@@ -156,13 +162,13 @@ test('watches: row and index go with the last subscription, unless another one c
   const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs', 'jobs');
   const log = rig.rig.journal.groups[1];
   log.openIndex('jobs');
-  rig.watches.remove(rig.home, 'jobs');
+  rig.watches.remove(rig.want('jobs'));
   await rig.settle();
-  rig.watches.remove(rig.home, 'jobs');
+  rig.watches.remove(rig.want('jobs'));
   rig.subscribe('jobs');
   await rig.settle();
   assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [['jobs'], ['jobs']]);
-  rig.watches.remove(rig.home, 'jobs');
+  rig.watches.remove(rig.want('jobs'));
   await rig.settle();
   assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [[], []]);
   assert.ok(rig.filters.isEmpty);
@@ -180,7 +186,7 @@ test('watches: indexes of older data get rows if a session reads them, also wher
   const former = rig.rig.journal.groups[1];
   for (const filter of ['jobs', 'forgotten']) former.openIndex(filter);
   rig.watches.add(rig.home, 'jobs');
-  rig.watches.watch(rig.home, 'jobs', [1, 3], () => {});
+  rig.watches.watch(rig.want('jobs'), 'jobs', [1, 3], () => {});
   rig.changes.start();
   assert.ok(rig.isMoving('any'), 'nothing is appended before the rows are there');
   await rig.settle();
@@ -197,7 +203,7 @@ test('stream changes: a topic moves until its watches are committed and holders 
     ['jobs', 'other', '#'].map((filter) => rig.filters.versions.hasNewGroups(filter)),
     [true, false, false],
   );
-  rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
+  rig.watches.watch(rig.want('jobs'), 'jobs', NO_CURSORS, () => {});
   rig.changes.onChange();
   await rig.settle();
   assert.deepEqual([rig.isMoving('jobs'), rig.isMoving('other'), rig.filters.versions.groupsOf('jobs')], [true, false, [1, 2]]);
@@ -211,7 +217,7 @@ test('stream changes: a topic moves until its watches are committed and holders 
 test('stream changes: a full disk is reported to those who wait for it, and the change ends when there is room', async () => {
   const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
   rig.change(AFTER);
-  rig.watches.watch(rig.home, 'jobs', NO_CURSORS, () => {});
+  rig.watches.watch(rig.want('jobs'), 'jobs', NO_CURSORS, () => {});
   rig.changes.onChange();
   rig.passSecond();
   assert.equal(rig.changes.isStalled, false, 'a disk that is only slow');
@@ -242,4 +248,56 @@ test('stalls: a wait that is no longer wanted is forgotten, and a wanted one hea
   rig.hasReserve = false;
   rig.passSecond();
   assert.deepEqual(heard, ['connected']);
+});
+
+test('shapes: the first filters of a fleet have their own rows, and all later ones share the row of their shape', async () => {
+  const rig = new FilterRig(new MemoryDisk(), BEFORE, 2);
+  rig.changes.start();
+  for (const filter of ['d/1/#', 'd/2/#', 'd/3/#', 'd/4/#', 'd/1/#', 'e/1/#']) rig.subscribe(filter);
+  await rig.settle();
+  assert.deepEqual(rig.rows, Array(4).fill(['d/1/#', 'd/2/#', 'd/++/#', 'e/1/#']));
+  assert.deepEqual(rig.filters.indexed.matching(1, 'd/9/open'), ['d/++/#']);
+  assert.deepEqual([rig.want('d/++/#').users, rig.want('d/1/#').users], [2, 2]);
+});
+
+test('shapes: a further device needs no commit, and a restarted home knows its shapes without any session', async () => {
+  const disk = new MemoryDisk();
+  const rig = new FilterRig(disk, BEFORE, 0);
+  rig.changes.start();
+  const committed: boolean[] = [];
+  for (const filter of ['d/1/#', 'd/2/#']) {
+    rig.subscribe(filter, NO_CURSORS, (_positions, round) => committed.push(round.isCommitted));
+    await rig.settle();
+  }
+  assert.deepEqual(committed, [false, true]);
+  const restarted = new FilterRig(disk, BEFORE, 16);
+  restarted.watches.wants.load(restarted.home);
+  assert.deepEqual(restarted.want('d/++/#').since, rig.want('d/++/#').since);
+  assert.equal(restarted.watches.add(restarted.home, 'd/3/#').name, 'd/++/#');
+});
+
+test('shapes: a filter that has left a group keeps its index there when a shape takes it over', async () => {
+  const rig = new FilterRig(new MemoryDisk(), AFTER, 0);
+  rig.rig.journal.groups[3].openIndex('d/1');
+  let placedIn: GroupId[] = [];
+  rig.subscribe('d/1', [3], (positions) => {
+    placedIn = positions.map(([group]) => group);
+  });
+  await rig.settle();
+  assert.deepEqual(placedIn, [1, 3]);
+  assert.deepEqual(rig.rows[3], ['d/++']);
+});
+
+test('shapes: the row goes with its last user, and a sweep drops the indexes that have no records', async () => {
+  const rig = new FilterRig(new MemoryDisk(), BEFORE, 0);
+  rig.changes.start();
+  rig.subscribe('d/1/#');
+  await rig.settle();
+  const log = rig.rig.journal.groups[1];
+  log.openIndex('d/7/#');
+  finishSteps(rig.filters.indexed.sweep());
+  assert.deepEqual([...log.indexKeys()], []);
+  rig.watches.remove(rig.want('d/++/#'));
+  await rig.settle();
+  assert.deepEqual([rig.rows, rig.home.table('want').size, rig.filters.isEmpty], [[[], [], [], []], 0, true]);
 });

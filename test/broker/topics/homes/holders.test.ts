@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { finishSteps } from '../../../../src/base/steps.js';
 import type { Front, FrontRequests } from '../../../../src/broker/core/peers/ports.js';
 import { Holders } from '../../../../src/broker/topics/homes/holders.js';
 import { REFUSED } from '../../../../src/broker/topics/homes/ports.js';
@@ -46,6 +47,8 @@ class HomeRig {
         holderOf: (key) => this.rows.get(key) ?? null,
       },
       fronts: { self: 0, fronts: this.linked, askFront } as unknown as FrontRequests,
+      sleep: { has: () => false, mayResume: () => false, wake: () => assert.fail('no session sleeps') },
+      restores: { add: finishSteps },
       nowMs: () => this.nowMs,
       later: (run) => void this.#later.push(run),
       whenWillsArrived: (_key, done) => void (this.behindWill?.push(done) ?? done()),

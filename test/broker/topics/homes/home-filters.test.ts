@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { GroupRequests } from '../../../../src/broker/core/peers/ports.js';
+import { Want } from '../../../../src/broker/topics/filters/wants.js';
 import { WatchRound } from '../../../../src/broker/topics/filters/watch-round.js';
 import type { Watches } from '../../../../src/broker/topics/filters/watches.js';
 import { HomeFilters, type HomeFiltersParts } from '../../../../src/broker/topics/homes/home-filters.js';
@@ -22,14 +23,14 @@ function follow(when: Follow['when'], newestLeadMs: number): Followed | undefine
   const leader = { ask: (_kind: unknown, _group: unknown, _request: unknown, answer: (to: unknown) => void) => answer(watched) };
   round.send(leader as GroupRequests, [ON_DISK]);
   const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced' | 'send'> = {
-    add: () => {},
-    watch: (_home, _filter, _read, placed) => placed(POSITIONS, round),
+    add: (home, filter) => new Want(home, filter),
+    watch: (_want, _filter, _read, placed) => placed(POSITIONS, round, false),
     whenPlaced: (done) => done(),
     send: () => {},
   };
   const answers: Followed[] = [];
   const request: Follow = { key: 'sleeper', epoch: 1, filters: ['#'], read: [], when, newestLeadMs };
-  new HomeFilters({ watches } as HomeFiltersParts).follow(request, (followed) => answers.push(followed));
+  new HomeFilters({ watches, versions: { revision: 1 } } as HomeFiltersParts).follow(request, (followed) => answers.push(followed));
   return answers[0];
 }
 

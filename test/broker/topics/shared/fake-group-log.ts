@@ -41,6 +41,10 @@ class FakeIndex implements SequenceIndex {
     this.key = key;
   }
 
+  get isEmpty(): boolean {
+    return this.sequences.length === 0;
+  }
+
   get count(): number {
     return this.sequences.length;
   }
@@ -154,6 +158,10 @@ export class FakeGroupLog implements GroupLog {
   }
 
   dropIndex(): void {}
+
+  get indexCount(): number {
+    return 1;
+  }
 
   *indexKeys(): IterableIterator<string> {
     yield this.#index.key;

@@ -10,7 +10,7 @@ import { STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../..
 import { TENANT_USAGE_LIST } from '../../../../src/admin/questions/tenant-usage.js';
 import { TRANSACTION_LIST } from '../../../../src/admin/questions/transactions.js';
 import { partitionOfKey } from '../../../../src/base/murmur2.js';
-import { matchesAtMost } from '../../../../src/broker/operator/consumers/session-consumers.js';
+import { matchesAtMost } from '../../../../src/broker/topics/cursors/filter-overlap.js';
 import type { RunningNode } from '../../../../src/runtime/main/node.js';
 import { connectClient, connectInbox, urlOf } from '../../../clients/running-broker.js';
 import { connectOf, openTenant } from '../../../clients/tenant-client.js';

@@ -33,11 +33,17 @@ const BASE: Settings = loadSettings({
   ],
 }).settings;
 
-export function settingsOf({ segmentBytes, cacheBytes, tiering, collectsRetained }: Setup, shards: number): Settings {
+const FLEET_SETTINGS = {
+  sleep: { sleep_after: 0 },
+  shapes: { sleep_after: 0, filter_shapes_from: 0 },
+  buckets: { sleep_after: 0, filter_shapes_from: 0, filter_indexes_max: 1 },
+};
+
+export function settingsOf({ segmentBytes, cacheBytes, tiering, collectsRetained, fleet }: Setup, shards: number): Settings {
   const settings = {
     ...BASE,
     runtime: { ...BASE.runtime, shards },
-    mqtt: { ...BASE.mqtt, retained_collect_rate: collectsRetained ? 1 : 0 },
+    mqtt: { ...BASE.mqtt, retained_collect_rate: collectsRetained ? 1 : 0, ...(fleet && FLEET_SETTINGS[fleet]) },
     // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
     journal: { ...BASE.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
   };

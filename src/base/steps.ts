@@ -1,0 +1,22 @@
+/** Long work that yields wherever it may be interrupted. The piece between two yields should take about a millisecond. */
+export type Steps<Result = void> = Generator<void, Result, void>;
+
+/** Does all the work at once, for callers that have no event loop to keep running. */
+export function finishSteps<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** Visits the items, and yields after every `count` of them. A Map or Set may change between the steps. */
+export function* eachInSteps<Item>(items: Iterable<Item>, count: number, visit: (item: Item) => void): Steps {
+  let left = count;
+  for (const item of items) {
+    visit(item);
+    left -= 1;
+    if (left > 0) continue;
+    left = count;
+    yield;
+  }
+}

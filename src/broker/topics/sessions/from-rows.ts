@@ -1,0 +1,72 @@
+import type { GroupId } from '../../../journal/ports.js';
+import type { SubscribeRequest } from '../../core/model.js';
+import type { Session } from '../clients/session.js';
+import type { ShardContext } from '../context.js';
+import { NOT_LOGGED } from '../ports.js';
+import { SentRetained } from '../retained/sent-retained.js';
+import { DurableSession } from './durable-session.js';
+import { isKept, progressRowOf, type SessionRow, sessionRowOf } from './rows.js';
+import { restoreCounters } from './stored-counters.js';
+
+/** Makes the objects of a persistent session from its rows. The shard does not know the session yet. @throws if the progress is damaged. */
+export function sessionOfRows(context: ShardContext, key: string, row: SessionRow, stored: Uint8Array | null): Session {
+  const session = context.makeSession(key, row.protocol);
+  const durable = new DurableSession(row.uid);
+  session.durable = durable;
+  session.claimedAtMs = row.claimedAtMs;
+  session.version = row.version;
+  takeOwner(session, row);
+  session.expirySeconds = row.expirySeconds;
+  const progress = stored === null ? null : progressRowOf(stored);
+  // Sequences of groups in memory began anew with this process: what is said of them is about other records.
+  const lasts = (group: GroupId): boolean => !context.journal.isVolatile(group);
+  durable.newestLeadMs = progress?.newestLeadMs ?? 0;
+  const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
+  for (const [group, floor, settled, stretches = []] of progress?.cursors ?? []) {
+    if (!lasts(group)) continue;
+    const cursor = durable.cursorAt(group, floor);
+    for (const sequence of settled) cursor.takeAhead(sequence, true);
+    cursor.restoreStretches(stretches);
+  }
+  const flights = (progress?.flights ?? []).map((flight) => {
+    const { packetId, state, group } = flight;
+    return group === NOT_LOGGED || lasts(group) ? flight : { packetId, state, group: NOT_LOGGED, sequence: 0, message: null };
+  });
+  for (const { group, sequence, shared } of flights) {
+    if (shared !== undefined) continue;
+    const cursor = durable.cursors.get(group);
+    if (cursor?.has(sequence) === false) cursor.takeAhead(sequence, false);
+  }
+  const nextPacketId = progress?.nextPacketId ?? 1;
+  // Rows before format 15 omit QoS 2 messages that no log has, so the client may have packet ids even if there are no flights.
+  durable.restored = flights.length === 0 && nextPacketId === 1 ? null : { flights, nextPacketId };
+  durable.coming = row.subscriptions.filter(isKept).map(({ filter }) => [filter, since.get(filter) ?? []] as const);
+  if (row.unfinishedRetained !== undefined && progress?.sentRetained !== undefined)
+    durable.sentRetained = new SentRetained(progress.sentRetained);
+  if (progress?.counters !== undefined) restoreCounters(session, progress.counters);
+  return session;
+}
+
+export function takeOwner(session: Session, { owner = null, isSuperuser = false, roles }: SessionRow): void {
+  session.owner = owner;
+  session.isSuperuser = isSuperuser;
+  session.sourceRoles = roles;
+}
+
+/** A session with its subscriptions, which the broker does not have if the session sleeps. */
+export interface SessionView {
+  readonly session: Session;
+  readonly subscriptions: readonly SubscribeRequest[];
+}
+
+/** Shows a sleeping session of this shard without waking it. Changes to the result are lost. @returns null if there is no such session. */
+export function viewOfSleeping(context: ShardContext, key: string): SessionView | null {
+  const stored = context.homes.sleeping.rowsOf(key);
+  const row = stored === null ? null : sessionRowOf(stored.session);
+  if (stored === null || row === null) return null;
+  const session = sessionOfRows(context, key, row, stored.progress);
+  const { durable } = session;
+  session.endsAtMs = row.endsAtMs;
+  for (const [filter, since] of durable?.coming ?? []) durable?.filters.set(filter, new Map(since));
+  return { session, subscriptions: row.subscriptions };
+}

@@ -1,0 +1,63 @@
+import type { SubscribeRequest, SubscriptionOptions } from '../../core/model.js';
+import type { SessionRow } from './rows.js';
+
+/*
+  The usual row of a session as a msgpack array, which is a quarter as long as the map (format 19):
+
+    [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, [filter, options, filter, options, ...]]
+
+    options = qos | noLocal << 2 | retainAsPublished << 3 | retainHandling << 4 | isExclusive << 6, plus 128 times the identifier
+*/
+
+export type ShortRow = readonly [
+  uid: number,
+  owner: string | null,
+  isSuperuser: boolean,
+  claimedAtMs: number,
+  version: 4 | 5,
+  expirySeconds: number,
+  endsAtMs: number,
+  subscriptions: readonly (string | number)[],
+];
+
+const IDENTIFIER_UNIT = 128;
+
+/** Returns null if the row has a field that only the map can store. */
+export function shortRowOf(row: SessionRow): ShortRow | null {
+  if (row.will !== null || row.roles !== undefined || row.protocol !== undefined || row.unfinishedRetained !== undefined) return null;
+  const subscriptions: (string | number)[] = [];
+  for (const { filter, options } of row.subscriptions) subscriptions.push(filter, numberOf(options));
+  return [
+    row.uid,
+    row.owner ?? null,
+    row.isSuperuser === true,
+    row.claimedAtMs,
+    row.version,
+    row.expirySeconds,
+    row.endsAtMs,
+    subscriptions,
+  ];
+}
+
+export function fromShortRow([uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, flat]: ShortRow): SessionRow {
+  const subscriptions: SubscribeRequest[] = [];
+  for (let at = 0; at < flat.length; at += 2) subscriptions.push({ filter: String(flat[at]), options: optionsOf(Number(flat[at + 1])) });
+  return { uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, subscriptions, will: null, willAtMs: 0 };
+}
+
+function numberOf({ qos, noLocal, retainAsPublished, retainHandling, identifier, isExclusive }: SubscriptionOptions): number {
+  const flags = qos | (Number(noLocal) << 2) | (Number(retainAsPublished) << 3) | (retainHandling << 4) | (isExclusive === true ? 64 : 0);
+  return flags + identifier * IDENTIFIER_UNIT;
+}
+
+function optionsOf(number: number): SubscriptionOptions {
+  const flags = number % IDENTIFIER_UNIT;
+  const options = {
+    qos: (flags & 3) as 0 | 1 | 2,
+    noLocal: (flags & 4) !== 0,
+    retainAsPublished: (flags & 8) !== 0,
+    retainHandling: ((flags >> 4) & 3) as 0 | 1 | 2,
+    identifier: Math.floor(number / IDENTIFIER_UNIT),
+  };
+  return (flags & 64) === 0 ? options : { ...options, isExclusive: true };
+}

@@ -1,0 +1,31 @@
+import { DROP, type DropName } from '../../../telemetry/metrics/drops.js';
+import type { Session } from '../clients/session.js';
+import { dropsOf, SessionDrops } from '../observe/session-drops.js';
+import { SessionRefusals, type StoredRefusals, type SubscribeRefusal } from '../observe/session-refusals.js';
+
+/** What operators see of a session's past. The progress row has it while the session sleeps (format 19). */
+export type StoredCounters = readonly [
+  acknowledged: number,
+  gap: number,
+  drops: readonly (readonly [name: DropName, count: number, lastAtMs: number])[],
+  refusals: readonly [publishes: StoredRefusals<DropName>, filters: StoredRefusals<SubscribeRefusal>] | null,
+];
+
+export function countersOf(session: Session): StoredCounters {
+  const { acknowledged, durable, refusals } = session;
+  const drops = dropsOf(session).map(({ name, count, lastAtMs }) => [name, count, lastAtMs] as const);
+  return [acknowledged, durable?.gap ?? 0, drops, refusals && [refusals.publishes.toStored(), refusals.filters.toStored()]];
+}
+
+export function restoreCounters(session: Session, [acknowledged, gap, drops, refusals]: StoredCounters): void {
+  session.acknowledged = acknowledged;
+  if (session.durable !== null) session.durable.gap = gap;
+  for (const [name, count, lastAtMs] of drops) {
+    session.drops ??= new SessionDrops();
+    if (name in DROP) session.drops.add(DROP[name], count, lastAtMs);
+  }
+  if (refusals === null) return;
+  session.refusals = new SessionRefusals();
+  session.refusals.publishes.restore(refusals[0]);
+  session.refusals.filters.restore(refusals[1]);
+}
