@@ -248,7 +248,7 @@ export class BrokerEngine {
     this.context.streamChanges.onChange();
   }
 
-  /** Reads the stored sessions. The caller may leave the event loop between the steps, but must begin no turn before `start`. */
+  /** Reads the stored sessions. Each step runs within a turn, and no client or other shard may be served before `start`. */
   *load(): Steps {
     if (this.#isLoaded) return;
     yield* this.context.homes.load();

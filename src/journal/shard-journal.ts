@@ -1,7 +1,8 @@
 import { assert } from '../base/assert.js';
 import { SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
 import { SystemRandom } from '../base/random.js';
-import type { StoreError } from '../storage/ports.js';
+import { finishSteps, type Steps } from '../base/steps.js';
+import type { StoreError, WritableSegment } from '../storage/ports.js';
 import { CommitGathering } from './commit-gathering.js';
 import type { DirectUploads } from './direct/ports.js';
 import type { JournalLimits, ShardJournalOptions } from './journal-options.js';
@@ -45,9 +46,10 @@ interface Commit {
 /** The journal of one shard: its lanes, and the commits that cover all of them. */
 export class ShardJournal implements Journal {
   shape: JournalShape;
-  readonly groups: readonly Group[];
+  groups: readonly Group[] = [];
   readonly allGroups: readonly GroupId[];
-  readonly tiering: JournalTiering;
+  /** This and the other fields without a value are set when the lanes are loaded. */
+  tiering!: JournalTiering;
   readonly remoteReader: RemoteReader;
   openCommit: CommitNumber = 1;
   closedCommit: CommitNumber = 0;
@@ -67,10 +69,10 @@ export class ShardJournal implements Journal {
   readonly #gathering: CommitGathering | null;
   readonly #lanes: readonly Lane[];
   readonly #byId = new Map<GroupId, Group>();
-  readonly #earlyClosing: EarlyClosing;
-  readonly #retention: Retention;
-  readonly #compaction: Compaction;
-  readonly #deleted: DeletedStreams;
+  #earlyClosing!: EarlyClosing;
+  #retention!: Retention;
+  #compaction!: Compaction;
+  #deleted!: DeletedStreams;
   #commits: Commit[] = [];
   #nextFreeSpaceMs = 0;
   #sentSinceLook = 0;
@@ -86,8 +88,15 @@ export class ShardJournal implements Journal {
   isPaused = false;
 
   /** Opens what is there. @throws StoreError. */
-  constructor(options: ShardJournalOptions) {
-    const { lanes, shape, isDeleted = () => false, clock, log } = options;
+  /** Like the constructor, for a thread that must not stand still meanwhile. Nothing is written before the last step. */
+  static *open(options: ShardJournalOptions): Steps<ShardJournal> {
+    const journal = new ShardJournal(options, false);
+    yield* journal.#load();
+    return journal;
+  }
+
+  constructor(options: ShardJournalOptions, loadsAtOnce = true) {
+    const { lanes, shape, clock, log } = options;
     this.#options = options;
     this.shape = shape;
     const isReplicated = lanes.some(({ store }) => store.isReplicated === true);
@@ -111,6 +120,15 @@ export class ShardJournal implements Journal {
         onFault: (error) => this.#onFault(error),
       });
     });
+    if (loadsAtOnce) finishSteps(this.#load());
+  }
+
+  *#load(): Steps {
+    const options = this.#options;
+    const { shape, isDeleted = () => false, clock, log } = options;
+    const unsealed: WritableSegment[][] = [];
+    for (const lane of this.#lanes) unsealed.push(yield* lane.load());
+    for (const [at, lane] of this.#lanes.entries()) lane.begin(unsealed[at]);
     this.groups = this.#lanes.flatMap((lane) => lane.groups).sort((a, b) => a.id - b.id);
     for (const group of this.groups) this.#byId.set(group.id, group);
     this.#earlyClosing = new EarlyClosing(this.#lanes);

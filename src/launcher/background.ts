@@ -17,7 +17,11 @@ import { cannotBeUsed, isLocked, makeDataDirectory, readPid, waitForUnlock } fro
   After that the server talks through its control socket alone; its output goes to data_path/server.log.
 */
 
+/** A server that is not ready, and has done no work for this long, is killed. */
 const READY_DEADLINE_MS = 30_000;
+const BUSY_REPORT_MS = 5000;
+/** A server that only waits uses less processor time between two reports. */
+const BUSY_CPU_US_MIN = 500_000;
 /** A longer log is set aside at the next start, as server.log.1; the one set aside before is replaced. */
 const LOG_BYTES_MAX = 16 * 2 ** 20;
 /** Longer than the server's own deadline for a drain. */
@@ -62,10 +66,14 @@ function firstMessage(child: ChildProcess, logPath: string): Promise<StartMessag
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => {
       child.kill('SIGKILL');
-      reject(new BrokerError('RMQ-1010', `within ${READY_DEADLINE_MS} ms and was killed`, { cure: `Read ${logPath}` }));
+      reject(new BrokerError('RMQ-1010', `within ${READY_DEADLINE_MS} ms of its last work and was killed`, { cure: `Read ${logPath}` }));
     }, READY_DEADLINE_MS);
     child.on('error', (error) => reject(new BrokerError('RMQ-1010', `(${error.message})`, { cause: error })));
     child.on('message', (content) => {
+      if (isBusyReport(content)) {
+        timer.refresh();
+        if (process.stderr.isTTY) process.stderr.write(`The server is loading its data (${content.busySeconds} s).\n`);
+      }
       const message = START_MESSAGE.safeParse(content).data;
       if (message === undefined) return;
       clearTimeout(timer);
@@ -76,6 +84,27 @@ function firstMessage(child: ChildProcess, logPath: string): Promise<StartMessag
       reject(new BrokerError('RMQ-1010', `(the process exited with ${signal ?? code})`, { cure: `Read ${logPath}` })); // Without effect if it was ready before.
     });
   });
+}
+
+function isBusyReport(content: unknown): content is { readonly busySeconds: number } {
+  return typeof content === 'object' && content !== null && 'busySeconds' in content;
+}
+
+/**
+ * In the new process: tells the starter, until it has its answer, that the server computes or reads. A large data directory may take
+ * minutes. A thread that hangs is the concern of the server's own watchdog.
+ */
+export function tellStarterWhileBusy(): void {
+  if (process.send === undefined) return;
+  let before = process.resourceUsage();
+  const timer = setInterval(() => {
+    const now = process.resourceUsage();
+    const cpuUs = now.userCPUTime + now.systemCPUTime - before.userCPUTime - before.systemCPUTime;
+    const isBusy = cpuUs >= BUSY_CPU_US_MIN || now.fsRead > before.fsRead;
+    before = now;
+    if (!process.connected) clearInterval(timer);
+    else if (isBusy) process.send?.({ busySeconds: Math.round(process.uptime()) }, () => {});
+  }, BUSY_REPORT_MS).unref();
 }
 
 /** In the new process: tells the starter, if there is one that waits. */

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.js';
 import { BrokerError } from '../base/errors.js';
 import { PRODUCT_VERSION } from '../base/version.js';
 import { dataPathOf, examineSettings, loadSettings, type SettingsInput } from '../settings/parse.js';
-import { notRunning, startInBackground, stopRunning, tellStarter } from './background.js';
+import { notRunning, startInBackground, stopRunning, tellStarter, tellStarterWhileBusy } from './background.js';
 import { checkSettings, reportOn } from './check.js';
 import { EXIT, isCommandLine, parseCommandLine } from './command-line.js';
 import { askControl } from './control-client.js';
@@ -80,6 +80,7 @@ async function runVerb(run: Run): Promise<number> {
 async function serveHere(input: SettingsInput, { startNode, sendDatagram }: Run): Promise<number> {
   const isTerminal = process.stdout.isTTY === true;
   const hasStarter = process.send !== undefined;
+  tellStarterWhileBusy();
   const exitCode = await ServerProcess.run({
     input,
     version: PRODUCT_VERSION,

@@ -69,7 +69,9 @@ export class ChildBroker {
     const message = await new Promise<StartMessage>((resolve, reject) => {
       const fail = (cause: string | null): void => reject(new BrokerError('RMQ-1010', this.#withLog(cause ?? 'the process exited')));
       timer = setTimeout(() => fail(`it was not ready within ${READY_DEADLINE_MS} ms`), READY_DEADLINE_MS);
-      this.#process.once('message', resolve);
+      this.#process.on('message', (sent: StartMessage | { busySeconds: number }) =>
+        'busySeconds' in sent ? timer?.refresh() : resolve(sent),
+      );
       void this.#ended.then(fail);
     }).finally(() => clearTimeout(timer));
     // The caller has never seen the settings file, so its positions would only confuse.

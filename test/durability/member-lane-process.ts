@@ -63,7 +63,7 @@ const host: ReplicaHost = {
   serve: (store) => {
     store.begin();
     setImmediate(() => void appendForever(store));
-    return HOST.serve(store);
+    return HOST.serve(store, () => {});
   },
 };
 const replica = new LaneReplica(host, copyStore, logStore, version);

@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
+import type { Steps } from '../../base/steps.js';
 import {
   isBusy,
   refusedBefore,
@@ -89,7 +90,7 @@ interface OpenSegment {
 */
 export class Lane implements GroupHost {
   readonly journal: GroupJournal;
-  readonly groups: readonly Group[];
+  readonly groups: Group[] = [];
   readonly clock: Clock;
   readonly segments: Segments;
   readonly writers: Writers;
@@ -106,24 +107,24 @@ export class Lane implements GroupHost {
   /** The commits that the store has refused since the start. */
   commitsLost = 0;
   readonly pins: LanePins = new LanePins();
-  readonly foreign: ForeignData;
+  foreign!: ForeignData;
   #options: LaneOptions;
   readonly #tail: Tail;
   readonly #builder: EntryBuilder;
   /** Has every dirty group, in order of their ids, so that a turn costs nothing for the others. */
   readonly #listed: Group[] = [];
-  #active: OpenSegment;
+  #active!: OpenSegment;
   #draining: OpenSegment[] = [];
   #flights: Flight[] = [];
   /** Since the last that was durable, while more are under way. */
   readonly #lost: Flight[] = [];
   /** The commit that came back last. */
   #wasLost = false;
-  #idLast: SegmentId;
+  #idLast: SegmentId = 0;
 
   /** Opens what is there and reads what a start needs. @throws StoreError. */
   constructor(options: LaneOptions) {
-    const { store, groups, limits, clock, log } = options;
+    const { store, limits, clock, log } = options;
     this.#options = options;
     this.journal = options.journal;
     this.store = store;
@@ -134,10 +135,23 @@ export class Lane implements GroupHost {
     this.#builder = new EntryBuilder(memory);
     this.#tail = new Tail(memory, limits.tailBytes);
     this.segments = new Segments(store, this.#tail, memory, limits.cacheBytes, log);
-    this.groups = groups.map((id) => new Group(id, store.table, this));
-    this.foreign = new ForeignData(this, options.groupCount);
+  }
+
+  /** Reads what the store has. Nothing else may be called before `begin`. @returns the segments that are not sealed. @throws StoreError. */
+  *load(): Steps<WritableSegment[]> {
+    const { store, groups, groupCount, log } = this.#options;
+    for (const id of groups) {
+      this.groups.push(new Group(id, store.table, this));
+      yield;
+    }
+    this.foreign = new ForeignData(this, groupCount);
     this.#idLast = finishRewrite(store);
-    const unsealed = recover(store, this.segments, this.groups, log).map((segment) => this.#track(segment));
+    return yield* recover(store, this.segments, this.groups, log);
+  }
+
+  /** Begins to write. @param segments the result of `load`. */
+  begin(segments: readonly WritableSegment[]): void {
+    const unsealed = segments.map((segment) => this.#track(segment));
     this.#active = unsealed.pop() ?? this.#create();
     this.#draining = unsealed;
     for (const draining of this.#draining.slice()) this.#maybeSeal(draining);

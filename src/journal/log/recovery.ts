@@ -1,6 +1,8 @@
 import type { Logger } from '../../base/logger.js';
+import type { Steps } from '../../base/steps.js';
 import { type SegmentId, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
+import type { GroupId } from '../ports.js';
 import { checkEntry } from './entry.js';
 import type { Group } from './group.js';
 import { isGivenUp } from './rewrite.js';
@@ -9,12 +11,16 @@ import type { Segments } from './segments.js';
 /** Indexes, sequences and offsets that are left out where entries cannot be read: more than a segment has of any. */
 export const LOST_SPAN: number = 2 ** 28;
 
+/** A step replays this many bytes. Each entry counts for some more than it has. */
+const STEP_BYTES = 256 * 1024;
+const ENTRY_COST_BYTES = 256;
+
 /**
  * The start of a lane: footers of sealed segments, and entry by entry what no segment has sealed yet. What
  * is corrupt is reported, set aside and never deleted.
  * @returns the segments that are not sealed, in order. @throws StoreError.
  */
-export function recover(store: SegmentStore, segments: Segments, groups: readonly Group[], log: Logger): WritableSegment[] {
+export function* recover(store: SegmentStore, segments: Segments, groups: readonly Group[], log: Logger): Steps<WritableSegment[]> {
   const byId = new Map(groups.map((group) => [group.id, group]));
   const damaged = new Set<Group>();
   const unsealed: WritableSegment[] = [];
@@ -22,10 +28,10 @@ export function recover(store: SegmentStore, segments: Segments, groups: readonl
     if (isQuarantined) continue;
     try {
       const segment = isSealed ? null : store.reopen(id);
-      if (segment === null) loadSealed(id, segments, groups);
+      if (segment === null) yield* loadSealed(id, segments, groups);
       else if (isGivenUp(segment)) store.remove(id);
       else {
-        replay(segment, segments, byId, damaged);
+        yield* replay(segment, segments, byId, damaged);
         unsealed.push(segment);
       }
     } catch (error) {
@@ -38,18 +44,22 @@ export function recover(store: SegmentStore, segments: Segments, groups: readonl
       segments.corruptEntries += 1;
       const rest = store.quarantine(id, error.message);
       if (rest === null) continue;
-      replay(rest, segments, byId, damaged);
+      yield* replay(rest, segments, byId, damaged);
       unsealed.push(rest);
     }
   }
   const wasAnySetAside = store.list().some(({ isQuarantined }) => isQuarantined);
-  for (const group of groups) group.onReplayed(wasAnySetAside || damaged.has(group) ? LOST_SPAN : 0);
+  for (const group of groups) {
+    group.onReplayed(wasAnySetAside || damaged.has(group) ? LOST_SPAN : 0);
+    yield;
+  }
   return unsealed;
 }
 
-function loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]): void {
-  const segment = segments.reader(id);
+function* loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]): Steps {
   for (const group of groups) {
+    yield;
+    const segment = segments.reader(id);
     group.records.loadSealed(id);
     group.indexes.onSealed(id);
     const last = segment.lastIndexOf(group.id);
@@ -69,10 +79,21 @@ function loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[])
   }
 }
 
-function replay(segment: WritableSegment, segments: Segments, groups: ReadonlyMap<number, Group>, damaged: Set<Group>): void {
-  segment.scan((groupId, index, bytes) => {
+type EntryKey = readonly [group: GroupId, index: number];
+
+function* replay(segment: WritableSegment, segments: Segments, groups: ReadonlyMap<number, Group>, damaged: Set<Group>): Steps {
+  /** The entry at which the next step begins; null if the scan has reached the end. */
+  let next = null as EntryKey | null;
+  let stepBytes = 0;
+  const visit = (groupId: GroupId, index: number, bytes: Uint8Array): boolean => {
     const group = groups.get(groupId);
     const why = checkEntry(bytes, groupId, index);
+    // The key of a damaged entry may be out of order, so a scan neither pauses at one nor after one.
+    if (why === null && stepBytes >= STEP_BYTES && damaged.size === 0) {
+      next = [groupId, index];
+      return false;
+    }
+    stepBytes += bytes.length + ENTRY_COST_BYTES;
     if (why === null) group?.replay({ segment: segment.id, group: groupId, index }, bytes);
     else {
       segments.report(segment.id, groupId, index, why);
@@ -81,5 +102,13 @@ function replay(segment: WritableSegment, segments: Segments, groups: ReadonlyMa
       if (group !== undefined) group.nextIndex = Math.max(group.nextIndex, index + 1);
     }
     return true;
-  });
+  };
+  segment.scan(visit);
+  while (next !== null) {
+    const [group, index] = next;
+    next = null as EntryKey | null;
+    stepBytes = 0;
+    yield;
+    segment.scan(visit, group, index);
+  }
 }

@@ -258,14 +258,23 @@ export class Lead {
       },
     });
     try {
-      this.#enter({ kind: 'serving', store, server: host.serve(store) });
-      if (store.isClosed) this.#enter({ kind: 'waiting' });
+      this.#enter({ kind: 'serving', store, server: host.serve(store, (error) => this.#onOpened(store, error)) });
     } catch (error) {
+      this.#onOpened(store, error);
+      return;
+    }
+    this.#onOpened(store, null);
+  }
+
+  /** The server has read the store, or a part of it. @param error null unless that has failed. */
+  #onOpened(store: LeaderStore, error: unknown): void {
+    if (error !== null) {
       if (!(error instanceof StoreError)) throw error;
       if (error.fault === 'corrupt' && !store.isClosed) this.#onDamage(null);
       void store.close();
-      this.#notBeforeMs = nowMs + REOPEN_MS;
+      this.#notBeforeMs = this.#parts.host.clock.monotonicMs() + REOPEN_MS;
     }
+    if (store.isClosed && 'store' in this.#phase && this.#phase.store === store) this.#enter({ kind: 'waiting' });
   }
 
   /** @returns true if the damage is put up with. Otherwise the lane is not served any longer, so that no reader skips a record. */

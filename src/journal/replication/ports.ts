@@ -133,8 +133,11 @@ export interface ReplicaHost {
   acceptsLoss(): boolean;
   /** Calls back when the speed limit of fills allows more, after so many bytes. */
   pace(bytes: number, resume: () => void): void;
-  /** Opens the journal on the store, and calls its `begin`. @throws StoreError. */
-  serve(store: LeaderStore): LaneServer;
+  /**
+   * Opens the journal on the store, and calls its `begin`. @throws StoreError.
+   * @param onLateEnd is called if the opening goes on after the return, when it has ended: with its error, or with null.
+   */
+  serve(store: LeaderStore, onLateEnd: (error: unknown) => void): LaneServer;
   /** The copy has stopped, and must be closed. @param part the store that failed. */
   onFault(error: StoreError, part: 'log' | 'copy'): void;
 }

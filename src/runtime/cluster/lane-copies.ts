@@ -43,7 +43,7 @@ export interface LaneCopiesParts extends NetworkParts {
   copyRate(): number;
   /** Whether `cluster.accept_data_loss` names the lane. */
   acceptsLoss(lane: number): boolean;
-  serve(lane: number, store: LeaderStore): LaneServer;
+  serve(lane: number, store: LeaderStore, onLateEnd: (error: unknown) => void): LaneServer;
   /** Called at each tick while this node's copy of a lane waits for its repair. */
   onDamaged(lane: number, why: string): void;
   /** What is on the disk is not known any more, so the node must end. */
@@ -400,7 +400,7 @@ export class LaneCopies {
       stage: disks.staged.stage,
       acceptsLoss: () => this.#parts.acceptsLoss(lane),
       pace: (bytes, resume) => this.#pace(bytes, resume),
-      serve: (store) => serve(lane, store),
+      serve: (store, onLateEnd) => serve(lane, store, onLateEnd),
       onFault: (error, part) => this.#onFault(slot, error, part),
     };
   }

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import type { Steps } from '../../base/steps.js';
 import type { StorageUse } from '../../broker/topics/context.js';
 import { isOfCopies, settingsOfCopies } from '../../broker/topics/publish/copies.js';
 import { RETAINED, type StreamDefinition } from '../../broker/topics/streams/definition.js';
@@ -27,14 +28,14 @@ import type { ShardPlatform } from './platform.js';
 /** Segments of streams in memory are small, so that what has expired is soon given back. */
 const MEMORY_SEGMENT_BYTES = 8 * 2 ** 20;
 
-/** The journal of this shard, opened. @throws BrokerError RMQ-1018. */
-export function openJournal(
+/** Opens the journal of this shard. @throws BrokerError RMQ-1018. */
+export function* openJournal(
   { settings, shard, peers, shape }: ShardHandOver,
   catalogue: ThreadCatalogue,
   platform: ShardPlatform,
   log: Logger,
   spareTime: SpareTime,
-): ShardJournal {
+): Steps<ShardJournal> {
   const { journal } = settings;
   const shardCount = peers.length;
   // A data directory that was made with more shards gives each of them several lanes, which share its memory.
@@ -52,7 +53,7 @@ export function openJournal(
       return { store, groups: groupsOfLane(lane, shape), limits };
     });
     lanes.push(...memoryLanes(memoryGroupsOf(shard, shape, shardCount), limits, platform));
-    return new ShardJournal({
+    return yield* ShardJournal.open({
       ...journalLimits(settings),
       remote: platform.remote,
       random: platform.random,
@@ -77,7 +78,7 @@ export function openLaneJournal(
   platform: ShardPlatform,
   log: Logger,
   led: { readonly lane: number; readonly store: SegmentStore } | null,
-): ShardJournal {
+): Steps<ShardJournal> {
   const shardCount = shape.groupLanes;
   const limits = laneLimits(settings, peers.length, Math.ceil(shardCount / peers.length));
   const lanes =
@@ -87,7 +88,7 @@ export function openLaneJournal(
           { store: led.store, groups: groupsOfLane(led.lane, shape), limits },
           ...memoryLanes(memoryGroupsOf(led.lane, shape, shardCount), limits, platform),
         ];
-  return new ShardJournal({
+  return ShardJournal.open({
     ...journalLimits(settings),
     remote: platform.remote,
     random: platform.random,

@@ -1,5 +1,6 @@
-import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { LaneServer } from '../../journal/replication/ports.js';
+import type { ShardJournal } from '../../journal/shard-journal.js';
+import { SpareTime } from '../../storage/wal/spare-time.js';
 import { BundledTicks } from '../cluster/bundled-ticks.js';
 import type { ClusterLinks } from '../cluster/cluster-links.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -18,7 +19,7 @@ export interface LaneShardParts {
   /** The parts of the thread's front. */
   readonly front: ShardParts;
   readonly links: ClusterLinks;
-  readonly store: LeaderStore;
+  readonly journal: ShardJournal;
   /** The shard has begun to close, or has ended. */
   readonly onChange: () => void;
 }
@@ -34,11 +35,11 @@ export class LaneShard implements LaneServer {
   readonly #stopFollowing: () => void;
   readonly #ticks = new BundledTicks(() => this.#tick());
 
-  /** Opens the journal. @throws StoreError. */
-  constructor({ handOver, catalogue, post, protocols, front, links, store, onChange }: LaneShardParts) {
+  /** @throws StoreError. */
+  constructor({ handOver, catalogue, post, protocols, front, links, journal, onChange }: LaneShardParts) {
     this.#onChange = onChange;
-    const site = { links, directory: front.directory, lane: { store, front } };
-    const parts = buildShard(handOver, catalogue, post, front.platform, protocols, site);
+    const site = { links, directory: front.directory, lane: { front } };
+    const parts = buildShard(handOver, catalogue, post, front.platform, protocols, { journal, spareTime: new SpareTime() }, site);
     const turns = new Turns(parts, handOver.shard, () => {});
     this.linked = new LinkedShard(parts, turns, links);
     this.linked.onActivity = () => this.#ticks.wake();

@@ -6,7 +6,8 @@ import type { ShardId } from '../../broker/core/model.js';
 import type { EventWants } from '../../broker/topics/observe/live-events.js';
 import { shapeOfLanes } from '../../journal/placement.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
-import type { CopyStatus } from '../../journal/replication/ports.js';
+import type { CopyStatus, LaneServer } from '../../journal/replication/ports.js';
+import type { ShardJournal } from '../../journal/shard-journal.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';
 import type { NodeId } from '../../raft/messages.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
@@ -29,12 +30,15 @@ import type { ClusterPlan } from '../formation/ports.js';
 import { MAIN_THREAD } from '../hub/packet.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { answerAsShard } from './asked-shard.js';
+import { openLaneJournal } from './journal-parts.js';
 import { LaneShard } from './lane-shard.js';
 import { LinkedShard } from './linked-shard.js';
+import { OpeningLane } from './opening-lane.js';
 import type { ShardHandOver, ShardNotice } from './orders.js';
 import type { OpenProtocol, ShardParts } from './parts.js';
 import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
+import { SlicedWork } from './start-steps.js';
 import type { Turns } from './turns.js';
 
 export interface MemberParts {
@@ -125,7 +129,7 @@ export class Member implements ClusterDirectory {
       copyRate: () => handOver.settings.cluster.copy_rate,
       acceptsLoss: (lane) => handOver.settings.cluster.accept_data_loss.includes(lane),
       isStopping: () => this.#isStopping,
-      serve: (lane, store) => this.#serve(lane, store),
+      serve: (lane, store, onLateEnd) => this.#open(lane, store, onLateEnd),
       onDamaged: parts.onDamaged,
       onFailed: () => post({ kind: 'journal-failed' }),
     });
@@ -244,16 +248,24 @@ export class Member implements ClusterDirectory {
     this.#maybeAnnounce();
   }
 
-  #serve(lane: number, store: LeaderStore): LaneShard {
+  #open(lane: number, store: LeaderStore, onLateEnd: (error: unknown) => void): LaneServer {
+    const { handOver, catalogue, platform, log } = this.#parts;
+    const { clock, loop } = platform;
     const { length } = this.plan.lanes;
     if (length > this.#directory.laneCount) this.#inOrder(() => this.#directory.raiseLaneCount(length));
+    const startMs = clock.monotonicMs();
+    const site = { clock, loop, log, beat: () => this.#front?.parts.cells.beat(handOver.shard) };
+    const journal = new SlicedWork(site, `lane ${lane}`, openLaneJournal(handOver, catalogue, platform, log, { lane, store }));
+    return new OpeningLane({ loop, journal, serve: (opened) => this.#serve(lane, store, opened, startMs), onLateEnd });
+  }
+
+  #serve(lane: number, store: LeaderStore, journal: ShardJournal, startMs: number): LaneShard {
     const front = (this.#front as LinkedShard).parts;
     const onChange = (): void => {
       if (shard.state === 'ended') this.#lanes.delete(lane);
       this.#maybeAnnounce();
     };
-    const startMs = front.clock.monotonicMs();
-    const shard = new LaneShard({ ...this.#parts, front, links: this.#openLinks(lane), store, onChange });
+    const shard = new LaneShard({ ...this.#parts, front, links: this.#openLinks(lane), journal, onChange });
     if (store.isClosed) return shard;
     store.begin();
     this.#lanes.set(lane, shard);

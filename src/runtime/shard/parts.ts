@@ -17,8 +17,7 @@ import type { MqttRules } from '../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../protocols/ports.js';
 import { payloadCheckersOf } from '../../schemas/payload-checkers.js';
 import { CONNECTIONS_ROOM } from '../../settings/live-settings.js';
-import type { SegmentStore } from '../../storage/ports.js';
-import { SpareTime } from '../../storage/wal/spare-time.js';
+import type { SpareTime } from '../../storage/wal/spare-time.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
@@ -37,7 +36,7 @@ import { AuthLink } from './auth-link.js';
 import { Connections } from './connections.js';
 import { deletedConnectors } from './deleted-connectors.js';
 import { type Engines, openEngines } from './engines.js';
-import { applySettings, openJournal, openLaneJournal, storageUse } from './journal-parts.js';
+import { applySettings, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
 import { AdvertisedNode } from './kafka-node.js';
 import { MainRequests } from './main-requests.js';
@@ -99,7 +98,7 @@ export interface ClusterSite {
   readonly links: ShardLinks;
   readonly directory: ClusterDirectory | null;
   /** Null for a front. The shard of a lane shares with its thread's front what belongs to the thread. */
-  readonly lane: { readonly store: SegmentStore; readonly front: ShardParts } | null;
+  readonly lane: { readonly front: ShardParts } | null;
 }
 
 /** Opens a protocol on a shard. `take` gives it one of its connections, within a turn. */
@@ -111,13 +110,14 @@ export type OpenProtocol = (
   engines: Engines,
 ) => ProtocolEngine;
 
-/** Opens and wires everything of one shard. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
+/** Opens and wires everything of one shard around its journal. What follows from the catalogue is told afterwards: catalogue-changes.ts. */
 export function buildShard(
   handOver: ShardHandOver,
   catalogue: ThreadCatalogue,
   post: (notice: ShardNotice) => void,
   platform: ShardPlatform,
   protocols: readonly OpenProtocol[],
+  { journal, spareTime }: Pick<ShardParts, 'journal' | 'spareTime'>,
   site: ClusterSite | null = null,
 ): ShardParts {
   const { settings, peers } = handOver;
@@ -126,11 +126,6 @@ export function buildShard(
   const log = new PortLogger(post, cells);
   const { clock } = platform;
   const transport = openTransport(handOver, platform, front === undefined);
-  const spareTime = new SpareTime();
-  const journal =
-    site === null
-      ? openJournal(handOver, catalogue, platform, log, spareTime)
-      : openLaneJournal(handOver, catalogue, platform, log, site.lane === null ? null : { lane: site.links.self, store: site.lane.store });
   const resolver = new StreamResolver(journal, catalogue.streams);
   applySettings(journal, catalogue.streams);
   const rings = front === undefined ? openRings(handOver, platform, cells, transport, site === null) : null;

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.js';
 import { whenDuePublished } from '../../broker/topics/delayed/publish-due.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
+import { SpareTime } from '../../storage/wal/spare-time.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';
 import { PortLogger } from '../threads/port-logger.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -12,6 +13,7 @@ import { followCatalogue } from './catalogue-changes.js';
 import { serveConnectorThread } from './connector-gateway.js';
 import { DamageWatch } from './damage-watch.js';
 import { setGauges } from './gauges.js';
+import { openJournal, openLaneJournal } from './journal-parts.js';
 import { ShardListeners } from './listeners.js';
 import { Member } from './member.js';
 import { memoryMaxBytes } from './memory-budgets.js';
@@ -22,6 +24,7 @@ import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
 import { type Rest, RestingTicks, TICK_MS } from './resting-ticks.js';
 import { setBudgets, takeSettings } from './settings.js';
+import { SlicedWork, type StepSite } from './start-steps.js';
 import { shardStatus } from './status.js';
 import { TieringReport } from './tiering-report.js';
 import { Turns } from './turns.js';
@@ -66,7 +69,18 @@ export class Shard {
     protocols: readonly OpenProtocol[],
     membership: Membership | null = null,
   ): Promise<Shard> {
-    const shard = new Shard(handOver, catalogue, (notice) => port.post(notice), platform, protocols, membership);
+    const post = (notice: ShardNotice): void => port.post(notice);
+    const cells = new ThreadCells(handOver.cells);
+    const log = new PortLogger(post, cells);
+    const site: StepSite = { clock: platform.clock, loop: platform.loop, log, beat: () => cells.beat(handOver.shard) };
+    const spareTime = new SpareTime();
+    const opening =
+      membership === null
+        ? openJournal(handOver, catalogue, platform, log, spareTime)
+        : openLaneJournal(handOver, catalogue, platform, log, null);
+    const journal = await new SlicedWork(site, 'journal', opening).finish();
+    const shard = new Shard(handOver, catalogue, post, platform, protocols, membership, { journal, spareTime });
+    await shard.#load(site);
     await shard.#start(port, membership);
     port.post({ kind: 'serving' });
     return shard;
@@ -79,6 +93,7 @@ export class Shard {
     platform: ShardPlatform,
     protocols: readonly OpenProtocol[],
     membership: Membership | null,
+    opened: Pick<ShardParts, 'journal' | 'spareTime'>,
   ) {
     this.#handOver = handOver;
     this.#catalogue = catalogue;
@@ -92,6 +107,7 @@ export class Shard {
       post,
       platform,
       protocols,
+      opened,
       member && { links: member.frontLinks, directory: member, lane: null },
     );
     this.#member = member;
@@ -130,6 +146,12 @@ export class Shard {
     return this.#phase === 'serving' && group !== undefined && journal.endLead(group);
   }
 
+  /** What other shards send meanwhile stays in the rings. */
+  async #load(site: StepSite): Promise<void> {
+    this.#turns.holdsRings = true;
+    await new SlicedWork(site, 'sessions and retained messages', this.#parts.engine.load()).finish((run) => this.#turns.run(run));
+  }
+
   async #start(port: ShardPort, membership: Membership | null): Promise<void> {
     const { engine, platform } = this.#parts;
     this.#beat();
@@ -146,6 +168,7 @@ export class Shard {
     this.#turns.run(() => engine.start());
     this.#hasStarted = true;
     if (membership !== null) this.#member?.start(this.#parts, this.#turns, membership.port);
+    this.#turns.holdsRings = false;
     this.#turns.workRings();
     port.onOrder((order) => this.#onOrder(order));
     const { streamChanges, delayed } = engine.context;

@@ -17,6 +17,8 @@ import type { ShardParts } from './parts.js';
 export class Turns {
   /** Called at the start of each turn that is not a tick. */
   onWork: () => void = () => {};
+  /** While the shard loads its stored data, it takes nothing from the rings. */
+  holdsRings = false;
   readonly #parts: ShardParts;
   /** Null for the shard of a lane, which has no rings. */
   readonly #doorbell: Doorbell | null;
@@ -80,7 +82,7 @@ export class Turns {
 
   /** Takes what other threads sent, then sleeps until the doorbell rings. */
   workRings(): void {
-    if (this.#isScheduled || this.#isClosed) return;
+    if (this.#isScheduled || this.#isClosed || this.holdsRings) return;
     const { transport, rings, links, engine, journal, spareTime } = this.#parts;
     this.onWork();
     spareTime.noteSteps(1);

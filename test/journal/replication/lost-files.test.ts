@@ -296,7 +296,7 @@ test('lost files: the only voter of two copies stops at a damaged entry, until t
     acceptsLoss: () => isAccepted,
     serve: (store) => {
       stores.push(store);
-      return HOST.serve(store);
+      return HOST.serve(store, () => {});
     },
   });
   const lead = await leadOf(replica);
@@ -323,7 +323,7 @@ test('lost files: the only copy skips a damaged entry even while it fills a new 
     placement: () => ({ replicas: [SELF, 2], leader: SELF }),
     serve: (store) => {
       stores.push(store);
-      return HOST.serve(store);
+      return HOST.serve(store, () => {});
     },
   });
   const lead = await leadOf(replica);

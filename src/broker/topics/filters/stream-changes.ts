@@ -183,6 +183,7 @@ export class StreamChanges {
       }
       if (this.#hasSwept) return;
       this.#hasSwept = true;
+      for (const { id } of this.#homes) this.#context.watches.endUnused(id);
       broker.filters.indexed.onAllClaimed();
       this.#indexSweeps.add(broker.filters.indexed.sweep());
       this.#sweep(broker.filters.groupsOnDisk);

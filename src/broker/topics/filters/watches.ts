@@ -75,12 +75,16 @@ export class Watches {
     want.users -= 1;
     if (want.users > 0) return;
     this.#host.broker.filters.interest.remove(want.pattern);
-    this.maybeEnd(want);
+    this.#end(want);
+  }
+
+  /** Ends the stored wants that no session has claimed since the start. */
+  endUnused(home: GroupId): void {
+    for (const want of this.wants.of(home)) if (want.users === 0 && want.ends === 0) this.#end(want);
   }
 
   /** Unwatches a want without users after the home's next commit. */
-  maybeEnd(want: Want): void {
-    if (want.users > 0) return;
+  #end(want: Want): void {
     want.ends += 1;
     const ended = [want, want.ends] as const;
     const onCommitted = (): void => {

@@ -70,7 +70,6 @@ export class SessionHome {
   }
 
   *loadSessions(): Steps {
-    const { watches } = this.#context;
     yield* eachInSteps(this.rows.keys(), LOAD_STEP, (key) => {
       const sleep = this.rows.sleepOf(key);
       if (sleep === null) {
@@ -81,7 +80,6 @@ export class SessionHome {
         this.#shared.sleepers.add(key, sleep, this.rows);
       }
     });
-    for (const want of watches.wants.of(this.#log.id)) watches.maybeEnd(want);
   }
 
   /** @param mayBeAlive whether a front may have outlived the previous leader. */

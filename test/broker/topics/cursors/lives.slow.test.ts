@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SESSION_LIST, SESSION_SHOW } from '../../../../src/admin/questions/mqtt-sessions.js';
+import { SESSION_SHOW, SESSIONS } from '../../../../src/admin/questions/mqtt-sessions.js';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
@@ -35,10 +35,10 @@ for (const [shards, although, more] of VARIANTS)
           // Showing the session would wake it.
           const list = await askControl(
             broker.dataPath,
-            { verb: 'ask', question: SESSION_LIST.name, ask: { match: clientId, tenant: 'default' } },
+            { verb: 'ask', question: SESSIONS.name, ask: { match: clientId, tenant: 'default' } },
             20_000,
           );
-          return SESSION_LIST.answers.parse(list?.body).sessions[0]?.state === 'away';
+          return SESSIONS.answers.parse(list?.body).items[0]?.state === 'away';
         }
         const answer = await askControl(broker.dataPath, { verb: 'ask', question: SESSION_SHOW.name, ask: { clientId } }, 20_000);
         return SESSION_SHOW.answers.parse(answer?.body).session?.state === 'away';

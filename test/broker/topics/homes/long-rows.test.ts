@@ -4,12 +4,14 @@ import { pack } from 'msgpackr';
 import { deleteRow, readRow, writeRow } from '../../../../src/broker/topics/homes/long-rows.js';
 import { sessionRowOf } from '../../../../src/broker/topics/sessions/rows.js';
 import { shortRowOf } from '../../../../src/broker/topics/sessions/short-row.js';
+import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../../src/storage/memory-store.js';
 import { JournalRig } from '../../../journal/log/rig.js';
 
 const FILTERS = Array.from({ length: 4000 }, (_, number) => `site/device-${number}/commands`);
 
 test('long rows: removing a filter from the middle writes few new parts, and the parts go with the row', () => {
-  const [log] = new JournalRig().journal.groups;
+  const [log] = new JournalRig({ store: openMemoryStore(new MemoryDisk()) }).journal.groups;
   const parts = (): string[] => Array.from(log.table('session.parts').entries(), ([key]) => key);
   writeRow(log, 'session', 'gateway', pack(FILTERS), true);
   const before = parts();
@@ -24,7 +26,7 @@ test('long rows: removing a filter from the middle writes few new parts, and the
 });
 
 test('long rows: equal parts are stored once, and a row that becomes short or may not be split is stored whole', () => {
-  const [log] = new JournalRig().journal.groups;
+  const [log] = new JournalRig({ store: openMemoryStore(new MemoryDisk()) }).journal.groups;
   const zeros = Buffer.alloc(100_000);
   writeRow(log, 'session', 'a', zeros, true);
   assert.deepEqual(readRow(log, 'session', 'a'), zeros);
