@@ -67,7 +67,7 @@ export const ERROR_TABLE = {
   },
   'RMQ-1010': {
     title: 'server did not start',
-    cause: 'The process exited, or was not ready within 30 s.',
+    cause: 'The process exited, or was not ready and did no work for 30 s.',
     cure: 'Read data_path/server.log, or start it with --foreground',
   },
   'RMQ-1011': {

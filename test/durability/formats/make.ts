@@ -9,17 +9,19 @@ import { fillQueues } from './amqp-content.js';
 import { packData } from './archive.js';
 import { fillConnectors } from './connector-content.js';
 import { fill, fillAccounts } from './content.js';
+import { FLEET_SETTINGS, fillFleet } from './fleet-content.js';
 import { fillKafka } from './kafka-content.js';
 import { fillRocketMq } from './rocketmq-content.js';
 
 /*
   Makes the archive of a format: what a version has on the disk when it is killed.
 
-    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] [--kafka] OTHER/dist/src/main.js format-N.gz
+    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] [--kafka] [--fleet] OTHER/dist/src/main.js format-N.gz
 
   With --member the node is a member of a cluster. It is the last member, so that the archive opens without other nodes.
   With --amqp it also gets queues, which needs version 0.6 or later. With --rocketmq it gets consumer groups and held messages (0.7).
   With --connectors it gets a sink, a rule, a schema and a secret (0.9). With --kafka it gets a topic with blocks of partitions (0.11).
+  With --fleet it gets sleeping sessions (0.11).
 */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -29,6 +31,7 @@ const { values, positionals } = parseArgs({
     rocketmq: { type: 'boolean', default: false },
     connectors: { type: 'boolean', default: false },
     kafka: { type: 'boolean', default: false },
+    fleet: { type: 'boolean', default: false },
   },
 });
 const [main, file] = positionals.map((path) => resolve(path));
@@ -60,6 +63,7 @@ const rocketMqPort = await freePort();
 if (values.rocketmq) settings.push('rocketmq.broker.enabled=true', `rocketmq.broker.port=${rocketMqPort}`);
 const kafkaPort = await freePort();
 if (values.kafka) settings.push('kafka.tcp.enabled=true', `kafka.tcp.port=${kafkaPort}`);
+if (values.fleet) settings.push(...FLEET_SETTINGS);
 // One shard: the archive stays small.
 const node = await NodeProcess.startFrom(main, dataPath, 'runtime.shards=1', ...settings);
 try {
@@ -69,6 +73,7 @@ try {
   if (values.rocketmq) await fillRocketMq(rocketMqPort);
   if (values.connectors) await fillConnectors(dataPath);
   if (values.kafka) await fillKafka(kafkaPort);
+  if (values.fleet) await fillFleet(`mqtt://127.0.0.1:${node.port}`);
   await fillAccounts(dataPath);
 } finally {
   await node.end('SIGKILL');

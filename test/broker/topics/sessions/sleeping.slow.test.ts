@@ -105,8 +105,9 @@ test('sleeping sessions: operators list, count, show, change and delete them', a
       ['device-0', 'away', 0, 2, false],
     ],
   );
-  const usage = await ask<{ items: { sessions: number; subscriptions: number }[] }>(broker, 'tenant-usage-list', {});
-  assert.deepEqual([usage.items[0].sessions, usage.items[0].subscriptions], [NUMBERS.length, 2 * NUMBERS.length]);
+  const tenants = await ask<{ items: { usage: Record<string, number> }[] }>(broker, 'tenant-usage-list', {});
+  const { usage } = tenants.items[0];
+  assert.deepEqual([usage.sessions, usage.subscriptions], [NUMBERS.length, 2 * NUMBERS.length]);
   const matching = await ask<{ items: Row[] }>(broker, 'mqtt-subscription-list', { topic: 'devices/7/commands/x' });
   assert.deepEqual(
     matching.items.map(({ clientId }) => clientId),
