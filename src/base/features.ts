@@ -112,6 +112,8 @@ const RULES = {
   'settled-ranges': { level: 8 },
   /** A stream may keep its partitions in blocks, each in one log group. */
   'partition-blocks': { level: 9 },
+  /** A shard without a free member passes a message of a shared subscription on, and the row counts these passes. */
+  'shared-passes': { level: 10 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

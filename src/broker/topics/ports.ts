@@ -30,6 +30,8 @@ export interface SharedGroup<S> {
   readonly peers: readonly ShardId[];
   /** Who gets the next message: an index of `members`, or ~shard (negative) if it is for a member there, which that shard picks. */
   next(choice: SharedChoice<S>): number;
+  /** Chooses another shard for a message from `from` that no member here can take now. @returns -1 if the message stays here. */
+  shardToPassTo(choice: SharedChoice<S>, from: ShardId, passes: number): ShardId;
   /** What `shard` calls this group. */
   numberOn(shard: ShardId): number;
 }
@@ -106,6 +108,8 @@ export interface Broker<S> {
   compileRoute(routing: string): Route<S>;
   /** Whose turn it is in a group of this shard, for a message that another shard sent to it by its number. Null if the last member left meanwhile. */
   sharedMember(group: number, choice: SharedChoice<S>): Receiver<S> | null;
+  /** Finds a shared subscription by this shard's number for it. */
+  sharedGroup(group: number): SharedGroup<S> | undefined;
   /** Tells the other shards how busy the members of shared subscriptions are here. Every tick. */
   tellSharedLoads(choice: SharedChoice<S>): void;
   /** Adds or replaces subscriptions; `done` when every shard routes by them. Filters were checked by the protocol. Results in order of the requests. */

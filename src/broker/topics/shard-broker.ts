@@ -205,6 +205,8 @@ export class ShardBroker<S> implements Broker<S> {
     return this.#groups.memberFor(number, choice);
   }
 
+  sharedGroup: Broker<S>['sharedGroup'] = (number) => this.#groups.byNumber(number);
+
   tellLagging(filters: readonly string[]): void {
     this.#announcements.sendToPeers(this.#links.members, { kind: 'shared-loads', loads: [], lagging: filters });
   }

@@ -50,6 +50,9 @@ export const FLAG_ONCE = 0x08;
 /** The session has a matching subscription with No Local. With the second flag it still gets the run through another one. */
 export const FLAG_NO_LOCAL = 0x10;
 export const FLAG_FOR_OWN = 0x20;
+/** Two bits of a push row count how often a message for a shared subscription was passed on. They are 0 below feature level 10. */
+export const PASSES_SHIFT = 6;
+export const PASSES_MAX = 3;
 export const NOTE_LENGTH_SHIFT = 8;
 
 const WORD = 2 ** 32;

@@ -6,9 +6,12 @@ import { topicConnectionAt } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { PushRows } from '../messages/push-rows.js';
 import {
+  PASSES_MAX,
+  PASSES_SHIFT,
   PUSH_FRONT,
   PUSH_LOG_GROUP,
   PUSH_SHARED_GROUP,
+  RUN_FLAGS,
   RUN_OFFSET,
   RUN_PUBLISHER,
   RUN_TENANT,
@@ -21,7 +24,7 @@ import type { Tenant } from '../tenants/tenants.js';
 import { deliverToPersistent } from './deliver-missed.js';
 import type { LivePushes } from './live-pushes.js';
 
-/** Delivers the batches of runs that other shards push to this front. They go no further from here. */
+/** Delivers the batches of runs that other shards push to this front. Only a message for a shared subscription may travel further. */
 export class ForwardedRuns {
   readonly #context: ShardContext;
   readonly #pushes: LivePushes;
@@ -44,7 +47,7 @@ export class ForwardedRuns {
     deliveries.open();
     for (let at = first; at < end; at += RUN_WORDS) {
       if (words[at + PUSH_SHARED_GROUP] !== NO_GROUP) {
-        this.#deliverToMember(at);
+        this.#deliverToMember(from, at);
         continue;
       }
       const offset = words[at + RUN_OFFSET];
@@ -62,16 +65,33 @@ export class ForwardedRuns {
     rows.forget();
   }
 
-  #deliverToMember(at: number): void {
+  #deliverToMember(from: ShardId, at: number): void {
     const context = this.#context;
     const { run, memberChoice: choice } = context;
     context.deliveries.flush();
     this.#rows.load(at, run);
     choice.askForFrame(run.bytes, run.offset, topicHashOf(run.bytes, run.offset), run.publisherHash, run.qos);
     const member = context.broker.sharedMember(this.#rows.words[at + PUSH_SHARED_GROUP], choice);
+    const isFree = member !== null && choice.isFree(member);
+    if (!isFree && this.#maybePassOn(from, at)) return;
     if (member === null) context.counts[DROP.groupEmpty] += 1;
-    else if (choice.isForbidden(member.subscriber)) context.counts[DROP.receiverDenied] += 1;
+    else if (!isFree && choice.isForbidden(member.subscriber)) context.counts[DROP.receiverDenied] += 1;
     else member.subscriber.protocol.fanOutToOne(member).deliver();
+  }
+
+  /** Sends the row on to a shard that has a free member, as far as this shard knows. @returns false if the message stays here. */
+  #maybePassOn(from: ShardId, at: number): boolean {
+    const context = this.#context;
+    const { words } = this.#rows;
+    const group = context.broker.sharedGroup(words[at + PUSH_SHARED_GROUP]);
+    if (group === undefined || !context.features.has('shared-passes')) return false;
+    const to = group.shardToPassTo(context.memberChoice, from, (words[at + RUN_FLAGS] >> PASSES_SHIFT) & PASSES_MAX);
+    // The publisher cannot be held back from here, so a congested link would end up dropping the message.
+    if (to < 0 || context.isLinkFull({ from: to })) return false;
+    words[at + PUSH_SHARED_GROUP] = group.numberOn(to);
+    words[at + RUN_FLAGS] += 1 << PASSES_SHIFT;
+    context.runLinks.forward(to, this.#rows, at, at + RUN_WORDS);
+    return true;
   }
 
   #loadPublisher(at: number, run: RunView): void {

@@ -1,6 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import { SeededRandom } from '../../../base/random.js';
 import type { Receiver, ShardId } from '../../core/model.js';
+import { PASSES_MAX } from '../messages/run-rows.js';
 import type { SharedGroup as SharedGroupPort } from '../ports.js';
 import { affinity } from '../shared/affinity.js';
 import type { SharedChoice, SharedPolicy } from '../shared/ports.js';
@@ -11,9 +12,9 @@ const NOBODY = -1;
 /**
  * The members of one shared subscription, on this shard and, as counts, on the others.
  *
- * Who gets a message is decided where it is published, without asking anybody: the publisher's shard chooses a shard, and that shard one of
- * its own members. Of other shards it knows how many members they have, and what they told last of how many are free and how much they have in
- * hand (`onLoad`): up to a tick ago. A member that is not free is passed over as long as another is; if none is, one has to wait.
+ * The shard that publishes a message chooses a shard, and that shard chooses one of its own members. Every shard knows how many members the
+ * others have. Shards with members also tell each other once a tick how many are free (`onLoad`). So a message can reach a shard whose
+ * members are all busy, which then passes it on (`shardToPassTo`). A message waits at a busy member if no free one is known.
  */
 export class SharedGroup<S> implements SharedGroupPort<S> {
   /** The subscription's filter, `$share/...` included. */
@@ -79,6 +80,33 @@ export class SharedGroup<S> implements SharedGroupPort<S> {
     if (this.#members.length === 0) return NOBODY;
     const free = this.#freeMember(choice);
     return this.#take(free >= 0 ? free : this.#anyMember(choice));
+  }
+
+  /**
+   * Chooses another shard for a message that no member of this shard can take now.
+   * @param passes how often the message has been passed on already.
+   * @returns -1 if the message stays here.
+   */
+  shardToPassTo(choice: SharedChoice<S>, from: ShardId, passes: number): ShardId {
+    const shards = this.#shards;
+    const sender = shards.indexOf(from);
+    if (passes > 0 && sender >= 0) this.#free[sender] = 0; // The sender has just found its members busy.
+    const otherShards = shards.length - (this.#members.length > 0 ? 1 : 0);
+    if (passes >= Math.min(PASSES_MAX, otherShards) || this.#mayReorder(sender >= 0, passes) || !this.#hasAble(NOBODY)) return NOBODY;
+    const at = this.#chooseShard(choice, NOBODY);
+    this.#loads[at] += 1;
+    return shards[at];
+  }
+
+  /**
+   * Whether passing a message on could break the order that the strategy promises. With a hash, a busy member keeps its keys. With `sticky`,
+   * a sender that has members soon hears of the load and sends past this shard, so its later messages could overtake this one. A sender
+   * without members never hears of it, so all its messages take the same way.
+   */
+  #mayReorder(hasSenderMembers: boolean, passes: number): boolean {
+    const { strategy } = this.policy;
+    if (strategy === 'sticky') return hasSenderMembers || passes > 0;
+    return strategy === 'hash-client' || strategy === 'hash-topic';
   }
 
   /** What `shard` calls this group. */

@@ -230,3 +230,32 @@ test('shared groups: what is told of the load goes to the shards that share a gr
   choice.busy.add('a');
   assert.deepEqual([...groups.loadsOf(choice)], [[1, [[40, 1, 7]]]]);
 });
+
+/** A shared subscription with a busy member here, and one member on each of these shards. */
+function busyGroup(strategy: SharedStrategy, peers: readonly number[]): (from: number, passes: number) => number | undefined {
+  const { groups, choice } = groupOf(strategy, ['a']);
+  choice.busy.add('a');
+  for (const peer of peers) groups.setPeer(peer, KEY, 1, 4);
+  return (from, passes) => groups.get(KEY)?.shardToPassTo(choice, from, passes);
+}
+
+test('shared groups: a message is passed on to a shard with a free member, and not back to one that has passed it', () => {
+  for (const strategy of ['round-robin', 'random', 'least-inflight'] as const) {
+    assert.equal(busyGroup(strategy, [])(9, 0), -1, strategy);
+    assert.equal(busyGroup(strategy, [1])(9, 0), 1, strategy);
+    const passOn = busyGroup(strategy, [1, 2]);
+    assert.deepEqual([passOn(1, 1), passOn(1, 1), passOn(2, 1), passOn(9, 0)], [2, 2, -1, -1], strategy);
+  }
+});
+
+test('shared groups: a message is passed on at most three times, and at most once for each other shard', () => {
+  const passOn = busyGroup('round-robin', [1, 2, 3, 4, 5]);
+  assert.deepEqual([passOn(1, 2), passOn(1, 3)], [2, -1]);
+  assert.equal(busyGroup('round-robin', [1, 2])(1, 2), -1);
+});
+
+test('shared groups: hashes and sticky pass no message on that a later one could overtake', () => {
+  for (const strategy of ['hash-client', 'hash-topic'] as const) assert.equal(busyGroup(strategy, [1, 2])(9, 0), -1, strategy);
+  const passOn = busyGroup('sticky', [1, 2]);
+  assert.deepEqual([passOn(9, 0), passOn(2, 0), passOn(9, 1)], [1, -1, -1]);
+});
