@@ -7,6 +7,7 @@ import { createProgram } from './program.js';
 import { runRocketMq } from './rocketmq/run-rocketmq.js';
 import { LoadFailure } from './run-load.js';
 import { runSeries, type Screen } from './run-series.js';
+import { runSleepers } from './sleepers/run-sleepers.js';
 
 /* Entry of robust-bench: results to standard output, words to standard error, and an exit code that a script can use. */
 
@@ -33,6 +34,9 @@ async function run(): Promise<void> {
     },
     async (request) => {
       process.exitCode = (await runRocketMq(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
+    },
+    async (request) => {
+      process.exitCode = (await runSleepers(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
     },
   );
   await program.parseAsync();

@@ -35,6 +35,8 @@ import {
 import { addRocketMq } from './rocketmq/rocketmq-command.js';
 import type { RocketMqRequest } from './rocketmq/run-rocketmq.js';
 import type { SeriesRequest } from './run-series.js';
+import type { SleepersRequest } from './sleepers/run-sleepers.js';
+import { addSleepers } from './sleepers/sleepers-command.js';
 
 /** One source address has about 28,000 ports to connect from; near that we spread over several, where loopback gives us more. */
 const CONNECTIONS_PER_ADDRESS = 20_000;
@@ -129,6 +131,7 @@ export function createProgram(
   onKafka: (request: KafkaRequest) => Promise<void> = async () => {},
   onAmqp: (request: AmqpRequest) => Promise<void> = async () => {},
   onRocketMq: (request: RocketMqRequest) => Promise<void> = async () => {},
+  onSleepers: (request: SleepersRequest) => Promise<void> = async () => {},
 ): Command {
   const program = new Command('robust-bench').description(
     'Load generator: measures throughput, latency, loss and order of a message broker.',
@@ -138,6 +141,7 @@ export function createProgram(
     `
 Examples:
   $ robust-bench mqtt fleet churn                  100 gateways with 50 topics each, while subscriptions change
+  $ robust-bench mqtt sleepers                     10,000 sleeping devices, of which 100 wake for their commands
   $ robust-bench mqtt fanout                       1 publisher, 1000 subscribers
   $ robust-bench mqtt p2p --qos 1 --rate 20000     latency at a given rate
   $ robust-bench mqtt fanin --against 10.0.0.5:1883  the same load on two brokers in turn
@@ -171,6 +175,7 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
       });
     });
   }
+  addSleepers(mqtt, onSleepers);
   const kafka = addKafka(program, onKafka);
   const amqp = addAmqp(program, onAmqp);
   const rocketMq = addRocketMq(program, onRocketMq);

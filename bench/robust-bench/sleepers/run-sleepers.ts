@@ -1,0 +1,80 @@
+import { LATENCY_BYTES, LATENCY_US_MAX, LatencyCells, type LatencySummary, summarizeLatency } from '../latency-cells.js';
+import type { Screen } from '../run-series.js';
+import { SleeperFleet } from './sleeper-fleet.js';
+import type { Phase, SleepersPlan } from './sleepers-plan.js';
+
+const UNITS: Readonly<Record<Phase, string>> = { create: 'devices', send: 'commands', wake: 'devices', remove: 'devices' };
+
+export interface SleepersRequest {
+  readonly plan: SleepersPlan;
+  readonly output: 'table' | 'json';
+}
+
+interface PhaseOutcome {
+  readonly phase: Phase;
+  /** The devices or commands that were completed. */
+  readonly count: number;
+  readonly seconds: number;
+  readonly perSecond: number;
+  readonly latencyUs: LatencySummary;
+}
+
+export interface SleepersOutcome {
+  readonly phases: readonly PhaseOutcome[];
+  /** Null if no devices were woken, so that nothing was checked. */
+  readonly faults: SleeperFleet['faults'] | null;
+}
+
+/** Runs the phases and prints the report. @returns whether every woken device got exactly its commands. @throws LoadFailure. */
+export async function runSleepers({ plan, output }: SleepersRequest, screen: Screen, signal: AbortSignal): Promise<boolean> {
+  const fleet = new SleeperFleet(plan);
+  const stop = (): void => fleet.stop();
+  const phases: PhaseOutcome[] = [];
+  signal.addEventListener('abort', stop);
+  try {
+    for (const phase of plan.phases) {
+      phases.push(await runPhase(fleet, phase, screen));
+      signal.throwIfAborted();
+    }
+  } finally {
+    signal.removeEventListener('abort', stop);
+    stop();
+  }
+  const outcome: SleepersOutcome = { phases, faults: plan.phases.includes('wake') ? fleet.faults : null };
+  screen.out(output === 'json' ? JSON.stringify(outcome, null, 2) : tableOf(outcome));
+  return Object.values(fleet.faults).every((count) => count === 0);
+}
+
+async function runPhase(fleet: SleeperFleet, phase: Phase, { live }: Screen): Promise<PhaseOutcome> {
+  const latencies = new LatencyCells(new SharedArrayBuffer(LATENCY_BYTES), 0);
+  const startMs = performance.now();
+  let count = 0;
+  const timer = setInterval(() => live?.(`${phase}: ${count} ${UNITS[phase]}`), 1000);
+  try {
+    await fleet[phase]((beganMs) => {
+      count += 1;
+      latencies.record(Math.min(LATENCY_US_MAX, Math.round((performance.now() - beganMs) * 1000)), 1);
+    });
+  } finally {
+    clearInterval(timer);
+  }
+  const seconds = (performance.now() - startMs) / 1000;
+  return { phase, count, seconds, perSecond: count / seconds, latencyUs: summarizeLatency([latencies]) };
+}
+
+function tableOf({ phases, faults }: SleepersOutcome): string {
+  const rows = phases.map(({ phase, count, seconds, perSecond, latencyUs: { p50, p99, max } }) => [
+    `${phase} (${UNITS[phase]})`,
+    String(count),
+    seconds.toFixed(1),
+    perSecond.toFixed(0),
+    ...[p50, p99, max].map((us) => (us / 1000).toFixed(1)),
+  ]);
+  const lines = [['phase', 'count', 'seconds', 'per second', 'p50 ms', 'p99 ms', 'max ms'], ...rows].map(
+    ([name, ...cells]) => name.padEnd(17) + cells.map((cell) => cell.padStart(12)).join(''),
+  );
+  if (faults === null) return lines.join('\n');
+  const { missing, duplicated, outOfOrder, unexpected, lostSessions } = faults;
+  const commands = `${missing} missing, ${duplicated} duplicated, ${outOfOrder} out of order, ${unexpected} unexpected`;
+  return `${lines.join('\n')}\ncommands: ${commands}; sessions: ${lostSessions} lost`;
+}
