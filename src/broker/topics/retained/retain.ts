@@ -61,7 +61,9 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     outbox.resolve(log, RETAIN_BATCH, (reference, target) => changesOfRecords(log, reference, target, targets()));
     // New subscribers have missed the publishes whose changes are still in the outbox.
     outbox.whenSettled(log, broker.retained.inFlight.beginInherited());
-    return new RetainedGroup(context, log, targets);
+    const group = new RetainedGroup(context, log, targets);
+    for (const _step of group.load());
+    return group;
   };
   const groups = leadership.add(beginLead, 'on-disk');
   const groupOf = ({ id }: GroupLog): RetainedGroup => {

@@ -1,6 +1,6 @@
 import { partitionOfKey } from '../../../base/murmur2.js';
 import { DEFAULT_TENANT, tenantOf } from '../../../base/tenant-names.js';
-import type { GroupLog, OpenBatch } from '../../../journal/ports.js';
+import type { GroupLog, OpenBatch, RecordBatch } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { GroupRole } from '../../core/leadership/ports.js';
 import type { LogTarget, RetainStatus, StoredMessage } from '../../core/model.js';
@@ -13,6 +13,17 @@ import type { Refusals } from './outgoing-batch.js';
 import type { RetainedLimits, RetainedStore } from './retained.js';
 import { WriteOrder } from './write-order.js';
 
+/** A step of the load ends with the batch that brings it to this number of records. */
+const LOAD_STEP_RECORDS = 256;
+
+/** A record of `mqtt.retained`. Its message is null if it deletes that of the topic. */
+interface LoadedRecord {
+  readonly topic: string;
+  readonly message: StoredMessage | null;
+  readonly way: number;
+  readonly orderUs: number;
+}
+
 /**
  * The retained messages of one log group. They are the group's partitions of the stream `mqtt.retained`: the key is the topic, the last
  * record counts, and a record without a value says that the topic has none.
@@ -24,14 +35,18 @@ export class RetainedGroup implements GroupRole {
   readonly #targets: () => readonly LogTarget[];
   readonly #order = new WriteOrder();
 
-  /** Loads what the group has committed. @param targets lists all partitions of the stream. */
+  /** The store is empty until `load` has run. @param targets lists all partitions of the stream. */
   constructor(context: ShardContext, log: GroupLog, targets: () => readonly LogTarget[]) {
     this.#context = context;
     this.#log = log;
     this.#targets = targets;
     this.#store = context.broker.retained.open(log.id, (topic) => this.#erase(topic));
     this.#store.onExpired = (topic, node) => this.#order.noteExpired(topic, node);
-    for (const target of targets()) if (target.group === log.id) this.#load(target);
+  }
+
+  /** Loads what the group has committed, and yields every few hundred records. The group must not be read or changed until it is done. */
+  *load(): Generator<void> {
+    for (const target of this.#targets()) if (target.group === this.#log.id) yield* this.#loadPartition(target);
   }
 
   end(): void {
@@ -112,41 +127,66 @@ export class RetainedGroup implements GroupRole {
     appendTombstone(this.#log.partition(stream, partition, settings).open(nowMs), Buffer.from(topic), nowMs, arrival);
   }
 
-  #load({ stream, partition, settings }: LogTarget): void {
-    const context = this.#context;
-    const messages = new Map<string, readonly [StoredMessage, way: number, orderUs: number]>();
+  *#loadPartition({ stream, partition, settings }: LogTarget): Generator<void> {
     const log = this.#log.partition(stream, partition, settings);
-    const partitions = this.#targets().length;
-    const nowUs = context.arrivals.next();
-    log.read(log.logStart, Number.POSITIVE_INFINITY, (batch) => {
-      while (batch.next()) {
-        const { recordsBytes, keyOffset, keyLength } = batch;
-        const topic = Buffer.from(recordsBytes.buffer, recordsBytes.byteOffset + keyOffset, Math.max(0, keyLength)).toString();
-        // A change that was acknowledged before this one may still be in an outbox, and must not replace it.
-        const way = sourceMarkOf(batch) - 1;
-        const orderUs = hasOrder(batch) ? Math.min(orderOf(batch), nowUs) : 0;
-        const message = messageOf(batch, context.nowMs);
-        if (message === null) {
-          messages.delete(topic);
-          this.#order.noteDeleted(topic, way, orderUs);
-        } else {
-          const { frame, receivedAtMs, expiresAtMs } = message;
-          messages.set(topic, [{ topic, frame, version: 5, receivedAtMs, expiresAtMs }, way, orderUs]);
-          if (partitionOfKey(recordsBytes, partitions, keyOffset, keyOffset + keyLength) !== partition)
-            context.routes.hasMisplacedRetained = true;
-        }
-      }
-      return true;
-    });
-    for (const [topic, [message, way, orderUs]] of messages) {
-      const restore = (): void => {
-        this.#store.restore(message);
-        this.#order.noteStored(this.#store.nodeOf(topic), way, orderUs);
-      };
-      if (context.tenants.facts.has(tenantOf(topic))) takeUp(context, 'retained message', topic, restore);
-      else this.#erase(topic); // Its tenant was deleted while the node was down.
+    const deferred = new Map<string, LoadedRecord>();
+    const nowUs = this.#context.arrivals.next();
+    let offset = 0;
+    let records = 0;
+    const visit = (batch: RecordBatch): boolean => {
+      offset = batch.lastOffset + 1;
+      for (; batch.next(); records += 1) this.#loadRecord(batch, partition, nowUs, deferred);
+      return records < LOAD_STEP_RECORDS;
+    };
+    do {
+      records = 0;
+      log.read(Math.max(offset, log.logStart), Number.POSITIVE_INFINITY, visit);
+      yield;
+    } while (records >= LOAD_STEP_RECORDS);
+    for (const record of deferred.values()) {
+      if (this.#context.tenants.facts.has(tenantOf(record.topic))) this.#restore(record);
+      else this.#erase(record.topic); // Its tenant was deleted before its messages were.
+      records += 1;
+      if (records % LOAD_STEP_RECORDS === 0) yield;
     }
   }
+
+  /**
+   * @param deferred gets the last message of the topics that must wait for the end of the partition: those of deleted tenants, and those
+   * that belong to another partition since the stream has grown. A deletion here must not remove the message of that other partition.
+   */
+  #loadRecord(batch: RecordBatch, partition: number, nowUs: number, deferred: Map<string, LoadedRecord>): void {
+    const context = this.#context;
+    const record = readRecord(batch, context.nowMs, nowUs);
+    const { topic, message, way, orderUs } = record;
+    const { recordsBytes, keyOffset, keyLength } = batch;
+    const isMisplaced = partitionOfKey(recordsBytes, this.#targets().length, keyOffset, keyOffset + Math.max(0, keyLength)) !== partition;
+    if (message === null) {
+      if (!deferred.delete(topic) && !isMisplaced) this.#store.remove(topic);
+      this.#order.noteDeleted(topic, way, orderUs);
+      return;
+    }
+    if (isMisplaced) context.routes.hasMisplacedRetained = true;
+    if (isMisplaced || !context.tenants.facts.has(tenantOf(topic))) deferred.set(topic, record);
+    else this.#restore(record);
+  }
+
+  #restore({ topic, message, way, orderUs }: LoadedRecord): void {
+    if (message === null) return;
+    takeUp(this.#context, 'retained message', topic, () => this.#order.noteStored(this.#store.restore(message), way, orderUs));
+  }
+}
+
+function readRecord(batch: RecordBatch, nowMs: number, nowUs: number): LoadedRecord {
+  const { recordsBytes, keyOffset, keyLength } = batch;
+  const topic = Buffer.from(recordsBytes.buffer, recordsBytes.byteOffset + keyOffset, Math.max(0, keyLength)).toString();
+  // A change that was acknowledged before this one may still be in an outbox, and must not replace it.
+  const way = sourceMarkOf(batch) - 1;
+  const orderUs = hasOrder(batch) ? Math.min(orderOf(batch), nowUs) : 0;
+  const logged = messageOf(batch, nowMs);
+  if (logged === null) return { topic, message: null, way, orderUs };
+  const { frame, receivedAtMs, expiresAtMs } = logged;
+  return { topic, message: { topic, frame, version: 5, receivedAtMs, expiresAtMs }, way, orderUs };
 }
 
 /** Records do not tell the direct ways apart. */

@@ -1,4 +1,4 @@
-import { routingFilter, tenantOf } from '../../../base/tenant-names.js';
+import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
 import type { RetainedPlace, StoredMessage } from '../../core/model.js';
@@ -10,6 +10,8 @@ import { RetainedUsage } from './retained-usage.js';
 const PAGE_MESSAGES = 256;
 const PAGE_BYTES = 128 * 1024;
 const PAGE_NODES = 8192;
+/** Nodes that one step of a purge looks at. Each may need a record in the log. */
+const PURGE_NODES = 1024;
 
 /** What a tenant may retain, over all shards; null: what everybody may. 0: no limit. */
 export type RetainedLimitsOf = (tenant: string) => RetainedLimits | null;
@@ -85,6 +87,15 @@ export class RetainedMessages {
     return this.#usage.of(tenant).messages;
   }
 
+  hasStore(group: GroupId): boolean {
+    return this.#stores.has(group);
+  }
+
+  /** The first place of each store that has messages. */
+  starts(): RetainedPlace[] {
+    return [...this.#stores].filter(([, { store }]) => store.count > 0).map(([group, { epoch }]) => ({ group, epoch, node: 0 }));
+  }
+
   /** Reads one page from all stores together. @param defersLarge a store whose page has a large message is left to `more`. */
   first(filter: string, defersLarge = false): RetainedFound {
     const messages: StoredMessage[] = [];
@@ -119,9 +130,16 @@ export class RetainedMessages {
     return this.#read(filter, place, { messages: PAGE_MESSAGES, bytes: PAGE_BYTES, nodes: PAGE_NODES, isWanted });
   }
 
-  /** The tenant is gone: the next one of its name begins with nothing. */
+  /** The tenant is gone: the next one of its name begins with nothing. The caller then calls `purgeStep` until that returns false. */
   forgetTenant(tenant: string): void {
-    for (const { store, erase } of this.#stores.values()) store.removeMatching(routingFilter(tenant, '#'), erase);
+    for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
+  }
+
+  /** Removes some messages of deleted tenants from the memory and the log. @returns false if none were left. */
+  purgeStep(): boolean {
+    const open = [...this.#stores.values()].find(({ store }) => store.needsPurge);
+    open?.store.purge(open.erase, PURGE_NODES);
+    return open !== undefined;
   }
 
   /** Expired messages leave the memory and the log. */

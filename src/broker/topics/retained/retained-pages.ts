@@ -31,7 +31,7 @@ const READ_PAGE: RequestKind<PageRequest, PageAnswer> = {
 const READ_LARGE: typeof READ_PAGE = { ...READ_PAGE, failsWhenDown: false };
 
 export function serveRetainedPages({ peers, broker, clock }: ShardContext): void {
-  // The store never changes a frame that it has given to a reader.
+  // The store gives all readers the same frame of a large message, and never changes it.
   const revisions = new WeakMap<Uint8Array, string>();
   let revisionLast = 0;
   const referenceOf = ({ topic, frame }: StoredMessage): Reference => {

@@ -1,37 +1,46 @@
-import { assert } from '../../../base/assert.js';
-import { tenantOf } from '../../../base/tenant-names.js';
-import type { StoredMessage } from '../../core/model.js';
-
 export interface Usage {
   messages: number;
   bytes: number;
 }
 
-/** The usage of one shard's retained message stores, in total and for each tenant. */
+const NONE: Readonly<Usage> = { messages: 0, bytes: 0 };
+
+/** The retained messages of one store or of one shard, counted in total and for each tenant. */
 export class RetainedUsage {
   readonly total: Usage = { messages: 0, bytes: 0 };
   readonly #byTenant = new Map<string, Usage>();
+  readonly #whole: RetainedUsage | null;
+
+  /** @param whole the usage that this one is a part of. It gets all changes too. */
+  constructor(whole: RetainedUsage | null = null) {
+    this.#whole = whole;
+  }
 
   of(tenant: string): Readonly<Usage> {
-    return this.#byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
+    return this.#byTenant.get(tenant) ?? NONE;
   }
 
-  count({ topic, frame }: StoredMessage, sign: 1 | -1): void {
-    const tenant = tenantOf(topic);
-    const usage = this.#byTenant.get(tenant) ?? { messages: 0, bytes: 0 };
-    for (const each of [this.total, usage]) {
-      each.messages += sign;
-      each.bytes += frame.length * sign;
+  /** Both numbers may be negative. */
+  add(tenant: string, messages: number, bytes: number): void {
+    let usage = this.#byTenant.get(tenant);
+    if (usage === undefined) {
+      usage = { messages: 0, bytes: 0 };
+      this.#byTenant.set(tenant, usage);
     }
+    usage.messages += messages;
+    usage.bytes += bytes;
+    this.total.messages += messages;
+    this.total.bytes += bytes;
     if (usage.messages === 0) this.#byTenant.delete(tenant);
-    else this.#byTenant.set(tenant, usage);
+    this.#whole?.add(tenant, messages, bytes);
   }
 
-  /** Notes that a topic's message was replaced by one that is `bytes` longer. */
-  grow(topic: string, bytes: number): void {
-    const usage = this.#byTenant.get(tenantOf(topic));
-    assert(usage !== undefined, 'a message that is replaced was counted');
-    usage.bytes += bytes;
-    this.total.bytes += bytes;
+  clearTenant(tenant: string): void {
+    const { messages, bytes } = this.of(tenant);
+    this.add(tenant, -messages, -bytes);
+  }
+
+  clear(): void {
+    for (const tenant of this.#byTenant.keys()) this.clearTenant(tenant);
   }
 }

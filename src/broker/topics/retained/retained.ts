@@ -4,6 +4,7 @@ import { tenantOf } from '../../../base/tenant-names.js';
 import type { StoredMessage } from '../../core/model.js';
 import { levelHash } from '../routes/level-hash.js';
 import { LevelTree, levelEnd, NO_NODE, PLUS, POUND, ROOT } from '../routes/level-tree.js';
+import { type BorrowedMessage, PackedMessages } from './packed-messages.js';
 import { RetainedUsage, type Usage } from './retained-usage.js';
 
 const DOLLAR = 0x24;
@@ -11,10 +12,6 @@ const DOLLAR = 0x24;
 const LEVELS_MAX = 256;
 /** Nodes looked at per tick. A million topics are swept in 25 s at ten ticks per second, a tick costs well under a millisecond. */
 export const SWEEP_NODES = 4096;
-/** V8 keeps shorter arrays in its heap, where a new one is cheaper than a view of an old one. */
-const VIEW_BYTES_MIN = 65;
-/** A frame reuses the memory of its predecessor if it fills this share of it. */
-const REUSE_SHARE_MIN = 0.8;
 
 /** 0: no limit, but of messages: then none is kept. */
 export interface RetainedLimits {
@@ -26,15 +23,6 @@ export interface RetainedLimits {
   /** How long a message is kept that does not say so itself, or says longer. */
   readonly expiryMs: number;
 }
-
-/** A message whose frame lies in memory that the store must not keep. */
-export interface BorrowedMessage extends Omit<StoredMessage, 'topic' | 'frame'> {
-  readonly bytes: Uint8Array;
-  readonly offset: number;
-  readonly length: number;
-}
-
-type KeptMessage = { -readonly [Field in keyof StoredMessage]: StoredMessage[Field] };
 
 export interface PageLimits {
   readonly messages: number;
@@ -53,14 +41,26 @@ export interface PageLimits {
 export class RetainedStore {
   /** Called for each message that a sweep removes, with the node that it had. */
   onExpired: (topic: string, node: number) => void = () => {};
-  readonly #tree: LevelTree<KeptMessage>;
+  /** The value of a node is its topic. */
+  readonly #tree: LevelTree<string>;
+  readonly #messages = new PackedMessages();
+  readonly #topicAt = (node: number): string => this.#tree.valueOf(node) ?? '';
   readonly #levelsMax: number;
   #limits: RetainedLimits;
   /** Looks up the limits of a topic's tenant. */
   readonly limitsOf: (topic: string) => RetainedLimits | null;
+  /** The usage of all stores that share the limits, and this store's part of it. */
   readonly #usage: RetainedUsage;
-  /** The flag of a node is 1 if no reader refers to its message, so a new message may overwrite it. Every read clears the flag. */
-  #isUnshared: Uint8Array = new Uint8Array(0);
+  readonly #ownUsage: RetainedUsage;
+  /**
+   * The deleted tenants whose messages `purge` has yet to remove. Those messages are neither read nor counted. The set has the nodes that a
+   * new tenant of the same name has written since.
+   */
+  readonly #deletedTenants = new Map<string, Set<number>>();
+  /** The node at which `purge` goes on. */
+  #purgeAt: number = ROOT + 1;
+  /** When a message last found the store full, and caused a sweep. */
+  #sweptForRoomAtMs = 0;
   /** Of the search under way. */
   #nodesLeft = 0;
   /** Where the sweep goes on, a node number. */
@@ -82,9 +82,10 @@ export class RetainedStore {
     assert(limits.messagesMax >= 0, 'a limit is not negative');
     this.#limits = limits;
     this.limitsOf = limitsOf;
-    this.#tree = new LevelTree<KeptMessage>(seed, levelsMax);
+    this.#tree = new LevelTree<string>(seed, levelsMax);
     this.#levelsMax = levelsMax;
     this.#usage = usage;
+    this.#ownUsage = new RetainedUsage(usage);
   }
 
   /** Other limits from now on. What is kept stays, and expires when it was to. */
@@ -94,7 +95,7 @@ export class RetainedStore {
 
   /** Messages held, expired ones that were not swept yet included. */
   get count(): number {
-    return this.#tree.valueCount;
+    return this.#ownUsage.total.messages;
   }
 
   /** The bytes of all frames that count for the limits. */
@@ -109,124 +110,128 @@ export class RetainedStore {
 
   /** The store is dropped, so its messages count no longer. */
   end(): void {
-    const tree = this.#tree;
-    for (let node = ROOT + 1; node < tree.nodeLimit; node += 1) {
-      const message = tree.valueOf(node);
-      if (message !== undefined) this.#usage.count(message, -1);
-    }
+    this.#ownUsage.clear();
   }
 
-  /** Keeps the message as the last of its topic. False if that would be too many or too much: then the one before stays. */
+  /** Keeps a copy of the message as the last of its topic. False if that would be too many or too much: then the one before stays. */
   put(message: StoredMessage, nowMs: number): boolean {
-    const { topic, frame } = message;
-    const own = this.limitsOf(topic);
-    if (!this.#hasRoom(topic, frame.length, this.#tree.get(topic), own)) {
-      this.sweep(nowMs, () => {});
-      if (!this.#hasRoom(topic, frame.length, this.#tree.get(topic), own)) return false;
-    }
-    const expiresAtMs = this.#expiryOf(message, own);
-    this.#set(expiresAtMs === message.expiresAtMs ? message : { ...message, expiresAtMs });
-    return true;
+    return this.putCopy(message.topic, borrowed(message), this.limitsOf(message.topic), nowMs);
   }
 
   /**
-   * Like `put`, for a copy of the message. Replacing a message takes one lookup, and no new memory unless a reader has the old one.
+   * Like `put`, for a message in borrowed memory. Replacing a message takes one lookup, and usually no new memory.
    * @param own the result of `limitsOf` for the topic.
    * @param node the result of `nodeOf` for the topic, if the caller has it.
    */
   putCopy(topic: string, message: BorrowedMessage, own: RetainedLimits | null, nowMs: number, node: number = this.nodeOf(topic)): boolean {
-    const { bytes, offset, length, version, receivedAtMs } = message;
-    const source = bytes.subarray(offset, offset + length);
-    const expiresAtMs = this.#expiryOf(message, own);
-    const old = node === NO_NODE ? undefined : this.#tree.valueOf(node);
-    if (!this.#hasRoom(topic, length, old, own))
-      return this.put({ topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs }, nowMs);
-    if (old === undefined) {
-      const first: StoredMessage = { topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs };
-      this.#tree.set(topic, first);
-      this.#usage.count(first, 1);
+    if (this.#hasRoom(topic, message.length, node, own)) {
+      this.#set(topic, message, own, node);
       return true;
     }
-    if (length !== old.frame.length) this.#usage.grow(topic, length - old.frame.length);
-    if (this.#isUnshared[node] === 1) {
-      old.frame = resized(old.frame, length);
-      old.frame.set(source);
-      old.version = version;
-      old.receivedAtMs = receivedAtMs;
-      old.expiresAtMs = expiresAtMs;
-    } else {
-      this.#tree.replaceAt(node, { topic: old.topic, frame: new Uint8Array(source), version, receivedAtMs, expiresAtMs });
-      // Forgetting the marks costs only one more copy for each topic.
-      if (node >= this.#isUnshared.length) this.#isUnshared = new Uint8Array(2 * this.#tree.nodeLimit);
-      this.#isUnshared[node] = 1;
-    }
-    return true;
+    // A sweep for each message of a large batch would stall the shard.
+    if (nowMs === this.#sweptForRoomAtMs) return false;
+    this.#sweptForRoomAtMs = nowMs;
+    this.sweep(nowMs, () => {});
+    return this.putCopy(topic, message, own, nowMs);
   }
 
   /** Returns a number that the topic keeps while it has a message, or NO_NODE if it has none. */
   nodeOf(topic: string): number {
     const node = this.#tree.find(topic);
-    return node !== NO_NODE && this.hasAt(node, null) ? node : NO_NODE;
+    return this.hasAt(node, null) ? node : NO_NODE;
   }
 
   /** Whether the node has a message, and of this topic if one is given. */
   hasAt(node: number, topic: string | null): boolean {
-    const message = node === NO_NODE ? undefined : this.#tree.valueOf(node);
-    return message !== undefined && (topic === null || message.topic === topic);
+    const own = node === NO_NODE ? undefined : this.#tree.valueOf(node);
+    return own !== undefined && (topic === null || own === topic) && !this.#isOfDeletedTenant(node, own);
   }
 
-  /** At the start: what was kept once is kept, whatever the limits are now. Its age counts. */
-  restore(message: StoredMessage): void {
-    this.#set({ ...message, expiresAtMs: this.#expiryOf(message, this.limitsOf(message.topic)) });
+  /** At the start: what was kept once is kept, whatever the limits are now. Its age counts. @returns the node of the message. */
+  restore(message: StoredMessage): number {
+    const { topic } = message;
+    return this.#set(topic, borrowed(message), this.limitsOf(topic), this.nodeOf(topic));
   }
 
   /** False if the topic had no message. */
   remove(topic: string): boolean {
-    const old = this.#tree.get(topic);
-    if (old === undefined) return false;
-    this.#usage.count(old, -1);
-    return this.#tree.delete(topic);
+    const node = this.nodeOf(topic);
+    if (node !== NO_NODE) this.#removeAt(node, topic);
+    return node !== NO_NODE;
   }
 
-  /** Takes away all that match a filter, also expired ones. */
-  removeMatching(filter: string, onRemoved: (topic: string) => void): void {
+  /** Hides all messages of a tenant at once. `purge` removes them. */
+  forgetTenant(tenant: string): void {
+    if (this.#ownUsage.of(tenant).messages === 0) return;
+    this.#ownUsage.clearTenant(tenant);
+    this.#deletedTenants.set(tenant, new Set());
+    this.#purgeAt = ROOT + 1;
+  }
+
+  get needsPurge(): boolean {
+    return this.#deletedTenants.size > 0;
+  }
+
+  /** Removes the messages of deleted tenants among the next `nodesMax` nodes. */
+  purge(onRemoved: (topic: string) => void, nodesMax: number): void {
     const tree = this.#tree;
-    for (let node = ROOT + 1; node < tree.nodeLimit; node += 1) {
-      const message = tree.valueOf(node);
-      if (message === undefined || !matchesFilter(filter, message.topic)) continue;
-      this.#usage.count(message, -1);
-      tree.deleteAt(node);
-      onRemoved(message.topic);
+    for (const end = this.#purgeAt + nodesMax; this.#purgeAt < Math.min(end, tree.nodeLimit); this.#purgeAt += 1) {
+      const topic = tree.valueOf(this.#purgeAt);
+      if (topic === undefined || !this.#isOfDeletedTenant(this.#purgeAt, topic)) continue;
+      this.#messages.delete(this.#purgeAt);
+      tree.deleteAt(this.#purgeAt);
+      onRemoved(topic);
     }
+    if (this.#purgeAt >= tree.nodeLimit) this.#deletedTenants.clear();
   }
 
-  #set(message: StoredMessage): void {
-    const old = this.#tree.get(message.topic);
-    if (old !== undefined) this.#usage.count(old, -1);
-    this.#tree.set(message.topic, message);
-    this.#usage.count(message, 1);
-    if (this.#isUnshared.length > 0) this.#share(this.#tree.find(message.topic));
-  }
-
-  #share(node: number): void {
-    if (node < this.#isUnshared.length) this.#isUnshared[node] = 0;
-  }
-
-  #expiryOf({ receivedAtMs, expiresAtMs }: StoredMessage | BorrowedMessage, own: RetainedLimits | null): number {
+  /** @param known the result of `nodeOf` for the topic. @returns the node of the message. */
+  #set(topic: string, message: BorrowedMessage, own: RetainedLimits | null, known: number): number {
+    let node = known;
+    if (node === NO_NODE) {
+      const tenant = tenantOf(topic);
+      node = this.#tree.set(topic, topic);
+      this.#ownUsage.add(tenant, 1, message.length);
+      this.#deletedTenants.get(tenant)?.add(node);
+    } else {
+      const growth = message.length - this.#messages.lengthOf(node);
+      if (growth !== 0) this.#ownUsage.add(tenantOf(topic), 0, growth);
+    }
     const expiryMs = shorter(this.#limits.expiryMs, own?.expiryMs ?? 0);
-    return shorter(expiresAtMs, expiryMs === 0 ? 0 : receivedAtMs + expiryMs);
+    this.#messages.set(node, message, shorter(message.expiresAtMs, expiryMs === 0 ? 0 : message.receivedAtMs + expiryMs));
+    return node;
   }
 
-  #hasRoom(topic: string, length: number, old: StoredMessage | undefined, own: RetainedLimits | null): boolean {
-    return (
-      hasRoom(this.#limits, this.#usage.total, length, old) && (own === null || hasRoom(own, this.#usage.of(tenantOf(topic)), length, old))
-    );
+  #removeAt(node: number, topic: string): void {
+    this.#ownUsage.add(tenantOf(topic), -1, -this.#messages.lengthOf(node));
+    this.#messages.delete(node);
+    this.#tree.deleteAt(node);
+  }
+
+  #isOfDeletedTenant(node: number, topic: string): boolean {
+    return this.#deletedTenants.size > 0 && this.#deletedTenants.get(tenantOf(topic))?.has(node) === false;
+  }
+
+  #hasExpired(node: number, nowMs: number): boolean {
+    const expiresAtMs = this.#messages.expiryOf(node);
+    return expiresAtMs !== 0 && expiresAtMs <= nowMs;
+  }
+
+  #isReadable(node: number, nowMs: number): boolean {
+    return this.hasAt(node, null) && !this.#hasExpired(node, nowMs);
+  }
+
+  #hasRoom(topic: string, length: number, node: number, own: RetainedLimits | null): boolean {
+    const oldLength = node === NO_NODE ? null : this.#messages.lengthOf(node);
+    if (!hasRoom(this.#limits, this.#usage.total, length, oldLength)) return false;
+    return own === null || hasRoom(own, this.#usage.of(tenantOf(topic)), length, oldLength);
   }
 
   get(topic: string, nowMs: number): StoredMessage | undefined {
-    const found: StoredMessage[] = [];
     const node = this.#tree.find(topic);
-    if (node !== NO_NODE) this.#collect(node, nowMs, found);
+    if (!this.#isReadable(node, nowMs)) return undefined;
+    const found: StoredMessage[] = [];
+    this.#messages.read([node], this.#topicAt, found);
     return found[0];
   }
 
@@ -246,22 +251,27 @@ export class RetainedStore {
       if (message !== undefined) into.push(message);
       return 0;
     }
-    if (from === 0 && !this.#isDeep(filter)) {
-      // Few: by the branches of the tree. Many: node by node, which can be interrupted whatever happens to the tree.
-      if (this.#matchWithin(filter, nowMs, into, limits.messages)) return 0;
-      into.length = 0;
-    }
+    const nodes: number[] = [];
+    // Few: by the branches of the tree. Many: node by node, which can be interrupted whatever happens to the tree.
+    const isComplete = from === 0 && !this.#isDeep(filter) && this.#matchWithin(filter, nowMs, nodes, limits.messages);
+    const next = isComplete ? 0 : this.#scan(filter, Math.max(from, ROOT + 1), nowMs, limits, nodes);
+    this.#messages.read(nodes, this.#topicAt, into);
+    return next;
+  }
+
+  /** Fills `nodes` with a page in the order of their numbers. @returns where the next page begins; 0: there is none. */
+  #scan(filter: string, from: number, nowMs: number, limits: PageLimits, nodes: number[]): number {
     const tree = this.#tree;
-    const end = Math.min(tree.nodeLimit, Math.max(from, ROOT + 1) + limits.nodes);
+    const end = Math.min(tree.nodeLimit, from + limits.nodes);
+    nodes.length = 0;
     let bytes = 0;
-    let node = Math.max(from, ROOT + 1);
-    for (; node < end && into.length < limits.messages && bytes < limits.bytes; node += 1) {
-      const message = tree.valueOf(node);
-      if (message === undefined || limits.isWanted?.(message.topic) === false) continue;
-      if (!isAlive(message, nowMs) || !matchesFilter(filter, message.topic)) continue;
-      this.#share(node);
-      into.push(message);
-      bytes += message.frame.length;
+    let node = from;
+    for (; node < end && nodes.length < limits.messages && bytes < limits.bytes; node += 1) {
+      const topic = tree.valueOf(node);
+      if (topic === undefined || limits.isWanted?.(topic) === false) continue;
+      if (!matchesFilter(filter, topic) || !this.#isReadable(node, nowMs)) continue;
+      nodes.push(node);
+      bytes += this.#messages.lengthOf(node);
     }
     return node < tree.nodeLimit ? node : 0;
   }
@@ -274,7 +284,7 @@ export class RetainedStore {
   }
 
   /** @param nodesMax looked at. @returns false if they did not suffice. */
-  #matchWithin(filter: string, nowMs: number, into: StoredMessage[], nodesMax: number): boolean {
+  #matchWithin(filter: string, nowMs: number, into: number[], nodesMax: number): boolean {
     const tree = this.#tree;
     this.#nodesLeft = nodesMax;
     // All branches that fit so far, level by level: no recursion however deep the topics are.
@@ -314,12 +324,11 @@ export class RetainedStore {
     const nodes = Math.min(nodesMax, tree.nodeLimit);
     for (let seen = 0; seen < nodes; seen += 1) {
       if (this.#sweepAt >= tree.nodeLimit) this.#sweepAt = ROOT + 1;
-      const message = tree.valueOf(this.#sweepAt);
-      if (message !== undefined && !isAlive(message, nowMs)) {
-        this.#usage.count(message, -1);
-        tree.deleteAt(this.#sweepAt);
-        this.onExpired(message.topic, this.#sweepAt);
-        onSwept(message.topic);
+      if (this.hasAt(this.#sweepAt, null) && this.#hasExpired(this.#sweepAt, nowMs)) {
+        const topic = this.#topicAt(this.#sweepAt);
+        this.#removeAt(this.#sweepAt, topic);
+        this.onExpired(topic, this.#sweepAt);
+        onSwept(topic);
       }
       this.#sweepAt += 1;
     }
@@ -336,7 +345,7 @@ export class RetainedStore {
   }
 
   /** The node and everything below: what '#' means, the parent level included. */
-  #collectFrom(top: number, nowMs: number, into: StoredMessage[]): void {
+  #collectFrom(top: number, nowMs: number, into: number[]): void {
     if (top !== ROOT) {
       this.#collect(top, nowMs, into);
       for (const node of this.#tree.nodesBelow(top)) {
@@ -351,34 +360,25 @@ export class RetainedStore {
     for (const child of children) this.#collectFrom(child, nowMs, into);
   }
 
-  #collect(node: number, nowMs: number, into: StoredMessage[]): void {
-    const message = this.#tree.valueOf(node);
-    if (message === undefined || !isAlive(message, nowMs)) return;
-    this.#share(node);
-    into.push(message);
+  #collect(node: number, nowMs: number, into: number[]): void {
+    if (this.#isReadable(node, nowMs)) into.push(node);
   }
 }
 
-/** Returns memory for the successor of a frame that has its buffer to itself. */
-function resized(frame: Uint8Array, length: number): Uint8Array {
-  if (length === frame.length) return frame;
-  const capacity = frame.length < VIEW_BYTES_MIN ? 0 : frame.buffer.byteLength;
-  return length <= capacity && length >= capacity * REUSE_SHARE_MIN ? new Uint8Array(frame.buffer, 0, length) : new Uint8Array(length);
+function borrowed({ frame, version, receivedAtMs, expiresAtMs }: StoredMessage): BorrowedMessage {
+  return { bytes: frame, offset: 0, length: frame.length, version, receivedAtMs, expiresAtMs };
 }
 
-function isAlive(message: StoredMessage, nowMs: number): boolean {
-  return message.expiresAtMs === 0 || message.expiresAtMs > nowMs;
-}
-
+/** @param oldLength the length of the message that would be replaced; null if there is none. */
 function hasRoom(
   { messagesMax, bytesMax, payloadBytesMax }: RetainedLimits,
   { messages, bytes }: Usage,
   length: number,
-  old: StoredMessage | undefined,
+  oldLength: number | null,
 ): boolean {
   if (payloadBytesMax > 0 && length > payloadBytesMax) return false;
-  if (old === undefined && messages >= messagesMax) return false;
-  return bytesMax === 0 || bytes + length - (old?.frame.length ?? 0) <= bytesMax;
+  if (oldLength === null && messages >= messagesMax) return false;
+  return bytesMax === 0 || bytes + length - (oldLength ?? 0) <= bytesMax;
 }
 
 /** Of two times of which 0 means never. */

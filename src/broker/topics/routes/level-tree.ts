@@ -158,8 +158,8 @@ export class LevelTree<V> {
     return node === NO_NODE ? undefined : this.#values[node];
   }
 
-  /** Gives a name its value, replacing the one it had. */
-  set(name: string, value: V): void {
+  /** Gives a name its value, replacing the one it had. @returns the node of the name. */
+  set(name: string, value: V): number {
     assert(name.length > 0, 'a name is not empty');
     let node = ROOT;
     let start = 0;
@@ -173,6 +173,7 @@ export class LevelTree<V> {
     }
     if (this.#values[node] === undefined) this.#valueCount += 1;
     this.#values[node] = value;
+    return node;
   }
 
   /** Replaces the value of a node that has one. */

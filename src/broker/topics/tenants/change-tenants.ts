@@ -1,4 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
+import { stepInTurns } from '../../core/turn-budget.js';
 import { CAUSE } from '../cause.js';
 import type { ShardContext } from '../context.js';
 import type { TenantLimits } from '../quotas/ports.js';
@@ -22,6 +23,7 @@ export function changeTenants(context: ShardContext, tenants: ReadonlyMap<string
     context.consumerGroups?.forgetTenants((tenant) => deleted.has(tenant) || !tenants.has(tenant));
   if (haveLimitsChanged) countAnew(context);
   for (const tenant of deleted) context.broker.forgetTenant(tenant);
+  if (deleted.size > 0) stepInTurns(context, () => context.broker.retained.purgeStep());
   return deleted;
 }
 

@@ -50,7 +50,7 @@ test('retained: the last message of a topic replaces the one before', () => {
   const last = messageOf('a/b', NOW_MS + 50);
   store.put(last, NOW_MS);
   assert.equal(store.count, 1);
-  assert.equal(store.get('a/b', NOW_MS), last);
+  assert.deepEqual(store.get('a/b', NOW_MS), last);
 });
 
 test('retained: wildcards in the first level pass over topics that begin with $', () => {
@@ -219,4 +219,46 @@ test('retained: reused memory never changes a message that a reader or a writer 
     assert.equal(store.bytes, Buffer.concat([...frames.values()]).length);
   }
   for (const [message, copy] of held) assert.deepEqual(structuredClone(message), copy);
+});
+
+test('retained: messages of all lengths keep their bytes, version and times while others are replaced and removed', () => {
+  const length = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 8100, max: 8200 }), fc.constantFrom(1, 3000, 70_000));
+  const change = fc.record({ number: fc.nat(40), length: fc.option(length, { freq: 3 }) });
+  fc.assert(
+    fc.property(fc.array(change, { maxLength: 300, size: 'max' }), (changes) => {
+      const store = new RetainedStore(limitsOf(1000), 3);
+      const model = new Map<string, StoredMessage>();
+      for (const [step, { number, length }] of changes.entries()) {
+        const topic = `t/${number}`;
+        if (length === null) assert.equal(store.remove(topic), model.delete(topic));
+        else {
+          const frame = new Uint8Array(length).fill(step);
+          const message = { topic, frame, version: step % 2 ? 4 : 5, receivedAtMs: step, expiresAtMs: NOW_MS + 1 + step } as const;
+          assert.ok(store.put(message, NOW_MS));
+          model.set(topic, message);
+        }
+      }
+      const found: StoredMessage[] = [];
+      store.match('#', NOW_MS, found);
+      assert.deepEqual(new Map(found.map((message) => [message.topic, message])), model);
+      assert.equal(store.bytes, Buffer.concat(found.map(({ frame }) => frame)).length);
+    }),
+    randomRuns(50),
+  );
+});
+
+test("retained: a deleted tenant's messages vanish at once, and the purge spares those of a new tenant of its name", () => {
+  const store = new RetainedStore(limitsOf(1000), 3);
+  const old = [...Array.from({ length: 100 }, (_, number) => `$tenant/acme/${number}`), '$tenant/acme$/$own'];
+  for (const topic of [...old, '$tenant/other/1', 'a']) store.put(messageOf(topic), NOW_MS);
+  store.forgetTenant('acme');
+  assert.deepEqual([topicsOf(store, '$tenant/#'), store.count, store.bytesOf('acme')], [['$tenant/other/1'], 2, 0]);
+  const erased: string[] = [];
+  store.purge((topic) => erased.push(topic), 10);
+  assert.ok(erased.length > 0 && erased.length <= 10);
+  for (const topic of ['$tenant/acme/50', '$tenant/acme/new']) assert.ok(store.put(messageOf(topic), NOW_MS));
+  while (store.needsPurge) store.purge((topic) => erased.push(topic), 10);
+  assert.deepEqual(erased.sort(), old.filter((topic) => topic !== '$tenant/acme/50').sort());
+  assert.deepEqual(topicsOf(store, '$tenant/#'), ['$tenant/acme/50', '$tenant/acme/new', '$tenant/other/1']);
+  assert.deepEqual([store.count, store.bytesOf('acme')], [4, 2]);
 });
