@@ -114,6 +114,8 @@ const RULES = {
   'partition-blocks': { level: 9 },
   /** A shard without a free member passes a message of a shared subscription on, and the row counts these passes. */
   'shared-passes': { level: 10 },
+  /** Lanes delete the retained messages of a filter in rounds, and report where the next round begins. */
+  'retained-clear-rounds': { level: 10 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

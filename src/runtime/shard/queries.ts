@@ -1,5 +1,6 @@
 import { ACCESS_QUERIES } from '../../broker/operator/access.js';
 import { GROUP_CHANGE_QUERIES } from '../../broker/operator/change-consumer-group.js';
+import { CLEAR_RETAINED_QUERIES } from '../../broker/operator/clear-retained.js';
 import { CLIENT_DETAIL_QUERIES } from '../../broker/operator/client-details.js';
 import { CLIENT_QUERIES } from '../../broker/operator/clients.js';
 import { CONNECTED_CLIENT_QUERIES } from '../../broker/operator/connected-clients.js';
@@ -64,6 +65,7 @@ export const SHARD_QUERIES = {
   /** These start in a turn of their own. The section is named after its kind on the wire, and serves all protocols. */
   mqtt: [
     ...ACCESS_QUERIES,
+    ...CLEAR_RETAINED_QUERIES,
     ...CLIENT_DETAIL_QUERIES,
     ...CLIENT_QUERIES,
     ...CONNECTED_CLIENT_QUERIES,

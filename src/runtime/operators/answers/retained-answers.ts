@@ -12,10 +12,20 @@ import {
 } from '../../../admin/questions/mqtt-retained.js';
 import type { Done, Page } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
+import { levelHas } from '../../../base/features.js';
 import { plainName, routingFilter, routingName } from '../../../base/tenant-names.js';
+import type { ClearAsk } from '../../../broker/operator/clear-retained.js';
 import type { RetainedFacts } from '../../../broker/operator/retained.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, mergePages, partsOf } from './pages.js';
+
+/** No further round of a clear starts after this time, so that the answer comes before `robust-ctl` stops waiting. */
+const CLEAR_MS_MAX = 14_000;
+
+interface Cleared {
+  readonly deleted: number;
+  readonly silent: readonly number[];
+}
 
 async function listRetained(node: AskedNode, { after, limit, tenant, filter }: RetainedListAsk): Promise<Page<RetainedRow>> {
   const [seen] = partsOf(after, 1);
@@ -42,6 +52,36 @@ async function deleteRetained(node: AskedNode, { tenant, topic }: RetainedAsk): 
   const { bodies, silent } = await node.askAll('delete-retained', { filter: routingName(tenant, topic) });
   if (bodies.every(([, count]) => count === 0)) throw noMessage(node, topic, silent);
   return { text: `deleted the retained message of ${topic}` };
+}
+
+/** @throws BrokerError RMQ-1019 or RMQ-1024 if messages remain. The error says how many were deleted. */
+async function clearInRounds(node: AskedNode, filter: string): Promise<Cleared> {
+  const endMs = node.clock.monotonicMs() + CLEAR_MS_MAX;
+  const silentShards = new Set<number>();
+  let deleted = 0;
+  let ask: ClearAsk = { filter, places: null };
+  for (;;) {
+    const { bodies, silent } = await node.askAll('clear-retained', ask);
+    for (const shard of silent) silentShards.add(shard);
+    for (const [, round] of bodies) deleted += round.deleted;
+    const progress = `deleted ${deleted} retained messages`;
+    if (bodies.some(([, { isRefused }]) => isRefused))
+      throw new BrokerError('RMQ-1019', `(${progress}; further deletions could not be stored)`);
+    const places = bodies.flatMap(([, round]) => round.places);
+    if (places.length === 0) return { deleted, silent: [...silentShards] };
+    if (node.clock.monotonicMs() >= endMs)
+      throw new BrokerError('RMQ-1024', `(${progress}, and stopped at the time limit of one request)`, {
+        cure: 'Repeat the command to delete the rest',
+      });
+    ask = { filter, places };
+  }
+}
+
+async function clearRetained(node: AskedNode, filter: string): Promise<Cleared> {
+  const { plan } = node.shards;
+  if (plan === null || levelHas(plan.level, 'retained-clear-rounds')) return await clearInRounds(node, filter);
+  const { bodies, silent } = await node.askAll('delete-retained', { filter });
+  return { deleted: bodies.reduce((sum, [, count]) => sum + count, 0), silent };
 }
 
 function rowOf(tenant: string, { topic, expiresAtMs, ...facts }: RetainedFacts): RetainedRow {
@@ -71,8 +111,5 @@ export const RETAINED_ANSWERS: readonly Answerer[] = [
   answerer(RETAINED_LIST, listRetained),
   answerer(RETAINED_SHOW, showRetained),
   answerer(RETAINED_DELETE, deleteRetained),
-  answerer(RETAINED_CLEAR, async (node, { tenant, filter }) => {
-    const { bodies, silent } = await node.askAll('delete-retained', { filter: routingFilter(tenant, filter) });
-    return { deleted: bodies.reduce((sum, [, count]) => sum + count, 0), silent };
-  }),
+  answerer(RETAINED_CLEAR, (node, { tenant, filter }) => clearRetained(node, routingFilter(tenant, filter))),
 ];
