@@ -84,6 +84,7 @@ test('fault 7: a full disk refuses publishes with 0x97, serves readers, and take
 }, async (context) => {
   const mount = mountSmall(context, MEBIBYTES);
   const settings = ['runtime.shards=3', 'journal.segment_bytes=4MiB', 'journal.free_space_min=16MiB', 'mqtt.queue_bytes_max=1GiB'];
+  settings.push('streams=[{"name":"mqtt","qos0":false,"retention_bytes":"0B"}]'); // The fitted limit would keep the disk from filling.
   const broker = new BrokerProcess({ dataPath: join(mount, 'data'), settings });
   context.after(() => broker.dispose());
   await broker.start();

@@ -11,7 +11,7 @@ import { eventually } from '../resilience/deadline.js';
 
 type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
 
-const PARTITIONS = 16;
+const PARTITIONS = 18;
 
 /** Sends retained publishes with one write, so that they share batches, and waits until the broker has taken them. */
 async function publishTogether(context: TestContext, broker: BrokerProcess, publishes: readonly Publish[]): Promise<void> {

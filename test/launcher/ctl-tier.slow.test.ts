@@ -65,6 +65,7 @@ test('tier: operators and the settings file set it, and what cannot be tiered is
   await assert.rejects(change(node, { name: 'a', compact: true }), /has been tiered cannot be compacted/);
   await assert.rejects(change(node, { name: 'mqtt.retained', tier: 'behind' }), /both compacted and tiered/);
   await assert.rejects(create(node, { name: 'b', tier: 'behind', storage: 'memory', flush: 'none' }), /in memory cannot be tiered/);
+  await change(node, { name: 'mqtt', retention_bytes: '1GiB' }); // Its default depends on the disk.
   assert.match(JSON.stringify(await change(node, { name: 'mqtt', tier: 'behind' })), /still deletes records above 1GiB/);
 });
 

@@ -168,6 +168,10 @@ export interface EntryOf<Kind extends StateKind> extends EntryKey<Kind> {
   /** The number of records in a stream, and the AMQP stream queue that the stream stores. */
   readonly records?: number;
   readonly queue?: string | undefined;
+  /** The defaults that a built-in stream got from the broker's machine. */
+  readonly fitted?: { readonly partitions: number; readonly retention_bytes: number } | undefined;
+  /** The file states no size limit for the stream `mqtt`, so the broker's default applies. */
+  readonly hasDefaultSize?: boolean;
   /** Whether another schema version, even a soft-deleted one, refers to this version or subject. */
   readonly isReferenced?: boolean;
   /** For a binding: the key by which it is removed. */

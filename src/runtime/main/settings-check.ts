@@ -17,6 +17,7 @@ import { readPeerFiles } from '../tls/read-material.js';
 import { TlsFiles } from '../tls/tls-files.js';
 import { refusalOfAuthSource } from './check-auth-sources.js';
 import { faultsOfPorts } from './check-ports.js';
+import { warningsOfStreams } from './check-streams.js';
 import { chooseTransport } from './transport-choice.js';
 
 /*
@@ -45,6 +46,7 @@ export async function faultsOfWorld(settings: Settings, running: number | null):
   faults.push(...(await faultsOfAuthSources(settings, missing)), ...(await faultsOfConnectors(settings)));
   for (const [path, what] of [...doubtsOfCertificates(settings, Date.now()), ...(await doubtsOfHandshakes(settings))])
     faults.push([path, what, 'warning']);
+  for (const [path, what] of warningsOfStreams(settings)) faults.push([path, what, 'warning']);
   return faults;
 }
 

@@ -1,9 +1,12 @@
+import { shapeOfLanes } from '../../journal/placement.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 import { drawClusterId } from '../../metadata/cluster-id.js';
 import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { hashOfToken } from '../../metadata/node-access.js';
 import { seedSetting, topicIdSeedOf } from '../../metadata/topic-id-seed.js';
-import { firstCommands } from './first-commands.js';
+import type { Settings } from '../../settings/schema.js';
+import { freeBytesOf } from '../data-directory/free-space.js';
+import { type FirstMachine, firstCommands } from './first-commands.js';
 import type { MetadataHandOver } from './orders.js';
 
 /* The commands that a leader proposes when it starts. */
@@ -27,7 +30,19 @@ export function foundingCommands(node: MetadataNode, { settings, legacy, streamD
     self: { id: nodeId, uuid, ...node.self },
     legacy,
     streamDefaults,
+    machine: machineOf(settings, voters.length),
   });
+}
+
+/** The founder takes the other nodes to be like itself. A node without a journal says nothing about those that have one. */
+function machineOf({ roles, runtime, journal, data_path }: Settings, nodes: number): FirstMachine | undefined {
+  if (!roles.includes('journal')) return undefined;
+  const lanes = Math.min(journal.groups, runtime.shards * nodes);
+  const diskBytes = freeBytesOf(data_path);
+  return {
+    writers: { shape: shapeOfLanes(journal.groups, lanes), count: lanes },
+    space: diskBytes === null ? null : { diskBytes, lanes, segmentBytes: journal.segment_bytes, freeBytesMin: journal.free_space_min },
+  };
 }
 
 /** A node that began without `metadata.token`, or with another, can be joined with the present one. A larger cluster keeps its token. */

@@ -196,7 +196,9 @@ export class StreamCatalogue {
     const plain = wishOf(wanted, known?.origin === 'system' ? 'system' : 'settings');
     if (known === undefined) return { kind: 'create-stream', stream: this.#withOptions(plain, wanted) };
     if (known.name === RETAINED && !wanted.compact) throw refusal(wanted.name, 'the stream is compacted; set compact = true');
-    const wish = this.#withOptions({ ...plain, topicConfigs: withModeOf(known, []) }, wanted);
+    // A built-in stream got its partitions from the machine, so one settings file must suit any number of them.
+    const partitions = known.origin === 'system' ? Math.max(known.partitions, plain.partitions) : plain.partitions;
+    const wish = this.#withOptions({ ...plain, partitions, topicConfigs: withModeOf(known, []) }, wanted);
     const { id: _, ...current } = known;
     if (isSame(current, wish)) return null;
     return { kind: 'change-stream', stream: wish, expected: null };

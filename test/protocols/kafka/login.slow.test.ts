@@ -107,7 +107,7 @@ test('kafka login: kcat comes in by each mechanism', { skip: hasKcat ? false : '
     );
   };
   for (const mechanism of ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'])
-    assert.match(await kcat(mechanism, 'secret'), /topic "mqtt" with 16 partitions/, mechanism);
+    assert.match(await kcat(mechanism, 'secret'), /topic "mqtt" with 18 partitions/, mechanism);
   assert.match(await kcat('SCRAM-SHA-256', 'wrong'), /bad user name or password/);
 });
 

@@ -83,7 +83,7 @@ test('robust-ctl: the verbs of streams act in the tenant that --tenant names', a
   }
   assert.doesNotMatch(await said(broker, 'stream', 'list'), /orders/);
   assert.match(await said(broker, 'stream', 'list', ...acme), /\norders +17 /);
-  assert.match(await said(broker, 'stream', 'list', '--all-tenants'), /^TENANT .*\nacme +orders +17 .*\ndefault +mqtt +16 /s);
+  assert.match(await said(broker, 'stream', 'list', '--all-tenants'), /^TENANT .*\nacme +orders +17 .*\ndefault +mqtt +18 /s);
   assert.match((await run(broker, 'stream', 'list', '--tenant', 'nobody')).err, /RMQ-1023.*tenant "nobody"/);
   await said(broker, 'stream', 'delete', 'orders', '--yes', ...acme);
   assert.doesNotMatch(await said(broker, 'stream', 'list', '--all-tenants'), /orders/);

@@ -42,7 +42,9 @@ export function writesOf(file: StateFile, current: Entries, allSecrets: Readonly
 /** A new tenant begins with a copy of the default tenant's catch-all stream. */
 function inheritedStream({ kind, tenant, name }: StateEntry, current: Entries): StateEntry | undefined {
   const model = name === CATCH_ALL ? current.get(keyOfName({ kind, tenant: DEFAULT_TENANT, name })) : undefined;
-  return model?.kind === 'streams' ? { kind: 'streams', tenant, name, value: { ...model.value, filters: [] } } : undefined;
+  return model?.kind === 'streams'
+    ? { kind: 'streams', tenant, name, value: { ...model.value, filters: [] }, fitted: model.fitted }
+    : undefined;
 }
 
 /** Reports what cannot change in place. Apply never deletes something in order to create it again. */

@@ -28,11 +28,12 @@ const FORM_DEFAULTS: Readonly<Record<string, Fields>> = Object.fromEntries(
 );
 
 /** Has every field of the entry's kind, in the order of the file. */
-export function defaultsOf({ kind, name, value }: StateEntry): Fields {
+export function defaultsOf({ kind, name, value, fitted }: StateEntry): Fields {
   if (kind !== 'streams') return FORM_DEFAULTS[kind];
   const flush = value.storage === 'memory' ? 'none' : 'commit';
   const { name: _name, ...settings } = STREAM_SCHEMA.parse({ name: 'any', tier: value.tier, flush, ...builtInSettingsOf(name) });
-  return { ...settings, tier: 'off', topic_configs: {} };
+  const sizes = value.tier === 'off' ? fitted : fitted && { partitions: fitted.partitions };
+  return { ...settings, ...sizes, tier: 'off', topic_configs: {} };
 }
 
 /** Returns a field as the file spells it. */

@@ -3,7 +3,7 @@ import type { StateEntry, StateValues } from '../../../admin/questions/state-for
 import { formatConnectorUrl, isOwnUrl, parseConnectorUrl } from '../../../base/connector-url.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { usualRetentionBytes } from '../../../settings/journal-schema.js';
-import { areEqual, isList, PRINCIPAL_FIELDS, usualQueueType } from './entries.js';
+import { areEqual, CATCH_ALL, isList, PRINCIPAL_FIELDS, usualQueueType } from './entries.js';
 
 /* An entry of a file must equal what the broker reports after it was applied. Otherwise every apply would change it again. */
 
@@ -18,8 +18,11 @@ export function normalized(entry: StateEntry, tenant: StateValues['tenants']): S
       return withFields(entry, { roles: [...new Set(entry.value.roles)].sort() });
     case 'permissions':
       return entry.value.user_tenant === entry.tenant ? withFields(entry, { user_tenant: '' }) : entry;
-    case 'streams':
-      return withFields(entry, { retention_bytes: entry.value.retention_bytes ?? usualRetentionBytes(entry.value.tier) });
+    case 'streams': {
+      const { retention_bytes: bytes, tier } = entry.value;
+      const sized = withFields(entry, { retention_bytes: bytes ?? usualRetentionBytes(tier) });
+      return entry.name === CATCH_ALL && bytes === undefined && tier === 'off' ? { ...sized, hasDefaultSize: true } : sized;
+    }
     case 'queues': {
       const { 'x-queue-type': argument, ...others } = entry.value.arguments;
       const type = entry.value.type ?? QUEUE_TYPES.find((known) => known === argument) ?? usualQueueType(entry.value, tenant);
@@ -44,6 +47,12 @@ function normalUrl(given: string): string {
 export function completed(entry: StateEntry, current: StateEntry | undefined): StateEntry {
   if (entry.kind === 'tenants' && current?.kind === 'tenants')
     return withFields(entry, { guest_tags: entry.value.guest_tags ?? current.value.guest_tags });
+  // A built-in stream is sized for its machine, so a file can only ask for more partitions than that.
+  if (entry.kind === 'streams' && current?.fitted !== undefined)
+    return withFields(entry, {
+      partitions: Math.max(entry.value.partitions, current.fitted.partitions),
+      retention_bytes: entry.hasDefaultSize ? current.fitted.retention_bytes : entry.value.retention_bytes,
+    });
   if (entry.kind === 'versions' && current?.kind === 'versions' && isSameSchema(entry.value.schema, current.value.schema))
     return withFields(entry, { schema: current.value.schema });
   if ((entry.kind !== 'sinks' && entry.kind !== 'sources') || (current?.kind !== 'sinks' && current?.kind !== 'sources')) return entry;

@@ -5,6 +5,7 @@ import { STATE_COMPARE_SECRETS, STATE_ENTRIES_MAX, STATE_READ, STATE_REHEARSE } 
 import type { StateEntry } from '../../../admin/questions/state-forms.js';
 import { BrokerError } from '../../../base/errors.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
+import { fittedDefaultsOf } from '../../metadata/fitted-defaults.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { readStreamSizes } from '../answers/stream-activity.js';
 import { recordsOf, storedDefinition } from '../connectors/ground.js';
@@ -46,6 +47,7 @@ async function streamEntries(node: AskedNode, only: string, { queues }: Topology
   const queueByStream = new Map(streamQueues.map(({ tenant, name }) => [`${tenant}\0${streamOfQueue(name)}`, name]));
   // A built-in stream keeps its origin when the settings describe it.
   const inSettings = new Set(node.about().settings.streams.map(({ name }) => name));
+  const fitted = fittedDefaultsOf(node.catalogue);
   return node.streams.all
     .filter(({ tenant }) => only === '' || tenant === only)
     .map((stream) => {
@@ -58,6 +60,7 @@ async function streamEntries(node: AskedNode, only: string, { queues }: Topology
         name,
         value: { ...settings, topic_configs: Object.fromEntries(configs.map((config) => [config.name, config.value])) },
         isFromSettings: stream.origin === 'settings' || (tenant === DEFAULT_TENANT && inSettings.has(name)),
+        fitted: fitted.get(name),
         records: sizes.of(stream.id).records,
         queue: queueByStream.get(`${tenant}\0${name}`),
       };

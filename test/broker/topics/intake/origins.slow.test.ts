@@ -125,7 +125,7 @@ test('origins: the default stream can store them, with the name of the user', as
   await stage.addUser('bob', 'default');
   const client = await connectClient(context, stage.url, { clientId: 'van', username: 'bob', password: PASSWORD });
   await client.publishAsync('any/where', 'x', { qos: 1 });
-  const record = (await stage.records('mqtt', 1, 16)).find(({ topic }) => topic === 'any/where');
+  const record = (await stage.records('mqtt', 1, 18)).find(({ topic }) => topic === 'any/where');
   assert.deepEqual(record?.origin, { clientId: 'van', userName: 'bob', address: '127.0.0.1' });
 });
 

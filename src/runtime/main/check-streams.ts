@@ -1,0 +1,119 @@
+import { join } from 'node:path';
+import { CATCH_ALL, RETAINED } from '../../broker/topics/streams/definition.js';
+import { type JournalShape, shapeOfLanes } from '../../journal/placement.js';
+import { lanesAfterSplit } from '../../journal/split/lane-count.js';
+import { type ResourceRecord, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
+import { tierOf } from '../../metadata/catalogue/stream-tier.js';
+import { readStoredCatalogue } from '../../metadata/store/stored-catalogue.js';
+import type { Settings } from '../../settings/schema.js';
+import { formatSize } from '../../settings/units.js';
+import { diskOf, mibText } from '../data-directory/free-space.js';
+import { lanesOnDisk } from '../data-directory/journal-check.js';
+import { readShape } from '../data-directory/journal-shape.js';
+import {
+  evenPartitions,
+  fittingBytes,
+  imbalanceOf,
+  type JournalSpace,
+  overheadBytesOf,
+  partitionsByWriter,
+  type Writers,
+} from '../data-directory/stream-fit.js';
+
+/* Tells where the built-in streams of an existing data directory do not fit its machine. It only reads files, so no server has to run. */
+
+/** Uneven partitions are reported if another number would lower the load of the busiest writer by this factor. */
+const GAIN_MIN = 1.1;
+
+type Stream = ResourceRecord<'stream'>;
+type Warning = readonly [path: string, what: string];
+
+interface StoredDirectory {
+  readonly shape: JournalShape;
+  readonly isMember: boolean;
+  /** The lanes that have a copy in this directory. */
+  readonly lanes: number;
+  readonly catchAll: Stream | null;
+  readonly retained: Stream | null;
+}
+
+export function warningsOfStreams(settings: Settings): Warning[] {
+  const stored = readDirectory(settings.data_path);
+  if (stored === null) return [];
+  const { catchAll, retained } = stored;
+  const writers = writersOf(settings, stored);
+  const noun = stored.isMember ? 'lanes' : 'shards';
+  const warnings: Warning[] = [];
+  if (catchAll !== null && isUneven(catchAll, writers)) {
+    const better = evenPartitions(catchAll.id, catchAll.partitions, writers);
+    const cure = `\`robust-ctl stream change ${CATCH_ALL} --partitions ${better}\` spreads it better`;
+    warnings.push(['data_path', `${spreadText(catchAll, writers, noun)}; ${cure}`]);
+  }
+  if (retained !== null && isUneven(retained, writers)) {
+    const effect = `the busiest ${noun} reach their share of mqtt.retained_messages_max and mqtt.retained_bytes_max first`;
+    warnings.push(['data_path', `${spreadText(retained, writers, noun)}; ${effect}`]);
+  }
+  return [...warnings, ...warningsOfDisk(settings, stored, writers.shape)];
+}
+
+/** @returns null if the directory is new or unreadable. A start reports what is wrong with it. */
+function readDirectory(dataPath: string): StoredDirectory | null {
+  try {
+    const shape = readShape(dataPath);
+    if (shape === null) return null;
+    const catalogue = readStoredCatalogue(join(dataPath, 'metadata'));
+    return {
+      shape,
+      isMember: shape.member !== undefined,
+      lanes: lanesOnDisk(dataPath).length,
+      catchAll: catalogue.get('stream', { tenant: TENANT_DEFAULT, name: CATCH_ALL }),
+      retained: catalogue.get('stream', { tenant: TENANT_DEFAULT, name: RETAINED }),
+    };
+  } catch {
+    return null;
+  }
+}
+
+/** The writers after a start with these settings, which may split the lanes of a single node. */
+function writersOf({ runtime, cluster }: Settings, { shape, isMember }: StoredDirectory): Writers {
+  if (isMember) return { shape, count: shape.groupLanes };
+  const lanes = cluster.split_lanes ? lanesAfterSplit(shape.groupLanes, shape.groups, runtime.shards) : shape.groupLanes;
+  return { shape: shapeOfLanes(shape.groups, lanes), count: runtime.shards };
+}
+
+function isUneven({ id, partitions }: Stream, writers: Writers): boolean {
+  return imbalanceOf(id, partitions, writers) >= GAIN_MIN * imbalanceOf(id, evenPartitions(id, partitions, writers), writers);
+}
+
+function spreadText({ id, name, partitions }: Stream, writers: Writers, noun: string): string {
+  const counts = partitionsByWriter(id, partitions, writers);
+  const used = counts.filter((count) => count > 0).length;
+  const stream = `the stream ${name} has ${partitions} partitions`;
+  if (used < counts.length) return `${stream}, so only ${used} of ${counts.length} ${noun} write it`;
+  return `${stream}, so the ${counts.length} ${noun} have between ${Math.min(...counts)} and ${Math.max(...counts)} each`;
+}
+
+function warningsOfDisk({ data_path, journal }: Settings, stored: StoredDirectory, { groupLanes }: JournalShape): Warning[] {
+  const diskBytes = diskOf(data_path)?.totalBytes ?? 0;
+  const lanes = stored.isMember ? stored.lanes : groupLanes;
+  if (diskBytes === 0 || lanes === 0) return [];
+  const space: JournalSpace = { diskBytes, lanes, segmentBytes: journal.segment_bytes, freeBytesMin: journal.free_space_min };
+  const overheadBytes = overheadBytesOf(space);
+  const disk = `the disk has ${mibText(diskBytes)}`;
+  if (overheadBytes >= diskBytes) {
+    const need = `one segment for each lane and journal.free_space_min take ${mibText(overheadBytes)}`;
+    return [['journal.segment_bytes', `${need}, but ${disk}, so it can fill up before retention frees space; lower journal.segment_bytes`]];
+  }
+  const { catchAll } = stored;
+  if (catchAll === null || catchAll.settings.retention.bytes === 0 || tierOf(catchAll).mode !== 'off') return [];
+  const partitions = Math.ceil((catchAll.partitions * lanes) / groupLanes);
+  const streamBytes = partitions * catchAll.settings.retention.bytes;
+  if (streamBytes + overheadBytes <= diskBytes) return [];
+  const need = `the stream ${CATCH_ALL} may keep ${mibText(streamBytes)}, and the journal needs ${mibText(overheadBytes)} more`;
+  const fitting = fittingBytes(partitions, space);
+  const cure =
+    partitions * fitting + overheadBytes <= diskBytes
+      ? `\`robust-ctl stream change ${CATCH_ALL} --retention-bytes ${formatSize(fitting)}\` makes it fit`
+      : 'lower journal.segment_bytes';
+  return [['data_path', `${need}, but ${disk}; ${cure}`]];
+}
