@@ -7,7 +7,7 @@ import type { StreamId } from '../../journal/ports.js';
 */
 
 const MIB = 2 ** 20;
-/** A stream may take this share of the space that is left beside the journal's overhead. The rest is for indexes, sessions and other streams. */
+/** A stream may take this share of the space beside the journal's overhead. The rest is for indexes, sessions and other streams. */
 const SHARE_OF_SPACE = 1 / 2;
 /** Where the overhead alone nearly fills the disk, a smaller limit would lose messages and gain little. */
 const SHARE_OF_DISK_MIN = 1 / 8;

@@ -4,8 +4,8 @@ import type { StreamWish } from '../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 
 /*
-  The sizes that the built-in streams got from their machine. They count as the defaults of those streams in state files. Otherwise an export
-  from a small machine would lower the size limit of a large one. Older versions ignore the setting.
+  The sizes that the built-in streams got from their machine. They count as the defaults of those streams in state files. Otherwise an
+  export from a small machine would lower the size limit of a large one. Older versions ignore the setting.
 
     streams.fitted    { "NAME": { "partitions": 18, "retention_bytes": 7340032 }, ... }
 */

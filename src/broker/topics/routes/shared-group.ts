@@ -99,9 +99,9 @@ export class SharedGroup<S> implements SharedGroupPort<S> {
   }
 
   /**
-   * Whether passing a message on could break the order that the strategy promises. With a hash, a busy member keeps its keys. With `sticky`,
-   * a sender that has members soon hears of the load and sends past this shard, so its later messages could overtake this one. A sender
-   * without members never hears of it, so all its messages take the same way.
+   * Whether passing a message on could break the order that the strategy promises. With a hash, a busy member keeps its keys. With
+   * `sticky`, a sender that has members soon hears of the load and sends past this shard, so its later messages could overtake this one.
+   * A sender without members never hears of it, so all its messages take the same way.
    */
   #mayReorder(hasSenderMembers: boolean, passes: number): boolean {
     const { strategy } = this.policy;
