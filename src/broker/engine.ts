@@ -1,7 +1,7 @@
 import type { Identity, Origin } from '../auth/ports.js';
 import { finishSteps, type Steps } from '../base/steps.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
-import type { CommitNumber, GroupLog } from '../journal/ports.js';
+import type { CommitNumber, GroupId, GroupLog } from '../journal/ports.js';
 import type { PayloadCheckers } from '../schemas/ports.js';
 import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
@@ -59,7 +59,8 @@ import { serveMissed } from './topics/pushes/serve-missed.js';
 import type { ClientQuota } from './topics/quotas/client-quotas.js';
 import { divideReplays } from './topics/replay/replay.js';
 import { ReplayServer } from './topics/replay/serve-replay.js';
-import { startRetained } from './topics/retained/retain.js';
+import { loadRetained, startRetained } from './topics/retained/retain.js';
+import type { RetainedGroup } from './topics/retained/retained-group.js';
 import type { RewriteSettings } from './topics/rewrite/rewrite-rule.js';
 import { compileRewrites } from './topics/rewrite/rewrite-rules.js';
 import { type BrokerRules, takeClientQuotas, takeRules } from './topics/rules.js';
@@ -107,7 +108,8 @@ export class BrokerEngine {
   /** Work remains that no event will trigger, so the runtime must schedule another turn. */
   wantsTurn = false;
   #ticks = 0;
-  #isLoaded = false;
+  /** Null until `load` has ended. */
+  #retainedGroups: Map<GroupId, RetainedGroup> | null = null;
   readonly #relocations = new StepQueue((run) => this.context.later(run));
   readonly #replays: ReplayServer;
   readonly #pushes: LivePushes;
@@ -248,20 +250,22 @@ export class BrokerEngine {
     this.context.streamChanges.onChange();
   }
 
-  /** Reads the stored sessions. Each step runs within a turn, and no client or other shard may be served before `start`. */
-  *load(): Steps {
-    if (this.#isLoaded) return;
-    yield* this.context.homes.load();
-    this.#isLoaded = true;
+  /** Reads the stored sessions and retained messages. Each step runs within a turn, and no client or other shard may be served before `start`. */
+  *load(): Steps<Map<GroupId, RetainedGroup>> {
+    if (this.#retainedGroups === null) {
+      yield* this.context.homes.load();
+      this.#retainedGroups = yield* loadRetained(this.context, this.#retained);
+    }
+    return this.#retainedGroups;
   }
 
   /** Opens what the groups of this shard have stored, and finishes `load` if the caller has not. It waits for no other shard. */
   start(): void {
-    finishSteps(this.load());
+    const retainedGroups = finishSteps(this.load());
     const { context } = this;
     const { broker, peers } = context;
     this.#marks.onTick();
-    startRetained(context, this.#retained);
+    startRetained(context, this.#retained, retainedGroups);
     context.routes.start();
     // Only the successor of a dead shard meets fronts that have outlived the previous leader of its groups.
     const replacesDead = !broker.knowsLiveInterest;

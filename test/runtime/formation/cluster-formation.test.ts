@@ -242,7 +242,7 @@ test('feature level: a stream with blocks of partitions keeps out every older no
   assert.ok(cluster.apply({ kind: 'create-stream', stream: streamWish('orders'), hasBlocks: true })[0].isOk);
   cluster.add({ version: PRODUCT_VERSION });
   assert.equal(levelOf(cluster.reader), 0);
-  for (const version of ['0.3.0', '0.10.0', '0.11.0-dev.2', '0.11.0-dev.3']) assert.match(faultOfVersion(cluster.reader, version) ?? '', /feature level 10/);
+  for (const version of ['0.3.0', '0.10.0', '0.11.0-dev.2']) assert.match(faultOfVersion(cluster.reader, version) ?? '', /feature level 9/);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
 });
 

@@ -2,7 +2,7 @@ import { matchesFilter } from '../../../base/filter-match.js';
 import { plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupLog, RecordBatch, SequenceIndex } from '../../../journal/ports.js';
 import { topicOf } from '../messages/record.js';
-import { ownerOf } from '../routes/level-hash.js';
+import { levelHash } from '../routes/level-hash.js';
 import { filterOfShape, isShape } from './filter-shapes.js';
 
 /*
@@ -65,5 +65,5 @@ function bucketIn(log: GroupLog, filter: string): SequenceIndex | undefined {
 
 /** Records do not name their tenant, so tenants must not share a bucket. */
 function bucketOf(filter: string): string {
-  return `${BUCKET_PREFIX}${tenantOf(filter)}/${ownerOf(filter, BUCKETS)}`;
+  return `${BUCKET_PREFIX}${tenantOf(filter)}/${(levelHash(filter, 0, filter.length, 0) >>> 0) % BUCKETS}`;
 }

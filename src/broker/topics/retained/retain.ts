@@ -1,5 +1,6 @@
 import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
+import { finishSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
@@ -54,15 +55,22 @@ const AWAIT_WRITES: RequestKind<string, true> = {
 };
 const view = new PublishView();
 
-/** Loads the retained messages of the groups that this shard leads, and serves them. @param targets lists the partitions of their stream. */
-export function startRetained(context: ShardContext, targets: () => readonly LogTarget[]): void {
+/** Loads the retained messages of the groups that this shard leads. @param targets lists the partitions of their stream. */
+export function* loadRetained(context: ShardContext, targets: () => readonly LogTarget[]): Steps<Map<GroupId, RetainedGroup>> {
+  const groups = context.leadership.addLasting((log) => new RetainedGroup(context, log, targets), 'on-disk');
+  for (const group of groups.values()) yield* group.load();
+  return new Map(groups);
+}
+
+/** Serves the retained messages. @param loaded the result of `loadRetained`. A group that loses a commit later is loaded again. */
+export function startRetained(context: ShardContext, targets: () => readonly LogTarget[], loaded: Map<GroupId, RetainedGroup>): void {
   const { broker, journal, leadership, outbox, peers } = context;
   const beginLead = (log: GroupLog): RetainedGroup => {
     outbox.resolve(log, RETAIN_BATCH, (reference, target) => changesOfRecords(log, reference, target, targets()));
     // New subscribers have missed the publishes whose changes are still in the outbox.
     outbox.whenSettled(log, broker.retained.inFlight.beginInherited());
-    const group = new RetainedGroup(context, log, targets);
-    for (const _step of group.load());
+    const group = loaded.get(log.id) ?? new RetainedGroup(context, log, targets);
+    if (!loaded.delete(log.id)) finishSteps(group.load());
     return group;
   };
   const groups = leadership.add(beginLead, 'on-disk');

@@ -165,7 +165,7 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
     // The restarted front has never had a mark from the lane.
     scene.cluster.nodes[SUBSCRIBER - 1].kill(true, 0);
     scene.delay(SUBSCRIBER, [1], 9000);
-    await scene.record(() => scene.until(isDown), 300);
+    await scene.record(() => scene.until(() => isDown() && scene.frontOf(SUBSCRIBER).unavailable === null), 300);
     const subscriber = await scene.connect(SUBSCRIBER);
     await subscriber.subscribe('t/#', ...kept);
     for (const topic of TOPICS) await publisher.publish(topic, topic);
