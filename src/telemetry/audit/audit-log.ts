@@ -1,12 +1,14 @@
-import { existsSync, readdirSync, readFileSync, truncateSync } from 'node:fs';
+import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BoundedQueue } from '../../base/bounded-queue.js';
 import type { Clock } from '../../base/clock.js';
 import { flushPath, makeDurableDirectory } from '../../base/durable-file.js';
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { type AuditFault, type AuditLink, checkChain, lineOf } from './chain.js';
+import { checkFile } from './file-check.js';
 
 export interface AuditOptions {
   readonly directory: string;
@@ -27,8 +29,8 @@ interface Waiting {
 }
 
 const FILE = /^audit-(\d{6,})\.jsonl$/;
-/** Lines of one write. */
-const BATCH_MAX = 512;
+/** Lines of one write. An import brings a thousand with each flush of the catalogue, and the log must keep up with that. */
+const BATCH_MAX = 2048;
 const RETRY_MS = 1000;
 
 /**
@@ -39,33 +41,61 @@ export class AuditLog {
   readonly #options: AuditOptions;
   readonly #queue: BoundedQueue<Waiting>;
   #number: number;
-  #bytes: number;
-  #last: AuditLink | null;
+  #bytes = 0;
+  #last: AuditLink | null = null;
+  /** The rest of the check of the newest file; null when that is done. Nothing is written before. */
+  #resuming: Generator<undefined, undefined> | null = null;
+  /** What the check has found. It is written before the records that came meanwhile. */
+  readonly #findings: Waiting[] = [];
   #missing = 0;
   #file: FileHandle | null = null;
   #writing: Promise<void> | null = null;
   #isClosed = false;
 
-  /** A line that a crash cut off is taken away, and said so. */
+  /** Checks the newest file. That takes several turns if the file is large, and records wait in the queue meanwhile. */
   constructor(options: AuditOptions) {
     this.#options = options;
     this.#queue = new BoundedQueue(options.queueMax);
     makeDurableDirectory(options.directory, 0o700);
     this.#number = Math.max(1, ...auditFiles(options.directory).map(({ number }) => number));
+    const resuming = this.#resume();
+    if (resuming.next().done !== true) this.#resuming = resuming;
+    if (this.#resuming !== null || this.#findings.length > 0) this.#writing = this.#write();
+  }
+
+  /** Finds the end of the chain. A line that a crash cut off is removed and reported. */
+  *#resume(): Generator<undefined, undefined> {
+    const { directory, clock, log } = this.#options;
     const path = this.#path();
-    const text = existsSync(path) ? readFileSync(path, 'utf8') : '';
-    const whole = text.slice(0, text.lastIndexOf('\n') + 1);
-    if (whole.length < text.length) truncateSync(path, Buffer.byteLength(whole));
-    const { last, fault } = checkChain(whole, null);
-    this.#bytes = Buffer.byteLength(whole);
-    this.#last = last ?? lastBefore(options.directory, this.#number);
-    if (whole.length < text.length) this.record('audit.cut-off', { bytes: Buffer.byteLength(text) - this.#bytes });
+    const { last, fault, wholeBytes, cutBytes } = yield* checkFile(path);
+    if (cutBytes > 0) truncateSync(path, wholeBytes);
+    const before = auditFiles(directory).findLast(({ number }) => number < this.#number);
+    this.#bytes = wholeBytes;
+    this.#last = last ?? (before === undefined ? null : (yield* checkFile(join(directory, before.name))).last);
+    if (cutBytes > 0) this.#findings.push({ timeMs: clock.nowMs(), event: 'audit.cut-off', fields: { bytes: cutBytes } });
     if (fault === null) return;
     // What is wrong stays as it is; the chain goes on behind it, in a file of its own.
     this.#number += 1;
     this.#bytes = 0;
-    options.log.error('audit.damaged', 'the audit log was modified or is damaged', { path, ...fault });
-    this.record('audit.damaged', { file: path, ...fault });
+    log.error('audit.damaged', 'the audit log was modified or is damaged', { path, ...fault });
+    this.#findings.push({ timeMs: clock.nowMs(), event: 'audit.damaged', fields: { file: path, ...fault } });
+  }
+
+  async #finishResuming(resuming: Generator<undefined, undefined>): Promise<void> {
+    this.#resuming = null;
+    try {
+      for (const _ of resuming) await nextTurn();
+    } catch (error) {
+      const path = this.#path();
+      this.#number += 1;
+      this.#bytes = 0;
+      this.#options.log.error('audit.damaged', 'the audit log cannot be read', { path, error: describeError(error) });
+      this.#findings.push({
+        timeMs: this.#options.clock.nowMs(),
+        event: 'audit.damaged',
+        fields: { file: path, why: describeError(error) },
+      });
+    }
   }
 
   /** @param fields plain data, without secrets. */
@@ -86,7 +116,8 @@ export class AuditLog {
 
   async #write(): Promise<void> {
     await Promise.resolve(); // What is recorded in this turn goes together.
-    while (!this.#queue.isEmpty || this.#missing > 0) {
+    if (this.#resuming !== null) await this.#finishResuming(this.#resuming);
+    while (!this.#queue.isEmpty || this.#missing > 0 || this.#findings.length > 0) {
       let last = this.#last;
       const lines: string[] = [];
       const add = (timeMs: number, event: string, fields: object): void => {
@@ -94,6 +125,7 @@ export class AuditLog {
         lines.push(line.text);
         last = line.link;
       };
+      for (const { timeMs, event, fields } of this.#findings.splice(0)) add(timeMs, event, fields);
       for (let taken = this.#queue.shift(); taken !== undefined; taken = lines.length < BATCH_MAX ? this.#queue.shift() : undefined)
         add(taken.timeMs, taken.event, taken.fields);
       if (this.#queue.isEmpty && this.#missing > 0) {
@@ -195,12 +227,4 @@ export function auditFiles(directory: string): readonly { readonly name: string;
       return number === undefined ? [] : [{ name, number: Number(number) }];
     })
     .sort((left, right) => left.number - right.number);
-}
-
-/** The last line of the files before this one, which is empty. */
-function lastBefore(directory: string, number: number): AuditLink | null {
-  const before = auditFiles(directory)
-    .filter((file) => file.number < number)
-    .at(-1);
-  return before === undefined ? null : checkChain(readFileSync(join(directory, before.name), 'utf8'), null).last;
 }

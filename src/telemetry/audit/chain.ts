@@ -43,8 +43,9 @@ export function lineOf(
   const seq = (before?.seq ?? 0) + 1;
   const writable = Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, isWritable(value) ? value : NOT_WRITABLE]));
   const body = { seq, time: new Date(timeMs).toISOString(), event, ...writable, previous: before?.hash ?? FIRST_HASH };
-  const hash = hashOf(JSON.stringify(body));
-  return { text: JSON.stringify({ ...body, hash }), link: { seq, hash } };
+  const json = JSON.stringify(body);
+  const hash = hashOf(json);
+  return { text: `${json.slice(0, -1)},"hash":"${hash}"}`, link: { seq, hash } };
 }
 
 /** Fields come from requests, also from refused ones, so no value may make the writer or a later reader of the log throw. */

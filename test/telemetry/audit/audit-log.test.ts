@@ -147,3 +147,27 @@ test('audit: a field that is too deep or is no JSON is left out, and its entry s
   assert.deepEqual(verifyAudit(directory), { files: 1, lines: 3, fault: null });
   for (const line of linesOf(only(directory))) assert.match(line, /"by":"ann","ask":"\(not shown/);
 });
+
+test('audit: a large file is checked over several turns, and what is recorded meanwhile follows the findings', async (context) => {
+  const directory = folder(context);
+  const first = open(directory, new RecordingLogger(), 10_000_000, 5000);
+  for (let index = 0; index < 5000; index += 1) first.record('ban.written', { client: `é${index}` });
+  await first.close();
+  const path = only(directory);
+  writeFileSync(path, readFileSync(path, 'utf8').replace('é4900', 'é0000'));
+  const logger = new RecordingLogger();
+  const second = open(directory, logger);
+  second.record('node.started', {});
+  await new Promise((resolve) => setImmediate(resolve));
+  assert.deepEqual(logger.records, [], 'the damage is near the end, and has not been reached yet');
+  await second.close();
+  assert.deepEqual(
+    latestAudit(directory, 2)
+      .map((text) => JSON.parse(text))
+      .map(({ seq, event, line }) => [seq, event, line]),
+    [
+      [4901, 'audit.damaged', 4901],
+      [4902, 'node.started', undefined],
+    ],
+  );
+});
