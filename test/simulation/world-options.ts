@@ -114,6 +114,7 @@ function drawLimits(random: Random, entryBytes: number): DriverLimits {
     readsMax: pick(random, [4, 1000]),
     snapshotBytes: pick(random, [4000, 100_000]),
     snapshotEntries: pick(random, [10, 50, 200]),
+    turnBytesMax: Number.POSITIVE_INFINITY,
     trailingEntries: pick(random, [0, 5, 50]),
     chunksInFlight: pick(random, [1, 4]),
   };

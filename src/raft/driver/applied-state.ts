@@ -19,6 +19,13 @@ export class AppliedState<Result> {
     this.configuration = store.configuration;
   }
 
+  /** The chunks that `restore` would give to the state machine. Null if it would give none. */
+  storedChunks(): Iterable<Uint8Array> | null {
+    const snapshot = this.#store.snapshot();
+    const mark = snapshot === null ? null : decodeMark(snapshot.data);
+    return mark === null || mark.chunkCount === 0 ? null : this.#chunksOf(mark.index, mark.chunkCount);
+  }
+
   /** Becomes what the newest snapshot says. @throws Error if that is no state. */
   restore(): void {
     const snapshot = this.#store.snapshot();

@@ -67,6 +67,9 @@ export class RaftDriver<Result> {
   #writing = 0;
   /** The store is about to make an incoming snapshot the newest. */
   #isAdopting = false;
+  /** Bytes of the entries that the current turn has applied. */
+  #turnBytes = 0;
+  #commitAtStart: LogIndex = 0;
 
   constructor(options: DriverOptions<Result>) {
     const { store, transport, machine, limits } = options;
@@ -89,8 +92,19 @@ export class RaftDriver<Result> {
     assert(this.#phase === 'new', 'a driver starts once');
     this.#applied.restore();
     this.#node = new RaftNode(nodeOptions(this.#options, this.#applied.index));
+    this.#commitAtStart = this.#node.commitIndex;
     this.#phase = 'running';
     this.#wantTurn();
+  }
+
+  /** The chunks of the snapshot that `start` will restore, for a state machine that decodes them beforehand. Null if there are none. */
+  storedChunks(): Iterable<Uint8Array> | null {
+    return this.#applied.storedChunks();
+  }
+
+  /** True until the entries that were known to be committed at the start have been applied again. */
+  get isReplaying(): boolean {
+    return this.#applied.index < this.#commitAtStart;
   }
 
   get isLeader(): boolean {
@@ -218,7 +232,8 @@ export class RaftDriver<Result> {
     if (node === null) return;
     if (this.#reads.wantsRound) node.readIndex(this.#reads.beginRound());
     let rounds = 0;
-    while (rounds < ROUNDS_MAX && this.#phase === 'running' && node.hasReady) {
+    this.#turnBytes = 0;
+    while (rounds < ROUNDS_MAX && this.#turnBytes < this.#options.limits.turnBytesMax && this.#phase === 'running' && node.hasReady) {
       this.#onReady(node, node.ready());
       rounds += 1;
     }
@@ -322,6 +337,7 @@ export class RaftDriver<Result> {
         this.#fail(error instanceof Error ? error : new Error('the state machine failed', { cause: error }));
         return;
       }
+      this.#turnBytes += entry.data.length;
       this.#taker.noteApplied(entry.data.length);
       this.#proposals.onApplied(entry.index, entry.term, result);
     }

@@ -13,6 +13,8 @@ export interface DriverLimits {
   /** A snapshot is taken when the entries since the last one have so many bytes, or are so many. */
   readonly snapshotBytes: number;
   readonly snapshotEntries: number;
+  /** A turn ends once it has applied this many bytes of entries. */
+  readonly turnBytesMax: number;
   /** Entries that stay in the log before a snapshot, so that a member that is a little behind needs no snapshot. */
   readonly trailingEntries: number;
   /** Chunks under way to one peer without an answer, and to the disk. */
@@ -30,6 +32,7 @@ export const DRIVER_LIMITS: DriverLimits = {
   readsMax: 100_000,
   snapshotBytes: 64 * 1024 * 1024,
   snapshotEntries: 1_000_000,
+  turnBytesMax: Number.POSITIVE_INFINITY,
   trailingEntries: 10_000,
   chunksInFlight: 8,
 };
