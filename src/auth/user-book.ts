@@ -2,9 +2,12 @@ import { type CatalogueReader, isClosedToAnonymous } from '../metadata/ports.js'
 
 /** A user of the catalogue. */
 export interface KnownUser {
+  readonly revision: number;
   readonly passwordHash: string;
   readonly isSuperuser: boolean;
   readonly scram: readonly string[];
+  /** It may have expired. */
+  readonly oldPassword?: { readonly passwordHash: string; readonly scram: readonly string[]; readonly untilMs: number } | undefined;
 }
 
 /** Users of the catalogue, as this thread's copy has them. */
@@ -35,7 +38,6 @@ export class UserBook {
   }
 
   hasAny(tenant: string): boolean {
-    const reader = this.#reader();
-    return reader.count('user') > 0 && reader.list('user', { tenant, limit: 1 }).length > 0;
+    return this.#reader().countIn('user', tenant) > 0;
   }
 }

@@ -85,5 +85,12 @@ export function isClosingRule({ order, permission, principal, actions }: RuleSha
   return order === ORDER_CLOSING && permission === 'deny' && principal.kind === 'any' && thingOf(actions) !== 'topic';
 }
 
+export type PersonalKind = 'user' | 'client';
+
+/** A personal rule is about topics, and names one user or one client. A fleet may have one for every device. */
+export function isPersonalRule({ principal, actions }: Pick<RuleShape, 'principal' | 'actions'>): boolean {
+  return (principal.kind === 'user' || principal.kind === 'client') && thingOf(actions) === 'topic';
+}
+
 /** An access rule for this user applies to the clients that have no user name. */
 export const ANONYMOUS_PRINCIPAL = '$anonymous';

@@ -112,6 +112,8 @@ const RULES = {
   'settled-ranges': { level: 8 },
   /** A stream may keep its partitions in blocks, each in one log group. */
   'partition-blocks': { level: 9 },
+  /** A user may keep its old password for a while. */
+  'old-passwords': { level: 10 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

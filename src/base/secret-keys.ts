@@ -11,6 +11,10 @@ import { encryptionKeyIdOf } from './encrypted-text.js';
 
 export const SECRET_KEY_PREFIX = 'SECRET-KEY$';
 
+interface KeyHolder {
+  readonly scram: readonly string[];
+}
+
 export function secretKeyText(password: string): string {
   return SECRET_KEY_PREFIX + Buffer.from(password).toString('base64');
 }
@@ -22,6 +26,11 @@ export function storedSecretKeyOf(key: string): string | null {
 
 export function includesSecretKey(keys: readonly string[]): boolean {
   return keys.some((key) => key.startsWith(SECRET_KEY_PREFIX));
+}
+
+/** Whether the current or the old password of a user is stored as a secret key. */
+export function hasSecretKeys({ scram, oldPassword }: KeyHolder & { readonly oldPassword?: KeyHolder | undefined }): boolean {
+  return includesSecretKey(scram) || (oldPassword !== undefined && includesSecretKey(oldPassword.scram));
 }
 
 /** Also returns null for a key that this node could not decrypt: its ciphertext must never pass for the password. */

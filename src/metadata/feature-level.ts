@@ -58,6 +58,7 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
     reader.count('schema-registration') + reader.count('schema-config') > 0 ? FEATURES.connectors.level : 0,
     !levelHas(known, 'roles') && hasRoles(reader) ? FEATURES.roles.level : 0,
     !levelHas(known, 'partition-blocks') && hasHadBlocks(reader) ? FEATURES['partition-blocks'].level : 0,
+    !levelHas(known, 'old-passwords') && reader.access.hasOldPasswords ? FEATURES['old-passwords'].level : 0,
     levelHas(levelAlone, 'amqp') ? levelAlone : 0,
   );
   if (known >= needed) return null;
@@ -84,6 +85,7 @@ export function faultOfCommandLevel(reader: CatalogueReader, command: Command): 
 function featureOfCommand(command: Command): Feature | null {
   if (command.kind === 'create-stream' && command.hasBlocks !== undefined) return 'partition-blocks';
   if (command.kind === 'put-api-token' && command.value.compatibility !== undefined) return 'compatibility';
+  if (command.kind === 'put-user' && command.value.oldPassword !== undefined) return 'old-passwords';
   if (command.kind === 'put-user' && command.value.roles !== undefined) return 'roles';
   if (command.kind === 'put-acl-rule' && command.value.principal.kind === 'role') return 'roles';
   if (command.kind === 'put-secret' || command.kind === 'delete-secret') return 'connectors';

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../base/assert.js';
 import type { Clock } from '../base/clock.js';
 import { BrokerError } from '../base/errors.js';
@@ -30,6 +31,8 @@ const KEEP_TICKS = 5;
 /** How long a node that stops waits for another to lead. */
 const HAND_OVER_MS_MAX = 1500;
 const ENCRYPTION_STEP_MS_MAX = 5000;
+/** Entries of users and rules that one tick copies while their memory is compacted. */
+const COMPACTED_PER_TICK = 15_000;
 
 export interface MetadataNodeOptions {
   readonly store: MetadataStore;
@@ -63,6 +66,8 @@ export class MetadataNode {
   readonly peers: PeerTransport;
   /** What each batch changed, in order, from `begin` on. */
   onDelta: (delta: Delta) => void = () => {};
+  /** Users and rules have moved to new memory, so the copies of the catalogue must be loaded again. */
+  onCompacted: () => void = () => {};
   /** Once. The process ends. */
   onFatal: (error: BrokerError) => void = () => {};
   /** A peer says that this node's lease has ended. That peer may be behind. */
@@ -164,6 +169,11 @@ export class MetadataNode {
     return this.#driver.leader;
   }
 
+  /** The catalogue is still older than it was before this node started. */
+  get isReplaying(): boolean {
+    return this.#driver.isReplaying;
+  }
+
   /** The only voter of its cluster. */
   get isAlone(): boolean {
     const { voters, votersOutgoing } = this.#driver.configuration;
@@ -206,6 +216,12 @@ export class MetadataNode {
       (error: Error) => this.onFatal(new BrokerError('RMQ-1027', `(${error.message})`, { cause: error })),
     );
     return true;
+  }
+
+  /** Decodes the stored snapshot in short turns, which `start` would otherwise do in one. @throws Error if the snapshot is no state. */
+  async preload(): Promise<void> {
+    const chunks = this.#driver.storedChunks();
+    if (chunks !== null) for (const _ of this.#catalogue.preload(chunks)) await nextTurn();
   }
 
   start(): void {
@@ -311,6 +327,8 @@ export class MetadataNode {
     this.#turn();
     this.#ticks += 1;
     if (this.#isStopped) return;
+    if (this.#catalogue.compactSome(COMPACTED_PER_TICK)) this.onCompacted();
+    if (this.isReplaying) return;
     this.#registration.onTick();
     const isDue = this.#ticks % KEEP_TICKS === 0;
     // Each retirement takes two steps, and an autoscaler can stop many brokers at once.

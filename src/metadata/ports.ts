@@ -1,3 +1,4 @@
+import type { AccessThing, PersonalKind } from '../base/access-actions.js';
 import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import type { KnownNames } from '../base/user-names.js';
 import type { PermissionValue } from './catalogue/amqp-resources.js';
@@ -49,6 +50,23 @@ export interface ListQuery {
   readonly limit: number;
 }
 
+/** Where a rule stands among all: that of a lower order decides first, and of equal ones the first by name. */
+export type RulePlace = Pick<AclRuleValue, 'tenant' | 'order' | 'name'>;
+
+/** Lookups of users and access rules whose cost does not depend on how many others there are. `isPersonalRule` defines personal rules. */
+export interface AccessIndexes {
+  readonly hasOldPasswords: boolean;
+  usersWithSecretKeys(): ResourceRecord<'user'>[];
+  countPersonalRules(tenant: string, kind: PersonalKind): number;
+  personalRules(tenant: string, kind: PersonalKind, principal: string): ResourceRecord<'acl-rule'>[];
+  /** The rules of all tenants that are not personal. */
+  commonRules(): ResourceRecord<'acl-rule'>[];
+  /** @param except the name of a rule that does not count. */
+  hasRuleAbout(tenant: string, thing: AccessThing, except: string): boolean;
+  /** Lists rules by tenant, order and name. @param tenant empty for all tenants. */
+  rulesInOrder(tenant: string, after: RulePlace | null, limit: number): ResourceRecord<'acl-rule'>[];
+}
+
 /** The catalogue, or a copy of it on another thread. Records never change; they are replaced. */
 export interface CatalogueReader {
   /** Of the newest command that is in it. */
@@ -58,6 +76,9 @@ export interface CatalogueReader {
   get<K extends ResourceKind>(kind: K, key: ResourceKey<K>): ResourceRecord<K> | null;
   list<K extends ResourceKind>(kind: K, query: ListQuery): ResourceRecord<K>[];
   count(kind: ResourceKind): number;
+  /** Counts the records of one tenant. */
+  countIn(kind: ResourceKind, tenant: string): number;
+  readonly access: AccessIndexes;
   counts(): Readonly<Record<ResourceKind, number>>;
   streamOfId(id: number): ResourceRecord<'stream'> | null;
   /** Numbers of streams that are no more. */

@@ -165,3 +165,17 @@ test('encryption: keys come from the environment, and a short one is refused wit
     assert.doesNotMatch(problems, /planted/);
   }
 });
+
+test('encryption: the secret key of an old password is encrypted too', () => {
+  const cluster = new Cluster([[OLD]]);
+  const oldPassword = { passwordHash: '', scram: [secretKeyText('former')], untilMs: 1 };
+  cluster.propose({
+    kind: 'put-user',
+    value: { ...DB, passwordHash: '', isSuperuser: false, comment: '', scram: [], oldPassword },
+    expected: 0,
+  });
+  const stored = cluster.catalogue.reader.get('user', DB) ?? assert.fail();
+  assert.equal(secretKeyIn(stored.oldPassword?.scram ?? assert.fail()), null);
+  assert.deepEqual(cluster.nodes[0].decryptRecord('user', stored).oldPassword, oldPassword);
+  assert.deepEqual(cluster.nodes[0].status().keys, [{ id: OLD_ID, secrets: 1, missingOn: [] }]);
+});

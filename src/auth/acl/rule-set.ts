@@ -3,6 +3,7 @@ import { containsAddress, type IpNetwork, parseAddress, parseNetwork } from '../
 import { AddressTable } from '../address-table.js';
 import type { AccessRule, Identity, RuleChanges } from '../ports.js';
 import { type ParsedRule, parseRule } from './parsed-rule.js';
+import type { PersonalRules } from './personal-rules.js';
 import { StreamNames } from './stream-names.js';
 
 type Bucket = Map<string, ParsedRule>;
@@ -16,6 +17,8 @@ interface Place {
 
 /** What compiling the rights of a client needs from the rules of its tenant. */
 export interface TenantRules {
+  /** False if no rule is for a role, so that the client's roles need not be looked up. */
+  readonly namesRoles: boolean;
   /** Whether any rule is about things of this kind, whomever it concerns. */
   speaksOf(thing: AccessThing): boolean;
   /** Adds to `found` the rules that are about the client, apart from those of its roles, in no order. */
@@ -28,9 +31,11 @@ export interface TenantRules {
 
 /**
  * The rules of one tenant, parsed once, by principal: a client's are found without looking at those of others. `select` costs what it finds.
- * A rule with an invalid address concerns no client.
+ * A rule with an invalid address concerns no client. The personal rules of the catalogue are not put here, but looked up.
  */
 export class RuleSet implements TenantRules {
+  readonly #tenant: string;
+  readonly #personal: PersonalRules | null;
   readonly #streamNames = new StreamNames();
   readonly #places = new Map<string, Place>();
   /** How many rules are about each kind of thing. */
@@ -41,8 +46,13 @@ export class RuleSet implements TenantRules {
   readonly #clients = new Map<string, Bucket>();
   readonly #networks = new AddressTable<Bucket>();
 
+  constructor(tenant = '', personal: PersonalRules | null = null) {
+    this.#tenant = tenant;
+    this.#personal = personal;
+  }
+
   get size(): number {
-    return this.#places.size;
+    return this.#places.size + (this.#personal?.countIn(this.#tenant) ?? 0);
   }
 
   get namesRoles(): boolean {
@@ -76,10 +86,10 @@ export class RuleSet implements TenantRules {
     const added = new RuleSet();
     for (const [name, rule] of written) added.put(name, rule);
     const gone = new Set([...deleted, ...written.map(([name]) => name)]);
-    const goneOf = (thing: AccessThing): number =>
-      [...gone].filter((name) => this.#places.get(name)?.bucket.get(name)?.thing === thing).length;
+    const goneOf = (thing: AccessThing): number => [...gone].filter((name) => this.#thingOfRule(name) === thing).length;
     return {
-      speaksOf: (thing) => added.speaksOf(thing) || (this.#counts.get(thing) ?? 0) > goneOf(thing),
+      namesRoles: this.namesRoles || added.namesRoles,
+      speaksOf: (thing) => added.speaksOf(thing) || this.#countOf(thing) > goneOf(thing),
       select: (identity, found) => {
         const present: ParsedRule[] = [];
         this.select(identity, present);
@@ -101,10 +111,12 @@ export class RuleSet implements TenantRules {
   }
 
   speaksOf(thing: AccessThing): boolean {
-    return (this.#counts.get(thing) ?? 0) > 0;
+    return this.#countOf(thing) > 0;
   }
 
-  select({ user, clientId, address }: Identity, found: ParsedRule[]): void {
+  select(identity: Identity, found: ParsedRule[]): void {
+    const { user, clientId, address } = identity;
+    this.#personal?.select(this.#tenant, identity, found);
     take(this.#any, found);
     take(this.#users.get(user || ANONYMOUS_PRINCIPAL), found);
     take(this.#clients.get(clientId), found);
@@ -124,6 +136,15 @@ export class RuleSet implements TenantRules {
     for (const bucket of this.#roles.values()) {
       for (const rule of bucket.values()) if (!rule.isAllowing) found.push(rule);
     }
+  }
+
+  #countOf(thing: AccessThing): number {
+    const personal = thing === 'topic' ? (this.#personal?.countIn(this.#tenant) ?? 0) : 0;
+    return (this.#counts.get(thing) ?? 0) + personal;
+  }
+
+  #thingOfRule(name: string): AccessThing | undefined {
+    return this.#personal?.has(this.#tenant, name) === true ? 'topic' : this.#places.get(name)?.bucket.get(name)?.thing;
   }
 
   #count(thing: AccessThing, amount: number): void {

@@ -17,6 +17,7 @@ import { ClientRights } from './client-rights.js';
 import { CopyRights } from './copy-rights.js';
 import { NamedRights } from './named-rights.js';
 import { byOrder, type ParsedRule, parseRule, ruleFor } from './parsed-rule.js';
+import type { PersonalRules } from './personal-rules.js';
 import { concerns, RuleSet, type TenantRules } from './rule-set.js';
 import { StreamNames } from './stream-names.js';
 import { StreamRights } from './stream-rights.js';
@@ -57,8 +58,11 @@ export class RulesBook implements RightsBook {
 
   readonly #permissions: Permissions;
   readonly #findUser: FindUser;
+  readonly #personal: PersonalRules | null;
 
-  constructor(permissions: Permissions = { of: () => null }, findUser: FindUser = () => ({})) {
+  /** @param personal has rules that count without being put. */
+  constructor(permissions: Permissions = { of: () => null }, findUser: FindUser = () => ({}), personal: PersonalRules | null = null) {
+    this.#personal = personal;
     this.#findUser = findUser;
     this.#permissions = permissions;
   }
@@ -71,14 +75,18 @@ export class RulesBook implements RightsBook {
   put(tenant: string, name: string, rule: AccessRule): void {
     let set = this.#tenants.get(tenant);
     if (set === undefined) {
-      set = new RuleSet();
+      set = new RuleSet(tenant, this.#personal);
       this.#tenants.set(tenant, set);
     }
     set.put(name, rule);
+    this.#personal?.forget();
     this.#isDirty = true;
   }
 
+  /** Also call it when the rule of that name has become a personal rule, or was one. */
   delete(tenant: string, name: string): void {
+    this.#personal?.forget();
+    this.#isDirty ||= this.#personal !== null;
     const set = this.#tenants.get(tenant);
     if (set === undefined) return;
     set.delete(name);
@@ -89,6 +97,7 @@ export class RulesBook implements RightsBook {
   /** Forgets all, because all of them come anew. */
   clear(): void {
     this.#tenants.clear();
+    this.#personal?.forget();
     this.#isDirty = true;
   }
 
@@ -124,7 +133,7 @@ export class RulesBook implements RightsBook {
   }
 
   compile(identity: Identity): Rights {
-    const rights = this.#permitted(this.#compileWith(this.#tenants.get(identity.tenant), identity), identity);
+    const rights = this.#permitted(this.#compileWith(this.#rulesOf(identity.tenant), identity), identity);
     if (rights instanceof StreamRights || rights instanceof CopyRights || rights instanceof PermittedRights) this.#dependsOnStreams = true;
     return rights;
   }
@@ -147,8 +156,15 @@ export class RulesBook implements RightsBook {
   }
 
   preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights {
-    const changed = (this.#tenants.get(tenant) ?? new RuleSet()).changedBy(changes);
+    const changed = (this.#rulesOf(tenant) ?? new RuleSet()).changedBy(changes);
     return (identity) => this.#permitted(this.#compileWith(changed, identity), identity);
+  }
+
+  /** Returns undefined if the tenant has no rule. */
+  #rulesOf(tenant: string): RuleSet | undefined {
+    if (!this.#tenants.has(tenant) && this.#personal !== null && this.#personal.countIn(tenant) > 0)
+      this.#tenants.set(tenant, new RuleSet(tenant, this.#personal));
+    return this.#tenants.get(tenant);
   }
 
   #permitted(rights: Rights, identity: Identity): Rights {
@@ -162,7 +178,7 @@ export class RulesBook implements RightsBook {
     if (set === undefined && identity.rules === null) return UNLIMITED;
     const found: ParsedRule[] = [];
     set?.select(identity, found);
-    set?.selectOfRoles(this.#knownRolesOf(identity), found);
+    if (set?.namesRoles === true) set.selectOfRoles(this.#knownRolesOf(identity), found);
     found.sort(byOrder);
     const rules: ParsedRule[] = [];
     const unfit: ParsedRule[] = [];

@@ -32,6 +32,8 @@ const CHECKS: { readonly [K in PlainKind]: Check<K> } = {
     faultOfLength('passwordHash', value.passwordHash, PASSWORD_HASH_LENGTH_MAX) ??
     faultOfLength('comment', value.comment, COMMENT_LENGTH_MAX) ??
     faultOfScram(value.scram) ??
+    faultOfLength('oldPassword', value.oldPassword?.passwordHash ?? '', PASSWORD_HASH_LENGTH_MAX) ??
+    faultOfScram(value.oldPassword?.scram ?? []) ??
     faultOfRoles(value.roles ?? []),
   'acl-rule': (edit, value) => edit.faultOfTenant(value.tenant) ?? faultOfAclRule(value),
   ban: (edit, value) =>

@@ -7,7 +7,15 @@ import { decodeBatch } from './command-codec.js';
 import type { CommandEnvelope, CommandOutcome } from './commands.js';
 import type { Delta } from './delta.js';
 import { Edit, firstTables } from './edit.js';
-import { type CapturedRecords, type CapturedState, capturedRecords, decodeState, encodeState, type StateHead } from './full-state.js';
+import {
+  type CapturedRecords,
+  type CapturedState,
+  capturedEntries,
+  capturedRecords,
+  decodeStateInSteps,
+  encodeState,
+  type StateHead,
+} from './full-state.js';
 import { REQUESTS_REMEMBERED } from './limits.js';
 import { RESOURCE_KINDS } from './record-forms.js';
 import { type AnsweredRequest, RequestMemory, requestText } from './request-memory.js';
@@ -16,6 +24,12 @@ import type { ResourceKind, ResourceRecord } from './resources.js';
 import { applyCommand } from './rules.js';
 
 type RecordConversion = <K extends ResourceKind>(kind: K, record: ResourceRecord<K>) => ResourceRecord<K>;
+
+/** A decoded snapshot that has not yet taken the place of the state. */
+interface LoadedState {
+  readonly edit: Edit;
+  readonly requests: RequestMemory;
+}
 
 export interface CatalogueOptions {
   /** Told what each batch changed, in order, while `isReporting`. Within `apply` and `restore`: it must not call back. */
@@ -31,6 +45,7 @@ export interface CatalogueOptions {
 export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
   readonly #edit = new Edit(firstTables());
   #requests: RequestMemory;
+  #preloaded: LoadedState | null = null;
   readonly #onDelta: (delta: Delta) => void;
   readonly #requestsRemembered: number;
 
@@ -68,7 +83,8 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     edit.atMs = Math.max(edit.atMs, atMs);
     const outcomes: CommandOutcome[] = [];
     for (const envelope of envelopes) outcomes.push(this.#applyEnvelope(envelope));
-    const { revision } = edit.tables;
+    const { revision, access } = edit.tables;
+    access.store.commit(revision);
     if (edit.keepsChanges && revision !== previousRevision)
       this.#onDelta({ type: 'changes', previousRevision, revision, index, changes: edit.takeChanges() });
     return outcomes;
@@ -90,16 +106,39 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     return this.#edit.tables.capture(kind);
   }
 
-  /** What a copy of these kinds begins with (view.ts); without the answered requests. */
-  encodeFull(kinds: Iterable<ResourceKind>, convert?: RecordConversion): IterableIterator<Uint8Array> {
-    return encodeState({ ...this.#captured(kinds, convert), requests: [] });
+  /** Encodes these kinds as they are stored, without the answered requests. */
+  encodeFull(kinds: Iterable<ResourceKind>): IterableIterator<Uint8Array> {
+    return encodeState({ ...this.#captured(kinds), requests: [] });
   }
 
-  /** @throws WireViolation, NewerVersion: then the state is as it was. */
-  restore(chunks: Iterable<Uint8Array>): void {
+  /**
+   * Encodes what a copy on another thread of this process begins with (view.ts). The first chunk is a view of the shared memory that has the
+   * users and rules. The other chunks have the remaining kinds, and the users with secret keys, because `convert` may decrypt those.
+   */
+  encodeShared(kinds: Iterable<ResourceKind>, convert: RecordConversion): Uint8Array[] {
+    const { tables } = this.#edit;
+    const records = [...kinds]
+      .filter((kind) => kind !== 'acl-rule')
+      .map((kind) => {
+        const stored: readonly ResourceRecord[] = kind === 'user' ? tables.access.usersWithSecretKeys() : tables.capture(kind);
+        return capturedRecords<ResourceKind>(
+          kind,
+          stored.map((record) => convert<ResourceKind>(kind, record)),
+        );
+      });
+    return [new Uint8Array(tables.access.store.share(), 0, 0), ...encodeState({ head: this.#head(), records, requests: [] })];
+  }
+
+  /** Takes one step of reclaiming the memory of changed users and rules. @returns true if copies must be loaded again before the next delta. */
+  compactSome(keysMax: number): boolean {
+    return this.#edit.tables.access.store.compactSome(keysMax);
+  }
+
+  /** Decodes a snapshot in steps. The next `restore` must be of the same snapshot, and then has nothing left to read. */
+  *preload(chunks: Iterable<Uint8Array>): Generator<undefined, undefined> {
     const restored = new Edit(new ResourceTables());
     const requests = new RequestMemory(this.#requestsRemembered);
-    decodeState(chunks, {
+    yield* decodeStateInSteps(chunks, {
       onHead({ revision, index, atMs, nodeIdNext, streamIdNext, memoryStreamIdNext }: StateHead) {
         restored.tables.revision = revision;
         restored.tables.index = index;
@@ -112,9 +151,18 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
         requests.remember(id, outcome);
       },
     });
+    restored.tables.access.store.commit(restored.tables.revision);
+    this.#preloaded = { edit: restored, requests };
+  }
+
+  /** @throws WireViolation, NewerVersion: then the state is as it was. */
+  restore(chunks: Iterable<Uint8Array>): void {
+    if (this.#preloaded === null) for (const _ of this.preload(chunks));
+    assert(this.#preloaded !== null, 'the snapshot has been decoded');
     const edit = this.#edit;
-    edit.become(restored);
-    this.#requests = requests;
+    edit.become(this.#preloaded.edit);
+    this.#requests = this.#preloaded.requests;
+    this.#preloaded = null;
     const { revision, index } = edit.tables;
     if (edit.keepsChanges) this.#onDelta({ type: 'reset', revision, index });
   }
@@ -131,15 +179,19 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     return outcome;
   }
 
-  #captured(kinds: Iterable<ResourceKind>, convert?: RecordConversion): Omit<CapturedState, 'requests'> {
-    const { tables, counters, atMs } = this.#edit;
+  #captured(kinds: Iterable<ResourceKind>): Omit<CapturedState, 'requests'> {
+    const { tables } = this.#edit;
     const wanted = new Set(kinds);
-    const records: CapturedRecords[] = [];
-    for (const kind of RESOURCE_KINDS) {
-      if (!wanted.has(kind)) continue;
-      const stored = tables.capture(kind);
-      records.push(capturedRecords(kind, convert === undefined ? stored : stored.map((record) => convert(kind, record))));
-    }
-    return { head: { revision: tables.revision, index: tables.index, atMs, ...counters }, records };
+    const records = RESOURCE_KINDS.filter((kind) => wanted.has(kind)).map((kind): CapturedRecords => {
+      if (kind !== 'user' && kind !== 'acl-rule') return capturedRecords(kind, tables.capture(kind));
+      const table = kind === 'user' ? tables.access.users : tables.access.rules;
+      return capturedEntries(kind, table.size, table.encoded(tables.revision));
+    });
+    return { head: this.#head(), records };
+  }
+
+  #head(): StateHead {
+    const { tables, counters, atMs } = this.#edit;
+    return { revision: tables.revision, index: tables.index, atMs, ...counters };
   }
 }

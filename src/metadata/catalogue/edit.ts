@@ -53,7 +53,8 @@ export class Edit {
   }
 
   put<K extends ResourceKind>(kind: K, value: ValueByKind[K]): void {
-    const record: ResourceRecord<K> = { ...value, revision: this.tables.revision + 1 };
+    // After a spread each record would have a hidden class of its own, which makes encoding it slow.
+    const record: ResourceRecord<K> = Object.assign({}, value, { revision: this.tables.revision + 1 });
     this.tables.put(kind, record);
     this.#note({ kind, key: record, record });
   }

@@ -239,6 +239,19 @@ export const optionalFlag: Form<boolean | undefined> = {
   read: (reader) => flag.read(reader),
 };
 
+/** Like `optionalList`, for a record. It must be the last field, because it has no form for being absent. */
+export function optionalLast<T>(form: Form<T>): Form<T | undefined> {
+  return {
+    bytesMax: (value) => (value === undefined ? 0 : form.bytesMax(value)),
+    write(writer, value) {
+      assert(value !== undefined, 'an absent last field is not written');
+      form.write(writer, value);
+    },
+    read: (reader) => form.read(reader),
+    masked: (value) => (value === undefined ? value : (form.masked?.(value) ?? value)),
+  };
+}
+
 class RecordForm<T extends object> implements Form<T> {
   readonly #names: readonly (keyof T)[];
   readonly #forms: readonly Form<T[keyof T]>[];

@@ -1,3 +1,5 @@
+import { assert } from '../../base/assert.js';
+import type { MapEntry } from '../../base/shared-map.js';
 import { hasBlocks } from '../../base/stream-ids.js';
 import { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
@@ -15,7 +17,7 @@ import type { ResourceKind, ResourceRecord } from './resources.js';
     part       kind u8 | body
 
     1 head     version u8 | record of StateHead
-    2 records  kind of resource u8 | records until the end         record-forms.ts; in the order in which their keys came
+    2 records  kind of resource u8 | records until the end         record-forms.ts; users and rules by key, others as their keys came
     3 requests answered requests until the end                     request-memory.ts; oldest first
     4 tail     parts before it, whole | records in them, whole
 
@@ -54,6 +56,7 @@ export interface CapturedState {
   readonly requests: readonly AnsweredRequest[];
 }
 
+/** The records of one kind. They are written once, in the order of their indexes. */
 export interface CapturedRecords {
   readonly bytesMax: (index: number) => number;
   readonly write: (writer: WireWriter, index: number) => void;
@@ -71,6 +74,25 @@ export function capturedRecords<K extends ResourceKind>(kind: K, records: readon
     version: areStreams && records.some(isOfBlocks) ? BLOCKS_VERSION : FIRST_VERSION,
     bytesMax: (index) => recordBytesMax(kind, records[index]),
     write: (writer, index) => writeRecord(writer, kind, records[index]),
+  };
+}
+
+/** Captures records that are encoded already. @param entries yields exactly `count` of them. */
+export function capturedEntries(kind: ResourceKind, count: number, entries: Iterator<MapEntry, undefined>): CapturedRecords {
+  let next = entries.next().value;
+  const current = (): Uint8Array => {
+    assert(next !== undefined, 'a table has as many records as it has counted');
+    return next[1];
+  };
+  return {
+    number: RESOURCE_NUMBERS[kind],
+    count,
+    version: FIRST_VERSION,
+    bytesMax: () => current().length,
+    write: (writer) => {
+      writer.writeBytes(current(), 0, current().length);
+      next = entries.next().value;
+    },
   };
 }
 
@@ -159,6 +181,11 @@ export interface StateSink {
 
 /** @throws WireViolation if the chunks are no state or not all of it, NewerVersion if a newer version wrote them. */
 export function decodeState(chunks: Iterable<Uint8Array>, sink: StateSink): void {
+  for (const _ of decodeStateInSteps(chunks, sink));
+}
+
+/** Like `decodeState`, but pauses after each part. */
+export function* decodeStateInSteps(chunks: Iterable<Uint8Array>, sink: StateSink): Generator<undefined, undefined> {
   let count = 0;
   let recordCount = 0;
   let isWhole = false;
@@ -175,6 +202,7 @@ export function decodeState(chunks: Iterable<Uint8Array>, sink: StateSink): void
     else isWhole = true;
     if (reader.remaining > 0) throw new WireViolation('something follows the end of a part');
     count += 1;
+    yield;
   }
   if (!isWhole) throw new WireViolation('a state has no tail');
 }

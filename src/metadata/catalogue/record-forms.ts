@@ -8,6 +8,7 @@ import {
   flag,
   keysOf,
   list,
+  optionalLast,
   optionalList,
   optionalText,
   record,
@@ -21,6 +22,7 @@ import type {
   KeyByKind,
   NodeState,
   OffsetPosition,
+  OldPassword,
   Principal,
   ResourceKind,
   ResourceRecord,
@@ -176,8 +178,9 @@ export const VALUE_FORMS: { readonly [K in ResourceKind]: Form<ValueByKind[K]> }
       comment: text,
       scram: secret(list(text)),
       roles: optionalList(text),
+      oldPassword: optionalLast(record<OldPassword>({ passwordHash: secret(text), scram: secret(list(text)), untilMs: whole })),
     },
-    { scram: [], roles: undefined }, // Version 1 had neither.
+    { scram: [], roles: undefined, oldPassword: undefined }, // Version 1 had none of these.
   ),
   'acl-rule': record({
     tenant: text,

@@ -1,14 +1,29 @@
 import { assert } from '../../base/assert.js';
 import { KeyOrder } from './key-order.js';
+import { keyRange } from './keys.js';
 
 /** An insert into the order costs about as much as eight keys of sorting all. */
 const INSERT_COST = 8;
+
+/** The records of one kind, by the text of their keys. */
+export interface Table<T> {
+  readonly size: number;
+  get(key: string): T | null;
+  set(key: string, record: T): void;
+  /** @param revision the first revision of the catalogue that lacks the record. */
+  delete(key: string, revision: number): void;
+  /** Calls `visit` in the order of keys, from the first that is not below `from`, until it returns false. */
+  scan(from: string, visit: (record: T, key: string) => boolean): void;
+  countIn(tenant: string): number;
+  /** Returns all records, in an order that is the same on every node. */
+  capture(): T[];
+}
 
 /**
  * Records of a kind by key. The order of keys is only made when somebody asks for it: to sort a million keys at once takes a third of a second, to
  * put each into its place takes ten times as long, and most tables are never listed while the log is replayed.
  */
-export class ResourceTable<T> {
+export class ResourceTable<T> implements Table<T> {
   readonly #records = new Map<string, T>();
   readonly #order = new KeyOrder();
   /** Keys that are not in the order yet. */
@@ -34,7 +49,6 @@ export class ResourceTable<T> {
     this.#order.delete(key);
   }
 
-  /** Calls `visit` in the order of keys, from the first that is not below `from`, until it returns false. */
   scan(from: string, visit: (record: T, key: string) => boolean): void {
     this.#settle();
     this.#order.scan(from, (key) => {
@@ -42,6 +56,11 @@ export class ResourceTable<T> {
       assert(record !== undefined, 'the order has what the table has');
       return visit(record, key);
     });
+  }
+
+  countIn(tenant: string): number {
+    const { from, to } = keyRange(tenant);
+    return this.countBetween(from, to);
   }
 
   /** Records whose keys are from `from` on and before `to`. */

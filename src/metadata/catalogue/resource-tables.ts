@@ -1,10 +1,12 @@
+import { hasSecretKeys } from '../../base/secret-keys.js';
 import type { CatalogueReader, ListQuery } from '../ports.js';
-import { keyRange, keyText, listPrefix } from './keys.js';
+import { AccessTables } from './access-tables.js';
+import { keyText, listPrefix } from './keys.js';
 import { RESOURCE_KINDS } from './record-forms.js';
-import { ResourceTable } from './resource-table.js';
+import { ResourceTable, type Table } from './resource-table.js';
 import type { ResourceKey, ResourceKind, ResourceRecord } from './resources.js';
 
-type Tables = { readonly [K in ResourceKind]: ResourceTable<ResourceRecord<K>> };
+type Tables = { readonly [K in ResourceKind]: Table<ResourceRecord<K>> };
 
 /** One record that another took the place of, or that is gone: then `record` is null. */
 export interface ChangeOf<K extends ResourceKind> {
@@ -18,10 +20,20 @@ export type Change = { readonly [K in ResourceKind]: ChangeOf<K> }[ResourceKind]
 
 /** All records of the catalogue, or of a copy. It judges nothing: rules do. */
 export class ResourceTables implements CatalogueReader {
-  #tables = emptyTables();
+  #access: AccessTables;
+  #tables: Tables;
   #streamsById = new Map<number, ResourceRecord<'stream'>>();
   revision = 0;
   index = 0;
+
+  constructor(access: AccessTables = new AccessTables()) {
+    this.#access = access;
+    this.#tables = tablesWith(access);
+  }
+
+  get access(): AccessTables {
+    return this.#access;
+  }
 
   get<K extends ResourceKind>(kind: K, key: ResourceKey<K>): ResourceRecord<K> | null {
     return this.#tables[kind].get(keyText(kind, key));
@@ -60,8 +72,7 @@ export class ResourceTables implements CatalogueReader {
 
   /** Records of a tenant. */
   countIn(kind: ResourceKind, tenant: string): number {
-    const { from, to } = keyRange(tenant);
-    return this.#tables[kind].countBetween(from, to);
+    return this.#tables[kind].countIn(tenant);
   }
 
   /** Records whose keys are in the range, in order. */
@@ -71,7 +82,7 @@ export class ResourceTables implements CatalogueReader {
     return records;
   }
 
-  /** All records of a kind as they are now, in the order in which their keys came. */
+  /** All records of a kind as they are now, in an order that is the same on every node. */
   capture<K extends ResourceKind>(kind: K): ResourceRecord<K>[] {
     return this.#tables[kind].capture();
   }
@@ -87,11 +98,30 @@ export class ResourceTables implements CatalogueReader {
     const text = keyText(kind, key);
     const stream = kind === 'stream' ? this.#tables.stream.get(text) : null;
     if (stream !== null) this.#streamsById.delete(stream.id);
-    this.#tables[kind].delete(text);
+    this.#tables[kind].delete(text, this.revision + 1);
+  }
+
+  /** Applies a change of the catalogue to a copy. Users and rules in shared memory have been written already. */
+  follow(change: Change): void {
+    const { store, users, rules } = this.#access;
+    if (!store.isWriter && change.kind === 'user') {
+      // The store may have a secret key as ciphertext, whereas the change has it decrypted.
+      users.onChanged(keyText('user', change.key), change.record !== null && hasSecretKeys(change.record) ? change.record : null);
+    } else if (!store.isWriter && change.kind === 'acl-rule') rules.onChanged(keyText('acl-rule', change.key), null);
+    else if (change.record === null) this.delete(change.kind, change.key);
+    else this.put(change.kind, change.record);
+  }
+
+  /** Moves a copy to the revision whose changes it has followed. */
+  advance(revision: number, index: number): void {
+    this.revision = revision;
+    this.index = index;
+    if (!this.#access.store.isWriter) this.#access.store.revision = revision;
   }
 
   /** Takes over everything of another one, which is not used any more. */
   become(other: ResourceTables): void {
+    this.#access = other.#access;
     this.#tables = other.#tables;
     this.#streamsById = other.#streamsById;
     this.revision = other.revision;
@@ -99,13 +129,13 @@ export class ResourceTables implements CatalogueReader {
   }
 }
 
-function emptyTables(): Tables {
+function tablesWith({ users, rules }: AccessTables): Tables {
   return {
     cluster: new ResourceTable(),
     node: new ResourceTable(),
     tenant: new ResourceTable(),
-    user: new ResourceTable(),
-    'acl-rule': new ResourceTable(),
+    user: users,
+    'acl-rule': rules,
     ban: new ResourceTable(),
     stream: new ResourceTable(),
     'deleted-stream': new ResourceTable(),

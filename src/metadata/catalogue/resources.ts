@@ -87,6 +87,16 @@ export interface UserValue {
   readonly scram: readonly string[];
   /** Absent if the user has none, so that nodes below feature level 6 can read the record. Build it with `rolesField`. */
   readonly roles?: readonly string[] | undefined;
+  /** Absent if the user has none, so that nodes below feature level 10 can read the record. It may have expired. */
+  readonly oldPassword?: OldPassword | undefined;
+}
+
+/** A password that has been replaced, and is still accepted for a while. `passwordHash` and `scram` are as in the user. */
+export interface OldPassword {
+  readonly passwordHash: string;
+  readonly scram: readonly string[];
+  /** The end of its validity, in milliseconds since the epoch. */
+  readonly untilMs: number;
 }
 
 export interface Principal {

@@ -1,9 +1,11 @@
 import type { CatalogueReader } from '../ports.js';
+import { AccessStore } from './access-store.js';
+import { AccessTables } from './access-tables.js';
 import type { ChangesDelta } from './delta.js';
 import { decodeDelta } from './delta-codec.js';
 import { decodeState } from './full-state.js';
 import { type Change, type ChangeOf, ResourceTables } from './resource-tables.js';
-import type { ResourceKind, ResourceRecord } from './resources.js';
+import type { ResourceKind } from './resources.js';
 
 /** One record, or 'reset': all of the kind may be different. */
 export type ViewChange<K extends ResourceKind> = ChangeOf<K> | 'reset';
@@ -11,9 +13,11 @@ export type ViewListener<K extends ResourceKind> = (change: ViewChange<K>) => vo
 
 /**
  * The catalogue, or some kinds of it, on another thread: begins with all of it (`load`), then follows by deltas. It is never newer than the
- * catalogue, and always what that was after some batch.
+ * catalogue, and always what that was after some batch. It reads users and rules from the catalogue's own memory, if it is given that.
  */
 export class CatalogueView {
+  /** Called when the view has let go of shared memory that the catalogue no longer uses. */
+  onMemoryReleased: () => void = () => {};
   readonly #tables = new ResourceTables();
   readonly #listeners = new Map<ResourceKind, Set<(change: Change | 'reset') => void>>();
   #isLoaded = false;
@@ -27,18 +31,20 @@ export class CatalogueView {
     return this.#isLoaded;
   }
 
-  /** @param chunks of `Catalogue.encodeFull`. @throws WireViolation, NewerVersion: then nothing changes. */
+  /** @param chunks of `Catalogue.encodeFull` or `encodeShared`. @throws WireViolation, NewerVersion: then nothing changes. */
   load(chunks: Iterable<Uint8Array>): void {
-    const tables = new ResourceTables();
-    decodeState(chunks, {
-      onHead({ revision, index }) {
-        tables.revision = revision;
-        tables.index = index;
-      },
-      onRecord: <K extends ResourceKind>(kind: K, record: ResourceRecord<K>) => tables.put(kind, record),
+    const all = [...chunks];
+    const memory = all.at(0)?.buffer;
+    const isShared = memory instanceof SharedArrayBuffer;
+    const tables = new ResourceTables(new AccessTables(isShared ? new AccessStore({ memory, revision: 0 }) : undefined));
+    decodeState(isShared ? all.slice(1) : all, {
+      onHead: ({ revision, index }) => tables.advance(revision, index),
+      onRecord: (kind, record) => tables.follow({ kind, key: record, record } as Change), // The union is of all kinds.
       onRequest: () => undefined, // Only whoever applies commands needs them.
     });
+    const { store } = this.#tables.access;
     this.#tables.become(tables);
+    if (!store.isWriter && !store.hasMemoryOf(tables.access.store)) this.onMemoryReleased();
     this.#isLoaded = true;
     for (const listeners of this.#listeners.values()) for (const listener of listeners) listener('reset');
   }
@@ -70,14 +76,8 @@ export class CatalogueView {
 
   #follow({ changes, revision, index }: ChangesDelta): void {
     const tables = this.#tables;
-    for (const change of changes) this.#make(change.kind, change);
-    tables.revision = revision;
-    tables.index = index;
+    for (const change of changes) tables.follow(change);
+    tables.advance(revision, index);
     for (const change of changes) for (const tell of this.#listeners.get(change.kind) ?? []) tell(change);
-  }
-
-  #make<K extends ResourceKind>(kind: K, { key, record }: ChangeOf<K>): void {
-    if (record === null) this.#tables.delete(kind, key);
-    else this.#tables.put(kind, record);
   }
 }

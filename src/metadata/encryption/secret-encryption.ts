@@ -1,5 +1,5 @@
 import { encryptionKeyIdOf } from '../../base/encrypted-text.js';
-import { includesSecretKey } from '../../base/secret-keys.js';
+import { hasSecretKeys } from '../../base/secret-keys.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Command, CommandEnvelope } from '../catalogue/commands.js';
 import type { ChangesDelta, Delta } from '../catalogue/delta.js';
@@ -187,8 +187,7 @@ export class SecretEncryption {
   #takeInventory(): Inventory {
     if (this.#inventory !== null) return this.#inventory;
     const inventory: Inventory = { readable: new Map(), unreadable: new Map() };
-    for (const record of [...this.#catalogue.recordsOf('secret'), ...this.#catalogue.recordsOf('user')]) {
-      if ('scram' in record && !includesSecretKey(record.scram)) continue;
+    for (const record of [...this.#catalogue.recordsOf('secret'), ...this.#catalogue.reader.access.usersWithSecretKeys()]) {
       const missing = keyIdOf(this.#decrypt(record));
       const byKey = missing === null ? inventory.readable : inventory.unreadable;
       const id = missing ?? keyIdOf(record);
@@ -204,7 +203,7 @@ export class SecretEncryption {
 
 /** An empty value is left as it is, for the catalogue to refuse. */
 function hasSecrets(command: Command): command is Command<'put-secret' | 'put-user'> {
-  if (command.kind === 'put-user') return includesSecretKey(command.value.scram);
+  if (command.kind === 'put-user') return hasSecretKeys(command.value);
   return command.kind === 'put-secret' && command.value.value !== '';
 }
 

@@ -8,16 +8,18 @@ import type { SecretValue } from '../catalogue/secret-resource.js';
 export type SecretHolder = SecretValue | UserValue;
 
 export function secretsIn(holder: SecretHolder): string[] {
-  return 'scram' in holder ? holder.scram.flatMap((key) => storedSecretKeyOf(key) ?? []) : [holder.value];
+  if (!('scram' in holder)) return [holder.value];
+  return [...holder.scram, ...(holder.oldPassword?.scram ?? [])].flatMap((key) => storedSecretKeyOf(key) ?? []);
 }
 
 export function mapSecrets<Holder extends SecretHolder>(holder: Holder, convert: (text: string) => string): Holder {
   if (!('scram' in holder)) return { ...holder, value: convert(holder.value) };
-  const scram = holder.scram.map((key) => {
+  const convertKey = (key: string): string => {
     const stored = storedSecretKeyOf(key);
     return stored === null ? key : SECRET_KEY_PREFIX + convert(stored);
-  });
-  return { ...holder, scram };
+  };
+  const { scram, oldPassword: old } = holder;
+  return { ...holder, scram: scram.map(convertKey), ...(old && { oldPassword: { ...old, scram: old.scram.map(convertKey) } }) };
 }
 
 export function kindOf(holder: SecretHolder): 'user' | 'secret' {

@@ -10,6 +10,7 @@ import { UserBook } from '../../auth/user-book.js';
 import { SystemClock } from '../../base/clock.js';
 import { CatalogueView } from '../../metadata/catalogue/view.js';
 import type { Settings } from '../../settings/schema.js';
+import { collectSoon } from '../threads/collector.js';
 import { faultOf } from '../threads/fault.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
@@ -57,6 +58,7 @@ export class AuthHost {
     const log = new PortLogger(post, new ThreadCells(handOver.cells));
     const clock = new SystemClock();
     const view = new CatalogueView();
+    view.onMemoryReleased = collectSoon;
     const users = new UserBook(() => view.reader);
     const hashes = new HashThreads({
       threads: auth.hashing_threads,

@@ -12,9 +12,8 @@ const KINDS_OF_MAIN: ReadonlySet<ResourceKind> = new Set(RESOURCE_KINDS.filter((
 const KINDS_OF_THREADS: ReadonlySet<ResourceKind> = new Set([...KINDS_OF_MAIN].filter((kind) => kind !== 'secret'));
 
 export function fullNotice({ catalogue, encryption }: MetadataNode, isConfirmed: boolean): MetadataNotice {
-  const encode = (kinds: ReadonlySet<ResourceKind>): Uint8Array[] => [
-    ...catalogue.encodeFull(kinds, (kind, record) => encryption.decryptRecord(kind, record)),
-  ];
+  const encode = (kinds: ReadonlySet<ResourceKind>): Uint8Array[] =>
+    catalogue.encodeShared(kinds, (kind, record) => encryption.decryptRecord(kind, record));
   const withSecrets = catalogue.reader.count('secret') > 0 ? encode(KINDS_OF_MAIN) : null;
   return { kind: 'full', chunks: encode(KINDS_OF_THREADS), withSecrets, isConfirmed };
 }

@@ -10,6 +10,7 @@ import type { MetadataNode } from '../../metadata/metadata-node.js';
 import { NodeAccess } from '../../metadata/node-access.js';
 import { encryptionKeysIn } from '../../settings/encryption-schema.js';
 import { keepJoinToken } from '../data-directory/join-token.js';
+import { collectSoon } from '../threads/collector.js';
 import { faultOf } from '../threads/fault.js';
 import { deltaNotice, fullNotice } from './catalogue-notices.js';
 import { catchUp, snapshotOf } from './catalogue-snapshot.js';
@@ -61,6 +62,7 @@ export class MetadataHost {
     try {
       const parts = await openMetadata(handOver, post);
       const access = new NodeAccess(buildNode(parts, handOver, parts.joinedPeers ?? firstPeersOf(handOver.settings.metadata)));
+      await access.node.preload();
       const calls = new OutsideCalls(post);
       const confirmations = new Confirmations(access, post);
       const isAudited = handOver.settings.roles.some((role) => role !== 'meta'); // Others have no audit log. Whether it is written now main knows.
@@ -156,19 +158,25 @@ export class MetadataHost {
     node.address = addressOf(this.#handOver.settings, this.#grpc);
     node.onFatal = (error) => this.#post({ kind: 'fatal', fault: faultOf(error, 'RMQ-1027') });
     node.onDelta = (delta) => this.#onDelta(delta);
+    node.onCompacted = () => this.#onMemoryReplaced();
   }
 
   /** Nothing is told to main before the catalogue is what a broker can work with. */
   #begin(): void {
     const node = this.#node;
     const { clock, log, store } = this.#parts;
-    const startedMs = clock.monotonicMs();
+    let startedMs = clock.monotonicMs();
     let isFounding = false;
     let isRefused = false;
     let notedMs = startedMs;
     node.start();
     const look = (): void => {
       if (this.#isStopping || node !== this.#node) return;
+      if (node.isReplaying) {
+        startedMs = clock.monotonicMs();
+        setTimeout(look, LOOK_MS);
+        return;
+      }
       const waitedMs = clock.monotonicMs() - startedMs;
       // A single node lacks a leader only because its disk is full, and then it refuses to start below.
       const mayServeStale = waitedMs > STALE_MS_MAX && !(node.isAlone && store.queue.isFull) && !node.peers.isContested;
@@ -296,8 +304,14 @@ export class MetadataHost {
   #onDelta(delta: Delta): void {
     if (this.#refusesLevel()) return;
     this.#access.onDelta(delta);
-    if (delta.type === 'reset') this.#postFull();
+    if (delta.type === 'reset') this.#onMemoryReplaced();
     else this.#post(deltaNotice(this.#node, delta));
+  }
+
+  /** Users and rules are in new shared memory, after a snapshot of the leader or a compaction. */
+  #onMemoryReplaced(): void {
+    if (this.#node.catalogue.isReporting) this.#postFull();
+    collectSoon();
   }
 
   #propose(ticket: number, commands: readonly Command[], deadlineMs: number): void {

@@ -98,7 +98,10 @@ export type MqttWord =
 export type ProposeAnswer = { readonly kind: 'applied'; readonly outcomes: readonly CommandOutcome[] } | RequestFailure;
 
 export type MetadataNotice =
-  /** Main passes `chunks` and `bytes` on to the other threads. It takes `withSecrets` for itself, which is null if there is no difference. */
+  /**
+   * Main passes `chunks` and `bytes` on to the other threads. It takes `withSecrets` for itself, which is null if there is no difference.
+   * The first chunk is a view of shared memory, so it must be posted as it is, and not copied.
+   */
   | {
       readonly kind: 'full';
       readonly chunks: readonly Uint8Array[];

@@ -24,6 +24,8 @@ import type { MetadataHandOver, MetadataNotice } from './orders.js';
 
 /** Heartbeats over gRPC are a large part of an idle node's work. Two of them still fit into the shortest election timeout. */
 const HEARTBEAT_TICKS = 4;
+/** About a thousand users or rules, so that replaying a long log does not hold up the thread. */
+const APPLIED_BYTES_PER_TURN = 128 * 1024;
 
 /** The log of an initial member begins with a snapshot at this index. */
 const FOUNDING_INDEX = 1;
@@ -110,7 +112,13 @@ export function buildNode(
       leaseMs: settings.cluster.broker_lease,
       tls,
       token,
-      limits: { ...DRIVER_LIMITS, heartbeatTicks: HEARTBEAT_TICKS, snapshotBytes: settings.metadata.snapshot_bytes },
+      limits: {
+        ...DRIVER_LIMITS,
+        heartbeatTicks: HEARTBEAT_TICKS,
+        snapshotBytes: settings.metadata.snapshot_bytes,
+        committedBytesMax: APPLIED_BYTES_PER_TURN,
+        turnBytesMax: APPLIED_BYTES_PER_TURN,
+      },
       tokenHash: hashOfToken(token),
       votersMax: VOTERS_MAX,
       drawBelow: (limit) => random.below(limit),

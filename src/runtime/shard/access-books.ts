@@ -1,9 +1,11 @@
+import { PersonalRules } from '../../auth/acl/personal-rules.js';
 import { RulesBook } from '../../auth/acl/rules-book.js';
 import { BanTable } from '../../auth/bans/ban-table.js';
 import { PermissionBook } from '../../auth/permissions/permission-book.js';
+import { isPersonalRule } from '../../base/access-actions.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 
-/** There are fewer of each: metadata/catalogue/limits.ts. */
+/** There are no more bans than this: metadata/catalogue/limits.ts. */
 const RECORDS_MAX = 1_000_000;
 
 /** Access rules and bans on a shard: they follow the catalogue. `commit` makes a batch count, in a turn of the shard. */
@@ -18,7 +20,12 @@ export class AccessBooks {
   readonly close: () => void;
 
   constructor(catalogue: ThreadCatalogue) {
-    this.rules = new RulesBook(new PermissionBook(catalogue.reader), (tenant, name) => catalogue.reader.get('user', { tenant, name }));
+    const { reader } = catalogue;
+    this.rules = new RulesBook(
+      new PermissionBook(reader),
+      (tenant, name) => reader.get('user', { tenant, name }),
+      new PersonalRules(reader),
+    );
     const stopUsers = catalogue.follow('user', (change) => {
       if (change === 'reset') this.rules.touch();
       else this.rules.onUserChanged(change.key.tenant);
@@ -31,15 +38,15 @@ export class AccessBooks {
     );
     const takeRules = (): void => {
       this.rules.clear();
-      for (const rule of catalogue.reader.list('acl-rule', { limit: RECORDS_MAX })) this.rules.put(rule.tenant, rule.name, rule);
+      for (const rule of reader.access.commonRules()) this.rules.put(rule.tenant, rule.name, rule);
     };
     const takeBans = (): void => {
       this.bans.clear();
-      for (const ban of catalogue.reader.list('ban', { limit: RECORDS_MAX })) this.bans.put(ban);
+      for (const ban of reader.list('ban', { limit: RECORDS_MAX })) this.bans.put(ban);
     };
     const stopRules = catalogue.follow('acl-rule', (change) => {
       if (change === 'reset') takeRules();
-      else if (change.record === null) this.rules.delete(change.key.tenant, change.key.name);
+      else if (change.record === null || isPersonalRule(change.record)) this.rules.delete(change.key.tenant, change.key.name);
       else this.rules.put(change.key.tenant, change.key.name, change.record);
     });
     const stopBans = catalogue.follow('ban', (change) => {

@@ -11,3 +11,11 @@ export function exposeCollector(): Collect {
   // Node 20 takes any options for a minor collection, so a major one gets none.
   return (type) => typeof collect === 'function' && (type === 'major' ? collect() : collect({ type }));
 }
+
+/** Long enough for the messages that refer to the memory to have been handled. */
+const RELEASE_DELAY_MS = 1000;
+
+/** Frees shared memory that this thread has let go of. V8 does not count such memory, so an idle thread would keep it alive indefinitely. */
+export function collectSoon(): void {
+  setTimeout(() => exposeCollector()('major'), RELEASE_DELAY_MS).unref();
+}

@@ -7,6 +7,7 @@ import { tierOf } from '../../metadata/catalogue/stream-tier.js';
 import { CatalogueView, type ViewListener } from '../../metadata/catalogue/view.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import { paceOf } from '../../protocols/kafka/topic-pace.js';
+import { collectSoon } from './collector.js';
 
 /** There are fewer: metadata/catalogue/limits.ts. */
 const STREAMS_MAX = 1_000_000;
@@ -47,6 +48,7 @@ export class ThreadCatalogue {
   #hasNewClientQuotas = false;
 
   constructor() {
+    this.#view.onMemoryReleased = collectSoon;
     this.#view.onChange('stream', () => {
       this.#hasNewStreams = true;
     });

@@ -68,9 +68,6 @@ export async function change(node: AskedNode, command: Command, what: string, in
   throw new BrokerError(outcome.code === 'conflict' ? 'RMQ-1030' : 'RMQ-1031', `(${what}: ${outcome.detail})`);
 }
 
-/** Most often the first is such a one. */
-const RULES_PER_LOOK = 1000;
-
 type Simple = 'acl-rule' | 'ban' | 'auto-subscription' | 'topic-rewrite' | 'tenant';
 
 interface Changes<K extends Simple> {
@@ -85,20 +82,13 @@ interface Changes<K extends Simple> {
   readonly list?: (node: AskedNode, ask: ResourceListAsk) => Promise<Page<Kept<ValueByKind[K]>>>;
 }
 
-/** How many users a tenant has, as far as two. */
 export function countOfUsers({ catalogue }: AskedNode, tenant: string): number {
-  return catalogue.list('user', { tenant, limit: 2 }).length;
+  return catalogue.countIn('user', tenant);
 }
 
 /** Whether a tenant has a rule about things of this kind. @param except the name of one that does not count. */
 export function hasRuleAbout({ catalogue }: AskedNode, tenant: string, thing: AccessThing, except = ''): boolean {
-  let after: { readonly after?: string } = {};
-  for (;;) {
-    const some = catalogue.list('acl-rule', { tenant, limit: RULES_PER_LOOK, ...after });
-    if (some.some(({ name, actions }) => name !== except && thingOf(actions) === thing)) return true;
-    if (some.length < RULES_PER_LOOK) return false;
-    after = { after: keyText('acl-rule', some[some.length - 1]) };
-  }
+  return catalogue.access.hasRuleAbout(tenant, thing, except);
 }
 
 /** The first rule about topics or streams also closes queues and exchanges that have no rules: see `isAllowedInAmqp`. */
