@@ -1,4 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { rolesField } from '../base/client-roles.js';
 import type { Clock } from '../base/clock.js';
 import type { Logger } from '../base/logger.js';
@@ -6,7 +7,7 @@ import { isScramMechanism, parseScramKeys, type ScramKeys, type ScramMechanism }
 import { parseStoredPassword } from '../base/stored-password.js';
 import { Attempt } from './chain/attempt.js';
 import { BoundedMemory } from './chain/bounded-memory.js';
-import type { Chain } from './chain/chain.js';
+import type { Chain, ChainOutcome } from './chain/chain.js';
 import { type BackOff, FailedLogins } from './chain/failed-logins.js';
 import type { ConnectFacts, ExchangeStep, Identity, RefusedVerdict } from './ports.js';
 import { USERS_SOURCE } from './ports.js';
@@ -39,6 +40,9 @@ export interface AdmissionParts {
 /** A client that was told to try later keeps its place for this long. */
 const TURNED_AWAY_MS = 60 * 1000;
 const TURNED_AWAY_MAX = 50_000;
+/** The first and the longest pause of a held login that found a source busy, or its account throttled. */
+const RETRY_MS_MIN = 250;
+const RETRY_MS_MAX = 8000;
 const GOOD_MAX = 50_000;
 const GOOD_MS = 60 * 60 * 1000;
 /** The source of users of the catalogue, as the chain calls it. */
@@ -64,9 +68,12 @@ export class Admission {
   async admit(facts: ConnectFacts, attempt: Attempt = new Attempt()): Promise<Admitted | Refused> {
     const failedKey = FailedLogins.keyOf(facts.tenant, facts.userName ?? '', facts.address);
     const goodKey = this.#goodKeyOf(facts);
-    if (this.#mustWait(failedKey) && this.#good.get(goodKey) === undefined) return TOO_MANY;
+    const isThrottled = (): boolean => this.#mustWait(failedKey) && this.#good.get(goodKey) === undefined;
+    if (isThrottled()) return TOO_MANY;
+    // Any number of held guesses could be queued before the first has failed, so the throttle applies again when their turn comes.
+    if (attempt.isHeld) attempt.isThrottled = isThrottled;
     attempt.sinceMs = this.#turnedAway.get(failedKey) ?? this.#parts.clock.monotonicMs();
-    const outcome = await this.#parts.chainOf(facts.listener).judge(facts, attempt);
+    const outcome = await this.#judge(facts, attempt);
     if (outcome.kind === 'busy') this.#turnedAway.set(failedKey, attempt.sinceMs, TURNED_AWAY_MS);
     else this.#turnedAway.delete(failedKey);
     switch (outcome.kind) {
@@ -84,6 +91,20 @@ export class Admission {
         return { kind: 'refused', why: 'unavailable', sentence: `authentication source ${outcome.source} does not answer` };
       case 'busy':
         return { kind: 'refused', why: 'busy', sentence: 'too many logins are pending' };
+    }
+  }
+
+  /** Asks the chain. A held login asks again for as long as the outcome is `busy`, or its user has changed while it waited. */
+  async #judge(facts: ConnectFacts, attempt: Attempt): Promise<ChainOutcome> {
+    const { chainOf, users } = this.#parts;
+    if (!attempt.isHeld) return await chainOf(facts.listener).judge(facts, attempt);
+    const revisionOfUser = (): number | undefined => users.find(facts.tenant, facts.userName ?? '')?.revision;
+    for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
+      const revision = revisionOfUser();
+      const outcome = await chainOf(facts.listener).judge(facts, attempt);
+      if (attempt.isOver || (outcome.kind !== 'busy' && revisionOfUser() === revision)) return outcome;
+      if (outcome.kind === 'busy') await sleep(pauseMs);
+      if (attempt.isOver) return outcome;
     }
   }
 

@@ -69,6 +69,8 @@ export interface ConnectFacts extends Origin {
   readonly userName: string | null;
   /** Null: none was given. */
   readonly password: Uint8Array | null;
+  /** The login is small, and its client might not try again after a refusal. So it may be held for up to `auth.mqtt_wait_max`. */
+  readonly mayBeHeld?: boolean;
 }
 
 /** A rule of access as it is judged: by its order, and of equal ones the first in the list. Those of sources have no name. */
@@ -175,7 +177,7 @@ export interface AuthExchange {
   abandon(): void;
 }
 
-/** Lets clients in. On the shard's thread; answers may come in a later turn, and also within the call. Each comes within `auth.answer_within`, or soon after. */
+/** Lets clients in. On the shard's thread; answers may come in a later turn, and also within the call. Each comes within `auth.answer_within` or soon after, unless the login is held. */
 export interface Authenticator {
   /** @returns a ticket for `abandon`. */
   authenticate(facts: ConnectFacts, done: (verdict: Verdict) => void): number;

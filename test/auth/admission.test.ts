@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Admission } from '../../src/auth/admission.js';
+import { Attempt } from '../../src/auth/chain/attempt.js';
 import { Chain } from '../../src/auth/chain/chain.js';
+import { Gate } from '../../src/auth/chain/gate.js';
 import { makeCredentials } from '../../src/auth/passwords/credentials.js';
 import { PasswordChecker } from '../../src/auth/passwords/password-checker.js';
 import { makeVerified } from '../../src/auth/passwords/verified-memory.js';
@@ -113,4 +115,37 @@ test('admission: a certificate proves its name, and no other', async () => {
   );
   assert.equal((await admission.admit({ ...factsOf('bob', 'x'), certificate })).kind, 'refused');
   assert.equal((await admission.admit({ ...factsOf(null, null), certificate: { ...certificate, name: '' } })).kind, 'refused');
+});
+
+test('admission: held guesses stop at the throttle, and a held client with the right password gets in after it', async () => {
+  const { admission, pool, clock } = await scene();
+  const gate = new Gate(1, 1);
+  const verify = pool.verify.bind(pool);
+  const hashed: string[] = [];
+  pool.verify = (stored, password, asker) =>
+    gate.run(asker, async () => {
+      hashed.push(Buffer.from(password).toString());
+      await new Promise((resolve) => setImmediate(resolve));
+      return await verify(stored, password, asker);
+    });
+  const attempts = Array.from({ length: 20 }, () => new Attempt(true));
+  const guesses = attempts.map((attempt, at) => admission.admit(factsOf('alice', `guess ${at}`), attempt));
+  const right = admission.admit(factsOf('alice', 'secret'), new Attempt(true));
+  await guesses[3]; // It had begun when the third failure was counted.
+  await new Promise((resolve) => setImmediate(resolve));
+  for (const attempt of attempts) attempt.end();
+  clock.advance(8000);
+  assert.equal((await right).kind, 'admitted');
+  assert.deepEqual(hashed, ['guess 0', 'guess 1', 'guess 2', 'guess 3', 'secret']);
+});
+
+test('admission: a user that is deleted while its login is held does not get in', async () => {
+  const { admission, pool, tables } = await scene();
+  const verify = pool.verify.bind(pool);
+  pool.verify = (...task) => {
+    if (pool.verified === 0) tables.delete('user', { tenant: 'default', name: 'alice' });
+    return verify(...task);
+  };
+  const outcome = await admission.admit(factsOf('alice', 'secret'), new Attempt(true));
+  assert.equal(outcome.kind === 'refused' && outcome.why, 'bad-credentials');
 });

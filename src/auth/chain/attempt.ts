@@ -7,7 +7,15 @@ export class Attempt {
   sinceMs = 0;
   /** Called once, when the client has gone. Set by the queue that the attempt is in. */
   onOver: () => void = () => {};
+  /** Asked when the attempt's turn has come. True if logins of its account have failed meanwhile, so that it must not be checked now. */
+  isThrottled: () => boolean = () => false;
+  /** It waits for its turn however long the queue is. Its shard limits the number of such attempts, and ends each in time. */
+  readonly isHeld: boolean;
   #isOver = false;
+
+  constructor(isHeld = false) {
+    this.isHeld = isHeld;
+  }
 
   get isOver(): boolean {
     return this.#isOver;

@@ -3,6 +3,7 @@ import { TooBusy } from '../sources/source.js';
 import type { Asker } from './attempt.js';
 import { FairLine } from './fair-line.js';
 import { Pace } from './pace.js';
+import { RoundRobin } from './round-robin.js';
 
 interface Waiting {
   go(): void;
@@ -17,13 +18,18 @@ export interface Patience {
   readonly nowMs: () => number;
 }
 
-/** Limits how many run at a time and how many more may wait. Addresses take turns; the rest is refused. */
+/**
+ * Limits how many run at a time and how many more may wait. Addresses take turns; the rest is refused. Held attempts have a queue of their own,
+ * and are never refused. The two queues take turns, so that a returning fleet does not keep out the clients that cannot wait.
+ */
 export class Gate {
   readonly #limit: number;
   readonly #waitingMax: number;
   readonly #patience: Patience | null;
   readonly #pace: Pace;
   readonly #line = new FairLine<Waiting>();
+  readonly #held = new RoundRobin<Waiting>();
+  #isTurnOfHeld = false;
   #active = 0;
 
   /** @param patience null: the caller limits its wait itself. */
@@ -39,7 +45,7 @@ export class Gate {
   }
 
   get waiting(): number {
-    return this.#line.length;
+    return this.#line.length + this.#held.length;
   }
 
   /** Rejects with TooBusy, also when the asker's attempt is over before its turn, or as the task does. */
@@ -47,20 +53,29 @@ export class Gate {
     if (asker.attempt?.isOver === true) throw new TooBusy('the client has disconnected');
     if (this.#active < this.#limit) this.#active += 1;
     else await this.#turnOf(asker);
+    let hasRun = false;
     try {
+      if (asker.attempt?.isThrottled() === true) throw new TooBusy('logins of the account are delayed');
+      hasRun = true;
       return await task();
     } finally {
-      const next = this.#line.shift();
+      const next = this.#next();
       if (next === undefined) this.#active -= 1;
       else next.go(); // The place goes on to it.
-      this.#pace.onDone(this.#patience?.nowMs() ?? 0, next !== undefined);
+      if (hasRun) this.#pace.onDone(this.#patience?.nowMs() ?? 0, next !== undefined);
       this.#shorten();
     }
+  }
+
+  #next(): Waiting | undefined {
+    this.#isTurnOfHeld = !this.#isTurnOfHeld;
+    return this.#isTurnOfHeld ? (this.#held.shift() ?? this.#line.shift()) : (this.#line.shift() ?? this.#held.shift());
   }
 
   #turnOf({ address, attempt }: Asker): Promise<void> {
     return new Promise((resolve, reject) => {
       const party = partyOf(address);
+      const queue = attempt?.isHeld === true ? this.#held : this.#line;
       const leave = (): void => {
         if (attempt !== undefined) attempt.onOver = () => {};
       };
@@ -76,10 +91,10 @@ export class Gate {
       };
       if (attempt !== undefined)
         attempt.onOver = () => {
-          this.#line.remove(party, waiting);
+          queue.remove(party, waiting);
           reject(new TooBusy('the client has disconnected'));
         };
-      this.#line.push(party, waiting, attempt?.sinceMs ?? this.#patience?.nowMs() ?? 0);
+      queue.push(party, waiting, attempt?.sinceMs ?? this.#patience?.nowMs() ?? 0);
       this.#shorten();
     });
   }
@@ -88,7 +103,8 @@ export class Gate {
   #shorten(): void {
     const { length } = this.#line;
     if (length === 0) return;
-    const inTime = this.#patience === null ? length : this.#pace.servedWithin(this.#patience.waitMsMax, this.#patience.nowMs());
+    const share = this.#held.length > 0 ? 0.5 : 1;
+    const inTime = this.#patience === null ? length : this.#pace.servedWithin(this.#patience.waitMsMax * share, this.#patience.nowMs());
     const limit = Math.min(this.#waitingMax, inTime);
     for (let excess = length - limit; excess > 0; excess -= 1) this.#line.pop()?.refuse();
   }

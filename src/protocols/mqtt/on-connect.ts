@@ -31,6 +31,8 @@ import { asMqtt, MqttSession } from './session.js';
 import { storesEvents } from './stored-events.js';
 
 const NOTHING_MORE = (): void => {};
+/** A held login keeps its CONNECT in memory before the client has proved anything, so longer ones are not held. */
+const HELD_CONNECT_BYTES_MAX = 4096;
 
 /** Who was let in, and with what last word of an enhanced authentication. */
 interface Entrant extends Pick<ConnectFacts, 'tenant' | 'clientId' | 'userName' | 'address'> {
@@ -42,7 +44,7 @@ interface Entrant extends Pick<ConnectFacts, 'tenant' | 'clientId' | 'userName' 
   CONNECT, MQTT 5.0 §3.1. The connection is `claiming` from here until no other connection has the session any more; what the client
   sent behind its CONNECT is cut only after `admit` (MQTT-3.1.4-6).
 */
-export function onConnect(context: MqttContext, connection: MqttConnection, packet: ConnectPacket): void {
+export function onConnect(context: MqttContext, connection: MqttConnection, packet: ConnectPacket, packetBytes: number): void {
   assert(connection.phase === 'waiting', 'the session switch admits one CONNECT');
   connection.version = packet.version;
   connection.isBridge = packet.isBridge;
@@ -84,6 +86,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
   const facts: ConnectFacts = Object.assign({ protocol: 'mqtt' as const, password: packet.password }, origin, choice, {
     clientId,
     tenant: homeTenant,
+    mayBeHeld: packetBytes <= HELD_CONNECT_BYTES_MAX,
   });
   connection.phase = 'authenticating';
   connection.tenant = context.shard.tenantOf(tenant);
@@ -96,7 +99,8 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
   const { authenticationMethod: method, authenticationData: data } = packet;
   const onOutcome = (outcome: Outcome): void => {
     if (outcome.identity === null) refuseConnect(context, connection, outcome.refusal.reasonCode, outcome.refusal.sentence);
-    else
+    // A ban may have been added while the login was held.
+    else if (!isKeptOut(context, connection, facts, userName ?? ''))
       enter(context, connection, packet, {
         tenant,
         clientId,

@@ -53,8 +53,8 @@ export class AuthShard {
     }
   }
 
-  async #admit({ ticket, facts }: AuthAsk): Promise<void> {
-    const attempt = new Attempt();
+  async #admit({ ticket, facts, isHeld }: AuthAsk): Promise<void> {
+    const attempt = new Attempt(isHeld);
     this.#attempts.set(ticket, attempt);
     const verdict = await this.#admission.admit(facts, attempt);
     this.#attempts.delete(ticket);

@@ -77,6 +77,8 @@ export type AuthNotice =
 export interface AuthAsk {
   readonly ticket: number;
   readonly facts: ConnectFacts;
+  /** The login waits for its turn until the shard ends it, and is not refused as busy. */
+  readonly isHeld: boolean;
 }
 
 export interface AuthStepAsk {

@@ -22,6 +22,9 @@ import type { AuthAnswers, AuthAsk, AuthKeep, AuthStepAsk, AuthTurn } from '../a
 /** The thread sees to `auth.answer_within` itself, as far as it can; so much later clients hear that it is busy all the same. */
 const GRACE_MS = 1000;
 
+/** Held logins that one tick refuses, because a whole fleet may reach its deadline together. */
+const EXPIRED_PER_TICK = 1000;
+
 interface Pending {
   readonly askedMs: number;
   readonly done: (verdict: Verdict) => void;
@@ -43,8 +46,8 @@ export interface AuthLinkOptions {
 
 /**
  * A shard's end of authentication. What can be said at once is said within the call, without the other thread; it may not even run. The rest goes
- * there together with all else of the turn. Bounded: beyond `auth.requests_max`, and after `auth.answer_within`, clients are told to come later. While there
- * is no thread they wait; what it owed when it died is refused as unavailable.
+ * there together with all else of the turn. Bounded: beyond `auth.requests_max`, and after `auth.answer_within`, clients are told to come later.
+ * MQTT logins are held instead, up to `auth.mqtt_waiting_max` and `auth.mqtt_wait_max`. While there is no thread they wait; what it owed when it died is refused as unavailable.
  */
 export class AuthLink implements Authenticator {
   onIdentityChanged: (owner: number, now: Identity | null) => void = () => {};
@@ -53,6 +56,7 @@ export class AuthLink implements Authenticator {
   #options: AuthLinkOptions;
   readonly #logins = new Map<string, LoginRules>();
   readonly #pending = new Map<number, Pending>();
+  readonly #held = new Map<number, Pending>();
   readonly #exchanges = new Map<number, OpenExchange>();
   /** Those whose source may change its mind. Told again to a thread that is new. */
   readonly #kept = new Map<number, AuthKeep>();
@@ -85,6 +89,7 @@ export class AuthLink implements Authenticator {
     return source === '' && user === ANONYMOUS ? rules.takesAnonymous : rules.chain.includes(source);
   }
 
+  /** Logins that count towards `auth.requests_max`. */
   get waiting(): number {
     return this.#pending.size + this.#exchanges.size;
   }
@@ -97,18 +102,20 @@ export class AuthLink implements Authenticator {
     this.#ticketLast += 1;
     const ticket = this.#ticketLast;
     const atOnce = decideLocally(this.#loginRulesOf(facts.listener), this.#options.users, facts);
+    const { auth } = this.#options;
+    const isHeld = facts.mayBeHeld === true && auth.mqtt_wait_max > 0 && this.#held.size < auth.mqtt_waiting_max;
     if (atOnce !== null) done(atOnce);
-    else if (this.waiting >= this.#options.auth.requests_max) done(BUSY);
+    else if (!isHeld && this.waiting >= auth.requests_max) done(BUSY);
     else {
-      this.#pending.set(ticket, { askedMs: this.#options.clock.monotonicMs(), done });
-      this.#asks.push({ ticket, facts: ownCopy(facts) });
+      (isHeld ? this.#held : this.#pending).set(ticket, { askedMs: this.#options.clock.monotonicMs(), done });
+      this.#asks.push({ ticket, facts: ownCopy(facts), isHeld });
       this.#schedule();
     }
     return ticket;
   }
 
   abandon(ticket: number): void {
-    if (this.#pending.delete(ticket)) this.#tellOver(ticket); // No hash is computed for it.
+    if (this.#pending.delete(ticket) || this.#held.delete(ticket)) this.#tellOver(ticket); // No hash is computed for it.
   }
 
   takesAnonymous(listener: string): boolean {
@@ -178,7 +185,7 @@ export class AuthLink implements Authenticator {
     this.#port.close();
     this.#port = null;
     this.inTurn(() => {
-      for (const ticket of [...this.#pending.keys()]) this.#answer(ticket, UNAVAILABLE);
+      for (const ticket of [...this.#pending.keys(), ...this.#held.keys()]) this.#answer(ticket, UNAVAILABLE);
       for (const ticket of [...this.#exchanges.keys()]) this.#answerStep(ticket, UNAVAILABLE);
       this.#asks = [];
       this.#steps = [];
@@ -188,12 +195,11 @@ export class AuthLink implements Authenticator {
 
   /** Within a turn. Logins that waited too long fail. */
   onTick(): void {
-    const dueMs = this.#options.clock.monotonicMs() - this.#options.auth.answer_within - GRACE_MS;
-    for (const [ticket, { askedMs }] of this.#pending) {
-      if (askedMs > dueMs) break; // They are in the order in which they came.
-      this.#answer(ticket, this.#port === null ? UNAVAILABLE : BUSY);
-      this.#tellOver(ticket);
-    }
+    const { clock, auth } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const dueMs = nowMs - auth.answer_within - GRACE_MS;
+    this.#expire(this.#pending, dueMs, Number.POSITIVE_INFINITY);
+    this.#expire(this.#held, nowMs - auth.mqtt_wait_max, EXPIRED_PER_TICK);
     for (const [ticket, { askedMs, done }] of this.#exchanges) if (done !== null && askedMs <= dueMs) this.#answerStep(ticket, UNAVAILABLE);
     if (this.#port === null) this.#forgetGone();
   }
@@ -203,9 +209,20 @@ export class AuthLink implements Authenticator {
     this.#port = null;
   }
 
+  /** Refuses up to `countMax` of the logins that were asked for until `dueMs`. They are in the order in which they came. */
+  #expire(logins: ReadonlyMap<number, Pending>, dueMs: number, countMax: number): void {
+    let left = countMax;
+    for (const [ticket, { askedMs }] of logins) {
+      if (askedMs > dueMs || left === 0) return;
+      left -= 1;
+      this.#answer(ticket, this.#port === null ? UNAVAILABLE : BUSY);
+      this.#tellOver(ticket);
+    }
+  }
+
   /** While there is no thread clients come and go: what is kept for it is what still waits. */
   #forgetGone(): void {
-    if (this.#asks.length > 0) this.#asks = this.#asks.filter(({ ticket }) => this.#pending.has(ticket));
+    if (this.#asks.length > 0) this.#asks = this.#asks.filter(({ ticket }) => this.#pending.has(ticket) || this.#held.has(ticket));
     if (this.#steps.length > 0) this.#steps = this.#steps.filter(({ ticket }) => this.#exchanges.has(ticket));
     this.#over = [];
     this.#letGo = [];
@@ -262,9 +279,10 @@ export class AuthLink implements Authenticator {
   }
 
   #answer(ticket: number, verdict: Admitted | Refused): void {
-    const pending = this.#pending.get(ticket);
+    const pending = this.#pending.get(ticket) ?? this.#held.get(ticket);
     if (pending === undefined) return;
     this.#pending.delete(ticket);
+    this.#held.delete(ticket);
     if (verdict.kind === 'admitted') this.#stamps.set(verdict.identity, verdict.stamp);
     pending.done(verdict);
   }

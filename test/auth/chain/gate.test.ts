@@ -126,3 +126,16 @@ test('gate: who was told to come later is ahead of those who come new, and whose
   assert.deepEqual([at.done, at.busy.at(-1)], [['a', 'again', 'b'], 'late']);
   assert.equal(at.gate.active, 0);
 });
+
+test('gate: held attempts are never refused, take turns with the others and by address, and cost nothing once they are over', async () => {
+  const gate = new Gate(1, 1, { waitMsMax: 1, guessMs: 1000, nowMs: () => 0 });
+  const order: string[] = [];
+  const attempts = new Map(['a1', 'a2', 'a3', 'a4', 'a5', 'b1', 'prompt'].map((name) => [name, new Attempt(name !== 'prompt')]));
+  const runs = [...attempts].map(([name, attempt]) => gate.run({ address: name[0], attempt }, async () => order.push(name)));
+  assert.equal(gate.waiting, 6);
+  attempts.get('a3')?.end();
+  (attempts.get('a4') ?? assert.fail()).isThrottled = () => true;
+  const refused = (await Promise.allSettled(runs)).map((outcome) => outcome.status === 'rejected' && outcome.reason instanceof TooBusy);
+  assert.deepEqual(order, ['a1', 'a2', 'prompt', 'b1', 'a5']);
+  assert.deepEqual(refused, [false, false, true, true, false, false, false]);
+});

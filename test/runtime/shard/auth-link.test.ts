@@ -136,3 +136,23 @@ test('auth link: when the thread dies those who wait are told, and a new one hea
   while (changes.length === 0) await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(changes, [[7, null]], 'nobody is told of a connection that is not kept');
 });
+
+test('auth link: MQTT logins are held beyond the limits of other logins, up to limits of their own', (context) => {
+  const { link, clock, connect } = scene(context);
+  const auth = AUTH_SCHEMA.parse({ anonymous: false, requests_max: 1, mqtt_waiting_max: 3, mqtt_wait_max: '60s' });
+  link.takeSettings({ auth, security: { profile: 'local' } });
+  connect();
+  const refused: string[] = [];
+  const tickets = ['held-1', 'held-2', 'held-3', 'not-held', 'too-many'].map((name) =>
+    link.authenticate({ ...factsOf(name, 'secret'), mayBeHeld: true }, (verdict) =>
+      refused.push(`${name} ${'why' in verdict && verdict.why}`),
+    ),
+  );
+  link.abandon(tickets[1]);
+  clock.advance(59_000);
+  link.onTick();
+  assert.deepEqual(refused.splice(0), ['too-many busy', 'not-held busy']);
+  clock.advance(1000);
+  link.onTick();
+  assert.deepEqual(refused, ['held-1 busy', 'held-3 busy']);
+});
