@@ -114,8 +114,19 @@ export class Admission {
   }
 
   #scram(mechanism: ScramMechanism, facts: ConnectFacts): (data: Uint8Array) => AdmissionStep {
-    const keysOf = (name: string): ScramKeys | null => this.#keysOf(mechanism, facts.tenant, name);
-    const server = new ScramServer({ mechanism, decoyKey: this.#parts.decoyKey(), keysOf });
+    // The stamps are those of the passwords whose keys the exchange uses, even if the user changes before it ends.
+    const hashes = { current: '', old: '' };
+    const keysOf = (name: string): ScramKeys | null => {
+      const user = this.#parts.users.find(facts.tenant, name);
+      hashes.current = user?.passwordHash ?? '';
+      return keysIn(user?.scram ?? [], mechanism);
+    };
+    const oldKeysOf = (name: string): ScramKeys | null => {
+      const old = this.#parts.users.find(facts.tenant, name)?.oldPassword;
+      hashes.old = old?.passwordHash ?? '';
+      return old === undefined || old.untilMs <= this.#parts.clock.nowMs() ? null : keysIn(old.scram, mechanism);
+    };
+    const server = new ScramServer({ mechanism, decoyKey: this.#parts.decoyKey(), keysOf, oldKeysOf });
     return (data) => {
       const step = server.step(data);
       const failedKey = FailedLogins.keyOf(facts.tenant, server.userName, facts.address);
@@ -126,24 +137,16 @@ export class Admission {
       if (this.#mustWait(failedKey)) return TOO_MANY;
       if (step.kind === 'continue') return step;
       this.#failed.onSuccess(failedKey);
-      return this.#proven(facts, server.userName, step.data);
+      return this.#proven(facts, server.userName, server.hasProvenOld ? hashes.old : hashes.current, step.data);
     };
   }
 
-  #proven(facts: ConnectFacts, name: string, data: Uint8Array): AdmissionStep {
+  #proven(facts: ConnectFacts, name: string, passwordHash: string, data: Uint8Array): AdmissionStep {
     const user = this.#parts.users.find(facts.tenant, name);
     if (user === null) return { kind: 'refused', why: 'bad-credentials', sentence: 'the user was deleted during the login' };
-    const stamp = stampOf(parseStoredPassword(user.passwordHash));
+    const stamp = stampOf(parseStoredPassword(passwordHash));
     const grant: Grant = { user: name, isSuperuser: user.isSuperuser, rules: null, expiresAtMs: 0, stamp };
     return { ...admitted(facts, grant, USERS_SOURCE), data };
-  }
-
-  #keysOf(mechanism: ScramMechanism, tenant: string, name: string): ScramKeys | null {
-    for (const text of this.#parts.users.find(tenant, name)?.scram ?? []) {
-      const keys = parseScramKeys(text);
-      if (keys?.mechanism === mechanism) return keys;
-    }
-    return null;
   }
 
   #mustWait(failedKey: string): boolean {
@@ -178,6 +181,10 @@ const SCRAM_FAULTS = {
   'channel-binding': 'channel binding is not supported',
   wrong: 'wrong user name or password',
 } as const;
+
+function keysIn(texts: readonly string[], mechanism: ScramMechanism): ScramKeys | null {
+  return texts.map(parseScramKeys).find((keys) => keys?.mechanism === mechanism) ?? null;
+}
 
 function admitted({ tenant, clientId, address }: ConnectFacts, grant: Grant, source: string): Admitted {
   const { user, isSuperuser, rules, expiresAtMs, stamp } = grant;

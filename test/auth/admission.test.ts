@@ -37,7 +37,7 @@ async function scene(): Promise<Scene> {
   const log = new RecordingLogger();
   const sources = [
     guard(new ShownIdentity('certificate', users), { name: 'certificate' }),
-    guard(new AccountSource(new CatalogueUsers(users)), { name: 'users' }),
+    guard(new AccountSource(new CatalogueUsers(users, clock)), { name: 'users' }),
   ];
   const chain = new Chain(sources, new PasswordChecker(pool, makeVerified(), () => clock.nowMs()));
   const backOff = { failures_max: 3, backoff: 1000, backoff_max: 8000 };

@@ -12,6 +12,9 @@ import { secret } from './secret-fields.js';
 const name = z.string().min(1).max(255).describe('Name');
 const comment = z.string().max(1024).default('').describe('Free-text comment');
 
+/** Ten years. */
+const KEEP_OLD_MS_MAX = 3650 * 24 * 3600 * 1000;
+
 const hasSecretKey = z.boolean().optional().describe('True if RocketMQ clients can log in as this user');
 
 const userRow = openObject({
@@ -23,6 +26,7 @@ const userRow = openObject({
   revision: z.int(),
   hasSecretKey,
   roles: z.array(z.string()).default([]).describe('Roles of the user, sorted by name'),
+  oldPasswordUntilMs: z.int().optional().describe('Time until which the old password is accepted too; absent if there is none'),
 });
 export type UserRow = Omit<Infer<typeof userRow>, 'revision'>;
 
@@ -58,6 +62,12 @@ export const USER_PUT = defineQuestion({
       .boolean()
       .optional()
       .describe('Also store the password itself, so that RocketMQ clients can use it as their secret key; absent: unchanged'),
+    keepOldMs: z
+      .int()
+      .min(0)
+      .max(KEEP_OLD_MS_MAX)
+      .optional()
+      .describe('Accept the replaced password for this long too; without a new password, the old one from now on; 0: end the old one now'),
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
     roles: z.array(name).max(USER_ROLES_MAX).optional().describe('All roles of the user, which access rules can name; absent: unchanged'),

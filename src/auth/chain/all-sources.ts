@@ -44,7 +44,7 @@ export class AllSources {
     const add = (rules: SourceRules, source: Source): void => {
       sources.set(rules.name, new GuardedSource(rules, source, clock, log, true));
     };
-    add({ ...BUILT_IN, name: 'users' }, new AccountSource(new CatalogueUsers(users))); // Also of enhanced authentication.
+    add({ ...BUILT_IN, name: 'users' }, new AccountSource(new CatalogueUsers(users, clock))); // Also of enhanced authentication.
     for (const name of ['certificate', 'psk'] as const) add({ ...BUILT_IN, name }, new ShownIdentity(name, users));
     const all = new AllSources(parts, sources);
     await all.take(auth);

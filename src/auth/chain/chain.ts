@@ -1,6 +1,7 @@
 import type { StoredPassword } from '../../base/stored-password.js';
 import type { PasswordChecker } from '../passwords/password-checker.js';
 import type { ConnectFacts } from '../ports.js';
+import type { Judgement } from '../sources/source.js';
 import { type Grant, TooBusy } from '../sources/source.js';
 import type { Attempt } from './attempt.js';
 import type { GuardedSource } from './guarded-source.js';
@@ -50,10 +51,10 @@ export class Chain {
           guarded.counters.success += 1;
           return { kind: 'allowed', grant: answer.grant, source };
         case 'account': {
-          const fault = await this.#faultOf(answer.password, facts, attempt);
-          if (fault === null) guarded.counters.success += 1;
-          else guarded.counters.failure += 1;
-          return fault === null ? { kind: 'allowed', grant: answer.grant, source } : { kind: 'denied', source, sentence: fault };
+          const grant = await this.#grantFor(answer, facts, attempt);
+          if (typeof grant === 'string') guarded.counters.failure += 1;
+          else guarded.counters.success += 1;
+          return typeof grant === 'string' ? { kind: 'denied', source, sentence: grant } : { kind: 'allowed', grant, source };
         }
         case 'denied':
           guarded.counters.failure += 1;
@@ -72,6 +73,18 @@ export class Chain {
     const { tenant, userName, password, address } = facts;
     if (password !== null && userName !== null) await this.#checker.waste(`${tenant}\n${userName}`, password, { address, attempt });
     return { kind: 'unknown' };
+  }
+
+  /** Returns the grant with the stamp of the password that the client gave, or why the client is refused. */
+  async #grantFor(
+    { password, grant }: Extract<Judgement, { kind: 'account' }>,
+    facts: ConnectFacts,
+    attempt: Attempt | undefined,
+  ): Promise<Grant | string> {
+    const fault = await this.#faultOf(password, facts, attempt);
+    if (fault === null) return grant;
+    const { old } = grant;
+    return old !== undefined && (await this.#faultOf(old.password, facts, attempt)) === null ? { ...grant, stamp: old.stamp } : fault;
   }
 
   async #faultOf(stored: StoredPassword | null, { password, address }: ConnectFacts, attempt: Attempt | undefined): Promise<string | null> {

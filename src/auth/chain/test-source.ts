@@ -54,6 +54,9 @@ async function outcomeOf(
   if (facts.password === null) return { outcome: 'found', text: 'the user exists and has a password' };
   try {
     const isRight = await checker.check(stored, facts.password, { address: '' });
+    const old = judgement.grant.old?.password ?? null;
+    if (!isRight && old !== null && (await checker.check(old, facts.password, { address: '' })))
+      return { outcome: 'right', text: 'the password is the old one, which is still accepted' };
     return isRight ? { outcome: 'right', text: 'the password is correct' } : { outcome: 'wrong', text: 'the password is wrong' };
   } catch (error) {
     return { outcome: 'failed', text: describeError(error) };

@@ -24,6 +24,8 @@ interface Account {
   readonly kept: Set<Kept>;
   checkedMs: number;
   isOpen: boolean;
+  /** The second since the epoch in which its old password expires; 0 if it has none. */
+  expirySecond: number;
 }
 
 export interface WatchlistOptions {
@@ -51,6 +53,8 @@ export class Watchlist {
   /** Keys of sources that tell their changes, still to be asked; null: all there are. */
   readonly #changed = new Map<string, Set<string>>();
   readonly #open = new Map<string, number>();
+  /** Accounts with an old password, by `expirySecond`. No source tells of that change. */
+  readonly #expiring = new Map<number, Set<Account>>();
 
   constructor(options: WatchlistOptions) {
     this.#options = options;
@@ -94,7 +98,9 @@ export class Watchlist {
     this.#byHolder.get(shard)?.delete(owner);
     const { account } = kept;
     account.kept.delete(kept);
-    if (account.kept.size === 0) this.#accounts.get(account.source.rules.name)?.delete(account.key);
+    if (account.kept.size > 0) return;
+    this.#accounts.get(account.source.rules.name)?.delete(account.key);
+    this.#setExpiry(account, 0);
   }
 
   /** The shard is gone, and all its connections. */
@@ -128,6 +134,7 @@ export class Watchlist {
 
   /** Called several times a second. Bounded. */
   tick(): void {
+    this.#noteExpired();
     for (const [name, changed] of this.#changed) {
       let left = LOCAL_AT_ONCE;
       for (const key of changed) {
@@ -139,6 +146,27 @@ export class Watchlist {
       if (changed.size === 0) this.#changed.delete(name);
     }
     if (this.#options.refreshMs > 0) for (const accounts of this.#accounts.values()) this.#askDue(accounts);
+  }
+
+  #noteExpired(): void {
+    const nowSecond = this.#options.clock.nowMs() / 1000;
+    let left = LOCAL_AT_ONCE;
+    for (const [second, accounts] of this.#expiring) {
+      if (second > nowSecond) continue;
+      for (const account of accounts) {
+        if (left-- === 0) return;
+        this.#setExpiry(account, 0);
+        this.onChanged(account.source, [account.key]);
+      }
+    }
+  }
+
+  #setExpiry(account: Account, untilMs: number): void {
+    const before = this.#expiring.get(account.expirySecond);
+    if (before?.delete(account) === true && before.size === 0) this.#expiring.delete(account.expirySecond);
+    const second = Math.ceil(untilMs / 1000);
+    account.expirySecond = second;
+    if (second > 0) this.#expiring.set(second, (this.#expiring.get(second) ?? new Set<Account>()).add(account));
   }
 
   #askDue(accounts: Map<string, Account>): void {
@@ -171,16 +199,19 @@ export class Watchlist {
     const now = await source.recheck(first.identity);
     account.isOpen = false;
     if (now === undefined) return; // Not known: the last answer counts.
+    if (kept.size > 0) this.#setExpiry(account, now?.old?.untilMs ?? 0);
     for (const one of [...kept]) this.#compare(one, now);
   }
 
   #compare({ holder, identity, stamp, account }: Kept, now: Grant | null): void {
-    if (now === null || (now.stamp !== stamp && stamp !== '' && now.stamp !== '')) {
+    const usesOldPassword = now?.old?.stamp === stamp;
+    if (now === null || (now.stamp !== stamp && !usesOldPassword && stamp !== '' && now.stamp !== '')) {
       this.letGo(holder);
       this.#options.tell(holder, null, '');
       return;
     }
-    const { isSuperuser, rules, stamp: stampNow } = now;
+    const { isSuperuser, rules } = now;
+    const stampNow = usesOldPassword ? stamp : now.stamp;
     const hasSameRoles = JSON.stringify(now.roles) === JSON.stringify(identity.roles);
     // A cached login would give the old roles back to a client that reconnects.
     if (!hasSameRoles) account.source.forget();
@@ -207,7 +238,7 @@ export class Watchlist {
     this.#accounts.set(name, accounts);
     const known = accounts.get(key);
     if (known !== undefined) return known;
-    const account: Account = { source, key, kept: new Set(), checkedMs: this.#options.clock.monotonicMs(), isOpen: false };
+    const account: Account = { source, key, kept: new Set(), checkedMs: this.#options.clock.monotonicMs(), isOpen: false, expirySecond: 0 };
     accounts.set(key, account);
     return account;
   }

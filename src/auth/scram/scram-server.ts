@@ -14,6 +14,8 @@ export interface ScramOptions {
   readonly mechanism: ScramMechanism;
   /** null: there is no such user, or none with keys for this mechanism. */
   readonly keysOf: (userName: string) => ScramKeys | null;
+  /** The keys of a second password that is valid too. They count only if they have the salt and iterations that the client is told. */
+  readonly oldKeysOf?: (userName: string) => ScramKeys | null;
   /** Key for the salts of unknown users: the same each time, so that clients cannot tell which users exist. */
   readonly decoyKey: Uint8Array;
   /** The server's share of the nonce; for the examples of the RFCs. */
@@ -30,10 +32,13 @@ const NONCE_BYTES = 18;
 export class ScramServer {
   /** The user name: as the client sends it if there is such a user, else prepared by SASLprep. Empty until it is sent. */
   userName = '';
+  /** True once the client has proven the password of `oldKeysOf`. */
+  hasProvenOld = false;
   readonly #options: ScramOptions;
   #state: 'first' | 'final' | 'over' = 'first';
   #first: ClientFirst | null = null;
   #keys: ScramKeys | null = null;
+  #oldKeys: ScramKeys | null = null;
   #nonce = '';
   #serverFirst = '';
 
@@ -53,15 +58,17 @@ export class ScramServer {
     const prepared = first === null ? null : saslprepOf(first.userName);
     if (first === null || prepared === null) return this.#fail('malformed');
     // Users are kept as they were named, and log in by that name with a password too: RFC 5802 §5.1 would know `Ⅸ` as `IX` alone.
-    const asSaid = this.#options.keysOf(first.userName);
+    const { keysOf, oldKeysOf = () => null } = this.#options;
+    const asSaid = keysOf(first.userName) ?? oldKeysOf(first.userName);
     const userName = asSaid === null ? prepared : first.userName;
     this.userName = userName;
     if (first.bindsChannel) return this.#fail('channel-binding');
     if (first.authorizationName !== '' && saslprepOf(first.authorizationName) !== prepared) return this.#fail('wrong');
-    const known = asSaid ?? this.#options.keysOf(prepared);
+    this.#keys = keysOf(userName);
+    this.#oldKeys = oldKeysOf(userName);
+    const known = this.#keys ?? this.#oldKeys;
     const { salt, iterations } = known ?? { salt: this.#decoySalt(userName), iterations: SCRAM_ITERATIONS };
     this.#first = first;
-    this.#keys = known;
     this.#nonce = first.nonce + (this.#options.nonce ?? randomBytes(NONCE_BYTES).toString('base64'));
     this.#serverFirst = `r=${this.#nonce},s=${Buffer.from(salt).toString('base64')},i=${iterations}`;
     this.#state = 'final';
@@ -80,12 +87,15 @@ export class ScramServer {
     if (!isOurs || !isBound) return this.#fail('wrong');
     const digest = digestOf(this.#options.mechanism);
     const message = `${first.bare},${this.#serverFirst},${final.withoutProof}`;
-    const keys = this.#keys ?? this.#decoyKeys();
-    const signature = createHmac(digest, keys.storedKey).update(message).digest();
-    if (final.proof.length !== signature.length) return this.#fail('wrong');
-    const clientKey = signature.map((byte, at) => byte ^ final.proof[at]);
-    const isProven = areEqual(createHash(digest).update(clientKey).digest(), keys.storedKey);
-    if (!isProven || this.#keys === null) return this.#fail('wrong');
+    const isProofOf = ({ storedKey }: ScramKeys): boolean => {
+      const signature = createHmac(digest, storedKey).update(message).digest();
+      if (final.proof.length !== signature.length) return false;
+      const clientKey = signature.map((byte, at) => byte ^ final.proof[at]);
+      return areEqual(createHash(digest).update(clientKey).digest(), storedKey);
+    };
+    const keys = [this.#keys, this.#oldKeys].find((candidate) => isProofOf(candidate ?? this.#decoyKeys())) ?? null;
+    if (keys === null) return this.#fail('wrong');
+    this.hasProvenOld = keys !== this.#keys;
     const verifier = createHmac(digest, keys.serverKey).update(message).digest('base64');
     return { kind: 'proven', data: Buffer.from(`v=${verifier}`) };
   }

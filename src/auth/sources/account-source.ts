@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { StoredPassword } from '../../base/stored-password.js';
 import type { AccessRule, ConnectFacts, Identity } from '../ports.js';
+import type { OldGrant } from './source.js';
 import { type Grant, IGNORED, type Judgement, type Recheck, type Source } from './source.js';
 import { isKnownLater, type Placeholder, valuesAt } from './templates.js';
 
@@ -10,6 +11,8 @@ export interface Account {
   readonly password: StoredPassword | null;
   readonly isSuperuser: boolean;
   readonly rules: readonly AccessRule[] | null;
+  /** A former password that has not expired yet. */
+  readonly old?: Omit<OldGrant, 'stamp'>;
 }
 
 /** Where accounts are. */
@@ -74,8 +77,15 @@ export function keyParts(places: readonly Placeholder[], facts: ConnectFacts): s
   return [facts.tenant, facts.userName ?? '', ...valuesAt(places, facts)];
 }
 
-function grantOf({ password, isSuperuser, rules }: Account, user: string): Grant {
-  return { user, isSuperuser, rules, expiresAtMs: 0, stamp: stampOf(password) };
+function grantOf({ password, isSuperuser, rules, old }: Account, user: string): Grant {
+  return {
+    user,
+    isSuperuser,
+    rules,
+    expiresAtMs: 0,
+    stamp: stampOf(password),
+    ...(old && { old: { ...old, stamp: stampOf(old.password) } }),
+  };
 }
 
 export function stampOf(password: StoredPassword | null): string {

@@ -18,6 +18,15 @@ export interface Grant {
   readonly expiresAtMs: number;
   /** Another one when the account has another password: clients that logged in with the old one are disconnected. Empty: not known. */
   readonly stamp: string;
+  /** The account's former password, if that is still accepted. */
+  readonly old?: OldGrant;
+}
+
+export interface OldGrant {
+  readonly password: StoredPassword | null;
+  readonly stamp: string;
+  /** The end of its validity, in milliseconds since the epoch. */
+  readonly untilMs: number;
 }
 
 export type Judgement =

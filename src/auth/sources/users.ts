@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/clock.js';
 import { parseStoredPassword } from '../../base/stored-password.js';
 import type { ConnectFacts } from '../ports.js';
 import type { UserBook } from '../user-book.js';
@@ -9,8 +10,10 @@ export class CatalogueUsers implements AccountStore {
   readonly tellsChanges = true;
   onChanged: (keys: readonly string[] | null) => void = () => {};
   readonly #users: UserBook;
+  readonly #clock: Clock;
 
-  constructor(users: UserBook) {
+  constructor(users: UserBook, clock: Clock) {
+    this.#clock = clock;
     this.#users = users;
     users.onChanged = (user) => this.onChanged(user === null ? null : [accountKey(user.tenant, user.name)]);
   }
@@ -18,7 +21,10 @@ export class CatalogueUsers implements AccountStore {
   find({ tenant, userName }: ConnectFacts): Promise<Account | null> {
     const user = this.#users.find(tenant, userName ?? '');
     if (user === null) return Promise.resolve(null);
-    return Promise.resolve({ password: parseStoredPassword(user.passwordHash), isSuperuser: user.isSuperuser, rules: null });
+    const { oldPassword: old } = user;
+    const account = { password: parseStoredPassword(user.passwordHash), isSuperuser: user.isSuperuser, rules: null };
+    if (old === undefined || old.untilMs <= this.#clock.nowMs()) return Promise.resolve(account);
+    return Promise.resolve({ ...account, old: { password: parseStoredPassword(old.passwordHash), untilMs: old.untilMs } });
   }
 
   close(): Promise<void> {

@@ -173,7 +173,7 @@ export function outcomeToWire(outcome: CommandOutcome): Outcome {
 
 /** Completes a put with the fields that gRPC's message lacks, so that it does not erase them. */
 export function keepingStoredFields(command: Command, given: Resource | undefined, reader: CatalogueReader): Command {
-  if (command.kind !== 'put-api-token') return keepingRoles(command, given, reader);
+  if (command.kind !== 'put-api-token') return keepingOldPassword(keepingRoles(command, given, reader), reader);
   const known = reader.get('api-token', command.value);
   return { ...command, value: { ...command.value, compatibility: known === null ? newCompatibility(reader) : known.compatibility } };
 }
@@ -184,4 +184,12 @@ function keepingRoles(command: Command, given: Resource | undefined, reader: Cat
   const known = reader.get('user', command.value);
   if (known?.roles === undefined) return command;
   return { ...command, value: { ...command.value, roles: known.roles }, expected: command.expected ?? known.revision };
+}
+
+/** A put that leaves the password as it is keeps the old password too. */
+function keepingOldPassword(command: Command, reader: CatalogueReader): Command {
+  if (command.kind !== 'put-user') return command;
+  const known = reader.get('user', command.value);
+  if (known?.oldPassword === undefined || known.passwordHash !== command.value.passwordHash) return command;
+  return { ...command, value: { ...command.value, oldPassword: known.oldPassword }, expected: command.expected ?? known.revision };
 }

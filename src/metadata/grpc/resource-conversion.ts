@@ -159,8 +159,13 @@ const CONVERSIONS: Conversions = {
   },
   tenant: { toWire: (tenant) => tenant, fromWire: (tenant) => ({ ...tenant, quotas: tenant.quotas ?? NO_QUOTAS }) },
   user: {
-    toWire: ({ roles, ...user }) => ({ ...user, scram: withoutSecretKey(user.scram), ...(roles && { roles: { names: roles } }) }),
-    fromWire: ({ roles, ...user }) => ({ ...user, tenant: tenantOf(user.tenant), ...rolesField(roles?.names) }),
+    toWire: ({ roles, oldPassword, ...user }) => ({
+      ...user,
+      scram: withoutSecretKey(user.scram),
+      ...(roles !== undefined && roles.length > 0 && { roles: { names: roles } }),
+      ...(oldPassword && { oldPasswordUntilMs: oldPassword.untilMs }),
+    }),
+    fromWire: ({ roles, oldPasswordUntilMs: _, ...user }) => ({ ...user, tenant: tenantOf(user.tenant), ...rolesField(roles?.names) }),
   },
   'acl-rule': {
     toWire: (rule) => ({

@@ -56,8 +56,8 @@ export interface RocketMqParts {
   consumerGroups(): ConsumerGroups;
   grantsOf(identity: Identity): Grants;
   hasTenant(name: string): boolean;
-  /** Null if the user does not exist, or may not sign requests. */
-  secretKeyOf(tenant: string, user: string): Uint8Array | null;
+  /** The user's secret key, and its old one while that is valid. Empty if the user does not exist, or may not sign requests. */
+  secretKeysOf(tenant: string, user: string): readonly Uint8Array[];
   /** @returns null if the bytes are not of that codec, or inflate to more than the limit. */
   inflate(codec: BodyCodec, bytes: Uint8Array, bytesMax: number): Uint8Array | null;
   /** The partition that Kafka's producers choose for the key. */

@@ -99,7 +99,11 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     consumerGroups: () => groupsOf(context),
     grantsOf: (identity: Identity) => records.grantsOf(identity),
     hasTenant: topics.hasTenant,
-    secretKeyOf: (tenant, name) => secretKeyIn(catalogue.reader.get('user', { tenant, name })?.scram ?? []),
+    secretKeysOf: (tenant, name) => {
+      const { scram = [], oldPassword: old } = catalogue.reader.get('user', { tenant, name }) ?? {};
+      const oldKeys = old !== undefined && old.untilMs > context.clock.nowMs() ? old.scram : [];
+      return [secretKeyIn(scram), secretKeyIn(oldKeys)].filter((key) => key !== null);
+    },
     inflate,
     partitionOfKey,
     settings,

@@ -139,3 +139,17 @@ test('watchlist: many accounts are asked about bit by bit, the oldest first, wit
   assert.deepEqual([openMax, new Set(asked).size], [2, 100]);
   assert.equal(watchlist.oldestMs(clock.monotonicMs()), 0);
 });
+
+test('watchlist: a client with the old password stays until that expires, also after its rights have changed', async () => {
+  const { watchlist, grants, told, clock, settle } = scene(true);
+  grants.set('alice', { ...GRANT, isSuperuser: true, stamp: '2', old: { password: null, stamp: '1', untilMs: clock.nowMs() + 5000 } });
+  for (const owner of [1, 2]) watchlist.keep({ shard: 0, owner }, identityOf('alice'), String(owner));
+  watchlist.tick();
+  await settle();
+  assert.deepEqual(told.splice(0), ['0/1 super none', '0/2 super none']);
+  grants.set('alice', { ...GRANT, isSuperuser: true, stamp: '2' });
+  clock.advance(6000);
+  watchlist.tick();
+  await settle();
+  assert.deepEqual(told, ['0/1 gone']);
+});

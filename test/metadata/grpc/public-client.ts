@@ -13,7 +13,7 @@ export function openClient(context: { after(end: () => void): void }, address: s
 
 export function userOf(name: string, comment = '', tenant = '', roles?: readonly string[]): Resource {
   const value: User = { tenant, name, passwordHash: '', isSuperuser: false, comment, scram: [], roles: roles && { names: roles } };
-  return { resource: { $case: 'user', value } };
+  return { resource: { $case: 'user', value: { ...value, oldPasswordUntilMs: undefined } } };
 }
 
 export function idOf(number: number): Buffer {

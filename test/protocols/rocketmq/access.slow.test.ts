@@ -40,6 +40,16 @@ test('rocketmq access: every request needs its signature, and a new password end
   assert.equal((await stage.remoting(['signed@shop', 'secret of signed']).send('orders', 'x')).code, 16);
 });
 
+test('rocketmq access: an old password signs requests for as long as it is kept', async (context) => {
+  const { stage, operator } = await openWithUsers(context, 'rotating');
+  const user = { tenant: 'rotating', name: 'shop' };
+  const codeWith = async (secret: string): Promise<number> => (await stage.remoting(['rotating@shop', secret]).send('orders', 'x')).code;
+  await operator.ask(USER_PUT, { ...user, password: 'a new secret', keepOldMs: 3_600_000 });
+  assert.deepEqual([await codeWith('secret of rotating'), await codeWith('a new secret')], [0, 0]);
+  await operator.ask(USER_PUT, { ...user, keepOldMs: 0 });
+  assert.deepEqual([await codeWith('secret of rotating'), await codeWith('a new secret')], [16, 0]);
+});
+
 test('rocketmq access: a namespace is a tenant, and two on one connection reach nothing of each other', async (context) => {
   const { stage } = await openWithUsers(context, 'east', 'west');
   const client = stage.remoting(['shop', 'secret of east']);

@@ -1,18 +1,24 @@
 import { Option } from 'commander';
-import { USER_DELETE, USER_LIST, USER_PUT } from '../../../admin/questions/mqtt-access.js';
+import { USER_DELETE, USER_LIST, USER_PUT, type UserRow } from '../../../admin/questions/mqtt-access.js';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
 import { answerText } from '../answer-text.js';
-import { json } from '../columns.js';
+import { json, secondText } from '../columns.js';
 import { type PasswordFlag, passwordFile, passwordFor } from '../new-password.js';
 import { tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
-import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb } from '../verb.js';
+import { type RunCall, type TenantFlag, tenant, type VerbGroup, verb, wholeSeconds } from '../verb.js';
 import { type RolesFlag, rolesOption } from './role-option.js';
 import { USER_IMPORT } from './user-import.js';
 
 interface PasswordFlags extends TenantFlag, PasswordFlag {
   readonly secretKey?: boolean;
+}
+
+interface UpdateFlags extends TenantFlag, RolesFlag {
+  readonly comment?: string;
+  /** Seconds. */
+  readonly keepOld?: number;
 }
 
 const SECRET_KEY_HELP = 'also store the password itself, so that RocketMQ clients can use it as their secret key';
@@ -29,14 +35,7 @@ export const USERS: VerbGroup = {
   verbs: [
     questionVerb('user list', USER_LIST, {
       examples: ['user list', 'user list --tenant acme', 'user list --prefix sensor- -o json'],
-      columns: [
-        ['USER', 'name'],
-        'tenant',
-        ['PASSWORD', ({ hasPassword, hasSecretKey }) => (hasSecretKey === true ? 'secret key' : hasPassword ? 'yes' : 'none')],
-        'isSuperuser',
-        'comment',
-        'roles',
-      ],
+      columns: [['USER', 'name'], 'tenant', ['PASSWORD', passwordText], 'isSuperuser', 'comment', 'roles'],
     }),
     verb<TenantFlag>({
       verb: 'show',
@@ -86,18 +85,25 @@ export const USERS: VerbGroup = {
         });
       },
     }),
-    verb<TenantFlag & RolesFlag & { readonly comment?: string }>({
+    verb<UpdateFlags>({
       verb: 'update',
-      summary: 'Replace the roles or the comment of a user; see also passwd and superuser',
+      summary: 'Replace the roles or the comment of a user, or end its old password; see also passwd and superuser',
       args: ['<name>'],
-      options: [tenant(), rolesOption('all roles of the user, or "" for none'), new Option('--comment <text>', 'free-text comment')],
+      options: [
+        tenant(),
+        rolesOption('all roles of the user, or "" for none'),
+        new Option('--comment <text>', 'free-text comment'),
+        keepOldOption('accept the old password for this long from now; 0 ends it'),
+      ],
       examples: [
         'user update alice --role sensors,billing',
-        'user update alice --comment "on call"',
-        'user update alice --tenant acme --role sensors',
+        'user update alice --tenant acme --comment "on call"',
+        'user update alice --keep-old 0',
       ],
-      faultOf: (_, { role, comment }) =>
-        role === undefined && comment === undefined ? 'give --role or --comment; user passwd changes the password' : null,
+      faultOf: (_, { role, comment, keepOld }) =>
+        role === undefined && comment === undefined && keepOld === undefined
+          ? 'give --role or --comment, or --keep-old; user passwd changes the password'
+          : null,
       run: (call, [name], flags) =>
         putUser(call, {
           name,
@@ -106,19 +112,30 @@ export const USERS: VerbGroup = {
           when: 'change',
           isSuperuser: null,
           comment: flags.comment ?? null,
+          ...keepOldField(flags),
           roles: flags.role,
         }),
     }),
-    verb<PasswordFlags>({
+    verb<PasswordFlags & Pick<UpdateFlags, 'keepOld'>>({
       verb: 'passwd',
       summary: 'Change the password of a user; prompts for the new one',
       description:
-        'Change the password of a user. Clients that are connected as this user are disconnected immediately. To rotate a password without ' +
-        'an interruption, add a second user with the same rules, move the clients to it, and delete the first. ' +
-        'A persistent MQTT session stays with the user that opened it: use a new client id, or delete the session',
+        'Change the password of a user. Clients that are connected as this user are disconnected immediately. With --keep-old, the ' +
+        'replaced password stays valid for that time, and its clients stay connected until then',
       args: ['<name>'],
-      options: [tenant(), passwordFile(), new Option('--secret-key', SECRET_KEY_HELP), new Option('--no-secret-key', 'store only hashes')],
-      examples: ['user passwd alice', 'user passwd alice --password-file -', 'user passwd alice --tenant acme'],
+      options: [
+        tenant(),
+        passwordFile(),
+        new Option('--secret-key', SECRET_KEY_HELP),
+        new Option('--no-secret-key', 'store only hashes'),
+        keepOldOption('accept the replaced password for this long too, such as 7d'),
+      ],
+      examples: [
+        'user passwd alice',
+        'user passwd alice --password-file -',
+        'user passwd alice --tenant acme',
+        'user passwd alice --keep-old 7d',
+      ],
       run: async (call, [name], flags) => {
         const password = await passwordFor(call.terminal, name, flags);
         return await putUser(call, {
@@ -129,6 +146,7 @@ export const USERS: VerbGroup = {
           isSuperuser: null,
           comment: null,
           hasSecretKey: flags.secretKey,
+          ...keepOldField(flags),
         });
       },
     }),
@@ -150,6 +168,19 @@ export const USERS: VerbGroup = {
   ],
 };
 
+function keepOldOption(help: string): Option {
+  return new Option('--keep-old <duration>', help).argParser(wholeSeconds);
+}
+
+function keepOldField({ keepOld }: Pick<UpdateFlags, 'keepOld'>): Pick<UserWish, 'keepOldMs'> {
+  return keepOld === undefined ? {} : { keepOldMs: keepOld * 1000 };
+}
+
+function passwordText({ hasPassword, hasSecretKey, oldPasswordUntilMs }: UserRow): string {
+  const current = hasSecretKey === true ? 'secret key' : hasPassword ? 'yes' : 'none';
+  return oldPasswordUntilMs === undefined ? current : `${current}, old until ${secondText(oldPasswordUntilMs)}`;
+}
+
 /** Before the password is asked for: who does not want it stops there. */
 async function noteFirst({ node, terminal }: RunCall, ofTenant: string): Promise<void> {
   const { items } = await node.put(USER_LIST, { after: '', limit: 1, tenant: ofTenant, prefix: '' });
@@ -165,6 +196,7 @@ interface UserWish {
   readonly comment: string | null;
   readonly hasSecretKey?: boolean | undefined;
   readonly roles?: readonly string[] | undefined;
+  readonly keepOldMs?: number;
   readonly when: 'create' | 'change';
 }
 

@@ -81,8 +81,7 @@ export class Logins {
     let secretKey: Uint8Array | null = null;
     // The secret key is the user's password. Without a good signature the login has none, and fails like any other.
     const passwordOf = (itsTenant: string, user: string): Uint8Array | null => {
-      const stored = socket.model.parts.secretKeyOf(itsTenant, user);
-      if (stored !== null && credentials.isSignedWith(stored)) secretKey = stored;
+      secretKey = socket.model.parts.secretKeysOf(itsTenant, user).find((stored) => credentials.isSignedWith(stored)) ?? secretKey;
       return secretKey;
     };
     this.isLoggingIn = true;

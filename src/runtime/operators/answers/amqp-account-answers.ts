@@ -171,7 +171,7 @@ async function putUser(node: AskedNode, ask: AmqpUserPutAsk): Promise<Saved> {
   if (known === null && account !== BUILT_IN_GUEST) await createUser(node, account, !replacesGuest, command, what);
   else await change(node, command, what);
   if (credentials !== null) {
-    const { revision, ...user } = catalogue.get('user', account) ?? raise(missing(what));
+    const { revision, oldPassword: _ended, ...user } = catalogue.get('user', account) ?? raise(missing(what));
     const isSame = user.passwordHash === credentials.passwordHash && user.scram.length >= credentials.scram.length;
     if (!isSame) await change(node, { kind: 'put-user', value: { ...user, ...credentials }, expected: revision }, what);
   }

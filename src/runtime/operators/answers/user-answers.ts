@@ -12,6 +12,7 @@ import { reachesOtherTenants } from '../../../metadata/ports.js';
 import { takesAnonymous } from '../../../settings/auth-chain.js';
 import { listenersOf } from '../../../settings/listeners.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { oldPasswordAfter, validOldPassword, withSaltsOf } from './old-password.js';
 import { change, countOfUsers, doneText, listOf } from './resource-answers.js';
 
 async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
@@ -26,19 +27,23 @@ async function putUser(node: AskedNode, ask: UserPutAsk): Promise<Done> {
       cure: 'Sign in as an operator without a tenant restriction',
     });
   const { passwordHash, scram } = (await newCredentials(ask, known)) ?? known ?? { passwordHash: '', scram: [] };
+  const oldPassword = oldPasswordAfter(ask, known, passwordHash, node.clock.nowMs());
+  const keys = oldPassword === undefined || password === null ? scram : await withSaltsOf(oldPassword, scram, password);
   const value = {
     tenant,
     name,
     passwordHash,
-    scram: withSecretKey(scram, ask, includesSecretKey(known?.scram ?? [])),
+    scram: withSecretKey(keys, ask, includesSecretKey(known?.scram ?? [])),
     isSuperuser: ask.isSuperuser ?? known?.isSuperuser ?? false,
     comment: ask.comment ?? known?.comment ?? '',
     ...rolesField(ask.roles ?? known?.roles),
+    ...(oldPassword && { oldPassword }),
   };
   const note = noteOfNewUser(node, tenant);
   // What was left as it was must not have changed meanwhile.
   await change(node, { kind: 'put-user', value, expected: ask.expected ?? known?.revision ?? 0 }, `user "${name}"`);
-  return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, await noteOfPassword(password));
+  const noteOfOld = oldPassword === undefined ? '' : `The old password is accepted until ${new Date(oldPassword.untilMs).toISOString()}`;
+  return doneText(`${known === null ? 'created' : 'changed'} user "${name}"`, note, noteOfOld, await noteOfPassword(password));
 }
 
 /** A user who had a secret key gets the new password as one. @throws BrokerError RMQ-1036. */
@@ -99,14 +104,22 @@ export async function credentialsOf(password: string): Promise<Credentials> {
   }
 }
 
-function rowOf({ passwordHash, scram, roles = [], ...user }: ResourceRecord<'user'>): Kept<UserRow> {
-  return { ...user, roles, hasPassword: passwordHash !== '', ...(includesSecretKey(scram) ? { hasSecretKey: true } : {}) };
+function rowOf(record: ResourceRecord<'user'>, nowMs: number): Kept<UserRow> {
+  const { passwordHash, scram, roles = [], oldPassword: _, ...user } = record;
+  const old = validOldPassword(record, nowMs);
+  return {
+    ...user,
+    roles,
+    hasPassword: passwordHash !== '',
+    ...(includesSecretKey(scram) ? { hasSecretKey: true } : {}),
+    ...(old && { oldPasswordUntilMs: old.untilMs }),
+  };
 }
 
 export const USER_ANSWERS: readonly Answerer[] = [
   answerer(USER_LIST, async (node, ask) => {
     const { items, ...page } = listOf(node, 'user', ask);
-    return { ...page, items: items.map(rowOf) };
+    return { ...page, items: items.map((user) => rowOf(user, node.clock.nowMs())) };
   }),
   answerer(USER_PUT, putUser),
   answerer(USER_DELETE, async (node, { expected, ...key }) => {

@@ -145,6 +145,7 @@ test('mqtt api: a user gets a password, rules are tested, and the audit log says
     await answerOf(grpc, M.putUser, { ...ann, when: PutWhen.CREATE });
     const again = await failureOf(grpc, M.putUser, { ...ann, when: PutWhen.CREATE });
     assert.deepEqual([again.status, again.code], [status.FAILED_PRECONDITION, 'RMQ-1031']);
+    await answerOf(grpc, M.putUser, { ...ann, password: 'new-pw-of-ann', keepOldMs: 3_600_000, when: PutWhen.CHANGE });
     const client = await open(urlOf(node), { clientId: 'c1', username: 'ann', password: 'pw-of-ann' });
 
     const may = (changes: Partial<TestAccessRequest>): Promise<readonly [AccessVerdict, ...string[]]> =>

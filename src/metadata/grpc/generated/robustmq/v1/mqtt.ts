@@ -564,7 +564,11 @@ export interface PutUserRequest {
     | boolean
     | undefined;
   /** Replaces all roles of the user. */
-  readonly roles?: UserRoles | undefined;
+  readonly roles?:
+    | UserRoles
+    | undefined;
+  /** Accept the replaced password for this long too. Without a new password it applies to the old one, from now on. 0 ends the old one. */
+  readonly keepOldMs?: number | undefined;
 }
 
 export interface UserRoles {
@@ -5195,6 +5199,7 @@ function createBasePutUserRequest(): PutUserRequest {
     isConfined: undefined,
     hasSecretKey: undefined,
     roles: undefined,
+    keepOldMs: undefined,
   };
 }
 
@@ -5232,6 +5237,9 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
     }
     if (message.roles !== undefined) {
       UserRoles.encode(message.roles, writer.uint32(90).fork()).join();
+    }
+    if (message.keepOldMs !== undefined) {
+      writer.uint32(96).uint64(message.keepOldMs);
     }
     return writer;
   },
@@ -5335,6 +5343,14 @@ export const PutUserRequest: MessageFns<PutUserRequest> = {
             }
 
             message.roles = UserRoles.decode(reader, reader.uint32());
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.keepOldMs = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -415,7 +415,14 @@ export interface User {
   /** For enhanced authentication, one for each mechanism: SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey. */
   readonly scram: readonly string[];
   /** Absent in a response if the user has none. Absent in a request: the user keeps its roles. */
-  readonly roles?: RoleList | undefined;
+  readonly roles?:
+    | RoleList
+    | undefined;
+  /**
+   * The end of the old password, in milliseconds since the epoch; it may have passed. Absent if the user has none. It is ignored in a
+   * request: the user keeps its old password unless `password_hash` changes. Mqtt.PutUser sets and ends it.
+   */
+  readonly oldPasswordUntilMs?: number | undefined;
 }
 
 export interface RoleList {
@@ -2458,7 +2465,16 @@ export const Tenant: MessageFns<Tenant> = {
 };
 
 function createBaseUser(): User {
-  return { tenant: "", name: "", passwordHash: "", isSuperuser: false, comment: "", scram: [], roles: undefined };
+  return {
+    tenant: "",
+    name: "",
+    passwordHash: "",
+    isSuperuser: false,
+    comment: "",
+    scram: [],
+    roles: undefined,
+    oldPasswordUntilMs: undefined,
+  };
 }
 
 export const User: MessageFns<User> = {
@@ -2483,6 +2499,9 @@ export const User: MessageFns<User> = {
     }
     if (message.roles !== undefined) {
       RoleList.encode(message.roles, writer.uint32(58).fork()).join();
+    }
+    if (message.oldPasswordUntilMs !== undefined) {
+      writer.uint32(64).uint64(message.oldPasswordUntilMs);
     }
     return writer;
   },
@@ -2554,6 +2573,14 @@ export const User: MessageFns<User> = {
             }
 
             message.roles = RoleList.decode(reader, reader.uint32());
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.oldPasswordUntilMs = longToNumber(reader.uint64());
             continue;
           }
         }
