@@ -51,7 +51,7 @@ const RELEASED = {
     amqp-binding-add amqp-binding-remove amqp-exchange-declare amqp-exchange-delete amqp-policy-delete amqp-policy-put
     amqp-queue-declare amqp-queue-delete group-delete mqtt-acl-rule-delete mqtt-acl-rule-put mqtt-auto-subscription-delete
     mqtt-auto-subscription-put mqtt-topic-rewrite-delete mqtt-topic-rewrite-put mqtt-user-delete mqtt-user-put(password,passwordHash)
-    role-grant role-revoke
+    mqtt-user-import(users) role-grant role-revoke
     rule-create rule-delete rule-update schema-bind schema-configure schema-delete schema-register(schema) schema-unbind secret-delete
     secret-set(value,url) sink-create(url,options,secrets) sink-delete(withDeadLetters) sink-discard sink-reset
     sink-propose-table(url,options,secrets)

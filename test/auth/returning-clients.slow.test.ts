@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import mqtt from 'mqtt';
 import { AS_CLIENTS_DO, comeBack } from '../../bench/macro/auth/fleet.js';
+import { makeCredentials } from '../../src/auth/passwords/credentials.js';
 import { startBroker, urlOf } from '../clients/running-broker.js';
 import { eventually } from '../resilience/deadline.js';
 
@@ -17,6 +19,7 @@ test(`returning clients: each of ${COUNT} with a password of its own is answered
     context,
     'auth.anonymous=false',
     'http.enabled=true',
+    'auth.mqtt_wait_max=0',
     ...(IS_WHOLE ? [] : ['auth.answer_within=300ms', 'mqtt.connect_timeout=5s']),
   );
   const accounts = Array.from({ length: COUNT }, (_, i) => ({ username: `device-${i}`, password: `secret of ${i}` }));
@@ -42,4 +45,24 @@ test(`returning clients: each of ${COUNT} with a password of its own is answered
     return metrics.includes(`robustmq_passwords_total{outcome="hashed"} ${COUNT}\n`) && metrics.includes('robustmq_passwords_waiting 0\n');
   };
   await eventually('each was hashed once, and none waits', isTold, 30_000);
+});
+
+test(`returning clients: ${COUNT} MQTT.js clients with default settings are held, and none is refused`, async (context) => {
+  // With these limits nearly all of them would be refused as busy if they were not held.
+  const limits = ['auth.answer_within=100ms', 'auth.requests_max=1', 'auth.hashes_waiting_max=1', 'auth.hashing_threads=1'];
+  const broker = await startBroker(context, 'auth.anonymous=false', ...limits);
+  const users = await Promise.all(
+    Array.from({ length: COUNT }, async (_, at) => ({
+      name: `device-${at}`,
+      passwordHash: (await makeCredentials(`secret ${at}`)).passwordHash,
+    })),
+  );
+  await broker.query({ verb: 'ask', question: 'mqtt-user-import', ask: { users } });
+  await Promise.all(
+    users.map(({ name: username }, at) => {
+      const client = mqtt.connect(urlOf(broker), { username, password: `secret ${at}` });
+      context.after(() => client.endAsync(true));
+      return new Promise((resolve, reject) => client.once('connect', resolve).on('error', reject));
+    }),
+  );
 });

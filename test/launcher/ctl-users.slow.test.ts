@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { createHash, pbkdf2Sync } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import mqtt from 'mqtt';
 import { whyUnsupported } from '../../src/base/stored-password.js';
+import { ScramClient } from '../auth/scram/scram-client.js';
 import { read, run, said } from '../clients/run-ctl.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
@@ -140,4 +142,83 @@ test('verbs: create refuses an existing object, and update a missing one', async
     assert.match((await run(broker, ...wordsOf('create'))).err, /exists already/, line);
     await said(broker, ...wordsOf('update'));
   }
+});
+
+/** Logs in with MQTT 5's enhanced authentication. */
+async function logsInByScram(name: string, password: string): Promise<boolean> {
+  const scram = new ScramClient('SCRAM-SHA-512', name, password);
+  const properties = { authenticationMethod: 'SCRAM-SHA-512', authenticationData: Buffer.from(scram.first) };
+  const client = mqtt.connect(`mqtt://127.0.0.1:${broker.portOf('mqtt.tcp')}`, { protocolVersion: 5, reconnectPeriod: 0, properties });
+  client.handleAuth = (packet, done) => {
+    const authenticationData = Buffer.from(scram.final(String(packet.properties?.authenticationData)));
+    done(undefined, { cmd: 'auth', reasonCode: 0x18, properties: { ...properties, authenticationData } });
+  };
+  const isIn = await new Promise<boolean>((resolve) => client.on('connect', () => resolve(true)).on('error', () => resolve(false)));
+  await client.endAsync(true);
+  return isIn;
+}
+
+test('user passwd --keep-old: both passwords work, plain and by SCRAM, until the old one is ended', async () => {
+  const passwd = (password: string, ...flags: string[]): Promise<string> =>
+    said(broker, 'user', 'passwd', 'fleet', '--password-file', fileWith(password), ...flags);
+  const outcomes = async (password: string): Promise<boolean[]> => [
+    await logsIn('fleet', password),
+    await logsInByScram('fleet', password),
+  ];
+  await said(broker, 'user', 'add', 'fleet', '--password-file', fileWith('first'));
+  const early = await connect('fleet', 'first');
+  assert.match(await passwd('second', '--keep-old', '1h'), /The old password is accepted until \d{4}-/);
+  await passwd('second', '--keep-old', '1h'); // A repeated request must not make the new password the old one.
+  await said(broker, 'user', 'update', 'fleet', '--role', 'sensors');
+  assert.deepEqual(
+    [await outcomes('first'), await outcomes('second'), await outcomes('third')],
+    [
+      [true, true],
+      [true, true],
+      [false, false],
+    ],
+  );
+  const shown = await read(broker, 'user', 'show', 'fleet');
+  assert.ok(Math.abs(shown.oldPasswordUntilMs - Date.now() - 3_600_000) < 600_000);
+  assert.doesNotMatch(JSON.stringify(shown), /argon2|SCRAM/);
+  assert.match(await said(broker, 'user', 'list', '--prefix', 'fleet'), /yes, old until /);
+  const late = await connect('fleet', 'second');
+  await early.publishAsync('still/here', '', { qos: 1 });
+
+  const closed = once(early.stream, 'close');
+  await said(broker, 'user', 'update', 'fleet', '--keep-old', '0');
+  await closed;
+  assert.deepEqual(
+    [await outcomes('first'), await outcomes('second')],
+    [
+      [false, false],
+      [true, true],
+    ],
+  );
+  await late.publishAsync('still/here', '', { qos: 1 });
+  assert.match((await run(broker, 'user', 'update', 'fleet', '--keep-old', '1h')).err, /has no old password/);
+
+  const expired = once(late.stream, 'close');
+  await passwd('third', '--keep-old', '1s');
+  await expired;
+  assert.deepEqual(
+    [await outcomes('second'), await outcomes('third')],
+    [
+      [false, false],
+      [true, true],
+    ],
+  );
+  assert.equal((await read(broker, 'user', 'show', 'fleet')).oldPasswordUntilMs, undefined);
+  const audit = join(broker.dataPath, 'audit');
+  for (const name of readdirSync(audit)) assert.doesNotMatch(readFileSync(join(audit, name), 'utf8'), /argon2|SCRAM-SHA-\d+\$/);
+});
+
+test('user import: thousands of users go in batches, and a malformed line fails alone', async () => {
+  const hash = mosquittoHash('secret');
+  const lines = Array.from({ length: 2500 }, (_, at) => `batch-${at}:${hash}`);
+  const report = await run(broker, 'user', 'import', fileWith(...lines, `${'n'.repeat(300)}:${hash}`));
+  assert.equal(report.out, 'imported 2,500 users, 1 line failed\n');
+  assert.match(report.err, /^line 2501 /);
+  assert.deepEqual([await logsIn('batch-0', 'secret'), await logsIn('batch-2499', 'secret')], [true, true]);
+  assert.equal((await read(broker, 'user', 'import', fileWith(...lines))).skipped, 2500);
 });

@@ -3,7 +3,7 @@ import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
 import { USER_ROLES_MAX } from '../../base/client-roles.js';
 import type { StoredAclRule, StoredBan } from '../../metadata/ports.js';
 import type { Infer } from '../../settings/infer.js';
-import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
+import { type AnswerOf, type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
 import { resourceQuestions } from './resources.js';
 import { secret } from './secret-fields.js';
 
@@ -83,6 +83,43 @@ export const USER_PUT = defineQuestion({
 });
 /** A null field keeps its value, or gets the default for a new user. */
 export type UserPutAsk = AskOf<typeof USER_PUT>;
+
+/** Users of one import request. */
+export const IMPORTED_USERS_MAX = 1000;
+
+export const USER_IMPORT = defineQuestion({
+  name: 'mqtt-user-import',
+  summary: 'Creates many users from the hashes of their passwords',
+  asks: z.strictObject({
+    tenant: tenantAsk,
+    users: secret(
+      z
+        .array(
+          z.strictObject({
+            name,
+            passwordHash: z.string().max(1024).describe('A hash of mosquitto_passwd, or a bcrypt, Argon2 or PBKDF2 hash'),
+            isSuperuser: z.boolean().optional().describe('Exempt from all access rules; absent: unchanged'),
+          }),
+        )
+        .max(IMPORTED_USERS_MAX)
+        .describe('The users; each succeeds or fails by itself'),
+    ),
+    replace: z.boolean().default(false).describe('Replace the passwords of existing users, instead of skipping them'),
+    isConfined: z.boolean().optional().describe('Refuse users with tags or permissions that reach other tenants'),
+  }),
+  answers: openObject({
+    imported: z.int().describe('Users that were created or changed'),
+    skipped: z.int().describe('Users that existed, and were left unchanged'),
+    failed: z.array(openObject({ index: z.int().describe('Position in `users`, from 0'), error: z.string() })),
+    note: z.string().describe('What else the import has changed; may be empty'),
+  }),
+  http: { method: 'POST', path: '/user-imports' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
+});
+export type UserImportAsk = AskOf<typeof USER_IMPORT>;
+export type UserImportResult = AnswerOf<typeof USER_IMPORT>;
 
 export const USER_DELETE = users.delete;
 

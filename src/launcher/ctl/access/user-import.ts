@@ -1,5 +1,5 @@
 import { Option } from 'commander';
-import { USER_LIST, USER_PUT } from '../../../admin/questions/mqtt-access.js';
+import { USER_IMPORT as IMPORT_BATCH, IMPORTED_USERS_MAX, USER_LIST, USER_PUT } from '../../../admin/questions/mqtt-access.js';
 import { EXIT } from '../../command-line.js';
 import { RemoteError } from '../../control-client.js';
 import { counted, json, printable } from '../columns.js';
@@ -21,8 +21,13 @@ interface ImportReport {
   readonly notes: string[];
 }
 
-/** Users that are written at the same time, so that they share a commit of the metadata log. */
+/** Users that are written one by one at the same time, so that they share a commit of the metadata log. */
 const IN_FLIGHT_MAX = 16;
+/** Characters of names and hashes in one batch, which keeps it well below the size limit of a request. */
+const BATCH_LENGTH_MAX = 150_000;
+/** Batches that are sent before the first is answered, so that the broker works while it waits for its disk. */
+const BATCHES_IN_FLIGHT = 2;
+const PROGRESS_USERS = 50_000;
 
 export const USER_IMPORT: Verb = verb<ImportFlags>({
   verb: 'import',
@@ -40,6 +45,7 @@ export const USER_IMPORT: Verb = verb<ImportFlags>({
     new Option('--salt-position <position>', 'whether their salt stands before or after the password').choices(SALT_POSITIONS),
   ],
   examples: ['user import /etc/mosquitto/passwd', 'user import users.htpasswd --tenant acme', 'user import passwd --replace -o json'],
+  covers: [IMPORT_BATCH],
   run: importUsers,
 });
 
@@ -52,19 +58,69 @@ async function importUsers(call: RunCall, [path]: readonly string[], flags: Impo
     if (entry.fault === null) byName.set(entry.name, entry);
     else report.failed.push({ line: entry.line, name: entry.name, error: entry.fault });
   }
-  if (flags.replace !== true) {
-    const { items } = await readList(call, USER_LIST, { after: '', limit: Number.MAX_SAFE_INTEGER, tenant: flags.tenant, prefix: '' });
-    for (const { name } of items) if (byName.delete(name)) report.skipped += 1;
-  }
   const entries = [...byName.values()];
-  for (let at = 0; at < entries.length && !terminal.signal.aborted; at += IN_FLIGHT_MAX)
-    await Promise.all(entries.slice(at, at + IN_FLIGHT_MAX).map((entry) => importOne(call, entry, flags, report)));
+  const single = entries.filter(({ account }) => account.passwordHash === undefined);
+  const batches = batchesOf(entries.filter(({ account }) => account.passwordHash !== undefined));
+  let done = 0;
+  const sendBatches = async (): Promise<void> => {
+    for (const batch of batches) {
+      if (terminal.signal.aborted) return;
+      if (!(await importBatch(call, batch, flags, report))) single.push(...batch);
+      done += batch.length;
+      if (terminal.isInteractive && done % PROGRESS_USERS < batch.length) terminal.err(`${done} of ${entries.length} users\n`);
+    }
+  };
+  await Promise.all(Array.from({ length: BATCHES_IN_FLIGHT }, sendBatches));
+  if (single.length > 0) await importEach(call, single, flags, report);
   report.failed.sort((a, b) => a.line - b.line);
   if (form === 'table')
     for (const { line, name, error } of report.failed)
       terminal.err(`${printable(`line ${line}${name === '' ? '' : ` (${name})`}: ${error}`)}\n`);
   await terminal.out(form === 'json' ? json(report) : reportText(report));
   return report.failed.length > 0 || terminal.signal.aborted ? EXIT.failure : EXIT.ok;
+}
+
+function* batchesOf(entries: readonly UserLine[]): Generator<readonly UserLine[], undefined> {
+  let batch: UserLine[] = [];
+  let length = 0;
+  for (const entry of entries) {
+    batch.push(entry);
+    length += entry.name.length + (entry.account.passwordHash?.length ?? 0);
+    if (batch.length < IMPORTED_USERS_MAX && length < BATCH_LENGTH_MAX) continue;
+    yield batch;
+    batch = [];
+    length = 0;
+  }
+  if (batch.length > 0) yield batch;
+}
+
+/** @returns false if the batch was refused as a whole: one of its lines is malformed, or the broker is of an older version. */
+async function importBatch({ node }: RunCall, batch: readonly UserLine[], flags: ImportFlags, report: ImportReport): Promise<boolean> {
+  const ask = { tenant: flags.tenant, users: batch.map(({ name, account }) => ({ name, ...account })), replace: flags.replace === true };
+  try {
+    const { imported, skipped, failed, note } = await node.ask({ verb: 'ask', question: IMPORT_BATCH.name, ask }, IMPORT_BATCH.answers);
+    report.imported += imported;
+    report.skipped += skipped;
+    for (const { index, error } of failed) report.failed.push({ line: batch[index].line, name: batch[index].name, error });
+    if (note !== '' && !report.notes.includes(note)) report.notes.push(note);
+    return true;
+  } catch (error) {
+    // After RMQ-1029 the batch may have been applied. Any other cause that is not of one line ends `importEach` too.
+    if (!(error instanceof RemoteError) || error.code === 'RMQ-1029') throw error;
+    return false;
+  }
+}
+
+/** Sends a request for each user. The broker must hash a plain password, which takes far longer than the request. */
+async function importEach(call: RunCall, lines: readonly UserLine[], flags: ImportFlags, report: ImportReport): Promise<void> {
+  const byName = new Map(lines.map((entry) => [entry.name, entry]));
+  if (flags.replace !== true) {
+    const { items } = await readList(call, USER_LIST, { after: '', limit: Number.MAX_SAFE_INTEGER, tenant: flags.tenant, prefix: '' });
+    for (const { name } of items) if (byName.delete(name)) report.skipped += 1;
+  }
+  const entries = [...byName.values()];
+  for (let at = 0; at < entries.length && !call.terminal.signal.aborted; at += IN_FLIGHT_MAX)
+    await Promise.all(entries.slice(at, at + IN_FLIGHT_MAX).map((entry) => importOne(call, entry, flags, report)));
 }
 
 async function importOne({ node }: RunCall, { line, name, account }: UserLine, flags: ImportFlags, report: ImportReport): Promise<void> {

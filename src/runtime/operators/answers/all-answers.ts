@@ -47,6 +47,7 @@ import { SUBSCRIPTION_ANSWERS } from './subscription-answers.js';
 import { TOPIC_ANSWERS } from './topic-answers.js';
 import { TOPIC_TREE_ANSWERS } from './topic-tree-answers.js';
 import { USER_ANSWERS } from './user-answers.js';
+import { USER_IMPORT_ANSWER } from './user-import-answer.js';
 import { WATCH_ANSWERS } from './watch-answers.js';
 
 /*
@@ -83,6 +84,7 @@ const ANSWERS: readonly Answerer[] = [
   ...TOPIC_ANSWERS,
   ...MESSAGE_ANSWERS,
   ...USER_ANSWERS,
+  USER_IMPORT_ANSWER,
   ...ROLE_ANSWERS,
   ...AMQP_ACCOUNT_ANSWERS,
   ...AMQP_PERMISSION_ANSWERS,
