@@ -85,6 +85,8 @@ export class MetadataNode {
   readonly #leases: BrokerLeases;
   readonly #timer: NodeJS.Timeout;
   #isTurnWanted = false;
+  /** A tick may take a turn while one is scheduled. That must not schedule a second, or they would multiply while work remains. */
+  #isTurnScheduled = false;
   #ticks = 0;
   #termChanges = 0;
   #termSeen = 0;
@@ -301,8 +303,13 @@ export class MetadataNode {
   #wantTurn(): void {
     if (this.#isTurnWanted) return;
     this.#isTurnWanted = true;
+    if (this.#isTurnScheduled) return;
+    this.#isTurnScheduled = true;
     // After all sockets of this turn of the loop: what they brought is done together.
-    setImmediate(() => this.#turn());
+    setImmediate(() => {
+      this.#isTurnScheduled = false;
+      this.#turn();
+    });
   }
 
   #turn(): void {
