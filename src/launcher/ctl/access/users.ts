@@ -130,12 +130,7 @@ export const USERS: VerbGroup = {
         new Option('--no-secret-key', 'store only hashes'),
         keepOldOption('accept the replaced password for this long too, such as 7d'),
       ],
-      examples: [
-        'user passwd alice',
-        'user passwd alice --password-file -',
-        'user passwd alice --tenant acme',
-        'user passwd alice --keep-old 7d',
-      ],
+      examples: ['user passwd alice', 'user passwd alice --tenant acme --password-file -', 'user passwd alice --keep-old 7d'],
       run: async (call, [name], flags) => {
         const password = await passwordFor(call.terminal, name, flags);
         return await putUser(call, {
