@@ -19,7 +19,8 @@ import { HashThreads } from './hash-pool.js';
 import type { AuthHandOver, AuthNotice, AuthOrder, AuthStatus, SourceStatus } from './orders.js';
 
 const TICK_MS = 100;
-const STATUS_TICKS = 10;
+/** The status is also the sign of life. It goes by the clock, because ticks become rare while a storm of logins keeps the thread busy. */
+const STATUS_MS = 1000;
 /** Share of `auth.answer_within` that a password may wait: the rest is for sources, and for hashes that take longer than before. */
 const WAIT_SHARE = 0.75;
 
@@ -47,7 +48,7 @@ export class AuthHost {
   #decoyKey: Uint8Array = new Uint8Array(0);
   #isReady = false;
   #isStopping = false;
-  #ticks = 0;
+  #statusMs = 0;
   /** Logins of shards that are gone. */
   #admitted = 0;
   #refused = 0;
@@ -192,8 +193,10 @@ export class AuthHost {
 
   #tick(): void {
     this.#watchlist.tick();
-    this.#ticks += 1;
-    if (this.#ticks % STATUS_TICKS === 0) this.#post({ kind: 'status', status: this.#status() });
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (nowMs - this.#statusMs < STATUS_MS) return;
+    this.#statusMs = nowMs;
+    this.#post({ kind: 'status', status: this.#status() });
   }
 
   #status(): AuthStatus {
