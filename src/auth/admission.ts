@@ -1,4 +1,5 @@
 import { createHmac, randomBytes } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { rolesField } from '../base/client-roles.js';
 import type { Clock } from '../base/clock.js';
 import type { Logger } from '../base/logger.js';
@@ -6,7 +7,7 @@ import { isScramMechanism, parseScramKeys, type ScramKeys, type ScramMechanism }
 import { parseStoredPassword } from '../base/stored-password.js';
 import { Attempt } from './chain/attempt.js';
 import { BoundedMemory } from './chain/bounded-memory.js';
-import type { Chain } from './chain/chain.js';
+import type { Chain, ChainOutcome } from './chain/chain.js';
 import { type BackOff, FailedLogins } from './chain/failed-logins.js';
 import type { ConnectFacts, ExchangeStep, Identity, RefusedVerdict } from './ports.js';
 import { USERS_SOURCE } from './ports.js';
@@ -39,6 +40,9 @@ export interface AdmissionParts {
 /** A client that was told to try later keeps its place for this long. */
 const TURNED_AWAY_MS = 60 * 1000;
 const TURNED_AWAY_MAX = 50_000;
+/** The first and the longest pause of a held login that found a source busy, or its account throttled. */
+const RETRY_MS_MIN = 250;
+const RETRY_MS_MAX = 8000;
 const GOOD_MAX = 50_000;
 const GOOD_MS = 60 * 60 * 1000;
 /** The source of users of the catalogue, as the chain calls it. */
@@ -64,9 +68,12 @@ export class Admission {
   async admit(facts: ConnectFacts, attempt: Attempt = new Attempt()): Promise<Admitted | Refused> {
     const failedKey = FailedLogins.keyOf(facts.tenant, facts.userName ?? '', facts.address);
     const goodKey = this.#goodKeyOf(facts);
-    if (this.#mustWait(failedKey) && this.#good.get(goodKey) === undefined) return TOO_MANY;
+    const isThrottled = (): boolean => this.#mustWait(failedKey) && this.#good.get(goodKey) === undefined;
+    if (isThrottled()) return TOO_MANY;
+    // Any number of held guesses could be queued before the first has failed, so the throttle applies again when their turn comes.
+    if (attempt.isHeld) attempt.isThrottled = isThrottled;
     attempt.sinceMs = this.#turnedAway.get(failedKey) ?? this.#parts.clock.monotonicMs();
-    const outcome = await this.#parts.chainOf(facts.listener).judge(facts, attempt);
+    const outcome = await this.#judge(facts, attempt);
     if (outcome.kind === 'busy') this.#turnedAway.set(failedKey, attempt.sinceMs, TURNED_AWAY_MS);
     else this.#turnedAway.delete(failedKey);
     switch (outcome.kind) {
@@ -87,14 +94,39 @@ export class Admission {
     }
   }
 
+  /** Asks the chain. A held login asks again for as long as the outcome is `busy`, or its user has changed while it waited. */
+  async #judge(facts: ConnectFacts, attempt: Attempt): Promise<ChainOutcome> {
+    const { chainOf, users } = this.#parts;
+    if (!attempt.isHeld) return await chainOf(facts.listener).judge(facts, attempt);
+    const revisionOfUser = (): number | undefined => users.find(facts.tenant, facts.userName ?? '')?.revision;
+    for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
+      const revision = revisionOfUser();
+      const outcome = await chainOf(facts.listener).judge(facts, attempt);
+      if (attempt.isOver || (outcome.kind !== 'busy' && revisionOfUser() === revision)) return outcome;
+      if (outcome.kind === 'busy') await sleep(pauseMs);
+      if (attempt.isOver) return outcome;
+    }
+  }
+
   /** @returns null: there is no such method. */
   begin(method: string, facts: ConnectFacts): OpenExchange | null {
     return isScramMechanism(method) ? { step: this.#scram(method, facts) } : null;
   }
 
   #scram(mechanism: ScramMechanism, facts: ConnectFacts): (data: Uint8Array) => AdmissionStep {
-    const keysOf = (name: string): ScramKeys | null => this.#keysOf(mechanism, facts.tenant, name);
-    const server = new ScramServer({ mechanism, decoyKey: this.#parts.decoyKey(), keysOf });
+    // The stamps are those of the passwords whose keys the exchange uses, even if the user changes before it ends.
+    const hashes = { current: '', old: '' };
+    const keysOf = (name: string): ScramKeys | null => {
+      const user = this.#parts.users.find(facts.tenant, name);
+      hashes.current = user?.passwordHash ?? '';
+      return keysIn(user?.scram ?? [], mechanism);
+    };
+    const oldKeysOf = (name: string): ScramKeys | null => {
+      const old = this.#parts.users.find(facts.tenant, name)?.oldPassword;
+      hashes.old = old?.passwordHash ?? '';
+      return old === undefined || old.untilMs <= this.#parts.clock.nowMs() ? null : keysIn(old.scram, mechanism);
+    };
+    const server = new ScramServer({ mechanism, decoyKey: this.#parts.decoyKey(), keysOf, oldKeysOf });
     return (data) => {
       const step = server.step(data);
       const failedKey = FailedLogins.keyOf(facts.tenant, server.userName, facts.address);
@@ -105,24 +137,16 @@ export class Admission {
       if (this.#mustWait(failedKey)) return TOO_MANY;
       if (step.kind === 'continue') return step;
       this.#failed.onSuccess(failedKey);
-      return this.#proven(facts, server.userName, step.data);
+      return this.#proven(facts, server.userName, server.hasProvenOld ? hashes.old : hashes.current, step.data);
     };
   }
 
-  #proven(facts: ConnectFacts, name: string, data: Uint8Array): AdmissionStep {
+  #proven(facts: ConnectFacts, name: string, passwordHash: string, data: Uint8Array): AdmissionStep {
     const user = this.#parts.users.find(facts.tenant, name);
     if (user === null) return { kind: 'refused', why: 'bad-credentials', sentence: 'the user was deleted during the login' };
-    const stamp = stampOf(parseStoredPassword(user.passwordHash));
+    const stamp = stampOf(parseStoredPassword(passwordHash));
     const grant: Grant = { user: name, isSuperuser: user.isSuperuser, rules: null, expiresAtMs: 0, stamp };
     return { ...admitted(facts, grant, USERS_SOURCE), data };
-  }
-
-  #keysOf(mechanism: ScramMechanism, tenant: string, name: string): ScramKeys | null {
-    for (const text of this.#parts.users.find(tenant, name)?.scram ?? []) {
-      const keys = parseScramKeys(text);
-      if (keys?.mechanism === mechanism) return keys;
-    }
-    return null;
   }
 
   #mustWait(failedKey: string): boolean {
@@ -157,6 +181,10 @@ const SCRAM_FAULTS = {
   'channel-binding': 'channel binding is not supported',
   wrong: 'wrong user name or password',
 } as const;
+
+function keysIn(texts: readonly string[], mechanism: ScramMechanism): ScramKeys | null {
+  return texts.map(parseScramKeys).find((keys) => keys?.mechanism === mechanism) ?? null;
+}
 
 function admitted({ tenant, clientId, address }: ConnectFacts, grant: Grant, source: string): Admitted {
   const { user, isSuperuser, rules, expiresAtMs, stamp } = grant;

@@ -118,6 +118,8 @@ const RULES = {
   'shared-passes': { level: 10 },
   /** Lanes delete the retained messages of a filter in rounds, and report where the next round begins. */
   'retained-clear-rounds': { level: 10 },
+  /** A user may keep its old password for a while. */
+  'old-passwords': { level: 10 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

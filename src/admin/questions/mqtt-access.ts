@@ -3,7 +3,7 @@ import { ACCESS_ACTION_WORDS } from '../../base/access-actions.js';
 import { USER_ROLES_MAX } from '../../base/client-roles.js';
 import type { StoredAclRule, StoredBan } from '../../metadata/ports.js';
 import type { Infer } from '../../settings/infer.js';
-import { type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
+import { type AnswerOf, type AskOf, DONE, defineQuestion, openObject, pageOf, tenantAsk } from './question.js';
 import { resourceQuestions } from './resources.js';
 import { secret } from './secret-fields.js';
 
@@ -11,6 +11,9 @@ import { secret } from './secret-fields.js';
 
 const name = z.string().min(1).max(255).describe('Name');
 const comment = z.string().max(1024).default('').describe('Free-text comment');
+
+/** Ten years. */
+const KEEP_OLD_MS_MAX = 3650 * 24 * 3600 * 1000;
 
 const hasSecretKey = z.boolean().optional().describe('True if RocketMQ clients can log in as this user');
 
@@ -23,6 +26,7 @@ const userRow = openObject({
   revision: z.int(),
   hasSecretKey,
   roles: z.array(z.string()).default([]).describe('Roles of the user, sorted by name'),
+  oldPasswordUntilMs: z.int().optional().describe('Time until which the old password is accepted too; absent if there is none'),
 });
 export type UserRow = Omit<Infer<typeof userRow>, 'revision'>;
 
@@ -58,6 +62,12 @@ export const USER_PUT = defineQuestion({
       .boolean()
       .optional()
       .describe('Also store the password itself, so that RocketMQ clients can use it as their secret key; absent: unchanged'),
+    keepOldMs: z
+      .int()
+      .min(0)
+      .max(KEEP_OLD_MS_MAX)
+      .optional()
+      .describe('Accept the replaced password for this long too; without a new password, the old one from now on; 0: end the old one now'),
     isSuperuser: z.boolean().nullable().default(null).describe('Exempt from all access rules; null: unchanged'),
     comment: z.string().max(1024).nullable().default(null).describe('Free-text comment; null: unchanged'),
     roles: z.array(name).max(USER_ROLES_MAX).optional().describe('All roles of the user, which access rules can name; absent: unchanged'),
@@ -73,6 +83,43 @@ export const USER_PUT = defineQuestion({
 });
 /** A null field keeps its value, or gets the default for a new user. */
 export type UserPutAsk = AskOf<typeof USER_PUT>;
+
+/** Users of one import request. */
+export const IMPORTED_USERS_MAX = 1000;
+
+export const USER_IMPORT = defineQuestion({
+  name: 'mqtt-user-import',
+  summary: 'Creates many users from the hashes of their passwords',
+  asks: z.strictObject({
+    tenant: tenantAsk,
+    users: secret(
+      z
+        .array(
+          z.strictObject({
+            name,
+            passwordHash: z.string().max(1024).describe('A hash of mosquitto_passwd, or a bcrypt, Argon2 or PBKDF2 hash'),
+            isSuperuser: z.boolean().optional().describe('Exempt from all access rules; absent: unchanged'),
+          }),
+        )
+        .max(IMPORTED_USERS_MAX)
+        .describe('The users; each succeeds or fails by itself'),
+    ),
+    replace: z.boolean().default(false).describe('Replace the passwords of existing users, instead of skipping them'),
+    isConfined: z.boolean().optional().describe('Refuse users with tags or permissions that reach other tenants'),
+  }),
+  answers: openObject({
+    imported: z.int().describe('Users that were created or changed'),
+    skipped: z.int().describe('Users that existed, and were left unchanged'),
+    failed: z.array(openObject({ index: z.int().describe('Position in `users`, from 0'), error: z.string() })),
+    note: z.string().describe('What else the import has changed; may be empty'),
+  }),
+  http: { method: 'POST', path: '/user-imports' },
+  role: 'admin',
+  tenantScope: 'own',
+  isAudited: true,
+});
+export type UserImportAsk = AskOf<typeof USER_IMPORT>;
+export type UserImportResult = AnswerOf<typeof USER_IMPORT>;
 
 export const USER_DELETE = users.delete;
 
