@@ -286,7 +286,7 @@ export class BrokerEngine {
   /** Whether an orderly stop should wait for sessions, consumers or publishes. Without a majority or disk space nothing is committed. */
   get isSaving(): boolean {
     const { holder, journal, unavailable } = this.context;
-    const isBusy = !holder.saves.isIdle || this.queues.isClosingConsumers || !this.writes.isIdle;
+    const isBusy = !holder.saves.isIdle || !holder.offline.isIdle || this.queues.isClosingConsumers || !this.writes.isIdle;
     return isBusy && unavailable === null && journal.state === 'writable';
   }
 

@@ -352,6 +352,7 @@ export class Shard {
         this.#member?.beginStop();
         this.#turns.run(() => {
           engine.queues.beginStop();
+          engine.context.holder.offline.beginStop();
           this.#parts.connections.beginDrain();
         });
         return;

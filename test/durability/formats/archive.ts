@@ -28,6 +28,7 @@ const MADE_AT: Readonly<Record<string, string>> = {
   'format-16.gz': '2026-12-31T12:18Z',
   'format-17.gz': '2026-12-31T18:44Z',
   'format-18.gz': '2027-01-01T04:01Z',
+  'format-19.gz': '2027-01-01T09:43Z',
 };
 
 /** Files of a data directory, whose broker does not run, as one file. */

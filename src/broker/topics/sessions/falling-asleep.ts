@@ -27,6 +27,7 @@ export class FallingAsleep implements OfflineSessions {
   readonly #later = new DeadlineHeap<Session>();
   /** The sessions among the later ones that could sleep now, and wait only in case their clients come back. */
   readonly #waiting = new Set<Session>();
+  #isStopping = false;
 
   constructor(context: ShardContext) {
     this.#context = context;
@@ -35,7 +36,7 @@ export class FallingAsleep implements OfflineSessions {
   add(session: Session): void {
     if (session.durable === null || session.hasEnded) return;
     const { sleepAfterMs } = this.#context.limits;
-    if (sleepAfterMs === 0 || this.#waiting.size >= WAITING_MAX) this.#due.add(session);
+    if (sleepAfterMs === 0 || this.#isStopping || this.#waiting.size >= WAITING_MAX) this.#due.add(session);
     else {
       this.#waiting.add(session);
       this.#postpone(session, sleepAfterMs);
@@ -50,6 +51,15 @@ export class FallingAsleep implements OfflineSessions {
 
   keepAwake(session: Session): void {
     if (session.durable !== null) session.durable.awakeUntilMs = this.#context.clock.monotonicMs() + KEPT_AWAKE_MS;
+  }
+
+  beginStop(): void {
+    this.#isStopping = true;
+    for (const session of this.#waiting) this.#due.add(session);
+  }
+
+  get isIdle(): boolean {
+    return this.#due.size === 0;
   }
 
   endTurn(): void {

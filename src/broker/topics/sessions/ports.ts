@@ -27,6 +27,10 @@ export interface OfflineSessions {
   delete(session: Session): void;
   /** An operator is asking for the session, so it stays in memory for a few seconds. */
   keepAwake(session: Session): void;
+  /** The node is stopping, so no session waits for its client any more. The next start then has nothing to restore. */
+  beginStop(): void;
+  /** No session is about to fall asleep. */
+  readonly isIdle: boolean;
   /** Called before the changes of the turn are saved. */
   endTurn(): void;
   onTick(): void;
