@@ -17,6 +17,7 @@ constexpr uint32_t noSegment = UINT32_MAX;
 constexpr uint8_t watchRead = 1;
 constexpr uint8_t watchWrite = 2;
 constexpr uint8_t watchNothing = 4;  // It is not even in the set.
+constexpr uint8_t watchEnd = 8;      // Only the end of the peer's input, while nothing is read.
 
 enum class Phase : uint8_t {
   free,        // The number is nobody's.
@@ -43,7 +44,7 @@ struct alignas(64) Connection {
   uint32_t id = 0;
   int32_t fd = -1;  // -1: virtual, or none any more.
   Phase phase = Phase::free;
-  uint8_t armed = 0;    // watchRead | watchWrite, or watchNothing.
+  uint8_t armed = 0;    // watchRead | watchWrite | watchEnd, or watchNothing.
   uint8_t framing = 0;
   uint8_t endReason = 0;  // CLOSE_* to report when a virtual connection's input is cut.
   uint8_t version = 0;  // MQTT protocol level once admitted, before that 0.
@@ -93,6 +94,7 @@ struct alignas(64) Connection {
   bool isLive() const { return phase == Phase::open || phase == Phase::connecting; }
   // What a peer that has hung up left in the kernel is read without a grant: there is little of it, and epoll would spin.
   bool waitsForGrant() const { return grant == InputGrant::requested && !isHungUp; }
+  bool awaitsAdmission() const { return phase == Phase::open && isGated && isGateShut; }
   bool takesInput() const {
     return phase == Phase::open && !isPaused && !isFaulted && !(isGated && isGateShut);
   }

@@ -23,7 +23,9 @@ uint64_t nowNs() {
   return static_cast<uint64_t>(time.tv_sec) * 1'000'000'000 + static_cast<uint64_t>(time.tv_nsec);
 }
 
-uint32_t epollEvents(uint8_t wanted) { return ((wanted & watchRead) != 0 ? EPOLLIN | EPOLLRDHUP : 0u) | ((wanted & watchWrite) != 0 ? EPOLLOUT : 0u); }
+uint32_t epollEvents(uint8_t wanted) {
+  return ((wanted & watchRead) != 0 ? EPOLLIN | EPOLLRDHUP : 0u) | ((wanted & watchWrite) != 0 ? EPOLLOUT : 0u) | ((wanted & watchEnd) != 0 ? EPOLLRDHUP : 0u);
+}
 
 bool socketAddress(const char* address, bool isV6, uint16_t port, sockaddr_storage& storage, socklen_t& length) {
   std::memset(&storage, 0, sizeof storage);
@@ -274,7 +276,8 @@ void Reactor::finishConnection(Connection& connection) {
     return;
   }
   uint8_t wantsWrite = (connection.hasOutput() && !connection.isOutputDead) || connection.phase == Phase::connecting ? watchWrite : 0;
-  watch(connection, (connection.takesInput() && !connection.waitsForGrant() ? watchRead : 0) | wantsWrite);
+  uint8_t wantsEnd = connection.awaitsAdmission() && !connection.isPeerDone ? watchEnd : 0;
+  watch(connection, (connection.takesInput() && !connection.waitsForGrant() ? watchRead : 0) | wantsWrite | wantsEnd);
 }
 
 void Reactor::updateMarks(Connection& connection) {

@@ -139,12 +139,14 @@ class Reactor {
   // The arena keeps this much memory. What longer frames touch is given back when none has come for arenaIdleTicks.
   static constexpr uint32_t arenaKeptBytes = 2 * 1024 * 1024;
   static constexpr int32_t arenaIdleTicks = 3;
+  static constexpr int32_t givenUpTicks = 20;
   static constexpr uint32_t pushBytesMax = 64 * 1024;
   static constexpr uint32_t pushBytesBeyondFrame = 4 * 1024 * 1024;
 
   // turn.cc: reading.
   void countReceived(const Connection& connection, uint32_t bytes, int32_t tick);
   void pollSockets();
+  void onPeerDone(Connection& connection);
   bool runBatch();
   void serveReady(Connection& connection);
   uint32_t receive(Connection& connection, uint8_t* to, uint32_t room);

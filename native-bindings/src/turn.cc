@@ -62,13 +62,23 @@ void Reactor::pollSockets() {
       continue;
     }
     if ((what & (EPOLLERR | EPOLLHUP)) != 0) connection.isHungUp = true;
-    if ((what & EPOLLRDHUP) != 0) connection.isPeerDone = true;
+    if ((what & EPOLLRDHUP) != 0) onPeerDone(connection);
     if ((what & EPOLLOUT) != 0) {
       output_.flushPending(connection, static_cast<uint32_t>(count));
       finishConnection(connection);
     }
     if ((what & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0) markReady(connection);
   }
+}
+
+// A client that closes long after its first frame has given up waiting for its admission. One that closes at once may have sent more
+// frames, which are read when it is admitted.
+void Reactor::onPeerDone(Connection& connection) {
+  connection.isPeerDone = true;
+  if (!connection.awaitsAdmission()) return;
+  if (tick_ - memory_.activity[connection.id] >= givenUpTicks) connection.isHungUp = true;
+  else watch(connection, static_cast<uint8_t>(connection.armed & ~watchEnd));
+  if (connection.isHungUp) markReady(connection);
 }
 
 // Serves every ready connection once, in as many calls into JS as the arena and the rows ask for.

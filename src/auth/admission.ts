@@ -43,6 +43,8 @@ const TURNED_AWAY_MAX = 50_000;
 /** The first and the longest pause of a held login that found a source busy, or its account throttled. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 8000;
+/** A held login that has taken longer is checked once more. */
+const STALE_MS = 8000;
 const GOOD_MAX = 50_000;
 const GOOD_MS = 60 * 60 * 1000;
 /** The source of users of the catalogue, as the chain calls it. */
@@ -96,12 +98,16 @@ export class Admission {
 
   /** Asks the chain. A held login asks again for as long as the outcome is `busy`, or its user has changed while it waited. */
   async #judge(facts: ConnectFacts, attempt: Attempt): Promise<ChainOutcome> {
-    const { chainOf, users } = this.#parts;
+    const { chainOf, users, clock } = this.#parts;
     if (!attempt.isHeld) return await chainOf(facts.listener).judge(facts, attempt);
     const revisionOfUser = (): number | undefined => users.find(facts.tenant, facts.userName ?? '')?.revision;
     for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
       const revision = revisionOfUser();
-      const outcome = await chainOf(facts.listener).judge(facts, attempt);
+      const askedMs = clock.monotonicMs();
+      let outcome = await chainOf(facts.listener).judge(facts, attempt);
+      // The account was read before the wait, and may have changed or expired since. The hash is remembered by now.
+      const isStale = outcome.kind === 'allowed' && clock.monotonicMs() - askedMs > STALE_MS && !attempt.isOver;
+      if (isStale) outcome = await chainOf(facts.listener).judge(facts, attempt);
       if (attempt.isOver || (outcome.kind !== 'busy' && revisionOfUser() === revision)) return outcome;
       if (outcome.kind === 'busy') await sleep(pauseMs);
       if (attempt.isOver) return outcome;

@@ -285,8 +285,9 @@ export class BrokerEngine {
 
   /** Whether an orderly stop should wait for sessions, consumers or publishes. Without a majority or disk space nothing is committed. */
   get isSaving(): boolean {
-    const { holder, journal, unavailable } = this.context;
-    const isBusy = !holder.saves.isIdle || !holder.offline.isIdle || this.queues.isClosingConsumers || !this.writes.isIdle;
+    const { broker, holder, journal, unavailable } = this.context;
+    const isBusy =
+      !holder.saves.isIdle || !holder.offline.isIdle || broker.retained.isPurging || this.queues.isClosingConsumers || !this.writes.isIdle;
     return isBusy && unavailable === null && journal.state === 'writable';
   }
 

@@ -87,14 +87,14 @@ export class ShardJournal implements Journal {
   /** No commit is sent while a backup takes the snapshots of all shards. */
   isPaused = false;
 
-  /** Opens what is there. @throws StoreError. */
-  /** Like the constructor, for a thread that must not stand still meanwhile. Nothing is written before the last step. */
+  /** Like the constructor, for a thread that must not stand still meanwhile. No commit begins before the last step. */
   static *open(options: ShardJournalOptions): Steps<ShardJournal> {
     const journal = new ShardJournal(options, false);
     yield* journal.#load();
     return journal;
   }
 
+  /** Opens what is there. @throws StoreError. */
   constructor(options: ShardJournalOptions, loadsAtOnce = true) {
     const { lanes, shape, clock, log } = options;
     this.#options = options;

@@ -4,7 +4,7 @@ import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { type Account, AS_CLIENTS_DO, comeBack } from './fleet.js';
 
 /*
-  How so many clients with a password each get in again after a restart of the broker:
+  Measures how clients with a password each get in again after a restart, if the broker refuses logins as busy instead of holding them:
 
       node dist/bench/macro/auth/after-restart.js <folder> [clients] [rounds] [setting=value]...
 
@@ -40,7 +40,7 @@ const seconds = (ms: number | undefined): string => `${((ms ?? 0) / 1000).toFixe
 
 async function main(folder: string, count: number, rounds: number, assignments: readonly string[]): Promise<void> {
   const accounts = Array.from({ length: count }, (_, i) => ({ username: `device-${i}`, password: `secret of ${i}` }));
-  const start = (): Promise<BrokerUnderTest> => BrokerUnderTest.start(`data_path=${folder}`, ...assignments);
+  const start = (): Promise<BrokerUnderTest> => BrokerUnderTest.start(`data_path=${folder}`, 'auth.mqtt_wait_max=0', ...assignments);
   const made = join(folder, 'users-made');
   if (!existsSync(made) || Number(readFileSync(made, 'utf8')) < count) {
     mkdirSync(folder, { recursive: true });

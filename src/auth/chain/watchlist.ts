@@ -52,6 +52,8 @@ export class Watchlist {
   readonly #accounts = new Map<string, Map<string, Account>>();
   /** Keys of sources that tell their changes, still to be asked; null: all there are. */
   readonly #changed = new Map<string, Set<string>>();
+  /** The same for accounts that their source has named. A revocation must not wait behind a check of the whole fleet. */
+  readonly #named = new Map<string, Set<string>>();
   readonly #open = new Map<string, number>();
   /** Accounts with an old password, by `expirySecond`. No source tells of that change. */
   readonly #expiring = new Map<number, Set<Account>>();
@@ -89,7 +91,7 @@ export class Watchlist {
     const ofShard = this.#byHolder.get(holder.shard) ?? new Map<number, Kept>();
     this.#byHolder.set(holder.shard, ofShard.set(holder.owner, kept));
     // Between its answer and now the source may have told a change, when the account was not on the list.
-    if (source.source.tellsChanges) this.onChanged(source, [account.key]);
+    if (source.source.tellsChanges) this.#enqueue(this.#changed, source, [account.key]);
   }
 
   letGo({ shard, owner }: Holder): void {
@@ -110,13 +112,17 @@ export class Watchlist {
   }
 
   /** A source tells what may be different. @param keys null: all. */
-  onChanged({ rules: { name }, source }: GuardedSource, keys: readonly string[] | null): void {
+  onChanged(source: GuardedSource, keys: readonly string[] | null): void {
+    this.#enqueue(keys === null ? this.#changed : this.#named, source, keys);
+  }
+
+  #enqueue(queues: Map<string, Set<string>>, { rules: { name }, source }: GuardedSource, keys: readonly string[] | null): void {
     if (!source.tellsChanges) return;
     const accounts = this.#accounts.get(name);
     if (accounts === undefined) return;
-    const changed = this.#changed.get(name) ?? new Set<string>();
+    const changed = queues.get(name) ?? new Set<string>();
     for (const key of keys ?? accounts.keys()) if (accounts.has(key)) changed.add(key);
-    if (changed.size > 0) this.#changed.set(name, changed);
+    if (changed.size > 0) queues.set(name, changed);
   }
 
   /** There are other sources, or others of the same name: watched accounts belong to those from now on, and they are asked soon. */
@@ -135,7 +141,13 @@ export class Watchlist {
   /** Called several times a second. Bounded. */
   tick(): void {
     this.#noteExpired();
-    for (const [name, changed] of this.#changed) {
+    this.#checkSome(this.#named);
+    this.#checkSome(this.#changed);
+    if (this.#options.refreshMs > 0) for (const accounts of this.#accounts.values()) this.#askDue(accounts);
+  }
+
+  #checkSome(queues: Map<string, Set<string>>): void {
+    for (const [name, changed] of queues) {
       let left = LOCAL_AT_ONCE;
       for (const key of changed) {
         if (left-- === 0) break;
@@ -143,9 +155,8 @@ export class Watchlist {
         const account = this.#accounts.get(name)?.get(key);
         if (account !== undefined) void this.#check(account);
       }
-      if (changed.size === 0) this.#changed.delete(name);
+      if (changed.size === 0) queues.delete(name);
     }
-    if (this.#options.refreshMs > 0) for (const accounts of this.#accounts.values()) this.#askDue(accounts);
   }
 
   #noteExpired(): void {

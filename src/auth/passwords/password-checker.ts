@@ -47,15 +47,20 @@ export class PasswordChecker {
       if (known) this.#memory.set(tag, known, RIGHT_MS);
       return known;
     }
-    const key = tag.toString('base64');
+    const { attempt } = asker;
+    // A login that is not held must not wait for the turn of one that is.
+    const key = `${attempt?.isHeld === true} ${tag.toString('base64')}`;
     const open = this.#open.get(key);
     if (open === undefined) return await this.#verify(tag, key, stored, password, asker);
     try {
-      const outcome = await open;
+      const outcome = await new Promise<boolean>((resolve, reject) => {
+        if (attempt !== undefined) attempt.onOver = () => reject(new TooBusy('the client has disconnected'));
+        open.then(resolve, reject);
+      });
       this.#counts[VERIFIED.remembered] += 1;
       return outcome;
     } catch (error) {
-      if (!(error instanceof TooBusy)) throw error;
+      if (!(error instanceof TooBusy) || attempt?.isOver === true) throw error;
       return await this.check(stored, password, asker); // The other one gave up, or had no place: this one has a turn of its own.
     }
   }

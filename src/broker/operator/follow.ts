@@ -1,3 +1,4 @@
+import { matchesFilter } from '../../base/filter-match.js';
 import { routingName } from '../../base/tenant-names.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { Receiver } from '../core/model.js';
@@ -6,6 +7,7 @@ import type { ShardContext } from '../topics/context.js';
 import { type DeliveryReport, reportOf } from '../topics/observe/delivery-report.js';
 import { FOLLOWED_RECEIVERS_MAX, FollowedMessage, type FollowedReceiver } from '../topics/observe/followed-message.js';
 import { FOLLOWS_MAX, Follows } from '../topics/observe/follows.js';
+import { subscriptionsOf } from './matching-sessions.js';
 import { type OperatorMessage, type OperatorPublished, publishMessage } from './publish.js';
 
 /*
@@ -17,6 +19,8 @@ import { type OperatorMessage, type OperatorPublished, publishMessage } from './
 
 /** Nobody asks for so long what became of a message: main gave it up. */
 const FORGOTTEN_MS = 15_000;
+/** No index leads from a topic to its sleeping subscribers, so a shard reads the rows of this many sessions. */
+const SLEEPING_LOOKS_MAX = 5000;
 
 export interface FollowAsk {
   readonly id: number;
@@ -35,6 +39,7 @@ export interface FollowBegun {
 }
 
 function beginFollow(context: ShardContext, { id, tenant, topic, payload }: FollowAsk): FollowBegun {
+  const asleep = wakeSubscribers(context, routingName(tenant, topic));
   const route = context.broker.compileRoute(routingName(tenant, topic));
   const logGroup = route.log?.group ?? null;
   if ((context.follows?.messages.length ?? 0) >= FOLLOWS_MAX) return { isFollowed: false, more: 0, logGroup };
@@ -42,7 +47,7 @@ function beginFollow(context: ShardContext, { id, tenant, topic, payload }: Foll
     return { receiver, group, sentUs: 0, acknowledgedUs: 0, packetId: 0 };
   };
   const receivers = route.receivers.slice(0, FOLLOWED_RECEIVERS_MAX).map((receiver) => followed(receiver, ''));
-  let count = route.receivers.length;
+  let count = route.receivers.length + asleep;
   for (const { key, members } of route.shared) {
     count += members.length;
     for (const member of members.slice(0, FOLLOWED_RECEIVERS_MAX - receivers.length)) receivers.push(followed(member, key));
@@ -50,6 +55,24 @@ function beginFollow(context: ShardContext, { id, tenant, topic, payload }: Foll
   context.follows ??= new Follows(context.arrivals);
   context.follows.messages.push(new FollowedMessage(id, context.nowMs, topic, payload, receivers));
   return { isFollowed: true, more: count - receivers.length, logGroup };
+}
+
+/** Wakes some of the sleeping sessions that subscribe to the topic, so that they are followed too. @returns the number of others found. */
+function wakeSubscribers(context: ShardContext, routing: string): number {
+  const { homes, holder, sessions } = context;
+  const found: string[] = [];
+  let looks = 0;
+  for (const key of homes.sleeping.keys()) {
+    looks += 1;
+    if (looks > SLEEPING_LOOKS_MAX) break;
+    if (subscriptionsOf(context, key).some(({ filter }) => matchesFilter(filter, routing))) found.push(key);
+  }
+  for (const key of found.splice(0, FOLLOWED_RECEIVERS_MAX))
+    homes.whenAwake(key, () => {
+      const session = sessions.get(key);
+      if (session !== undefined) holder.offline.keepAwake(session);
+    });
+  return found.length;
 }
 
 export interface FollowPublished {

@@ -122,7 +122,6 @@ export class Lane implements GroupHost {
   #wasLost = false;
   #idLast: SegmentId = 0;
 
-  /** Opens what is there and reads what a start needs. @throws StoreError. */
   constructor(options: LaneOptions) {
     const { store, limits, clock, log } = options;
     this.#options = options;

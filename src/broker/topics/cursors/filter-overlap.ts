@@ -11,7 +11,8 @@ export function matchesAtMost(filters: readonly string[]): number {
   return overlaps.filter((count, at) => count > at).length;
 }
 
-function overlap(left: readonly string[], right: readonly string[]): boolean {
+/** Whether some topic may match both filters, which are given as their levels. */
+export function overlap(left: readonly string[], right: readonly string[]): boolean {
   for (let level = 0; level < Math.max(left.length, right.length); level += 1) {
     if (left[level] === '#' || right[level] === '#') return true;
     if (level >= left.length || level >= right.length) return false;

@@ -89,15 +89,32 @@ class Weighing {
   }
 
   #find(): void {
-    const { sequences, count: found, isCut } = wantedOf(this.#log, this.#question.filters, this.#next, SEQUENCES_STEP);
+    const isMatch = recordTestOf(this.#log, this.#question.filters);
+    const {
+      sequences,
+      count: found,
+      isCut,
+    } = wantedOf(this.#log, this.#question.filters, this.#next, isMatch === null ? SEQUENCES_STEP : STRETCH_RECORDS);
     let count = found;
     while (count > 0 && sequences[count - 1] >= this.#end) count -= 1;
-    for (let i = 0; i < count; i += 1) this.#found.push(sequences[i]);
-    this.#count += count;
+    const own = isMatch === null ? sequences.subarray(0, count) : this.#matching(sequences, count, isMatch);
+    for (const sequence of own) this.#found.push(sequence);
+    this.#count += own.length;
     if (count > 0) this.#next = sequences[count - 1] + 1;
     this.#areAllFound = count === 0 || count < found || !isCut;
     const surplus = this.#found.length - this.#question.messagesMax - STRETCH_RECORDS;
     if (surplus >= SEQUENCES_STEP || (this.#areAllFound && surplus > 0)) this.#found.splice(0, surplus);
+  }
+
+  /** Leaves out the records of other filters that share an index with those of the session. */
+  #matching(sequences: Float64Array, count: number, isMatch: (batch: RecordBatch) => boolean): Sequence[] {
+    const own: Sequence[] = [];
+    const visit: RecordVisitor = (sequence, _partition, batch) => {
+      if (isMatch(batch)) own.push(sequence);
+      return true;
+    };
+    for (let at = 0; at < count; ) at += this.#log.readRecords(sequences, at, count, STRETCH_BYTES, visit);
+    return own;
   }
 
   /** The newest stretch that was not weighed yet. It goes on where a read had to wait. */
@@ -105,10 +122,9 @@ class Weighing {
     this.#open ??= { wanted: Float64Array.from(this.#found.slice(-STRETCH_RECORDS)), at: 0, first: 0, order: 0, messages: 0, bytes: 0 };
     const stretch = this.#open;
     const { wanted } = stretch;
-    const isMatch = recordTestOf(this.#log, this.#question.filters);
     const visit: RecordVisitor = (sequence, _partition, batch) => {
       while (wanted[stretch.at] <= sequence) stretch.at += 1;
-      const weight = isMatch === null || isMatch(batch) ? this.#weightOf(batch) : 0;
+      const weight = this.#weightOf(batch);
       if (weight === 0) this.#count -= 1;
       else {
         if (stretch.messages === 0) {

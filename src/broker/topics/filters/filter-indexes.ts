@@ -16,6 +16,8 @@ import { filterOfShape, isShape } from './filter-shapes.js';
 */
 
 const BUCKETS = 8192;
+/** A shape creates no index with a longer key, so that the limit on indexes also limits their memory. */
+const KEY_LENGTH_MAX = 256;
 export const BUCKETS_MARK = '++buckets';
 const BUCKET_PREFIX = '++bucket/';
 const NO_INDEXES: readonly SequenceIndex[] = [];
@@ -32,7 +34,8 @@ export function openIndexes(log: GroupLog, names: readonly string[], routing: st
   const indexes: SequenceIndex[] = [];
   for (const name of names) {
     const filter = isShape(name) ? filterOfShape(name, routing) : name;
-    const isShared = log.indexCount >= indexesMax && log.index(filter) === undefined && !names.includes(filter);
+    const hasRoom = log.indexCount < indexesMax && filter.length <= KEY_LENGTH_MAX;
+    const isShared = !hasRoom && log.index(filter) === undefined && !names.includes(filter);
     if (isShared) log.openIndex(BUCKETS_MARK);
     const index = log.openIndex(isShared ? bucketOf(filter) : filter);
     if (!indexes.includes(index)) indexes.push(index);

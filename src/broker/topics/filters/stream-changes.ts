@@ -114,7 +114,9 @@ export class StreamChanges {
     this.#returns += 1;
     this.#extendQueues(() => true);
     watches.send();
-    if (this.#hasSwept) this.#sweep(broker.filters.groupsOnDisk.filter((group) => groups.includes(group)));
+    // The row of a shape must be back before the rows of its filters go.
+    const sweep = (): void => this.#sweep(broker.filters.groupsOnDisk.filter((group) => groups.includes(group)));
+    if (this.#hasSwept) askAll(this.#homes, (home, settle) => this.#context.homes.whenTold(home, settle), sweep);
     this.isBlocked = false;
     this.#activate();
   }

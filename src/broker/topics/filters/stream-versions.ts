@@ -1,8 +1,10 @@
+import { plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
+import { overlap } from '../cursors/filter-overlap.js';
 import type { StreamDefinition } from '../streams/definition.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
-import { WildcardGroups } from './wildcard-groups.js';
+import { filtersOfStream, WildcardGroups } from './wildcard-groups.js';
 
 /** Each version keeps the streams' lookup tables alive. Beyond this limit the older ones are forgotten, and every topic counts as moving. */
 const VERSIONS_MAX = 64;
@@ -24,6 +26,8 @@ interface Version {
   readonly streams: StreamResolver;
   /** Built when it is first needed. */
   wildcards?: WildcardGroups;
+  /** The tenant of each stream in memory, and each filter by which it takes topics. Built when it is first needed. */
+  memoryFilters?: readonly (readonly [tenant: string, levels: readonly string[]])[];
 }
 
 /** The active version is the version `latest` without the `added` streams. It crosses between nodes. */
@@ -127,6 +131,23 @@ export class StreamVersions {
   groupsOf(filter: string): readonly GroupId[] {
     if (this.#versions.length === 1) return this.#groupsBy(this.#latest, filter);
     return [...new Set(this.#versions.flatMap((version) => this.#groupsBy(version, filter)))];
+  }
+
+  get hasMemoryStreams(): boolean {
+    return this.#versions.some(({ streams }) => streams.hasMemoryStreams);
+  }
+
+  /** Whether a stream in memory may take topics of the filter, by any version. */
+  mayBeInMemory(filter: string): boolean {
+    if (!this.hasMemoryStreams) return false;
+    const [tenant, levels] = [tenantOf(filter), plainName(filter).split('/')];
+    return this.#versions.some((version) => {
+      const inMemory = (): StreamDefinition[] => [...version.streams.streams].filter(({ storage }) => storage === 'memory');
+      version.memoryFilters ??= inMemory().flatMap((stream) =>
+        filtersOfStream(stream).map((one) => [stream.tenant, one.split('/')] as const),
+      );
+      return version.memoryFilters.some(([owner, other]) => owner === tenant && overlap(levels, other));
+    });
   }
 
   /** Whether the filter has every group on disk, whatever the streams are. */

@@ -29,7 +29,7 @@ export class WildcardGroups {
     for (const stream of resolver.streams) {
       const tenant: TenantGroups = this.#tenants.get(stream.tenant) ?? { streams: new Map(), groups: new Map() };
       this.#tenants.set(stream.tenant, tenant);
-      for (const level of firstLevelsOf(stream))
+      for (const level of new Set(filtersOfStream(stream).map(firstLevelOf)))
         if (tenant.streams.get(level)?.push(stream) === undefined) tenant.streams.set(level, [stream]);
     }
   }
@@ -61,10 +61,9 @@ export class WildcardGroups {
 }
 
 /** Follows the rules of `StreamResolver`: a stream takes the topics of its filters, of its name and of its dotted name. */
-function firstLevelsOf({ name, origin, filters }: StreamDefinition): ReadonlySet<string> {
-  if (name === CATCH_ALL) return new Set([ANY]);
-  const named = origin === 'system' ? [] : [name, topicOfDottedName(name) ?? name];
-  return new Set([...filters, ...named].map(firstLevelOf));
+export function filtersOfStream({ name, origin, filters }: StreamDefinition): readonly string[] {
+  if (name === CATCH_ALL) return ['#'];
+  return origin === 'system' ? filters : [...filters, name, topicOfDottedName(name) ?? name];
 }
 
 function firstLevelOf(filter: string): string {

@@ -21,7 +21,7 @@ export interface HomeFiltersParts {
   readonly watches: Watches;
   readonly leads: Leads;
   readonly fronts: FrontRequests;
-  readonly versions: Pick<StreamVersions, 'revision' | 'groupsOf'>;
+  readonly versions: Pick<StreamVersions, 'revision' | 'groupsOf' | 'isSettled' | 'hasMemoryStreams'>;
   frontOf(key: string): Front | undefined;
   /** A front may have missed the starts of its sessions, so it must not go on with them. */
   onUntold(front: Front): void;
@@ -109,8 +109,14 @@ export class HomeFilters {
     for (const want of held) watches.remove(want);
     if (known.size > 0) this.#filters.set(key, known);
     this.#loadStarts(key);
-    if (sleep.placedRevision === versions.revision && !this.#starts.has(key)) return true;
+    if (sleep.placedRevision === versions.revision) {
+      // The rows keep no cursors in groups in memory.
+      const readsMemory = versions.hasMemoryStreams && [...known.keys()].some((filter) => versions.groupsOf(filter).some(isMemoryGroup));
+      return !readsMemory && !this.#starts.has(key);
+    }
     this.#startAtWants(key, known, stored.progress);
+    // A want may be waiting for its position in a new group. The session must start there before the change of streams is active.
+    if (!versions.isSettled) watches.whenAllCommitted(() => this.#startAtWantsAgain(key, known));
     return false;
   }
 
@@ -138,10 +144,13 @@ export class HomeFilters {
       for (const [group] of when === 'soon' ? found : [])
         if (isMemoryGroup(group) && round.leadBeganMsOf(group) > knownMs) begunAnew.set(group, FIRST_SEQUENCE);
     };
-    for (const filter of when === 'committed' ? added : filters) this.#watch(key, filter, groups, placed);
+    // A stored want may not have been renewed by this leader yet.
+    const isOpen = (filter: string): boolean => this.#filters.get(key)?.get(filter)?.id !== NOT_STORED || added.includes(filter);
+    for (const filter of when === 'committed' ? filters.filter(isOpen) : filters) this.#watch(key, filter, groups, placed);
     if (replaced.length > 0)
       watches.whenCommitted(() => {
-        for (const want of replaced) watches.remove(want);
+        // A lane that is down has no row for the shape yet, so the old rows stay until the next start.
+        if (isComplete) for (const want of replaced) watches.remove(want);
       });
     if (when === 'committed') {
       watches.whenAllCommitted(() => answer({ positions: [], starts: NO_STARTS, newestLeadMs: 0 }));
@@ -152,7 +161,9 @@ export class HomeFilters {
       const starts = [...begunAnew, ...(this.#starts.get(key) ?? NO_STARTS)];
       const newestLeadMs = placedBy?.newestLeadMs ?? 0;
       const isCommitted = placedBy?.isCommitted === true;
-      answer(isComplete ? { positions, starts, newestLeadMs, revision, isCommitted } : { positions, starts, newestLeadMs });
+      const later = this.#laterStarts(key, filters);
+      const followed: Followed = later.length === 0 ? { positions, starts, newestLeadMs } : { positions, starts, newestLeadMs, later };
+      answer(isComplete ? { ...followed, revision, isCommitted } : followed);
     });
     if (when === 'now') watches.send();
   }
@@ -228,9 +239,25 @@ export class HomeFilters {
     const starts = new Map<GroupId, Sequence>();
     for (const [filter, { since }] of filters) {
       for (const [group, first] of since) if (!read.has(group)) starts.set(group, Math.min(first, starts.get(group) ?? first));
-      for (const group of this.#parts.versions.groupsOf(filter)) if (isMemoryGroup(group)) starts.set(group, FIRST_SEQUENCE);
+      for (const group of this.#parts.versions.groupsOf(filter))
+        if (isMemoryGroup(group) && !this.#starts.get(key)?.some(([known]) => known === group)) starts.set(group, FIRST_SEQUENCE);
     }
     if (starts.size > 0) this.#setStarts(key, [...(this.#starts.get(key) ?? NO_STARTS), ...starts]);
+  }
+
+  #startAtWantsAgain(key: string, known: ReadonlyMap<string, Want>): void {
+    if (this.#filters.get(key) !== known) return; // The session has ended, or sleeps.
+    this.#startAtWants(key, known, this.#parts.rows.read(key)?.progress ?? null);
+  }
+
+  /** A start is the earliest of all filters. What a group indexed for one of them before its want began there is not for the session. */
+  #laterStarts(key: string, filters: readonly string[]): NonNullable<Followed['later']> {
+    return (this.#starts.get(key) ?? NO_STARTS).flatMap(([group, start]) =>
+      filters.flatMap((filter, at) => {
+        const first = this.#filters.get(key)?.get(filter)?.since.get(group) ?? 0;
+        return first > start ? [[at, group, first] as const] : [];
+      }),
+    );
   }
 
   /** Drops the starts of `#startAtWants` in groups that neither have records of the session's filters nor can get any. */

@@ -1,5 +1,5 @@
 import { pack } from 'msgpackr';
-import type { GroupId } from '../../../journal/ports.js';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { FrontKind, RequestKind } from '../../core/peers/ports.js';
 import type { REFUSED, Sleep, StoredSession } from './ports.js';
@@ -97,6 +97,8 @@ export interface Followed {
   readonly starts: GroupPositions;
   /** See `DurableSession.newestLeadMs`. */
   readonly newestLeadMs: number;
+  /** For a group in `starts`: the filters, by their places in the request, that count only from a later sequence. */
+  readonly later?: readonly (readonly [at: number, group: GroupId, first: Sequence])[];
   /** The revision of the streams for which the positions are complete. It is absent if a lane is down, and before feature level 10. */
   readonly revision?: number;
   /** The groups have committed their rows already. Earlier versions do not say so. */

@@ -1,5 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { Call, Front } from '../../core/peers/ports.js';
 import type { StepQueue } from '../../core/step-queue.js';
@@ -162,5 +163,7 @@ export class SessionHome {
       if (progress !== null) this.filters.onProgress(key, progress);
     }
     if (last !== null) this.holders.release(from, change);
+    // The tenant may have been deleted while the change was on its way. A restored session of such a tenant ends.
+    if (sleep !== null && !this.#context.tenants.facts.has(splitSessionKey(key).tenant)) this.holders.wake(key);
   }
 }

@@ -79,7 +79,7 @@ export class SessionHomes implements Homes {
   }
 
   *load(): Steps {
-    for (const home of this.#homes.values()) home.loadWants();
+    yield* eachInSteps(this.#homes.values(), 1, (home) => home.loadWants());
     for (const home of this.#homes.values()) yield* home.loadSessions();
   }
 

@@ -135,6 +135,10 @@ export class RetainedMessages {
     for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
   }
 
+  get isPurging(): boolean {
+    return [...this.#stores.values()].some(({ store }) => store.needsPurge);
+  }
+
   /** Removes some messages of deleted tenants from the memory and the log. @returns false if none were left. */
   purgeStep(): boolean {
     const open = [...this.#stores.values()].find(({ store }) => store.needsPurge);

@@ -1,5 +1,4 @@
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
-import { isMemoryGroup } from '../../../journal/placement.js';
 import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -113,8 +112,7 @@ function needsMemory(context: ShardContext, session: Session, durable: DurableSe
 /** Rows do not keep positions in a stream in memory, because its sequences begin again with each leader. */
 function readsMemoryStream({ broker }: ShardContext, durable: DurableSession): boolean {
   const { versions } = broker.filters;
-  if (!versions.all.some(({ hasMemoryStreams }) => hasMemoryStreams)) return false;
-  return [...durable.cursors.keys(), ...[...durable.filters.keys()].flatMap((filter) => versions.groupsOf(filter))].some(isMemoryGroup);
+  return versions.hasMemoryStreams && [...durable.filters.keys()].some((filter) => versions.mayBeInMemory(filter));
 }
 
 function dueMsOf({ pendingWill, pendingWillAtMs, endsAtMs }: Session): number {

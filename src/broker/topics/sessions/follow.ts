@@ -71,7 +71,10 @@ export function followAgain(context: ShardContext, session: Session, durable: Du
     done();
     return;
   }
-  ask(context, session, durable, [...durable.filters.keys()], 'soon', (followed) => {
+  const filters = [...durable.filters.keys()];
+  ask(context, session, durable, filters, 'soon', (followed) => {
+    for (const [at, group, first] of followed?.later ?? [])
+      if (!durable.cursors.has(group)) durable.filters.get(filters[at])?.set(group, first);
     if (followed !== null) place(context, session, durable, followed, () => undefined);
     done();
   });

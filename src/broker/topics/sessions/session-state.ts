@@ -188,6 +188,10 @@ function decodeWoken(context: ShardContext, key: string, [stored, progress, plac
   assert(row !== null, 'the home has read the row');
   const session = sessionOfRows(context, key, row, progress);
   if (session.durable !== null) session.durable.placedRevision = placedRevision ?? Number.POSITIVE_INFINITY;
+  // A connection that attaches cancels these.
+  session.endsAtMs = row.endsAtMs;
+  session.pendingWill = row.will;
+  session.pendingWillAtMs = row.willAtMs;
   return { session, subscriptions: row.subscriptions, hasSlept: true };
 }
 

@@ -13,7 +13,7 @@ import { TAKEN_OVER } from '../observe/turned-away.js';
 import { takeStarts } from './follow.js';
 import { carriesLargeMessage } from './large-moves.js';
 import { restoreSession } from './restore.js';
-import { endSession, keepSession, scheduleExpiry } from './session-end.js';
+import { endSession, keepSession, scheduleExpiry, setDeadline } from './session-end.js';
 import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
 
 const LINK_LOST = 'this node lost its link to the node that stores the session; connect again';
@@ -127,7 +127,8 @@ export function keepOrphan(context: ShardContext, key: string, state: Uint8Array
   const moved = decodeSessionState(context, key, state);
   keepSession(context, moved.session);
   restoreSubscriptions(context, moved, () => {});
-  scheduleExpiry(context, moved.session);
+  if (moved.hasSlept) setDeadline(context, moved.session);
+  else scheduleExpiry(context, moved.session);
   noteRecord(context, moved.session);
   context.holder.offline.add(moved.session);
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { IConnectPacket } from 'mqtt-packet';
+import { levelHash } from '../../../../src/broker/topics/routes/level-hash.js';
 import { RawClient } from '../../../clients/raw-client.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
 
@@ -88,6 +89,51 @@ test('sleeping sessions: a new device does not get what its shape indexed before
   await expectOnWaking(context, broker, ['in time']);
 });
 
+test('sleeping sessions: a start in a group for one filter does not bring the old records of another', async (context) => {
+  const broker = await BrokerProcess.start(context, 'runtime.shards=3', 'mqtt.sleep_after=0', 'mqtt.filter_shapes_from=1');
+  const subscribeAll = async (filterOf: (number: number) => string): Promise<void> => {
+    for (const number of NUMBERS) {
+      const client = await connect(context, broker, number);
+      await client.subscribe(filterOf(number), 1);
+      client.say({ cmd: 'disconnect' });
+      await client.closed();
+    }
+  };
+  await ask(broker, 'stream-create', { name: 'wide', filters: ['devices/#'], partitions: 128 });
+  await (await connect(context, broker, 99)).subscribe('news', 1);
+  const sender = await RawClient.connect(context, broker.url);
+  // After 16 filters on each shard, the shape is watched in all groups. `news` is too rare for one.
+  for (let number = 100; number < 200; number += 1) await (await connect(context, broker, number)).subscribe(`devices/${number}/config`, 1);
+  await subscribeAll((number) => `devices/${number}/config`);
+  await sender.publish({ topic: 'news', payload: 'old news' }, 1);
+  await ask(broker, 'stream-create', { name: 'news', filters: ['news'], partitions: 1 });
+  await subscribeAll(() => 'news');
+  await ask(broker, 'stream-create', { name: 'other', partitions: 1 });
+  await publish(context, broker, 'config', 'in time');
+  await expectOnWaking(context, broker, ['in time']);
+});
+
+test('sleeping sessions: the limit of a queue counts no records of the devices that share its index', async (context) => {
+  const broker = await BrokerProcess.start(context, ...FLEET, 'mqtt.filter_indexes_max=0', 'mqtt.queue_messages_max=3');
+  const filterOf = (number: number): string => `devices/${number}/commands/#`;
+  const bucketOf = (number: number): number => levelHash(filterOf(number), 0, filterOf(number).length, 0) & 8191;
+  let neighbour = 1000;
+  while (bucketOf(neighbour) !== bucketOf(0)) neighbour += 1;
+  await ask(broker, 'stream-create', { name: 'fleet', filters: ['devices/#'], partitions: 1 });
+  await putToSleep(context, broker);
+  for (const text of ['dropped', 'a', 'b', 'c']) await publish(context, broker, 'commands/open', text, [0]);
+  const sender = await RawClient.connect(context, broker.url);
+  await Promise.all(
+    Array.from({ length: 600 }, (_, at) => sender.publish({ topic: `devices/${neighbour}/commands/open`, payload: 'x' }, at + 1)),
+  );
+  const device = await connect(context, broker, 0);
+  await device.until(() => device.publishes.length >= 3, 'three commands');
+  assert.deepEqual(
+    device.publishes.map(({ payload }) => String(payload)),
+    ['a 0', 'b 0', 'c 0'],
+  );
+});
+
 test('sleeping sessions: operators list, count, show, change and delete them', async (context) => {
   const broker = await BrokerProcess.start(context, ...FLEET);
   await putToSleep(context, broker);
@@ -118,6 +164,9 @@ test('sleeping sessions: operators list, count, show, change and delete them', a
     topic: 'devices/8/config',
   });
   assert.equal(explained.session.matching.length, 1);
+
+  const followed = JSON.stringify(await ask(broker, 'mqtt-follow', { topic: 'devices/9/config' }));
+  assert.match(followed, /"device-9".*it is offline, and receives the message when it reconnects/);
 
   await ask(broker, 'mqtt-subscription-add', { clientId: 'device-1', filter: 'devices/1/extra', qos: 1 });
   await ask(broker, 'mqtt-subscription-remove', { clientId: 'device-1', filter: 'devices/1/config' });
