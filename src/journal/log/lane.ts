@@ -26,6 +26,9 @@ import { Segments } from './segments.js';
 import { SharedValues } from './shared-values.js';
 import { Tail } from './tail.js';
 
+/** A small lane loads without a pause, because each pause delays a failover on a busy thread. */
+const LOAD_STEP_ROWS = 4096;
+
 /** Bytes of an entry beside its batches, at most, as a first guess. */
 const ENTRY_SPARE_BYTES = 1024;
 const PAGE_BYTES = 4096;
@@ -139,8 +142,13 @@ export class Lane implements GroupHost {
   /** Reads what the store has. Nothing else may be called before `begin`. @returns the segments that are not sealed. @throws StoreError. */
   *load(): Steps<WritableSegment[]> {
     const { store, groups, groupCount, log } = this.#options;
+    let rows = 0;
     for (const id of groups) {
-      this.groups.push(new Group(id, store.table, this));
+      const group = new Group(id, store.table, this);
+      this.groups.push(group);
+      rows += group.tables.rowCount;
+      if (rows < LOAD_STEP_ROWS) continue;
+      rows = 0;
       yield;
     }
     this.foreign = new ForeignData(this, groupCount);

@@ -12,8 +12,9 @@ import type { Segments } from './segments.js';
 export const LOST_SPAN: number = 2 ** 28;
 
 /** A step replays this many bytes. Each entry counts for some more than it has. */
-const STEP_BYTES = 256 * 1024;
+const STEP_BYTES = 512 * 1024;
 const ENTRY_COST_BYTES = 256;
+const STEP_INDEXES = 1024;
 
 /**
  * The start of a lane: footers of sealed segments, and entry by entry what no segment has sealed yet. What
@@ -51,14 +52,14 @@ export function* recover(store: SegmentStore, segments: Segments, groups: readon
   const wasAnySetAside = store.list().some(({ isQuarantined }) => isQuarantined);
   for (const group of groups) {
     group.onReplayed(wasAnySetAside || damaged.has(group) ? LOST_SPAN : 0);
-    yield;
+    if (group.indexCount >= STEP_INDEXES) yield;
   }
   return unsealed;
 }
 
 function* loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]): Steps {
+  yield;
   for (const group of groups) {
-    yield;
     const segment = segments.reader(id);
     group.records.loadSealed(id);
     group.indexes.onSealed(id);
@@ -76,6 +77,7 @@ function* loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]
       group.id,
       group.tables.position + 1,
     );
+    yield;
   }
 }
 

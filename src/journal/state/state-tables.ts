@@ -114,6 +114,11 @@ export class StateTables implements BlockKeeper {
     return this.#checkpoint.isReady ? this.#wantsPortion : !this.#checkpoint.isIdle;
   }
 
+  /** The number of rows in all tables, including some that were deleted. */
+  get rowCount(): number {
+    return this.#rows.keys.length;
+  }
+
   /** Bytes of memory that values take. */
   get valueBytes(): number {
     return this.#rows.values.bytes;

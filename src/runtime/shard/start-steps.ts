@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Steps } from '../../base/steps.js';
 
 /** The thread returns to its event loop after this time. */
-const SLICE_MS = 20;
+const SLICE_MS = 50;
 const REPORT_MS = 5000;
 
 export interface StepSite {
