@@ -164,7 +164,8 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
     };
     // The restarted front has never had a mark from the lane.
     scene.cluster.nodes[SUBSCRIBER - 1].kill(true, 0);
-    scene.delay(SUBSCRIBER, [1], 9000);
+    // A node that starts waits 30 s for a lane that has a majority, and only then takes clients without it.
+    scene.delay(SUBSCRIBER, [1], 39_000);
     await scene.record(() => scene.until(() => isDown() && scene.frontOf(SUBSCRIBER).unavailable === null), 300);
     const subscriber = await scene.connect(SUBSCRIBER);
     await subscriber.subscribe('t/#', ...kept);
