@@ -178,7 +178,7 @@ test('forming: brokers stay separate while a node has an old version, and until 
   await assert.rejects(first.ctl('cluster', 'leave', 'n2', '--yes'), /RMQ-1034 .*exist on no other node/);
 
   await first.ctl('cluster', 'leave', 'old', '--yes');
-  await eventually('the level rises', async () => /Level +9;/.test(await first.ctl('cluster', 'status')), DEADLINE_MS);
+  await eventually('the level rises', async () => /Level +10;/.test(await first.ctl('cluster', 'status')), DEADLINE_MS);
   const refused = await failureOf(client, ClusterService.join, { ...old, uuid: 'of-another' }, { token: TOKEN });
   assert.match(refused.details, /feature level 10, and version 0\.3\.0 supports only level 0/);
   const key = { key: { $case: 'setting', value: { scope: 0, key: 'formation.level' } } } as const;
