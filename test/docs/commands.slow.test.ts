@@ -58,7 +58,10 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/storage.md'],
 ];
 
-describe('docs', { concurrency: true }, () => {
+// Each row starts a broker with three shards. Eleven starts at once exceed the commands' time limits on a small machine.
+const ROWS_AT_ONCE = 4;
+
+describe('docs', { concurrency: ROWS_AT_ONCE }, () => {
   for (const pages of ROWS) test(`docs: every command works of ${pages.join(', ')}`, (context) => follow(pages, context));
 
   test('docs: every page with commands is followed', () => {
