@@ -250,9 +250,10 @@ export class BrokerEngine {
     this.context.streamChanges.onChange();
   }
 
-  /** Reads the stored sessions and retained messages. Each step runs within a turn, and no client or other shard may be served before `start`. */
+  /** Reads the stored filters, sessions and retained messages. Each step runs within a turn, and no client or other shard may be served before `start`. */
   *load(): Steps<Map<GroupId, RetainedGroup>> {
     if (this.#retainedGroups === null) {
+      yield* this.context.broker.filters.indexed.load();
       yield* this.context.homes.load();
       this.#retainedGroups = yield* loadRetained(this.context, this.#retained);
     }

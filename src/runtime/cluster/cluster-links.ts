@@ -58,6 +58,12 @@ interface Peer {
   knowsOfDrops: boolean;
 }
 
+interface HeldFrame {
+  readonly node: NodeId;
+  readonly head: FrameHead;
+  readonly body: Uint8Array;
+}
+
 /**
  * Everything between one shard of a cluster and the others. A link joins two incarnations for one session of their nodes. It loses nothing while
  * it lasts, and when either end sees it begin again, nothing of the time before arrives any more.
@@ -92,6 +98,8 @@ export class ClusterLinks implements ShardLinks {
   readonly #received = new RunRows(0);
   /** The packets whose frames the transport may still refer to. */
   #spaces = new Map<Uint8Array, SpaceId>();
+  /** Null unless frames are being held. */
+  #held: HeldFrame[] | null = null;
   #isClosed = false;
 
   constructor({ self, incarnation, lanes, channel, shards, limits, features }: ClusterLinksOptions) {
@@ -129,6 +137,18 @@ export class ClusterLinks implements ShardLinks {
     const hasKeptMemory = this.#laneIncarnations.get(shard) === address.incarnation;
     if (!isClusterFront(shard)) this.#laneIncarnations.set(shard, address.incarnation);
     this.onPeerReplaced(shard, hasKeptMemory);
+  }
+
+  /** Keeps what the shard sends until `sendHeldFrames`. Its peers would drop the frames of a shard that is not announced yet. */
+  holdFrames(): void {
+    this.#held = [];
+  }
+
+  /** @param isStillLinked false for a peer whose link has ended meanwhile. `setPeer` must follow for it. */
+  sendHeldFrames(isStillLinked: (shard: ShardId) => boolean): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const { node, head, body } of held) if (!this.#isClosed && isStillLinked(head.to)) this.#channel.send(node, head, [body]);
   }
 
   /** The lanes have split. None of them is linked. */
@@ -356,7 +376,8 @@ export class ClusterLinks implements ShardLinks {
     head.to = to;
     head.incarnation = address.incarnation;
     head.extra = extra;
-    this.#channel.send(address.node, head, pieces);
+    if (this.#held === null) this.#channel.send(address.node, head, pieces);
+    else this.#held.push({ node: address.node, head: { ...head }, body: Buffer.concat(pieces) });
   }
 
   #listMembers(): void {

@@ -7,35 +7,50 @@ import { applySettings } from './journal-parts.js';
 import type { ShardParts } from './parts.js';
 import type { Turns } from './turns.js';
 
-/** Has the parts of a shard do as the catalogue says: now, and with each change of it. @returns a function that ends that. */
-export function followCatalogue(parts: ShardParts, catalogue: ThreadCatalogue, turns: Turns): () => void {
+/**
+ * Has the parts of a shard do as the catalogue says: now, and with each change of it.
+ * @param whenStarted delays a change of tenants or streams while the shard is loading its stored data.
+ * @returns a function that ends that.
+ */
+export function followCatalogue(
+  parts: ShardParts,
+  catalogue: ThreadCatalogue,
+  turns: Turns,
+  whenStarted: (apply: () => void) => void = (apply) => apply(),
+): () => void {
   const { broker, journal, engine, engines, resolver, access } = parts;
-  const takeTenants = (): void => engine.onTenantsChanged(tenantFacts(catalogue));
   const takeTopicRules = (): void => {
     engine.onRewritesChanged(catalogue.topicRewrites);
     engines.mqtt.onAutoSubscriptionsChanged(catalogue.autoSubscriptions);
   };
   const takeClientQuotas = (): void => engine.onClientQuotasChanged(catalogue.clientQuotas);
   access.rules.takeStreams(new ResolvedStreams(resolver));
-  takeTenants();
+  engine.onTenantsChanged(tenantFacts(catalogue));
   takeTopicRules();
   takeClientQuotas();
   return catalogue.addFollower({
-    onTenants: takeTenants,
+    onTenants: () => {
+      const tenants = tenantFacts(catalogue);
+      whenStarted(() => engine.onTenantsChanged(tenants));
+    },
     onMqttRules: takeTopicRules,
     onClientQuotas: () => turns.run(takeClientQuotas),
     onAccess: () => turns.run(() => access.commit()),
-    onStreams: (streams, wereSomeDeleted) =>
-      turns.run(() => {
+    onStreams: (streams, wereSomeDeleted) => {
+      const revision = catalogue.streamsRevision;
+      const tenants = tenantFacts(catalogue);
+      const takeStreams = (): void => {
         resolver.update(streams);
         access.rules.takeStreams(new ResolvedStreams(resolver));
         applySettings(journal, streams);
-        broker.onStreamsChanged(catalogue.streamsRevision);
-        takeTenants();
+        broker.onStreamsChanged(revision);
+        engine.onTenantsChanged(tenants);
         engine.onStreamsChanged();
         access.commit();
         if (wereSomeDeleted) journal.onStreamsDeleted();
-      }),
+      };
+      whenStarted(() => turns.run(takeStreams));
+    },
   });
 }
 

@@ -1,14 +1,17 @@
+import type { ShardId } from '../../broker/core/model.js';
 import type { LaneServer } from '../../journal/replication/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import { SpareTime } from '../../storage/wal/spare-time.js';
 import { BundledTicks } from '../cluster/bundled-ticks.js';
 import type { ClusterLinks } from '../cluster/cluster-links.js';
+import type { ShardAddress } from '../cluster/directory.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { followCatalogue } from './catalogue-changes.js';
 import { LinkedShard } from './linked-shard.js';
 import type { ShardHandOver, ShardNotice } from './orders.js';
 import { buildShard, type OpenProtocol, type ShardParts } from './parts.js';
-import { setBudgets } from './settings.js';
+import { setBudgets, takeSettings } from './settings.js';
+import { SlicedWork, type StepSite } from './start-steps.js';
 import { Turns } from './turns.js';
 
 export interface LaneShardParts {
@@ -20,6 +23,7 @@ export interface LaneShardParts {
   readonly front: ShardParts;
   readonly links: ClusterLinks;
   readonly journal: ShardJournal;
+  readonly site: StepSite;
   /** The shard has begun to close, or has ended. */
   readonly onChange: () => void;
 }
@@ -34,29 +38,64 @@ export class LaneShard implements LaneServer {
   readonly #onChange: () => void;
   readonly #stopFollowing: () => void;
   readonly #ticks = new BundledTicks(() => this.#tick());
+  readonly #load: SlicedWork<unknown>;
+  /** The changes of the catalogue that came while the shard was loading. Null after `start`. */
+  #missedChanges: (() => void)[] | null = [];
+  /** The shards whose address changed while this shard was loading. */
+  readonly #movedPeers = new Map<ShardId, ShardAddress | null>();
 
   /** @throws StoreError. */
-  constructor({ handOver, catalogue, post, protocols, front, links, journal, onChange }: LaneShardParts) {
+  constructor({ handOver, catalogue, post, protocols, front, links, journal, site: stepSite, onChange }: LaneShardParts) {
     this.#onChange = onChange;
+    links.holdFrames();
     const site = { links, directory: front.directory, lane: { front } };
     const parts = buildShard(handOver, catalogue, post, front.platform, protocols, { journal, spareTime: new SpareTime() }, site);
     const turns = new Turns(parts, handOver.shard, () => {});
     this.linked = new LinkedShard(parts, turns, links);
     this.linked.onActivity = () => this.#ticks.wake();
     setBudgets(parts, handOver);
-    this.#stopFollowing = followCatalogue(parts, catalogue, turns);
+    this.#stopFollowing = followCatalogue(parts, catalogue, turns, (apply) => this.#whenStarted(apply));
     turns.followJournal();
+    this.#load = new SlicedWork(stepSite, `sessions and retained messages of lane ${links.self}`, parts.engine.load());
+    const { settings } = handOver;
+    this.#whenStarted(() => {
+      if (handOver.settings !== settings) turns.run(() => takeSettings(parts, handOver, settings));
+    });
   }
 
   get isQuiet(): boolean {
     return this.linked.parts.journal.isDurable;
   }
 
-  /** The lane has been announced. */
+  /** @returns whether the stored sessions and retained messages are all read. @throws StoreError. */
+  loadSlice(): boolean {
+    let isLoaded = false;
+    this.linked.turns.run(() => {
+      isLoaded = this.#load.advance().done === true;
+    });
+    return isLoaded;
+  }
+
+  /** A peer has a new address, or none, while the shard is loading. */
+  notePeer(shard: ShardId, address: ShardAddress | null): void {
+    this.#movedPeers.set(shard, address);
+  }
+
+  /** The lane has been announced. The shard starts with what it knew when it was built, and then learns what has changed since. */
   start(): void {
-    const { turns, parts } = this.linked;
+    const { turns, parts, links } = this.linked;
     turns.start();
     turns.run(() => parts.engine.start());
+    links.sendHeldFrames((shard) => !this.#movedPeers.has(shard));
+    for (const [shard, address] of this.#movedPeers) this.linked.setPeer(shard, address);
+    const missed = this.#missedChanges ?? [];
+    this.#missedChanges = null;
+    for (const apply of missed) if (this.state !== 'ended') apply();
+  }
+
+  #whenStarted(apply: () => void): void {
+    if (this.#missedChanges === null) apply();
+    else this.#missedChanges.push(apply);
   }
 
   /** @param mayRest nothing is being replicated on this thread. */

@@ -38,7 +38,7 @@ import type { ShardHandOver, ShardNotice } from './orders.js';
 import type { OpenProtocol, ShardParts } from './parts.js';
 import type { ShardPlatform } from './platform.js';
 import type { ShardQuestion } from './questions.js';
-import { SlicedWork } from './start-steps.js';
+import { SlicedWork, type StepSite } from './start-steps.js';
 import type { Turns } from './turns.js';
 
 export interface MemberParts {
@@ -65,6 +65,8 @@ export class Member implements ClusterDirectory {
   readonly #vitals: OwnVitals | null = null;
   readonly #availability: Availability;
   readonly #lanes = new Map<number, LaneShard>();
+  /** The shards of lanes that are not announced yet, because they are reading their stored data. */
+  readonly #loading = new Set<LaneShard>();
   /** Null until `start`. */
   #front: LinkedShard | null = null;
   /** What was announced last, without the clock. */
@@ -254,26 +256,33 @@ export class Member implements ClusterDirectory {
     const { length } = this.plan.lanes;
     if (length > this.#directory.laneCount) this.#inOrder(() => this.#directory.raiseLaneCount(length));
     const startMs = clock.monotonicMs();
-    const site = { clock, loop, log, beat: () => this.#front?.parts.cells.beat(handOver.shard) };
+    const site = { clock, loop, log, beat: () => this.#front?.parts.cells.beat(handOver.shard), sliceMs: platform.loadSliceMs };
     const journal = new SlicedWork(site, `lane ${lane}`, openLaneJournal(handOver, catalogue, platform, log, { lane, store }));
-    return new OpeningLane({ loop, journal, serve: (opened) => this.#serve(lane, store, opened, startMs), onLateEnd });
+    const build = (opened: ShardJournal): LaneShard => this.#build(lane, opened, site);
+    return new OpeningLane({ loop, journal, build, serve: (shard) => this.#serve(lane, store, shard, startMs), onLateEnd });
   }
 
-  #serve(lane: number, store: LeaderStore, journal: ShardJournal, startMs: number): LaneShard {
+  #build(lane: number, journal: ShardJournal, site: StepSite): LaneShard {
     const front = (this.#front as LinkedShard).parts;
     const onChange = (): void => {
-      if (shard.state === 'ended') this.#lanes.delete(lane);
+      if (shard.state === 'ended' && !this.#loading.delete(shard)) this.#lanes.delete(lane);
       this.#maybeAnnounce();
     };
-    const shard = new LaneShard({ ...this.#parts, front, links: this.#openLinks(lane), journal, onChange });
-    if (store.isClosed) return shard;
+    const shard = new LaneShard({ ...this.#parts, front, links: this.#openLinks(lane), journal, site, onChange });
+    this.#loading.add(shard);
+    return shard;
+  }
+
+  #serve(lane: number, store: LeaderStore, shard: LaneShard, startMs: number): void {
+    if (store.isClosed) return;
     store.begin();
+    this.#loading.delete(shard);
     this.#lanes.set(lane, shard);
     this.#maybeAnnounce();
     if (this.#wants !== null) shard.linked.parts.engine.listen(this.#wants);
     shard.start();
-    this.#parts.log.info('lane.serving', 'this node serves a lane', { lane, openMs: Math.round(front.clock.monotonicMs() - startMs) });
-    return shard;
+    const { log, platform } = this.#parts;
+    log.info('lane.serving', 'this node serves a lane', { lane, openMs: Math.round(platform.clock.monotonicMs() - startMs) });
   }
 
   #onFrame(frame: Frame): void {
@@ -322,6 +331,7 @@ export class Member implements ClusterDirectory {
   #onShard(shard: ShardId, address: ShardAddress | null): void {
     this.#pace.wake();
     for (const linked of this.#shards()) linked.setPeer(shard, address);
+    for (const loading of this.#loading) loading.notePeer(shard, address);
   }
 
   #lookAtAvailability(): void {

@@ -1,21 +1,27 @@
 import type { EventLoop } from '../../base/event-loop.js';
 import type { LaneServer } from '../../journal/replication/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
+import type { LaneShard } from './lane-shard.js';
 import type { SlicedWork } from './start-steps.js';
 
 export interface OpeningLaneParts {
   readonly loop: EventLoop;
   readonly journal: SlicedWork<ShardJournal>;
-  /** Builds, announces and starts the shard of the lane. */
-  serve(journal: ShardJournal): LaneServer;
+  build(journal: ShardJournal): LaneShard;
+  /** Announces and starts the shard. */
+  serve(shard: LaneShard): void;
   /** A slice after the first has ended the opening: with an error, or with null if it has succeeded. */
   onLateEnd(error: unknown): void;
 }
 
-/** Loads the journal of a lane in slices, so that the thread's other lanes and its clients go on. The lane is announced only then. */
+/**
+ * Loads the journal, the sessions and the retained messages of a lane in slices, so that the thread's other lanes and its clients go on.
+ * The lane is announced only then.
+ */
 export class OpeningLane implements LaneServer {
   readonly #parts: OpeningLaneParts;
-  #server: LaneServer | null = null;
+  /** Null until the journal is open. */
+  #lane: LaneShard | null = null;
   #isGivenUp = false;
 
   /** Runs the first slice, which is enough for a small lane. @throws StoreError. */
@@ -25,38 +31,51 @@ export class OpeningLane implements LaneServer {
   }
 
   get isQuiet(): boolean {
-    return this.#server?.isQuiet ?? true;
+    return this.#lane?.isQuiet ?? true;
   }
 
   beginClosing(): void {
     this.#isGivenUp = true;
-    this.#server?.beginClosing();
+    this.#lane?.beginClosing();
   }
 
   end(): void {
     this.#isGivenUp = true;
-    this.#server?.end();
+    this.#lane?.end();
   }
 
-  #advance(): void {
-    const step = this.#parts.journal.advance();
-    if (this.#isGivenUp) return;
-    if (step.done !== true) {
-      this.#parts.loop.soon(() => this.#advanceLater());
-      return;
+  /** @returns whether the lane is served now. */
+  #advance(): boolean {
+    const lane = this.#lane ?? this.#advanceJournal();
+    let isLoaded: boolean;
+    try {
+      isLoaded = lane !== null && !this.#isGivenUp && lane.loadSlice();
+      if (lane !== null && isLoaded && !this.#isGivenUp) this.#parts.serve(lane);
+    } catch (error) {
+      this.end();
+      throw error;
     }
-    this.#server = this.#parts.serve(step.value);
-    if (this.#isGivenUp) this.#server.end(); // The shard has found damage in its own start.
+    // The shard may have found damage in its own start.
+    if (this.#isGivenUp) lane?.end();
+    else if (!isLoaded) this.#parts.loop.soon(() => this.#advanceLater());
+    return isLoaded;
+  }
+
+  #advanceJournal(): LaneShard | null {
+    const step = this.#parts.journal.advance();
+    if (step.done === true && !this.#isGivenUp) this.#lane = this.#parts.build(step.value);
+    return this.#lane;
   }
 
   #advanceLater(): void {
     if (this.#isGivenUp) return;
+    let isServed: boolean;
     try {
-      this.#advance();
+      isServed = this.#advance();
     } catch (error) {
       this.#parts.onLateEnd(error);
       return;
     }
-    if (this.#server !== null) this.#parts.onLateEnd(null);
+    if (isServed) this.#parts.onLateEnd(null);
   }
 }

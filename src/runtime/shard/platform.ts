@@ -30,6 +30,8 @@ export interface ShardPlatform {
   readonly loop: EventLoop;
   readonly waits: CellWaits;
   readonly linkLimits: LinkLimits;
+  /** Shortens the slices in which a lane is loaded. The simulator needs that, because its clock stands still during work. */
+  readonly loadSliceMs?: number | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of the journal. @throws StoreError. */

@@ -11,6 +11,8 @@ export interface StepSite {
   readonly clock: Clock;
   readonly loop: EventLoop;
   readonly log: Logger;
+  /** Replaces `SLICE_MS`. */
+  readonly sliceMs?: number | undefined;
   /** Tells the watchdog that the thread is working. */
   beat(): void;
 }
@@ -34,7 +36,7 @@ export class SlicedWork<Result> {
 
   /** Runs one slice. */
   advance(): IteratorResult<void, Result> {
-    const { clock, log } = this.#site;
+    const { clock, log, sliceMs = SLICE_MS } = this.#site;
     const startMs = clock.monotonicMs();
     if (startMs - this.#reportedMs >= REPORT_MS) {
       this.#reportedMs = startMs;
@@ -45,7 +47,7 @@ export class SlicedWork<Result> {
       const step = this.#steps.next();
       this.#stepCount += 1;
       this.#site.beat();
-      if (step.done === true || clock.monotonicMs() - startMs >= SLICE_MS) return step;
+      if (step.done === true || clock.monotonicMs() - startMs >= sliceMs) return step;
     }
   }
 

@@ -1,25 +1,39 @@
+import { eachInSteps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
+import { StepQueue } from '../../core/step-queue.js';
+import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pull } from './pull.js';
 
+const PULL_STEP = 64;
+
 /** Makes persistent sessions pull what a group may not have pushed, after its leader has died or a link has dropped its runs. */
 export function pullAfterGaps(context: ShardContext): void {
-  context.peers.onPushesDropped((groups) => onGap(context, groups, false));
-  context.peers.onNewLeader({ after: (groups, hasKeptMemory) => onGap(context, groups, !hasKeptMemory) });
+  const pulls = new StepQueue((run) => context.later(run));
+  const onGap = (groups: readonly GroupId[], hasNewLeader: boolean): void => {
+    // No session may take a later push as the next record, so all are marked in this turn. Only the pulls can wait.
+    markBehind(context, groups, hasNewLeader);
+    pulls.add(eachInSteps(context.sessions.values(), PULL_STEP, (session) => pullAgain(context, session)));
+  };
+  context.peers.onPushesDropped((groups) => onGap(groups, false));
+  context.peers.onNewLeader({ after: (groups, hasKeptMemory) => onGap(groups, !hasKeptMemory) });
 }
 
-function onGap(context: ShardContext, groups: readonly GroupId[], hasNewLeader: boolean): void {
-  for (const session of context.sessions.values()) {
-    const { durable } = session;
+function markBehind(context: ShardContext, groups: readonly GroupId[], hasNewLeader: boolean): void {
+  const withGap = new Set(groups);
+  for (const { durable } of context.sessions.values()) {
     if (durable === null) continue;
-    for (const group of groups) {
-      const cursor = durable.cursors.get(group);
-      if (cursor === undefined) continue;
+    for (const cursor of durable.cursors.values()) {
+      if (!withGap.has(cursor.group)) continue;
       durable.isLive = false;
       cursor.isLive = false;
-      if (hasNewLeader && context.journal.isVolatile(group)) durable.forgetGroup(group);
+      if (hasNewLeader && context.journal.isVolatile(cursor.group)) durable.forgetGroup(cursor.group);
     }
-    pull(context, session);
-    session.drain();
   }
+}
+
+function pullAgain(context: ShardContext, session: Session): void {
+  if (session.durable === null) return;
+  pull(context, session);
+  session.drain();
 }

@@ -1,5 +1,5 @@
 import { compactList } from '../../../base/compact-list.js';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, finishSteps, type Steps } from '../../../base/steps.js';
 import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { TopicTrie } from '../routes/topic-trie.js';
@@ -8,6 +8,7 @@ import { addHomes, filterRows, hasFilterRow, removeHome } from './filter-rows.js
 import { isShape, patternOf, shapesOf } from './filter-shapes.js';
 
 const NO_FILTERS: readonly string[] = [];
+const LOAD_STEP = 256;
 const SWEEP_STEP = 256;
 
 export interface IndexedFiltersParts {
@@ -31,6 +32,7 @@ export class IndexedFilters {
   readonly #candidates: TopicTrie<string>;
   /** The same for shapes, by their patterns. */
   readonly #shapes: TopicTrie<readonly string[]>;
+  #isLoaded = false;
   #mayHaveUnclaimed = false;
 
   constructor(parts: IndexedFiltersParts) {
@@ -66,10 +68,23 @@ export class IndexedFilters {
     return this.#candidates.get(filter) !== undefined || this.#shapes.get(filter) !== undefined;
   }
 
-  /** The lead of a group begins. */
-  load(log: GroupLog): void {
+  /** The lead of a group begins. Before the shard starts, the caller of `load` reads its rows. */
+  begin(log: GroupLog): void {
     this.#logs.set(log.id, log);
-    for (const [filter] of filterRows(log)) if (this.#candidates.get(filter) === undefined) this.onWanted(filter);
+    if (this.#isLoaded) finishSteps(this.#read([log]));
+  }
+
+  /** Reads the rows of all groups. */
+  *load(): Steps {
+    yield* this.#read(this.#logs.values());
+    this.#isLoaded = true;
+  }
+
+  *#read(logs: Iterable<GroupLog>): Steps {
+    for (const log of logs)
+      yield* eachInSteps(filterRows(log), LOAD_STEP, ([filter]) => {
+        if (this.#candidates.get(filter) === undefined) this.onWanted(filter);
+      });
     this.#parts.onLoaded();
   }
 

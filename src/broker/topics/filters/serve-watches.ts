@@ -22,7 +22,7 @@ import {
 export function serveWatches(context: ShardContext): void {
   const { peers, leadership, broker, nowMs: leadBeganMs } = context;
   leadership.add((log) => {
-    broker.filters.indexed.load(log);
+    broker.filters.indexed.begin(log);
     return { end: () => {} };
   });
   peers.serve(WATCH, (request, call) => {

@@ -1,4 +1,5 @@
 import { pack, unpack } from 'msgpackr';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { ShardLimits } from '../limits.js';
@@ -15,6 +16,7 @@ import { patternOf, shapesOf } from './filter-shapes.js';
 const TABLE = 'want';
 /** The id of a want that has no row, because some node of the cluster is too old for that. */
 export const NOT_STORED = 0;
+const LOAD_STEP = 64;
 const WILDCARD = /[+#]/;
 /** A shape also indexes topics without a subscriber, so it needs more filters where those are cheap by themselves, or where it is wide. */
 const EXACT_FACTOR = 16;
@@ -95,8 +97,8 @@ export class Wants {
   }
 
   /** Reads the rows of a home whose lead begins. */
-  load(home: GroupLog): void {
-    for (const [name, value] of home.table(TABLE).entries()) {
+  *load(home: GroupLog): Steps {
+    yield* eachInSteps(home.table(TABLE).entries(), LOAD_STEP, ([name, value]) => {
       const [id, since] = unpack(value) as WantRow; // Only this class writes the table.
       const want = this.#open(home, name);
       this.#number(want, id);
@@ -104,7 +106,7 @@ export class Wants {
         want.groups.push(group);
         want.since.set(group, sequence);
       }
-    }
+    });
   }
 
   /** Returns the want that a new subscription belongs to. */

@@ -11,6 +11,9 @@ import { NOT_STORED, type Want, Wants } from './wants.js';
 import { LIST_WATCHED, UNWATCH } from './watch-requests.js';
 import { pagesOf, WatchRound } from './watch-round.js';
 
+/** The number of ended wants that one turn deletes. */
+const UNWATCH_STEP = 512;
+
 /** @param isComplete every group that may have records of the filter has answered, so the session may sleep. */
 export type OnPlaced = (positions: GroupPositions, round: WatchRound, isComplete: boolean) => void;
 
@@ -254,7 +257,7 @@ export class Watches {
 
   #unwatchEnded(): void {
     const byHome = new Map<GroupId, Map<GroupId, string[]>>();
-    for (const [want, endsThen] of this.#ended.splice(0)) {
+    for (const [want, endsThen] of this.#ended.splice(0, UNWATCH_STEP)) {
       const { name: filter, groups } = want;
       const home = want.home.id;
       if (want.users > 0 || want.ends !== endsThen) continue;
@@ -264,6 +267,7 @@ export class Watches {
       for (const group of groups) if (byGroup.get(group)?.push(filter) === undefined) byGroup.set(group, [filter]);
     }
     for (const [home, byGroup] of byHome) for (const [group, filters] of byGroup) this.#unwatch(home, group, filters);
+    if (this.#ended.length > 0) this.#host.later(() => this.#unwatchEnded());
   }
 
   #unwatch(home: GroupId, group: GroupId, filters: readonly string[]): void {

@@ -17,8 +17,6 @@ const LOAD_STEP = 256;
 
 export interface SharedByHomes {
   readonly sleepers: Sleepers;
-  /** The sleeping sessions whose tenant was deleted. They are ended in steps, and meanwhile no client may resume them. */
-  readonly over: Set<string>;
   readonly restores: StepQueue;
 }
 
@@ -66,8 +64,8 @@ export class SessionHome {
   }
 
   /** Reads the wants of the home. Those of all homes come before any session, so that the shard knows its shapes. */
-  loadWants(): void {
-    this.#context.watches.wants.load(this.#log);
+  loadWants(): Steps {
+    return this.#context.watches.wants.load(this.#log);
   }
 
   *loadSessions(): Steps {
@@ -132,22 +130,23 @@ export class SessionHome {
   }
 
   #mayResume({ key, owner, discard }: Claim): boolean {
-    const { sleepers, over } = this.#shared;
-    const sleep = discard || over.has(key) ? null : sleepers.sleepOf(key);
+    const { sleepers } = this.#shared;
+    const sleep = discard || sleepers.isOver(key) ? null : sleepers.sleepOf(key);
     const stored = sleep === null || sleep.dueMs <= this.#context.nowMs ? null : this.rows.read(key);
     return stored !== null && sessionRowOf(stored.session)?.owner === owner;
   }
 
   /** The rows go on saying that the session sleeps until its new holder saves a change. */
   #wake(key: string): ReturnType<HomeSleep['wake']> {
-    const { sleepers, over } = this.#shared;
+    const { sleepers } = this.#shared;
     const sleep = this.rows.sleepOf(key);
     const stored = this.rows.read(key);
     assert(sleep !== null && stored !== null, 'a sleeping session has its rows');
+    const isOver = sleepers.isOver(key);
     sleepers.delete(key, sleep);
     this.#context.survey.forget(key);
     const placedRevision = this.filters.wake(key, stored, sleep) ? sleep.placedRevision : null;
-    return { session: stored.session, progress: stored.progress, placedRevision, isOver: over.delete(key) };
+    return { session: stored.session, progress: stored.progress, placedRevision, isOver };
   }
 
   /** The effects of a change on memory, which a lost commit does not take back. */

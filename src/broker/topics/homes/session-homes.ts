@@ -1,6 +1,5 @@
 import { assert } from '../../../base/assert.js';
 import { eachInSteps, type Steps } from '../../../base/steps.js';
-import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { Front } from '../../core/peers/ports.js';
@@ -14,6 +13,7 @@ import { SessionHome, type SharedByHomes } from './session-home.js';
 import { Sleepers } from './sleepers.js';
 
 const WAKE_STEP = 16;
+const LOOK_STEP = 4096;
 
 /** The homes that this shard leads: one for each of its log groups on disk. */
 export class SessionHomes implements Homes {
@@ -29,7 +29,7 @@ export class SessionHomes implements Homes {
     const later = (run: () => void): void => context.later(run);
     this.#context = context;
     this.sleeping = new Sleepers((tenant, gauge, amount) => countInTenant(context, tenant, gauge, amount));
-    this.#shared = { sleepers: this.sleeping, over: new Set(), restores: new StepQueue(later) };
+    this.#shared = { sleepers: this.sleeping, restores: new StepQueue(later) };
     this.#relocations = new StepQueue(later);
     this.#homes = leadership.addLasting((log) => new SessionHome(context, log, this.#shared), 'on-disk');
     peers.serve(CLAIM, (claim, call) => this.#of(call.log).holders.claim(claim, call));
@@ -67,11 +67,7 @@ export class SessionHomes implements Homes {
   }
 
   endSleeping(isMeant: (tenant: string) => boolean): void {
-    const tenants = new Set([...this.sleeping.tenants()].filter(isMeant));
-    if (tenants.size === 0) return;
-    const { over } = this.#shared;
-    for (const key of this.sleeping.keys()) if (tenants.has(splitSessionKey(key).tenant)) over.add(key);
-    this.#wakeAll(over);
+    if (this.sleeping.endTenants(isMeant)) this.#shared.restores.add(this.#wakeEnded());
   }
 
   whenTold(log: GroupLog, done: () => void): void {
@@ -79,7 +75,7 @@ export class SessionHomes implements Homes {
   }
 
   *load(): Steps {
-    yield* eachInSteps(this.#homes.values(), 1, (home) => home.loadWants());
+    for (const home of this.#homes.values()) yield* home.loadWants();
     for (const home of this.#homes.values()) yield* home.loadSessions();
   }
 
@@ -104,6 +100,19 @@ export class SessionHomes implements Homes {
       if (this.sleeping.has(key)) this.#homeOf(key)?.holders.wake(key);
     };
     this.#shared.restores.add(eachInSteps(keys, WAKE_STEP, wake));
+  }
+
+  /** Restores the sleeping sessions of deleted tenants, which then end. */
+  *#wakeEnded(): Steps {
+    let work = 0;
+    for (const key of this.sleeping.keys()) {
+      const isOver = this.sleeping.isOver(key);
+      if (isOver) this.#homeOf(key)?.holders.wake(key);
+      work += isOver ? 1 / WAKE_STEP : 1 / LOOK_STEP;
+      if (work < 1) continue;
+      work = 0;
+      yield;
+    }
   }
 
   #homeOf(key: string): SessionHome | undefined {

@@ -12,12 +12,26 @@ interface Counts {
   subscriptions: number;
 }
 
+type Rows = Pick<HomeRows, 'read' | 'sleepOf'>;
+
+/** What the sleeping sessions of one tenant in one home share. */
+interface Cohort {
+  readonly rows: Rows;
+  /** The tenant was deleted. The sessions are ended in steps, and meanwhile no client may resume them. */
+  isOver: boolean;
+}
+
+interface TenantSleepers extends Counts {
+  /** Where the next sessions go. A new tenant with the name of a deleted one gets new entries. */
+  readonly cohorts: Map<Rows, Cohort>;
+}
+
 /** Lists and counts the sleeping sessions of one shard's homes, and indexes them by the times of their wills and expiries. */
 export class Sleepers implements SleepingSessions {
   readonly total: Counts = { ...NOTHING };
   readonly #countInTenant: (tenant: string, gauge: keyof SessionCounts, amount: number) => void;
-  readonly #homes = new Map<string, Pick<HomeRows, 'read' | 'sleepOf'>>();
-  readonly #byTenant = new Map<string, Counts>();
+  readonly #cohorts = new Map<string, Cohort>();
+  readonly #byTenant = new Map<string, TenantSleepers>();
   readonly #bySlot = new Map<number, Set<string>>();
   readonly #slots = new DeadlineHeap<number>();
 
@@ -26,15 +40,28 @@ export class Sleepers implements SleepingSessions {
   }
 
   has(key: string): boolean {
-    return this.#homes.has(key);
+    return this.#cohorts.has(key);
   }
 
   keys(): Iterable<string> {
-    return this.#homes.keys();
+    return this.#cohorts.keys();
   }
 
-  tenants(): Iterable<string> {
-    return this.#byTenant.keys();
+  /** Whether the tenant of the session was deleted while it slept. */
+  isOver(key: string): boolean {
+    return this.#cohorts.get(key)?.isOver === true;
+  }
+
+  /** Marks the sessions of the tenants that are meant. @returns whether there are any, which the caller must then wake. */
+  endTenants(isMeant: (tenant: string) => boolean): boolean {
+    let hasEnded = false;
+    for (const [tenant, { cohorts }] of this.#byTenant) {
+      if (!isMeant(tenant)) continue;
+      hasEnded ||= cohorts.size > 0;
+      for (const cohort of cohorts.values()) cohort.isOver = true;
+      cohorts.clear();
+    }
+    return hasEnded;
   }
 
   countsOf(tenant: string): SessionCounts {
@@ -42,16 +69,18 @@ export class Sleepers implements SleepingSessions {
   }
 
   sleepOf(key: string): Sleep | null {
-    return this.#homes.get(key)?.sleepOf(key) ?? null;
+    return this.#cohorts.get(key)?.rows.sleepOf(key) ?? null;
   }
 
   rowsOf(key: string): StoredSession | null {
-    return this.#homes.get(key)?.read(key) ?? null;
+    return this.#cohorts.get(key)?.rows.read(key) ?? null;
   }
 
-  add(key: string, sleep: Sleep, rows: Pick<HomeRows, 'read' | 'sleepOf'>): void {
-    this.#homes.set(key, rows);
-    this.#count(key, sleep, 1);
+  add(key: string, sleep: Sleep, rows: Rows): void {
+    const { cohorts } = this.#count(key, sleep, 1);
+    const cohort = cohorts.get(rows) ?? { rows, isOver: false };
+    cohorts.set(rows, cohort);
+    this.#cohorts.set(key, cohort);
     if (!Number.isFinite(sleep.dueMs)) return;
     const slot = slotOf(sleep.dueMs);
     const keys = this.#bySlot.get(slot);
@@ -63,7 +92,7 @@ export class Sleepers implements SleepingSessions {
   }
 
   delete(key: string, sleep: Sleep): void {
-    this.#homes.delete(key);
+    this.#cohorts.delete(key);
     this.#count(key, sleep, -1);
     const slot = slotOf(sleep.dueMs);
     const keys = this.#bySlot.get(slot);
@@ -81,18 +110,19 @@ export class Sleepers implements SleepingSessions {
     });
   }
 
-  #count(key: string, { subscriptions }: Sleep, sign: 1 | -1): void {
+  #count(key: string, { subscriptions }: Sleep, sign: 1 | -1): TenantSleepers {
     const { tenant } = splitSessionKey(key);
     // A tenant that is opened by this call counts what the shard has up to now.
     this.#countInTenant(tenant, 'sessions', sign);
     this.#countInTenant(tenant, 'subscriptions', sign * subscriptions);
-    const counts = this.#byTenant.get(tenant) ?? { ...NOTHING };
+    const counts = this.#byTenant.get(tenant) ?? { ...NOTHING, cohorts: new Map() };
     counts.sessions += sign;
     counts.subscriptions += sign * subscriptions;
     this.total.sessions += sign;
     this.total.subscriptions += sign * subscriptions;
     if (counts.sessions === 0) this.#byTenant.delete(tenant);
     else this.#byTenant.set(tenant, counts);
+    return counts;
   }
 }
 

@@ -115,7 +115,7 @@ export class ShardThread implements Thread<ShardOrder> {
       },
     };
     try {
-      this.#shard = await startShard(handOver, port, this.#platform(surroundings), this.actor.scheduler.protocolsOf(this.actor));
+      this.#shard = await startShard(handOver, port, this.#platform(handOver, surroundings), this.actor.scheduler.protocolsOf(this.actor));
     } catch (error) {
       // A lane that needs a new segment cannot open on a full disk.
       if (error instanceof BrokerError && error.code === 'RMQ-1018' && surroundings.disk.space !== 'free') this.#exit(1);
@@ -123,15 +123,18 @@ export class ShardThread implements Thread<ShardOrder> {
     }
   }
 
-  #platform({
-    clock,
-    doorbells,
-    disk,
-    lanes,
-    tiered,
-    logSegmentBytes = SMALL_LIMITS.logSegmentBytes,
-    voteWaitMs = SMALL_LIMITS.voteWaitMs,
-  }: Surroundings): ShardPlatform {
+  #platform(
+    { settings }: ShardHandOver,
+    {
+      clock,
+      doorbells,
+      disk,
+      lanes,
+      tiered,
+      logSegmentBytes = SMALL_LIMITS.logSegmentBytes,
+      voteWaitMs = SMALL_LIMITS.voteWaitMs,
+    }: Surroundings,
+  ): ShardPlatform {
     const { actor } = this;
     const open = (name: string): LaneStore => {
       const content = lanes.get(name) ?? new MemoryDisk();
@@ -152,6 +155,8 @@ export class ShardThread implements Thread<ShardOrder> {
       loop: actor,
       waits: doorbells.waitsOf(actor),
       linkLimits: this.#linkLimits,
+      // Where sessions sleep at once, a lane also pauses after each step of its loading.
+      loadSliceMs: settings.mqtt.sleep_after === 0 ? 0 : undefined,
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
