@@ -11,6 +11,7 @@ import { DeletedStreams } from './log/deleted-streams.js';
 import { EarlyClosing } from './log/early-closing.js';
 import type { Group } from './log/group.js';
 import { Lane } from './log/lane.js';
+import { writeLastCheckpoints } from './log/last-checkpoints.js';
 import { lendEntries } from './log/loan.js';
 import type { Partition } from './log/partition.js';
 import type { PendingBytes } from './log/pending-batch.js';
@@ -347,6 +348,11 @@ export class ShardJournal implements Journal {
     this.#intervalTimer?.cancel();
     this.remoteReader.close();
     await this.#compaction.close();
+    const { clock, loop = SYSTEM_LOOP } = this.#options;
+    for (const { groups, pins, store } of this.#lanes) {
+      const tables = groups.map((group) => group.tables);
+      if (this.state === 'writable' && !pins.isTablePinned && store.isReplicated !== true) await writeLastCheckpoints(tables, clock, loop);
+    }
     for (const { segments } of this.#lanes) segments.close();
     for (const { store } of this.#lanes) await store.close();
   }

@@ -105,6 +105,11 @@ export class StateTables implements BlockKeeper {
     return this.#position;
   }
 
+  /** The bytes of changes that were logged since the last checkpoint began. */
+  get bytesToReplay(): number {
+    return this.#bytesSince;
+  }
+
   get isDirty(): boolean {
     return this.#dirty.length > 0;
   }

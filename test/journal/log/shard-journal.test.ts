@@ -136,3 +136,20 @@ test('journal: a commit overlaps others only when much waits, however much is un
   await rig.settle();
   assert.equal(rig.read(1, 0).length, 7);
 });
+
+test('journal: an orderly stop writes many changed rows into the checkpoint, and leaves a few in the log', async () => {
+  for (const [rows, isReplayed] of [
+    [2000, false],
+    [10, true],
+  ] as const) {
+    const disk = new MemoryDisk();
+    const rig = new JournalRig({ store: openMemoryStore(disk) });
+    for (let row = 0; row < rows; row += 1) rig.journal.groups[0].table('devices').put(`device-${row}`, new Uint8Array(200).fill(row));
+    await rig.settle();
+    await rig.journal.close();
+    const [group] = new JournalRig({ store: openMemoryStore(disk) }).journal.groups;
+    assert.equal(group.tables.bytesToReplay > 0, isReplayed);
+    assert.equal([...group.table('devices').entries()].length, rows);
+    assert.deepEqual(group.table('devices').get('device-7'), new Uint8Array(200).fill(7));
+  }
+});
