@@ -252,14 +252,21 @@ export class Member implements ClusterDirectory {
 
   #open(lane: number, store: LeaderStore, onLateEnd: (error: unknown) => void): LaneServer {
     const { handOver, catalogue, platform, log } = this.#parts;
-    const { clock, loop } = platform;
+    const { clock, loop, loadPauseMs } = platform;
     const { length } = this.plan.lanes;
     if (length > this.#directory.laneCount) this.#inOrder(() => this.#directory.raiseLaneCount(length));
     const startMs = clock.monotonicMs();
-    const site = { clock, loop, log, beat: () => this.#front?.parts.cells.beat(handOver.shard), sliceMs: platform.loadSliceMs };
+    const site = {
+      clock,
+      loop,
+      log,
+      beat: () => this.#front?.parts.cells.beat(handOver.shard),
+      sliceMs: loadPauseMs === undefined ? undefined : 0,
+    };
     const journal = new SlicedWork(site, `lane ${lane}`, openLaneJournal(handOver, catalogue, platform, log, { lane, store }));
     const build = (opened: ShardJournal): LaneShard => this.#build(lane, opened, site);
-    return new OpeningLane({ loop, journal, build, serve: (shard) => this.#serve(lane, store, shard, startMs), onLateEnd });
+    const pause = (resume: () => void): void => (loadPauseMs === undefined ? loop.soon(resume) : void loop.after(loadPauseMs, resume));
+    return new OpeningLane({ pause, journal, build, serve: (shard) => this.#serve(lane, store, shard, startMs), onLateEnd });
   }
 
   #build(lane: number, journal: ShardJournal, site: StepSite): LaneShard {

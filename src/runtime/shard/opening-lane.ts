@@ -1,11 +1,11 @@
-import type { EventLoop } from '../../base/event-loop.js';
 import type { LaneServer } from '../../journal/replication/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import type { LaneShard } from './lane-shard.js';
 import type { SlicedWork } from './start-steps.js';
 
 export interface OpeningLaneParts {
-  readonly loop: EventLoop;
+  /** Lets the thread do other work between two slices. */
+  pause(resume: () => void): void;
   readonly journal: SlicedWork<ShardJournal>;
   build(journal: ShardJournal): LaneShard;
   /** Announces and starts the shard. */
@@ -57,7 +57,7 @@ export class OpeningLane implements LaneServer {
     }
     // The shard may have found damage in its own start.
     if (this.#isGivenUp) lane?.end();
-    else if (!isLoaded) this.#parts.loop.soon(() => this.#advanceLater());
+    else if (!isLoaded) this.#parts.pause(() => this.#advanceLater());
     return isLoaded;
   }
 

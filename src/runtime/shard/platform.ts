@@ -30,8 +30,8 @@ export interface ShardPlatform {
   readonly loop: EventLoop;
   readonly waits: CellWaits;
   readonly linkLimits: LinkLimits;
-  /** Shortens the slices in which a lane is loaded. The simulator needs that, because its clock stands still during work. */
-  readonly loadSliceMs?: number | undefined;
+  /** Makes a lane pause for this time after each step of its loading. The simulator sets it, because its work takes no time. */
+  readonly loadPauseMs?: number | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of the journal. @throws StoreError. */

@@ -146,7 +146,7 @@ export class Shard {
     return this.#phase === 'serving' && group !== undefined && journal.endLead(group);
   }
 
-  /** What other shards send meanwhile stays in the rings. */
+  /** Reads the stored data in slices. Messages from other shards wait in the rings until that is done. */
   async #load(site: StepSite): Promise<void> {
     this.#turns.holdsRings = true;
     await new SlicedWork(site, 'sessions and retained messages', this.#parts.engine.load()).finish((run) => this.#turns.run(run));

@@ -76,7 +76,10 @@ export class SessionHomes implements Homes {
 
   *load(): Steps {
     for (const home of this.#homes.values()) yield* home.loadWants();
-    for (const home of this.#homes.values()) yield* home.loadSessions();
+    for (const home of this.#homes.values()) {
+      yield* home.loadSessions();
+      yield;
+    }
   }
 
   start(mayBeAlive: (front: Front) => boolean): void {

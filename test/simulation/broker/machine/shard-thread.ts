@@ -24,6 +24,7 @@ import { stagedLanesOf } from './staged-lanes.js';
 
 /** The usual time that a thread takes to load, and that a message takes between two threads. */
 const LOAD_MS = 20;
+const LOAD_PAUSE_MS = 10;
 const MESSAGE_MS = 1;
 
 /** A short run fills Raft logs, so that a copy which was away for a second has to be filled. */
@@ -156,7 +157,7 @@ export class ShardThread implements Thread<ShardOrder> {
       waits: doorbells.waitsOf(actor),
       linkLimits: this.#linkLimits,
       // Where sessions sleep at once, a lane also pauses after each step of its loading.
-      loadSliceMs: settings.mqtt.sleep_after === 0 ? 0 : undefined,
+      loadPauseMs: settings.mqtt.sleep_after === 0 ? LOAD_PAUSE_MS : undefined,
       garbage: { look: () => {} },
       openArrivals: (anchor) => new ArrivalClock(anchor, actor.scheduler, 0),
       openStore: ({ directory }) => open(basename(directory)),
