@@ -37,13 +37,13 @@ export interface SurveyHost {
 export interface SleepingBacklog {
   readonly waiting: number;
   readonly oldestMs: number;
-  /** A message is counted once for each filter that matches it, so at most this often. */
+  /** `waiting` counts a message once for each matching filter. This is the largest number of filters that can match one topic. */
   readonly countedAtMost: number;
 }
 
 interface Surveyed {
   readonly durable: DurableSession;
-  /** Null for a session in memory. */
+  /** The key of a sleeping session, or null for a session in memory. */
   readonly sleepingKey: string | null;
 }
 

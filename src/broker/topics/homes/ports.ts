@@ -34,7 +34,7 @@ export interface SleepingSessions {
   countsOf(tenant: string): SessionCounts;
   /** Sessions may wake and fall asleep while the caller iterates. */
   keys(): Iterable<string>;
-  /** These two return null unless the session sleeps here. */
+  /** `sleepOf` and `rowsOf` return null unless the session sleeps on this shard. */
   sleepOf(key: string): Sleep | null;
   rowsOf(key: string): StoredSession | null;
 }
@@ -50,7 +50,7 @@ export interface Homes {
    * For any other session it calls back at once.
    */
   whenAwake(key: string, done: () => void): void;
-  /** Ends the sleeping sessions of the tenants that are meant. */
+  /** Ends the sleeping sessions of the tenants that `isMeant` selects. */
   endSleeping(isMeant: (tenant: string) => boolean): void;
   /** Calls back when the holders of the home's sessions know where those start after a change of streams. */
   whenTold(home: GroupLog, done: () => void): void;

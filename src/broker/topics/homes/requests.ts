@@ -101,7 +101,7 @@ export interface Followed {
   readonly later?: readonly (readonly [at: number, group: GroupId, first: Sequence])[];
   /** The revision of the streams for which the positions are complete. It is absent if a lane is down, and before feature level 10. */
   readonly revision?: number;
-  /** The groups have committed their rows already. Earlier versions do not say so. */
+  /** The groups have committed the rows of the filters already. A home of an earlier version omits this field. */
   readonly isCommitted?: boolean;
 }
 
@@ -111,7 +111,7 @@ export interface Woken extends StoredSession {
   readonly placedRevision: number | null;
 }
 
-/** The form in which a grant carries the rows. The state of a holder is a map instead (sessions/session-state.ts). */
+/** A grant carries the rows of a woken session as this array, and the state of a previous holder as a map (sessions/session-state.ts). */
 export type PackedWoken = readonly [session: Uint8Array, progress: Uint8Array | null, placedRevision: number | null];
 
 export function encodeWoken({ session, progress, placedRevision }: Woken): Uint8Array {
@@ -121,7 +121,7 @@ export function encodeWoken({ session, progress, placedRevision }: Woken): Uint8
 export interface Restore extends Hold, StoredSession {
   /** Present if the session has slept. */
   readonly placedRevision?: number | null;
-  /** Its tenant was deleted. */
+  /** The session's tenant was deleted, so the session must end. */
   readonly isOver?: boolean;
 }
 
@@ -156,7 +156,7 @@ export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-s
 export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session', feature: 'one-broker' };
 /** The front holds the session from now on, offline. The answer is false if the rows cannot be read. */
 export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session', feature: 'one-broker' };
-/** An operator is about to ask for the session, so it must not fall asleep. The answer follows the change of one that just has. */
+/** Keeps a session awake for an operator's request. If the session has just fallen asleep, the answer comes after its last change. */
 export const KEEP_AWAKE: FrontKind<string, true> = { name: 'keep-session-awake', feature: 'sleeping-sessions' };
 /** A change of streams has brought topics of these sessions to groups in which they have no cursor. They start at these sequences. */
 export const PLACE: FrontKind<readonly (readonly [key: string, starts: GroupPositions])[], true> = {

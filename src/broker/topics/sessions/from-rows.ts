@@ -18,7 +18,7 @@ export function sessionOfRows(context: ShardContext, key: string, row: SessionRo
   takeOwner(session, row);
   session.expirySeconds = row.expirySeconds;
   const progress = stored === null ? null : progressRowOf(stored);
-  // Sequences of groups in memory began anew with this process: what is said of them is about other records.
+  // Log groups in memory restart their sequences with the process, so stored positions in them refer to other records.
   const lasts = (group: GroupId): boolean => !context.journal.isVolatile(group);
   durable.newestLeadMs = progress?.newestLeadMs ?? 0;
   const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
@@ -53,7 +53,7 @@ export function takeOwner(session: Session, { owner = null, isSuperuser = false,
   session.sourceRoles = roles;
 }
 
-/** A session with its subscriptions, which the broker does not have if the session sleeps. */
+/** A session and its subscriptions. The routing tables do not have the subscriptions of a sleeping session. */
 export interface SessionView {
   readonly session: Session;
   readonly subscriptions: readonly SubscribeRequest[];

@@ -3,7 +3,7 @@ import type { Session } from '../clients/session.js';
 import { dropsOf, SessionDrops } from '../observe/session-drops.js';
 import { SessionRefusals, type StoredRefusals, type SubscribeRefusal } from '../observe/session-refusals.js';
 
-/** What operators see of a session's past. The progress row has it while the session sleeps (format 19). */
+/** The counters that operators see for a session. The progress row stores them while the session sleeps (format 19). */
 export type StoredCounters = readonly [
   acknowledged: number,
   gap: number,
