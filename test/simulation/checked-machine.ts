@@ -1,3 +1,4 @@
+import type { Steps } from '../../src/base/steps.js';
 import { Catalogue } from '../../src/metadata/catalogue/catalogue.js';
 import type { CommandOutcome } from '../../src/metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../src/metadata/ports.js';
@@ -69,6 +70,11 @@ export class CheckedMachine implements StateMachine<readonly CommandOutcome[]> {
       }
     }
     this.#truth.onState(this.#node, index, checksum);
+  }
+
+  *preload(pieces: Iterable<Uint8Array>): Steps {
+    const chunks = wholeChunks(pieces);
+    if (chunks.length > 0) yield* this.#catalogue.preload(chunks);
   }
 
   restore(pieces: Iterable<Uint8Array>): void {

@@ -1,7 +1,9 @@
 import { join } from 'node:path';
+import { finishInTurns } from '../../base/steps.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import { type SegmentStore, type StateTableStore, StoreError, type TableChange } from '../../storage/ports.js';
 import { VersionFile } from '../../storage/version-file.js';
+import { type ChunkSums, sumSlots } from './chunk-sums.js';
 import { identityRow, type NodeIdentity, readIdentity } from './identity.js';
 import { bootstrapRows, type CapturedState, TableRaftStore } from './table-raft-store.js';
 import { WriteQueue } from './write-queue.js';
@@ -25,6 +27,8 @@ export class MetadataStore {
   readonly #store: SegmentStore;
   readonly #table: StateTableStore;
   readonly #versionFile: VersionFile | null;
+  /** The result of `checkSnapshots`, until the next write. */
+  #sums: readonly ChunkSums[] | undefined;
 
   /** @throws StoreError. */
   static open(directory: string, flushDeadlineMs: number): MetadataStore {
@@ -43,12 +47,20 @@ export class MetadataStore {
       const advice = `a node without a cluster can accept the loss by deleting metadata/${VERSION_FILE}`;
       throw new StoreError('corrupt', `metadata/table.mdb was replaced by an earlier copy and lacks confirmed changes; ${advice}`);
     }
-    this.queue.onWritten = () => versionFile?.write(this.#table.version ?? 0);
+    this.queue.onWritten = () => {
+      this.#sums = undefined;
+      versionFile?.write(this.#table.version ?? 0);
+    };
+  }
+
+  /** Computes the checksums of the stored snapshots in short turns, which `openLog` would otherwise do in one. No log may be in use. */
+  async checkSnapshots(): Promise<void> {
+    this.#sums ??= await finishInTurns(sumSlots(this.#table));
   }
 
   /** @throws StoreError corrupt. */
   openLog(): TableRaftStore {
-    return new TableRaftStore(this.#table, this.queue);
+    return new TableRaftStore(this.#table, this.queue, this.#sums);
   }
 
   /** Identity and the beginning of the log, in one step. */

@@ -2,9 +2,10 @@ import { assert } from '../../base/assert.js';
 import type { IncomingSnapshot, SnapshotMark, SnapshotWriter, StoreDone } from '../../raft/driver/ports.js';
 import { decodeMark, encodeMark, isSameMark } from '../../raft/driver/snapshot-mark.js';
 import type { LogIndex } from '../../raft/messages.js';
-import { type StateTableStore, StoreError, type TableChange } from '../../storage/ports.js';
+import type { StateTableStore, TableChange } from '../../storage/ports.js';
 import { crc32c } from '../../wire/crc32c.js';
 import { WireViolation } from '../../wire/violation.js';
+import { ChunkSums, intactRow } from './chunk-sums.js';
 import { encodeNumbers, ROW, readU48, rowKey, SLOT_COUNT } from './rows.js';
 import type { WriteQueue } from './write-queue.js';
 
@@ -20,6 +21,8 @@ interface Slot {
   mark: SnapshotMark | null;
   /** Chunks that may be there. */
   chunks: number;
+  /** The chunks that have been read from the disk, at the start or after a leader's chunk was written. */
+  sums: ChunkSums;
 }
 
 /*
@@ -36,12 +39,10 @@ export class SnapshotSlots implements IncomingSnapshot {
   readonly #slots: Slot[];
 
   /** @throws StoreError if there are snapshots and none can be read. */
-  constructor(table: StateTableStore, queue: WriteQueue) {
+  constructor(table: StateTableStore, queue: WriteQueue, sums: readonly ChunkSums[]) {
     this.#table = table;
     this.#queue = queue;
-    this.#slots = Array.from({ length: SLOT_COUNT }, (_, number) => this.#load(number));
-    const incoming = this.#slots.find(({ use }) => use === 'incoming');
-    if (incoming !== undefined) while (this.#chunkAt(incoming.number, incoming.chunks) !== null) incoming.chunks += 1;
+    this.#slots = Array.from({ length: SLOT_COUNT }, (_, number) => this.#load(number, sums[number]));
   }
 
   static markValue(use: SlotUse, serial: number, mark: Uint8Array): Uint8Array {
@@ -89,12 +90,17 @@ export class SnapshotSlots implements IncomingSnapshot {
   write(chunk: Uint8Array, done: StoreDone): void {
     const slot = this.#slots.find(({ use }) => use === 'incoming');
     assert(slot !== undefined, 'chunks come after begin');
-    this.#writeChunk(slot, chunk, done);
+    const { sums, chunks: number } = slot;
+    this.#writeChunk(slot, chunk, (error) => {
+      // The chunk is read back now, so that `isWhole` need not read the whole snapshot in one turn.
+      if (error === null && slot.sums === sums && sums.count === number) sums.readNext(this.#table, slot.number);
+      done(error);
+    });
   }
 
   isWhole(mark: SnapshotMark): boolean {
     const slot = this.#slots.find((it) => it.use === 'incoming' && it.mark !== null && isSameMark(it.mark, mark));
-    return slot !== undefined && slot.chunks === mark.chunkCount && this.#checksumOf(slot) === mark.checksum;
+    return slot !== undefined && slot.chunks === mark.chunkCount && slot.sums.of(slot.chunks) === mark.checksum;
   }
 
   /** Rows that make the incoming snapshot the newest one. */
@@ -142,6 +148,7 @@ export class SnapshotSlots implements IncomingSnapshot {
     slot.use = 'free';
     slot.mark = null;
     slot.chunks = 0;
+    slot.sums = new ChunkSums();
     this.#queue.push(changes, () => {});
   }
 
@@ -151,6 +158,7 @@ export class SnapshotSlots implements IncomingSnapshot {
     slot.use = use;
     slot.mark = null;
     slot.chunks = 0;
+    slot.sums = new ChunkSums();
     return slot;
   }
 
@@ -169,9 +177,9 @@ export class SnapshotSlots implements IncomingSnapshot {
     return this.#slots.filter(({ use }) => use === 'whole').sort((a, b) => b.serial - a.serial)[0];
   }
 
-  #load(number: number): Slot {
-    const slot: Slot = { number, use: 'free', serial: 0, mark: null, chunks: 0 };
-    const row = this.#rowAt(rowKey(ROW.mark, number, 0));
+  #load(number: number, sums: ChunkSums): Slot {
+    const slot: Slot = { number, use: 'free', serial: 0, mark: null, chunks: sums.count, sums };
+    const row = intactRow(this.#table, rowKey(ROW.mark, number, 0));
     const use = row === null ? undefined : USES[row[0]];
     if (row === null || use === undefined) return this.#withRest(slot);
     try {
@@ -184,39 +192,18 @@ export class SnapshotSlots implements IncomingSnapshot {
     slot.serial = readU48(row, 1);
     if (use === 'incoming') return slot;
     slot.chunks = slot.mark.chunkCount;
-    if (this.#checksumOf(slot) === slot.mark.checksum) return slot;
+    if (sums.of(slot.chunks) === slot.mark.checksum) return slot;
     // A damaged generation: the one before takes its place.
-    return this.#withRest({ number, use: 'free', serial: 0, mark: null, chunks: 0 });
+    return this.#withRest({ number, use: 'free', serial: 0, mark: null, chunks: sums.count, sums });
   }
 
   /** Chunks without a mark are the rest of a snapshot that was not finished. */
   #withRest(slot: Slot): Slot {
-    while (this.#chunkAt(slot.number, slot.chunks) !== null) slot.chunks += 1;
     if (slot.chunks > 0) this.#clear(slot);
     return slot;
   }
 
-  /** @returns -1 if a chunk is missing or damaged. */
-  #checksumOf(slot: Slot): number {
-    let checksum = 0;
-    for (let chunk = 0; chunk < slot.chunks; chunk += 1) {
-      const bytes = this.#chunkAt(slot.number, chunk);
-      if (bytes === null) return -1;
-      checksum = crc32c(bytes, 0, bytes.length, checksum);
-    }
-    return checksum;
-  }
-
   #chunkAt(slot: number, chunk: number): Uint8Array | null {
-    return this.#rowAt(rowKey(ROW.chunk, slot, chunk));
-  }
-
-  #rowAt(key: Uint8Array): Uint8Array | null {
-    try {
-      return this.#table.get(key);
-    } catch (error) {
-      if (error instanceof StoreError && error.fault === 'corrupt') return null;
-      throw error;
-    }
+    return intactRow(this.#table, rowKey(ROW.chunk, slot, chunk));
   }
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import { finishSteps } from '../../base/steps.js';
 import type { IncomingSnapshot, RaftStore, SnapshotMark, SnapshotWriter, StoreDone } from '../../raft/driver/ports.js';
 import { encodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../raft/messages.js';
 import type { StateTableStore, TableChange } from '../../storage/ports.js';
 import { crc32c } from '../../wire/crc32c.js';
+import { type ChunkSums, sumSlots } from './chunk-sums.js';
 import { LogTail } from './log-tail.js';
 import { recoverLog } from './recovery.js';
 import { encodeEntryRow, encodeNumbers, encodeState, ROW, rowKey } from './rows.js';
@@ -38,9 +40,9 @@ export class TableRaftStore implements RaftStore {
   #isAdopting = false;
 
   /** Reads what is there. @throws StoreError corrupt if the hard state is damaged: then nobody knows what this node promised. */
-  constructor(table: StateTableStore, queue: WriteQueue) {
+  constructor(table: StateTableStore, queue: WriteQueue, sums: readonly ChunkSums[] = finishSteps(sumSlots(table))) {
     this.#queue = queue;
-    this.#slots = new SnapshotSlots(table, this.#queue);
+    this.#slots = new SnapshotSlots(table, this.#queue, sums);
     this.incoming = this.#slots;
     const { hardState, entries, compacted, damagedUpTo, repairs } = recoverLog(table, this.#slots.newest);
     this.#tail = new LogTail(compacted, entries);

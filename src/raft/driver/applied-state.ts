@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import type { Steps } from '../../base/steps.js';
 import { decodeChange } from '../change-codec.js';
 import type { ConfigurationState, Entry, LogIndex, Term } from '../messages.js';
 import type { RaftNode } from '../raft-node.js';
@@ -37,6 +38,13 @@ export class AppliedState<Result> {
     this.term = mark.term;
     this.configuration = mark.configuration;
     this.#machine.onConfiguration(mark.configuration, mark.index);
+  }
+
+  /** Like `restore`, but in steps if the state machine can take them. The state changes only in the last step. */
+  *restoreInSteps(): Steps {
+    const chunks = this.storedChunks();
+    if (chunks !== null && this.#machine.preload !== undefined) yield* this.#machine.preload(chunks);
+    this.restore();
   }
 
   /** The next entry. @throws whatever the state machine throws: then nobody may go on from here. */

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import type { Steps } from '../../base/steps.js';
 import type { ConfigurationChange, ConfigurationState, LogIndex, Message, NodeId, Term } from '../messages.js';
 import type { RaftLog } from '../ports.js';
 import { RaftNode } from '../raft-node.js';
@@ -65,8 +66,13 @@ export class RaftDriver<Result> {
   #phase: Phase = 'new';
   /** Writes under way. */
   #writing = 0;
-  /** The store is about to make an incoming snapshot the newest. */
+  /** An incoming snapshot is about to become the newest in the store, or the state machine is being restored from it. */
   #isAdopting = false;
+  /**
+   * The restore of a leader's snapshot, which takes one step in each turn. The responses of its write and of all later ones wait for it in
+   * their order. To the core that is a slow disk, so it hands out no entries to apply meanwhile.
+   */
+  #restoring: { readonly steps: Steps; readonly responses: Message[] } | null = null;
   /** Bytes of the entries that the current turn has applied. */
   #turnBytes = 0;
   #commitAtStart: LogIndex = 0;
@@ -230,6 +236,7 @@ export class RaftDriver<Result> {
   turn(): void {
     const node = this.#running();
     if (node === null) return;
+    this.#restoreSome(node);
     if (this.#reads.wantsRound) node.readIndex(this.#reads.beginRound());
     let rounds = 0;
     this.#turnBytes = 0;
@@ -242,7 +249,7 @@ export class RaftDriver<Result> {
     this.#taker.turn();
     if (this.#taker.isDue) this.#beginSnapshot();
     this.#outbox.flush();
-    if (node.hasReady || this.#reads.wantsRound) this.#wantTurn();
+    if (node.hasReady || this.#reads.wantsRound || this.#restoring !== null) this.#wantTurn();
   }
 
   stop(): void {
@@ -292,8 +299,7 @@ export class RaftDriver<Result> {
     // The commit index is stored too: a node that restarts without a leader must reach the state that it had applied.
     const isVolatile = hardState === null && work.entries.length === 0 && work.snapshot === null;
     if (isVolatile && this.#writing === 0) {
-      this.#respond(node, late);
-      this.#respond(node, work.responses);
+      this.#onDurable(node, [...late, ...work.responses]);
       return;
     }
     this.#writing += 1;
@@ -301,13 +307,10 @@ export class RaftDriver<Result> {
       this.#writing -= 1;
       if (error !== null) this.#fail(error);
       if (this.#phase !== 'running') return;
-      if (work.snapshot !== null) {
-        this.#isAdopting = false;
-        if (!this.#becomeSnapshot()) return;
-        this.#maybeClearDamage();
-      }
-      this.#respond(node, late);
-      this.#respond(node, work.responses);
+      if (work.snapshot !== null) this.#restoring = { steps: this.#applied.restoreInSteps(), responses: [] };
+      this.#onDurable(node, [...late, ...work.responses]);
+      if (work.snapshot !== null) this.#restoreSome(node);
+      if (this.#phase !== 'running') return;
       this.#outbox.flush();
       this.#wantTurn();
     };
@@ -319,6 +322,11 @@ export class RaftDriver<Result> {
       this.#isAdopting = true;
       store.adoptIncoming(hardState, decodeMark(work.snapshot.data), done);
     }
+  }
+
+  #onDurable(node: RaftNode, responses: readonly Message[]): void {
+    if (this.#restoring === null) this.#respond(node, responses);
+    else for (const response of responses) this.#restoring.responses.push(response);
   }
 
   #respond(node: RaftNode, responses: readonly Message[]): void {
@@ -346,14 +354,19 @@ export class RaftDriver<Result> {
     this.#maybeClearDamage();
   }
 
-  #becomeSnapshot(): boolean {
+  #restoreSome(node: RaftNode): void {
+    const restoring = this.#restoring;
+    if (restoring === null) return;
     try {
-      this.#applied.restore();
-      return true;
+      if (restoring.steps.next().done !== true) return;
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error('the snapshot cannot be read', { cause: error }));
-      return false;
+      return;
     }
+    this.#restoring = null;
+    this.#isAdopting = false;
+    this.#maybeClearDamage();
+    this.#respond(node, restoring.responses);
   }
 
   #beginSnapshot(): void {

@@ -54,18 +54,22 @@ export async function openMetadata(handOver: MetadataHandOver, post: (notice: Me
   };
   const parts = { store, log, clock: new SystemClock(), tls };
   const mayJoin = settings.metadata.join.length > 0 && legacy === null && !handOver.hasJournal;
-  const joinedPeers = mayJoin && isBlank(store) ? await joinAtStart(parts, handOver) : null;
+  const joinedPeers = mayJoin && (await isBlank(store)) ? await joinAtStart(parts, handOver) : null;
   if (store.identity === null) {
     if (legacy === null && handOver.hasJournal) throw new BrokerError('RMQ-1035', `(in ${settings.data_path})`);
     await store.found(foundingOf(settings.node.id, settings.metadata, legacy !== null));
   }
+  await store.checkSnapshots().catch((error: unknown) => {
+    throw storeFailure(error);
+  });
   return { ...parts, joinedPeers };
 }
 
 /** A node that no leader has written to has confirmed nothing, so it may still take another identity. @throws BrokerError RMQ-1027. */
-function isBlank(store: MetadataStore): boolean {
+async function isBlank(store: MetadataStore): Promise<boolean> {
   if (store.identity === null) return true;
   try {
+    await store.checkSnapshots();
     const { lastIndex, damagedUpTo } = store.openLog();
     return lastIndex <= FOUNDING_INDEX && damagedUpTo === 0;
   } catch (error) {

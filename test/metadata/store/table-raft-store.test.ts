@@ -228,3 +228,33 @@ test('metadata store: a directory becomes another node in one step', async () =>
   assert.deepEqual([log.lastIndex, log.hardState.term, log.configuration.voters], [0, 0, []]);
   assert.deepEqual(readIdentity(disk.table), { clusterId: 'other', nodeId: 7, uuid: 'v' });
 });
+
+test('table store: snapshots are checked one chunk in each turn, and opening the log then reads none', async (context) => {
+  const disk = openMemoryStore();
+  await new MetadataStore(disk).found({ kind: 'first-voters', identity: IDENTITY, voters: [1] });
+  const first = open(disk.table);
+  await append(first, { term: 1, vote: 1, commit: 2 }, [entry(2)]);
+  await snapshotAt(first, 2, ['a', 'b', 'c', 'd']);
+  const get = context.mock.method(disk.table, 'get');
+  const chunksRead = (): number =>
+    get.mock.calls.filter(({ arguments: [key], result }) => key[0] === rowKey(ROW.chunk, 0, 0)[0] && result !== null).length;
+
+  const store = new MetadataStore(disk);
+  const checked = store.checkSnapshots();
+  assert.equal(chunksRead(), 1);
+  await checked;
+  assert.equal(chunksRead(), 4);
+  assert.equal(store.openLog().snapshotIndex, 2);
+  assert.equal(chunksRead(), 4);
+});
+
+test('table store: an incoming snapshot is checked as its chunks are written', async (context) => {
+  const table = await founded();
+  const { incoming, configuration } = open(table);
+  const bytes = Buffer.from('abc');
+  const mark: SnapshotMark = { index: 9, term: 1, configuration, chunkCount: 3, bytes: 3, checksum: crc32c(bytes, 0, 3) };
+  incoming.begin(mark);
+  for (const byte of bytes) await new Promise((resolve) => incoming.write(Uint8Array.of(byte), resolve));
+  const get = context.mock.method(table, 'get');
+  assert.deepEqual([incoming.isWhole(mark), get.mock.callCount()], [true, 0]);
+});

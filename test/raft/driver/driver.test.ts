@@ -153,3 +153,36 @@ test('driver: leadership is handed over', async () => {
   await cluster.settle();
   assert.equal(cluster.nodes.get(to)?.driver.isLeader, true);
 });
+
+test('driver: a snapshot from the leader is restored one step in each turn, and later entries wait for it', async () => {
+  const cluster = new SmallCluster(5, { snapshotEntries: 20, trailingEntries: 5 });
+  for (const id of [1, 2, 3]) await cluster.add(id, [1, 2, 3]);
+  const leader = await cluster.elect();
+  const behind = [...cluster.nodes.values()].find(({ id }) => id !== leader.id);
+  assert.ok(behind !== undefined);
+  let steps = 0;
+  let isHeld = true;
+  Object.assign(behind.machine, {
+    *preload() {
+      for (; isHeld; steps += 1) yield;
+    },
+  });
+  cluster.cut.add(behind.id);
+  for (let n = 0; n < 100; n += 1) await cluster.propose(leader, `x${n}`);
+  cluster.cut.delete(behind.id);
+  await cluster.tick(40);
+  const before = steps;
+  behind.driver.turn();
+  assert.equal(steps, before + 1);
+
+  const { term } = leader.driver;
+  for (let n = 100; n < 150; n += 1) assert.equal((await cluster.propose(leader, `x${n}`)).kind, 'applied');
+  await cluster.tick(40);
+  assert.deepEqual([behind.machine.applied, behind.driver.leader, behind.driver.term], [[], leader.id, term]);
+
+  isHeld = false;
+  await cluster.tick(200);
+  assert.equal(behind.machine.applied.length, 150);
+  assert.deepEqual(behind.machine.applied, leader.machine.applied);
+  assert.deepEqual(cluster.failures, []);
+});
