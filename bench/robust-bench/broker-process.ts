@@ -20,6 +20,11 @@ export class BrokerProcess {
     return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
   }
 
+  /** Resident memory without mapped files, whose pages the kernel can take back. */
+  anonymousKib(): number {
+    return Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${this.pid}/status`, 'utf8'))?.[1]);
+  }
+
   residentKib(): number {
     return Number(readFileSync(`/proc/${this.pid}/statm`, 'utf8').split(' ')[1]) * PAGE_KIB;
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createProgram } from '../../bench/robust-bench/program.js';
 import { runSleepers, type SleepersOutcome, type SleepersRequest } from '../../bench/robust-bench/sleepers/run-sleepers.js';
+import { SleeperFleet } from '../../bench/robust-bench/sleepers/sleeper-fleet.js';
 import { CommandCheck, chosenDevices, commandPayload } from '../../bench/robust-bench/sleepers/sleepers-plan.js';
 import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
@@ -45,6 +46,33 @@ test('robust-bench sleepers: devices get their commands after a kill, and every 
   assert.deepEqual((await run(broker, '--version 5 --seed 2 --source-addresses 127.0.0.2-4')).faults, NO_FAULTS);
 });
 
+test('robust-bench sleepers: hold keeps all devices connected until it is released, and fails if one was disconnected', async (context) => {
+  const broker = await BrokerProcess.start(context);
+  const fleet = new SleeperFleet((await requestOf(`--port ${broker.portOf('mqtt.tcp')} --devices 20 --concurrency 3`)).plan);
+  context.after(() => fleet.stop());
+  await fleet.hold(() => {});
+  await fleet.release();
+  const woken = await run(broker, '--devices 20 --phases send,wake');
+  assert.deepEqual(woken.faults, NO_FAULTS);
+
+  await fleet.hold(() => {});
+  await run(broker, '--devices 1 --phases remove');
+  await assert.rejects(fleet.release(), /client sleeper-0: /);
+});
+
+test('robust-bench sleepers: retain stores states without sessions, and --pid adds the memory of each phase', async (context) => {
+  const broker = await BrokerProcess.start(context);
+  const { phases } = await run(broker, `--phases retain --pid ${broker.pid}`);
+  const [{ count, memory }] = phases;
+  assert.equal(count, 60);
+  assert.ok(memory !== null && memory.beforeKib > 10_000 && memory.afterKib > 10_000, JSON.stringify(memory));
+  const reader = await RawClient.connect(context, broker.url);
+  await reader.subscribe('devices/+/state', 0);
+  await reader.until(() => reader.count('publish') === 60, 'the state of each device');
+  const woken = await run(broker, '--phases wake');
+  assert.deepEqual([woken.faults?.lostSessions, woken.phases[0].memory], [15, null]);
+});
+
 test('robust-bench sleepers: commands out of order and those of other devices are faults', async () => {
   const { plan } = await requestOf('--commands 4');
   const faults = { ...NO_FAULTS };
@@ -62,6 +90,14 @@ test('robust-bench sleepers: the seed chooses distinct devices, and a large flee
 });
 
 test('robust-bench sleepers: options that cannot work together are wrong usage', async () => {
-  for (const words of ['--phases nap', '--share 2', '--filter other/{}', '--client-id same', '--size 8', '--password secret-{}'])
+  for (const words of [
+    '--phases nap',
+    '--share 2',
+    '--filter other/{}',
+    '--client-id same',
+    '--size 8',
+    '--password secret-{}',
+    '--phases retain',
+  ])
     await assert.rejects(requestOf(words), { exitCode: 2 }, words);
 });

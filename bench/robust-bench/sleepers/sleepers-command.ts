@@ -1,6 +1,6 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { matchesFilter } from '../../../src/base/filter-match.js';
-import { addressesOf, countOf, durationOf, hostOf, sizeOf, versionOf } from '../flags.js';
+import { addressesOf, countOf, durationOf, hostOf, processOf, sizeOf, versionOf } from '../flags.js';
 import type { SleepersRequest } from './run-sleepers.js';
 import { fill, PAYLOAD_BYTES_MIN, PHASES, type Phase, type SleepersPlan } from './sleepers-plan.js';
 
@@ -14,6 +14,7 @@ interface Flags extends Omit<SleepersPlan, 'filters' | 'timeoutMs' | 'lingerMs' 
   readonly timeout: number;
   readonly linger: number;
   readonly sourceAddresses?: string[];
+  readonly pid?: number;
   readonly output: 'table' | 'json';
 }
 
@@ -23,7 +24,8 @@ In patterns, {} stands for the number of the device, from 0 on. Give every phase
 Examples:
   $ robust-bench mqtt sleepers --devices 50000 --phases create,send,wake,remove
   $ robust-bench mqtt sleepers --devices 1000000 --state-topic 'devices/{}/state' --phases create,send
-  $ robust-bench mqtt sleepers --devices 1000000 --phases wake`;
+  $ robust-bench mqtt sleepers --devices 1000000 --phases wake
+  $ robust-bench mqtt sleepers --devices 20000 --phases hold --pid 4711`;
 
 function phasesOf(text: string): Phase[] {
   const names = text.split(',');
@@ -39,6 +41,7 @@ function shareOf(text: string): number {
 }
 
 function faultOf({
+  phases,
   clientId,
   commandTopic,
   stateTopic,
@@ -52,6 +55,7 @@ function faultOf({
   const isReceived = (topic: string): boolean => filters.some((filter) => matchesFilter(fill(filter, 0), fill(topic, 0)));
   if (!clientId.includes('{}') || !commandTopic.includes('{}')) return '--client-id and --command-topic must contain {}';
   if (/[+#]/.test(commandTopic + stateTopic)) return '--command-topic and --state-topic must not contain wildcards';
+  if (phases.includes('retain') && !stateTopic.includes('{}')) return 'the phase retain needs a --state-topic that contains {}';
   if (!isReceived(commandTopic)) return 'no --filter matches --command-topic';
   if (stateTopic !== '' && isReceived(stateTopic)) return 'a --filter matches --state-topic, so devices would get more than their commands';
   if ((password !== '' && username === '') || (senderPassword !== '' && senderUsername === '')) return 'a password needs a user name';
@@ -67,7 +71,9 @@ export function addSleepers(mqtt: Command, onRequest: (request: SleepersRequest)
     .option('--port <port>', 'its port', countOf(1, 65_535), 1883)
     .addOption(new Option('--version <version>', 'MQTT version: 3 or 5').argParser(versionOf).default(4, '3'))
     .addOption(
-      new Option('--phases <list>', `some of ${PHASES.join(',')}`).argParser(phasesOf).default(PHASES.slice(0, 3), 'create,send,wake'),
+      new Option('--phases <list>', `some of ${PHASES.join(',')}`)
+        .argParser(phasesOf)
+        .default(['create', 'send', 'wake'], 'create,send,wake'),
     )
     .option('--devices <n>', 'size of the fleet', countOf(1, 100_000_000), 10_000)
     .option('--client-id <pattern>', 'client identifier of a device', 'sleeper-{}')
@@ -97,10 +103,11 @@ export function addSleepers(mqtt: Command, onRequest: (request: SleepersRequest)
       `local addresses to connect from (default for a large fleet on loopback: ${LOOPBACK_SPREAD})`,
       addressesOf,
     )
+    .option('--pid <pid>', "broker's process, to report how its memory grows in each phase", processOf)
     .addOption(new Option('-o, --output <form>', 'form of the report, on standard output').choices(['table', 'json']).default('table'))
     .addHelpText('after', EXAMPLES);
   command.action(async () => {
-    const { filter = [FILTER_DEFAULT], timeout, linger, sourceAddresses, output, ...rest } = command.opts<Flags>();
+    const { filter = [FILTER_DEFAULT], timeout, linger, sourceAddresses, pid, output, ...rest } = command.opts<Flags>();
     const isLoopback = rest.host.startsWith('127.') || rest.host === 'localhost';
     const spread = isLoopback && rest.devices > DEVICES_PER_ADDRESS ? addressesOf(LOOPBACK_SPREAD) : [];
     const plan: SleepersPlan = {
@@ -112,6 +119,6 @@ export function addSleepers(mqtt: Command, onRequest: (request: SleepersRequest)
     };
     const fault = faultOf(plan);
     if (fault !== '') command.error(`error: ${fault}`, { exitCode: 2 });
-    await onRequest({ plan, output });
+    await onRequest({ plan, pid: pid ?? null, output });
   });
 }

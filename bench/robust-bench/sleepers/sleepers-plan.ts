@@ -2,7 +2,7 @@ import { SeededRandom } from '../../../src/base/random.js';
 
 /* The description of a fleet of sleeping devices. Every phase derives the same devices and commands from it, so phases can run apart. */
 
-export const PHASES = ['create', 'send', 'wake', 'remove'] as const;
+export const PHASES = ['create', 'hold', 'retain', 'send', 'wake', 'remove'] as const;
 export type Phase = (typeof PHASES)[number];
 
 /** In patterns, `{}` stands for the number of the device. */
@@ -53,6 +53,10 @@ export function chosenDevices({ devices, share, seed }: SleepersPlan): Uint32Arr
     [numbers[at], numbers[other]] = [numbers[other], numbers[at]];
   }
   return numbers.slice(0, count);
+}
+
+export function statePayload({ size }: SleepersPlan, device: number): string {
+  return `state of ${device} `.padEnd(size, '.');
 }
 
 export function commandPayload({ seed, size }: SleepersPlan, device: number, number: number): string {
