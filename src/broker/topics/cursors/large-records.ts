@@ -31,14 +31,13 @@ export function onPulledReferences(context: ShardContext, session: Session, dura
   const { large = [] } = pulled;
   const { openedCount } = durable;
   const open: OpenPull = { ticket: 0 };
-  for (const [group] of large) durable.pulls.set(group, open);
+  for (const [group] of large) durable.beginPull(group, open);
   onPulled(context, session, pulled);
   for (const record of large) {
     const [group, sequence] = record;
     const cursor = durable.cursors.get(group);
     loadRecord(context, record, false, (message) => {
-      if (durable.pulls.get(group) !== open) return;
-      durable.pulls.delete(group);
+      if (!durable.endPull(group, open)) return;
       const isNext = durable.openedCount === openedCount && durable.cursors.get(group) === cursor && cursor?.fetched === sequence;
       if (message !== null && isNext) onPulled(context, session, answerOf(record, message.frame), message.receivedAtMs);
       else session.drain();

@@ -152,7 +152,7 @@ class PulledRuns {
     const run = { ...describeRun(bytes, count, 5, this.#readAtMs), memory };
     const retain = receiver.retainAsPublished === 1 ? ((frames[start] & 1) as 0 | 1) : 0;
     const log = { group: cursor.group, sequences: this.#sequences.subarray(first, this.#index) };
-    cursor.arrivals.push({ run, qos, retain, identifiers: receiver.identifiers, log }, this.#orders.subarray(first, this.#index));
+    cursor.openArrivals().push({ run, qos, retain, identifiers: receiver.identifiers, log }, this.#orders.subarray(first, this.#index));
   }
 
   /** Finds out how the session subscribes to the topic of the frame, and whether the frame has properties. */

@@ -133,6 +133,6 @@ export function keepArrival(context: ShardContext, durable: DurableSession, deli
   const { logGroup, sequence, count, orderUs } = context.run;
   const cursor = durable.cursors.get(logGroup);
   if (cursor === undefined) return;
-  cursor.arrivals.push(delivery, Float64Array.of(orderUs));
+  cursor.openArrivals().push(delivery, Float64Array.of(orderUs));
   cursor.fetchedTo(sequence + count);
 }

@@ -31,10 +31,10 @@ export class Pulls {
     const context = this.#context;
     const [first] = groups;
     const open: OpenPull = { ticket: 0 };
-    for (const group of groups) durable.pulls.set(group, open);
+    for (const group of groups) durable.beginPull(group, open);
     const send = (): void => {
       open.ticket = context.peers.ask(kind, first, request, (answer) => {
-        for (const group of groups) if (durable.pulls.get(group) === open) durable.pulls.delete(group);
+        for (const group of groups) durable.endPull(group, open);
         done(answer);
       });
     };
@@ -61,6 +61,6 @@ export class Pulls {
   /** The answers that the session waits for are no longer wanted. */
   forget(durable: DurableSession): void {
     for (const { ticket } of durable.pulls.values()) this.#context.peers.forget(ticket);
-    durable.pulls.clear();
+    durable.endAllPulls();
   }
 }

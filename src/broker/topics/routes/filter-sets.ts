@@ -2,8 +2,8 @@ import { ByteTrie } from './byte-trie.js';
 
 interface Filter<V> {
   readonly id: number;
-  /** The sets that contain the filter. Null while there are none, which is usual among a million subscriptions. */
-  sets: Set<FilterSet<V>> | null;
+  /** The sets that contain the filter. Among a million subscriptions most have none or one, and need no Set. */
+  sets: Set<FilterSet<V>> | FilterSet<V> | null;
   /** The value of the set that has only this filter, as that of a single device does. It saves the lookup. */
   alone: V | undefined;
 }
@@ -60,15 +60,18 @@ export class FilterSets<V> {
     this.#byHash.set(hash, set);
     if (set.filters.length === 1) set.filters[0].alone = value;
     for (const filter of set.filters) {
-      filter.sets ??= new Set();
-      filter.sets.add(set);
+      if (filter.sets === null) filter.sets = set;
+      else if (filter.sets instanceof Set) filter.sets.add(set);
+      else filter.sets = new Set([filter.sets, set]);
     }
   }
 
   /** Drops the values of a filter, and adds or removes the filter. */
   change(name: string, exists: boolean): void {
     const filter = this.#filters.get(name);
-    for (const set of filter?.sets ?? []) this.#drop(set);
+    const sets = filter?.sets ?? null;
+    if (sets instanceof Set) for (const set of sets) this.#drop(set);
+    else if (sets !== null) this.#drop(sets);
     if (!exists) this.#filters.delete(name);
     else if (filter === undefined) {
       this.#idLast = (this.#idLast + 1) & 0x3fff_ffff;
@@ -94,7 +97,10 @@ export class FilterSets<V> {
     if (before !== undefined) before.next = set.next;
     else if (set.next !== undefined) this.#byHash.set(set.hash, set.next);
     else this.#byHash.delete(set.hash);
-    for (const filter of set.filters) if (filter.sets?.delete(set) === true && filter.sets.size === 0) filter.sets = null;
+    for (const filter of set.filters) {
+      const { sets } = filter;
+      if (sets === set || (sets instanceof Set && sets.delete(set) && sets.size === 0)) filter.sets = null;
+    }
     if (set.filters.length === 1) set.filters[0].alone = undefined;
     if (this.#last === set) this.#last = undefined;
     this.#onDropped(set.value);

@@ -1,4 +1,5 @@
 import type { GroupId, Sequence } from '../../../journal/ports.js';
+import type { GroupPositions } from '../../core/model.js';
 import { GroupCursor } from '../cursors/group-cursor.js';
 import type { Backlog, QueueRoom } from '../cursors/queue-room.js';
 import type { OpenPull } from '../cursors/requests.js';
@@ -37,6 +38,17 @@ export interface RestoredFlight {
 
 export const UNPLACED = -1;
 
+/** A map that may be `EMPTY`, so that only `DurableSession` adds to it. */
+type SparseMap<Value> = ReadonlyMap<number, Value> & Pick<Map<number, Value>, 'delete'>;
+
+/** An empty Map takes almost 200 bytes, and most maps of most sessions are empty. They share this one. */
+const EMPTY: SparseMap<never> = new Map<number, never>();
+
+/** Sets a key. @returns the map, or a new one in place of `EMPTY`. */
+function withEntry<Value>(map: SparseMap<Value>, key: number, value: Value): SparseMap<Value> {
+  return (map === EMPTY ? new Map<number, Value>() : (map as Map<number, Value>)).set(key, value);
+}
+
 /** What a session keeps in the journal: its record, its subscriptions, and how far it is in each group. */
 export class DurableSession {
   /** Random, for good: names the session to the owners of logs. */
@@ -45,9 +57,9 @@ export class DurableSession {
   /** It has caught up in every group: what is committed goes straight to it. Else what comes is merged (merge.ts). */
   isLive = false;
   /** Filters that are indexed, and from where on in groups where the session is still before it. */
-  readonly filters: Map<string, Map<GroupId, Sequence>> = new Map();
-  /** Filters that are being subscribed to: nobody knows yet from where on they count, and nothing that waits is theirs. */
-  readonly opening: Set<string> = new Set();
+  readonly filters: Map<string, SparseMap<Sequence>> = new Map();
+  /** Filters that are being subscribed to: nobody knows yet from where on they count, and nothing that waits is theirs. Never empty. */
+  #opening: Set<string> | null = null;
   /** How often filters have left `opening`. A pull that was asked before does not cover them. */
   openedCount = 0;
   /**
@@ -71,7 +83,7 @@ export class DurableSession {
   /** Filters of a session that has just moved here, until their logs are asked: it may be taken further before that. */
   coming: readonly (readonly [filter: string, since: readonly (readonly [GroupId, Sequence])[]])[] = [];
   /** The groups that have been asked, and have not answered yet. */
-  readonly pulls: Map<GroupId, OpenPull> = new Map();
+  pulls: SparseMap<OpenPull> = EMPTY;
   /** What the owners have told of what waits, and who still has to; null if nobody was asked. */
   backlog: Backlog | null = null;
   /** What the limits of the queue leave of what waited; null: all of it. */
@@ -91,7 +103,7 @@ export class DurableSession {
   /** Null unless retained messages have been sent for an unfinished subscription. */
   sentRetained: SentRetained | null = null;
   /** The groups that have the client's QoS 2 publishes by packet id, until PUBREL. One that is not here may be anywhere. */
-  readonly receivedGroups: Map<number, GroupId> = new Map();
+  receivedGroups: SparseMap<GroupId> = EMPTY;
   /** The packet ids of this connection's PUBRELs that wait for a lane that is down. */
   postponedReleases: Set<number> | null = null;
   /** Messages that went by while nobody could keep them: retention, or the limits of the queue. */
@@ -123,7 +135,49 @@ export class DurableSession {
   noteReceived(packetId: number, group: GroupId, isRepeated: boolean): void {
     this.mayHaveReceived = true;
     if (isRepeated) this.receivedGroups.delete(packetId);
-    else this.receivedGroups.set(packetId, group);
+    else this.receivedGroups = withEntry(this.receivedGroups, packetId, group);
+  }
+
+  beginPull(group: GroupId, open: OpenPull): void {
+    this.pulls = withEntry(this.pulls, group, open);
+  }
+
+  /** @returns false if the group's answer to this request is no longer awaited. */
+  endPull(group: GroupId, open: OpenPull): boolean {
+    if (this.pulls.get(group) !== open) return false;
+    if (this.pulls.size === 1) this.pulls = EMPTY;
+    else this.pulls.delete(group);
+    return true;
+  }
+
+  endAllPulls(): void {
+    this.pulls = EMPTY;
+  }
+
+  beginOpening(filter: string): void {
+    this.#opening ??= new Set();
+    this.#opening.add(filter);
+  }
+
+  endOpening(filter: string): void {
+    this.#opening?.delete(filter);
+    if (this.#opening?.size === 0) this.#opening = null;
+  }
+
+  /** Adds a filter that the session had on another front or in another process. */
+  restoreFilter(filter: string, since: GroupPositions): void {
+    this.filters.set(filter, since.length === 0 ? EMPTY : new Map(since));
+  }
+
+  /** Frees the filter's map if it is empty, as it is for the first filters of a session. Nobody may write into it afterwards. */
+  releaseSince(filter: string, since: SparseMap<Sequence>): void {
+    if (since.size === 0 && this.filters.get(filter) === since) this.filters.set(filter, EMPTY);
+  }
+
+  /** Notes where a filter begins in a group, unless the session has given the filter up. */
+  setSince(filter: string, group: GroupId, first: Sequence): void {
+    const since = this.filters.get(filter);
+    if (since !== undefined) this.filters.set(filter, withEntry(since, group, first));
   }
 
   /** Sequences of the group begin anew. */
@@ -145,24 +199,28 @@ export class DurableSession {
   /** What the owners of logs have to know of its filters. */
   positions(): FilterPositions {
     const positions: (readonly [string, readonly (readonly [GroupId, Sequence])[]])[] = [];
-    for (const [filter, since] of this.filters) if (!this.opening.has(filter)) positions.push([filter, [...since]]);
+    for (const [filter, since] of this.filters) if (this.#opening?.has(filter) !== true) positions.push([filter, [...since]]);
     return positions;
   }
 
   /** Whether a message of the log is for this filter, and not older than it. */
   isSince(filter: string, group: GroupId, sequence: Sequence): boolean {
-    return !this.opening.has(filter) && (this.filters.get(filter)?.get(group) ?? 0) <= sequence;
+    return this.#opening?.has(filter) !== true && (this.filters.get(filter)?.get(group) ?? 0) <= sequence;
   }
 
   /** What no filter will be asked for again is no position to remember. */
   forgetSince(): void {
-    for (const since of this.filters.values())
+    for (const [filter, since] of this.filters) {
+      if (since === EMPTY) continue;
       for (const [group, first] of since) if (first <= (this.cursors.get(group)?.floor ?? 0)) since.delete(group);
+      // The answer to an open request for positions is written into the map that the filter had when it was sent.
+      if (this.following === 0) this.releaseSince(filter, since);
+    }
   }
 
   /** From where on all filters of the session count in a group: 0 if they have since its cursor began. */
   latestSince(group: GroupId): Sequence {
-    if (this.opening.size > 0) return Number.POSITIVE_INFINITY;
+    if (this.#opening !== null) return Number.POSITIVE_INFINITY;
     let latest = 0;
     for (const since of this.filters.values()) if (since.size > 0) latest = Math.max(latest, since.get(group) ?? 0);
     return latest;

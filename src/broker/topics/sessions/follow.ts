@@ -29,12 +29,13 @@ export function followNew(
     const since = new Map<GroupId, Sequence>();
     added.set(filter, since);
     durable.filters.set(filter, since);
-    durable.opening.add(filter);
+    durable.beginOpening(filter);
   }
   ask(context, session, durable, filters, 'now', (followed) => {
-    for (const filter of added.keys()) durable.opening.delete(filter);
+    for (const filter of added.keys()) durable.endOpening(filter);
     if (added.size > 0) durable.openedCount += 1;
     if (followed !== null) place(context, session, durable, followed, (at) => added.get(filters[at]));
+    for (const [filter, since] of added) durable.releaseSince(filter, since);
     // A filter that was given up meanwhile must not be added to the home again.
     const kept = followed?.isCommitted === true ? [] : filters.filter((filter) => durable.filters.has(filter));
     if (kept.length === 0) done();
@@ -47,10 +48,10 @@ export function resumeFilters(
   context: ShardContext,
   session: Session,
   durable: DurableSession,
-  filters: readonly (readonly [string, Iterable<readonly [GroupId, Sequence]>])[],
+  filters: readonly (readonly [string, GroupPositions])[],
   done: () => void,
 ): void {
-  for (const [filter, since] of filters) durable.filters.set(filter, new Map(since));
+  for (const [filter, since] of filters) durable.restoreFilter(filter, since);
   // Only a session that has slept through no change of streams comes with a revision.
   if (Number.isFinite(durable.placedRevision)) done();
   else followAgain(context, session, durable, done);
@@ -73,8 +74,7 @@ export function followAgain(context: ShardContext, session: Session, durable: Du
   }
   const filters = [...durable.filters.keys()];
   ask(context, session, durable, filters, 'soon', (followed) => {
-    for (const [at, group, first] of followed?.later ?? [])
-      if (!durable.cursors.has(group)) durable.filters.get(filters[at])?.set(group, first);
+    for (const [at, group, first] of followed?.later ?? []) if (!durable.cursors.has(group)) durable.setSince(filters[at], group, first);
     if (followed !== null) place(context, session, durable, followed, () => undefined);
     done();
   });

@@ -40,7 +40,7 @@ export function announceFilters({ durable }: Session, requests: readonly Subscri
   for (const request of requests) {
     const { filter } = request;
     if (!durable.filters.has(filter)) {
-      if (isKept(request)) durable.opening.add(filter);
+      if (isKept(request)) durable.beginOpening(filter);
     } else if (isKept(request)) durable.downgraded?.delete(filter);
     else durable.downgrade(filter);
   }
@@ -84,7 +84,7 @@ export function addFilters(context: ShardContext, session: Session, requests: re
 
 /** The caller notes that the session's row has changed. */
 export function dropFilter(durable: DurableSession, filter: string): void {
-  durable.opening.delete(filter);
+  durable.endOpening(filter);
   durable.downgraded?.delete(filter);
   durable.filters.delete(filter);
 }

@@ -9,7 +9,8 @@ import { OutboundMemory } from './outbound-memory.js';
 import { FlightPacker } from './packed-flights.js';
 
 const PACKET_IDS = 65535;
-const SLOTS_START = 16;
+/** V8 keeps a typed array of up to 64 bytes on its heap, so the first table needs no allocation outside it. */
+const SLOTS_START = 8;
 /** Every packet id has a slot of its own then. */
 const SLOTS_MAX = 65536;
 /** For the sake of runs that stay in one piece the table has up to so many slots for each message in flight. */

@@ -5,7 +5,7 @@ import type { SubscribeRequest } from '../../core/model.js';
 import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { SettledStretch } from '../cursors/group-cursor.js';
+import type { SettledStretch } from '../cursors/taken-sequences.js';
 import { NOT_LOGGED } from '../ports.js';
 import type { DurableSession, RestoredFlight } from './durable-session.js';
 import { unpackFlights } from './packed-flights.js';

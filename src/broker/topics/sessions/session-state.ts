@@ -6,7 +6,7 @@ import { frameLength } from '../../../wire/frame/frame.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import type { SettledStretch } from '../cursors/group-cursor.js';
+import type { SettledStretch } from '../cursors/taken-sequences.js';
 import { noteRows } from '../cursors/turn.js';
 import type { PackedWoken } from '../homes/requests.js';
 import { keptBytesMaxOf } from '../limits.js';
@@ -130,9 +130,9 @@ function decodeDurable(state: DurableState): DurableSession {
   durable.coming = state.since;
   durable.restored = state.restored;
   durable.newestLeadMs = state.newestLeadMs;
-  durable.mayHaveReceived = state.mayHaveReceived ?? true;
   if (state.sentRetained) durable.sentRetained = new SentRetained(...state.sentRetained);
-  for (const [packetId, group] of state.receivedGroups) durable.receivedGroups.set(packetId, group);
+  for (const [packetId, group] of state.receivedGroups) durable.noteReceived(packetId, group, false);
+  durable.mayHaveReceived = state.mayHaveReceived ?? true;
   return durable;
 }
 

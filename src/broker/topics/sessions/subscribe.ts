@@ -59,7 +59,7 @@ function subscribeFree(
       if (status === 'granted' && isNew) open.noteNew(requests[i].filter);
       if (status === 'granted') continue;
       releaseExclusive(context, session, requests[i].filter);
-      session.durable?.opening.delete(requests[i].filter);
+      session.durable?.endOpening(requests[i].filter);
     }
     const refuse = (): void => {
       // Each of the two waits may end first.

@@ -1,0 +1,168 @@
+import { assert } from '../../../base/assert.js';
+import type { Sequence } from '../../../journal/ports.js';
+
+const HEAD_MAX = 256;
+/* Most cursors of a fleet have nothing in flight. They share these arrays, which stay empty. */
+const NO_SEQUENCES: Sequence[] = [];
+const NO_FLAGS: boolean[] = [];
+const NO_STRETCHES: SettledStretch[] = [];
+/** From so many taken sequences on, those that are settled are remembered as stretches. */
+const SINGLE_MAX = 1024;
+
+/** From `first` to `last` each record is settled, or does not concern the session; `count` of them do. */
+export type SettledStretch = readonly [first: Sequence, last: Sequence, count: number];
+
+/**
+ * The records of one log group that a session has taken from its floor on, and which of them are settled. See group-cursor.ts for a drawing.
+ * Wherever a method takes `next`, that is the position of the cursor.
+ */
+export class TakenSequences {
+  #sequences: Sequence[] = NO_SEQUENCES;
+  #isSettled: boolean[] = NO_FLAGS;
+  #head = 0;
+  #singleMax = SINGLE_MAX;
+  /** Rising, and apart from `sequences`: behind a message that is not settled for long there may be any number. */
+  #stretches: SettledStretch[] = NO_STRETCHES;
+
+  /** Everything below is settled. */
+  floor(next: Sequence): Sequence {
+    return this.#head < this.#sequences.length ? Math.min(this.#sequences[this.#head], next) : next;
+  }
+
+  /** Taken and not known to be settled in order. */
+  get length(): number {
+    return this.#sequences.length - this.#head;
+  }
+
+  has(sequence: Sequence): boolean {
+    if (this.#placeOf(sequence) >= 0) return true;
+    return this.#stretches.length > 0 && this.#stretches.some(([first, last]) => first <= sequence && sequence <= last);
+  }
+
+  /** Beside what `forEach` visits. */
+  get stretches(): readonly SettledStretch[] {
+    return this.#stretches;
+  }
+
+  /** Those of another shard or process; for a new cursor only. */
+  restoreStretches(stretches: readonly SettledStretch[]): void {
+    this.#stretches = [...stretches];
+  }
+
+  /** How many are taken from there on; rather too many than too few. */
+  countFrom(sequence: Sequence): number {
+    let count = this.#sequences.length - this.#placeAfter(sequence - 1);
+    for (const [, last, settled] of this.#stretches) if (last >= sequence) count += settled;
+    return count;
+  }
+
+  /** Returns the first sequence from `next` on that is in no stretch. */
+  skipStretches(next: Sequence): Sequence {
+    let after = next;
+    if (this.#stretches.length > 0) for (const [first, last] of this.#stretches) if (first <= after && after <= last) after = last + 1;
+    return after;
+  }
+
+  settle(sequence: Sequence, next: Sequence): void {
+    const at = this.#sequences[this.#head] === sequence ? this.#head : this.#placeOf(sequence);
+    if (at < 0) return;
+    this.#isSettled[at] = true;
+    this.raiseFloor(next);
+  }
+
+  /** @returns false if the sequence was not taken, or is settled. */
+  remove(sequence: Sequence): boolean {
+    const at = this.#placeOf(sequence);
+    if (at < 0 || this.#isSettled[at]) return false;
+    this.#sequences.splice(at, 1);
+    this.#isSettled.splice(at, 1);
+    return true;
+  }
+
+  /** Taken sequences from the floor on, and whether they are settled. */
+  forEach(visit: (sequence: Sequence, isSettled: boolean) => void): void {
+    for (let i = this.#head; i < this.#sequences.length; i += 1) visit(this.#sequences[i], this.#isSettled[i]);
+  }
+
+  insert(sequence: Sequence, isSettled: boolean, next: Sequence): void {
+    if (this.#sequences === NO_SEQUENCES) {
+      this.#sequences = [sequence];
+      this.#isSettled = [isSettled];
+      return;
+    }
+    const last = this.#sequences.length - 1;
+    if (last < this.#head || sequence > this.#sequences[last]) {
+      this.#sequences.push(sequence);
+      this.#isSettled.push(isSettled);
+      if (this.length > this.#singleMax) this.#joinSettled(next);
+      return;
+    }
+    const at = this.#placeAfter(sequence);
+    assert(at <= this.#head || this.#sequences[at - 1] !== sequence, 'a record is taken once');
+    this.#sequences.splice(at, 0, sequence);
+    this.#isSettled.splice(at, 0, isSettled);
+  }
+
+  /** Single sequences that are settled become stretches, as far as everything between them is below `next`. */
+  #joinSettled(next: Sequence): void {
+    const sequences: Sequence[] = [];
+    const isSettled: boolean[] = [];
+    const stretches: SettledStretch[] = [];
+    let isOpen = false;
+    const add = ([first, last, count]: SettledStretch): void => {
+      const before = stretches.at(-1);
+      if (isOpen && before !== undefined && first <= next) stretches[stretches.length - 1] = [before[0], last, before[2] + count];
+      else stretches.push([first, last, count]);
+      isOpen = true;
+    };
+    const known = this.#stretches;
+    let at = 0;
+    for (let i = this.#head; i < this.#sequences.length; i += 1) {
+      const sequence = this.#sequences[i];
+      for (; at < known.length && known[at][0] < sequence; at += 1) add(known[at]);
+      if (this.#isSettled[i] && sequence < next) add([sequence, sequence, 1]);
+      else {
+        sequences.push(sequence);
+        isSettled.push(this.#isSettled[i]);
+        isOpen = false;
+      }
+    }
+    for (; at < known.length; at += 1) add(known[at]);
+    this.#sequences = sequences;
+    this.#isSettled = isSettled;
+    this.#head = 0;
+    this.#stretches = stretches;
+    this.#singleMax = Math.max(SINGLE_MAX, sequences.length * 2);
+  }
+
+  raiseFloor(next: Sequence): void {
+    while (this.#head < this.#sequences.length && this.#isSettled[this.#head] && this.#sequences[this.#head] < next) this.#head += 1;
+    if (this.#head === this.#sequences.length) {
+      this.#sequences = NO_SEQUENCES;
+      this.#isSettled = NO_FLAGS;
+      this.#head = 0;
+    } else if (this.#head > HEAD_MAX && this.#head * 2 > this.#sequences.length) {
+      this.#sequences = this.#sequences.slice(this.#head);
+      this.#isSettled = this.#isSettled.slice(this.#head);
+      this.#head = 0;
+    }
+    while (this.#stretches.length > 0 && this.#stretches[0][1] < this.floor(next)) this.#stretches.shift();
+  }
+
+  /** First place whose sequence is above. */
+  #placeAfter(sequence: Sequence): number {
+    let low = this.#head;
+    let high = this.#sequences.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#sequences[middle] <= sequence) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #placeOf(sequence: Sequence): number {
+    const at = this.#placeAfter(sequence) - 1;
+    return at >= this.#head && this.#sequences[at] === sequence ? at : -1;
+  }
+}
