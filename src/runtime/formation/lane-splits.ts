@@ -67,7 +67,8 @@ export class LaneSplits {
     const { cluster, clock } = this.#options;
     const view = cluster();
     const { plan } = view;
-    if (plan === null || !isSplitDue(plan) || !canSplit(view)) {
+    // A plan that has a new node but not yet its copies would split without that node, which then needs a fill for each new lane.
+    if (plan === null || plan.isPlanning === true || !isSplitDue(plan) || !canSplit(view)) {
       this.#steadySinceMs = null;
       return;
     }
