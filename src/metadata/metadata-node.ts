@@ -12,6 +12,7 @@ import type { CommandEnvelope, CommandOutcome } from './catalogue/commands.js';
 import type { Delta } from './catalogue/delta.js';
 import { isDrawnFrom } from './cluster-id.js';
 import { SecretEncryption } from './encryption/secret-encryption.js';
+import { withoutEndedPassword } from './ended-passwords.js';
 import { hasFeature } from './feature-level.js';
 import { faultOfLeaving, takeMembershipStep } from './membership.js';
 import { type MemberRow, membersOf, type NodeStatus, statusOf } from './node-status.js';
@@ -233,7 +234,8 @@ export class MetadataNode {
   }
 
   propose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void): void {
-    const encrypted = this.encryption.encrypt(envelopes);
+    const nowMs = this.#options.clock.nowMs();
+    const encrypted = this.encryption.encrypt(envelopes.map((envelope) => withoutEndedPassword(envelope, nowMs)));
     if (typeof encrypted === 'string') done({ kind: 'invalid', why: encrypted });
     else this.requests.propose(encrypted, deadlineMs, done);
   }
