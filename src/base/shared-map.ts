@@ -3,23 +3,25 @@ import { PackedKey, unpackKey } from './packed-key.js';
 import { SharedWords } from './shared-words.js';
 
 /*
-  An ordered map from texts to bytes that one thread writes and all threads read, so that they need no copies. It is a skip list whose nodes
-  keep every version of their value. A reader names a revision and sees the map as it was then, whatever the writer does meanwhile.
+  An ordered map from strings to bytes in shared memory. One thread writes it and all threads read it, so no thread needs its own copy. It is a
+  skip list whose nodes keep every version of their value. A reader names a revision, and sees the map as it was at that revision even while
+  the writer changes it.
 
     node       next at level h-1 | ... | next at level 0 | newest version | key (packed-key.ts)
                                                           ^ the node's address
     version    earlier version | revision, high and low word | length in bytes, or DELETED | bytes
 
-  Only addresses are ever overwritten, each by one atomic store after its block is complete. So readers need no lock and no retry, and a writer
-  that dies leaves the map readable. The price is garbage, which the writer removes by copying the live entries to a new map.
+  The writer overwrites nothing but addresses. It first completes a new node or version, and then links it with an atomic store. Readers
+  therefore need no lock and no retry, and the map stays readable if the writer dies. In return, replaced versions and deleted keys keep their
+  memory until the writer copies the live entries to a new map.
 */
 
-/** The revision at which a reader sees all that was written. */
+/** A reader that names this revision sees the newest value of every key. */
 export const NEWEST: number = Number.POSITIVE_INFINITY;
 
-/** A quarter of the nodes of each level are in the next one too, so this is enough for 16 million keys. */
+/** Each level has a quarter of the nodes of the level below, so twelve levels are enough for 16 million keys. */
 const LEVELS = 12;
-/** The head is the first block, behind the two words that identify the memory. */
+/** The address of the head node, which has no key. Before it come the two words that identify the memory, and its links for all levels. */
 const HEAD = 2 + LEVELS;
 const NONE = 0;
 const VERSION = { earlier: 0, revisionHigh: 1, revisionLow: 2, length: 3, bytes: 4 } as const;
@@ -52,7 +54,7 @@ export class SharedMap {
     return this.#memory.usedBytes;
   }
 
-  /** The bytes of replaced values and deleted keys, approximately. Only the writer knows them. */
+  /** The bytes of replaced values and deleted keys, approximately. Only the writer counts them. */
   get garbageBytes(): number {
     return this.#garbageBytes;
   }
@@ -82,7 +84,8 @@ export class SharedMap {
   }
 
   /**
-   * Copies the newest values of up to `count` keys to another map, beginning at `from`. Deleted keys count too, which bounds the work.
+   * Copies the newest values of up to `count` keys to another map, beginning at `from`. Deleted keys are not copied, but they count towards
+   * `count`, so that the work of one call is bounded.
    * @returns the next key, or null at the end.
    */
   copyTo(target: SharedMap, from: string, count: number): string | null {
@@ -98,7 +101,10 @@ export class SharedMap {
     return null;
   }
 
-  /** @param value null deletes the key. @param revision must be above every revision that other threads read at. */
+  /**
+   * @param value null deletes the key.
+   * @param revision must be higher than any revision that another thread is reading, or that thread would see the change too early.
+   */
   set(key: string, value: Uint8Array | null, revision: number): void {
     assert(this.#isWriter, 'only its writer changes a shared map');
     const memory = this.#memory;
@@ -114,7 +120,7 @@ export class SharedMap {
     memory.publish(found, this.#writeVersion(earlier, value, revision));
   }
 
-  /** Returns the first node whose key is not below `text`. */
+  /** Returns the first node whose key is at least `text`, and leaves the key and its predecessors in `#key` and `#before`. */
   #seek(text: string): number {
     const memory = this.#memory;
     const key = this.#key;
@@ -141,7 +147,7 @@ export class SharedMap {
   #valueOf(node: number, revision: number): Uint8Array | null {
     const memory = this.#memory;
     let version = memory.follow(node);
-    const { words, bytes } = memory; // Earlier versions have lower addresses, so these views contain them.
+    const { words, bytes } = memory; // The memory grows, but earlier versions have lower addresses and so lie within these views.
     while (version !== NONE && words[version + VERSION.revisionHigh] * WORD_RANGE + words[version + VERSION.revisionLow] > revision)
       version = words[version + VERSION.earlier];
     if (version === NONE || words[version + VERSION.length] === DELETED) return null;
@@ -160,7 +166,7 @@ export class SharedMap {
     return version;
   }
 
-  /** Adds a node for the key of the latest search. It is linked from the lowest level up, so each level always has the nodes of the next. */
+  /** Adds a node for the key of the latest search. It is linked from the lowest level up, so a reader that finds it can always descend from it. */
   #insert(version: number): void {
     const memory = this.#memory;
     const key = this.#key;

@@ -12,11 +12,11 @@ import { checkFile } from './file-check.js';
 
 export interface AuditOptions {
   readonly directory: string;
-  /** A file that is as large is followed by the next one. */
+  /** When a file has reached this size, the next write starts a new file. */
   readonly fileBytesMax: number;
-  /** With more, the oldest is deleted; what is left is a chain still. */
+  /** The oldest files beyond this number are deleted. The remaining files still form a valid hash chain. */
   readonly filesMax: number;
-  /** Records that wait for the disk. */
+  /** The maximum number of records that may wait to be written. */
   readonly queueMax: number;
   readonly clock: Clock;
   readonly log: Logger;
@@ -29,13 +29,13 @@ interface Waiting {
 }
 
 const FILE = /^audit-(\d{6,})\.jsonl$/;
-/** Lines of one write. An import brings a thousand with each flush of the catalogue, and the log must keep up with that. */
+/** The maximum number of lines in one write. An import of users records a thousand at a time, and the log must keep up with it. */
 const BATCH_MAX = 2048;
 const RETRY_MS = 1000;
 
 /**
- * What happened that somebody may ask about one day, in files that are only appended to. One process writes them, on its main thread. What comes
- * faster than the disk waits in a bounded queue; what does not fit into it is counted, and the next line says how many are missing.
+ * Records security-relevant events in append-only files. The main thread of one process writes them. Records wait for the disk in a bounded
+ * queue. If the queue is full they are dropped and counted, and an `audit.missing` line later says how many were lost.
  */
 export class AuditLog {
   readonly #options: AuditOptions;
@@ -43,9 +43,9 @@ export class AuditLog {
   #number: number;
   #bytes = 0;
   #last: AuditLink | null = null;
-  /** The rest of the check of the newest file; null when that is done. Nothing is written before. */
+  /** The remaining steps of the check of the newest file, or null if none are waiting. Nothing is written until the check ends. */
   #resuming: Generator<undefined, undefined> | null = null;
-  /** What the check has found. It is written before the records that came meanwhile. */
+  /** The faults that the check has found. They are written before the records that were queued during the check. */
   readonly #findings: Waiting[] = [];
   #missing = 0;
   #file: FileHandle | null = null;
@@ -74,7 +74,7 @@ export class AuditLog {
     this.#last = last ?? (before === undefined ? null : (yield* checkFile(join(directory, before.name))).last);
     if (cutBytes > 0) this.#findings.push({ timeMs: clock.nowMs(), event: 'audit.cut-off', fields: { bytes: cutBytes } });
     if (fault === null) return;
-    // What is wrong stays as it is; the chain goes on behind it, in a file of its own.
+    // The damaged file is left unchanged as evidence, and the chain continues in a new file.
     this.#number += 1;
     this.#bytes = 0;
     log.error('audit.damaged', 'the audit log was modified or is damaged', { path, ...fault });
@@ -106,7 +106,7 @@ export class AuditLog {
     this.#writing ??= this.#write();
   }
 
-  /** What was recorded is on the disk. */
+  /** Accepts no further records, and waits until the queued ones are on the disk or their write has failed. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#writing;
@@ -115,7 +115,7 @@ export class AuditLog {
   }
 
   async #write(): Promise<void> {
-    await Promise.resolve(); // What is recorded in this turn goes together.
+    await Promise.resolve(); // Records of the same turn share one write.
     if (this.#resuming !== null) await this.#finishResuming(this.#resuming);
     while (!this.#queue.isEmpty || this.#missing > 0 || this.#findings.length > 0) {
       let last = this.#last;
@@ -138,7 +138,7 @@ export class AuditLog {
     this.#writing = null;
   }
 
-  /** Tries until it is written: meanwhile others wait in the queue. */
+  /** Retries until the text is written or the log is closed. New records wait in the queue meanwhile. */
   async #append(text: string): Promise<void> {
     const bytes = Buffer.from(text);
     let isNew = false;
@@ -154,8 +154,8 @@ export class AuditLog {
         if (isNew) await this.#dropOldest();
         isNew = false;
         this.#file ??= await open(this.#path(), 'a', 0o600);
-        if (this.#bytes === 0) flushPath(this.#options.directory); // The file is new.
-        await this.#file.truncate(this.#bytes); // What an earlier try left behind.
+        if (this.#bytes === 0) flushPath(this.#options.directory); // This makes the name of a new file durable.
+        await this.#file.truncate(this.#bytes); // This removes any bytes of a failed attempt.
         await this.#file.appendFile(bytes);
         await this.#file.datasync();
         this.#bytes += bytes.length;
@@ -168,7 +168,7 @@ export class AuditLog {
     }
   }
 
-  /** Before the newest is made. */
+  /** Deletes the oldest files, so that there is room for one more. */
   async #dropOldest(): Promise<void> {
     const { directory, filesMax } = this.#options;
     const files = auditFiles(directory);
@@ -183,13 +183,13 @@ export class AuditLog {
 export interface AuditCheck {
   readonly files: number;
   readonly lines: number;
-  /** The first that is wrong. */
+  /** The first line that fails the check, or null if all pass. */
   readonly fault: (AuditFault & { readonly file: string }) | null;
 }
 
 /**
- * Whether all files of a directory are what was written, in one chain. Files before the first may have been taken away, and a broker that runs may be
- * in the middle of the last line.
+ * Checks that the files of a directory are unmodified and form one hash chain. The chain may begin in a file that has been deleted. An
+ * incomplete last line is ignored, because a running broker may be writing it.
  */
 export function verifyAudit(directory: string): AuditCheck {
   let lines = 0;
@@ -205,7 +205,7 @@ export function verifyAudit(directory: string): AuditCheck {
   return { files: files.length, lines, fault: null };
 }
 
-/** The last records, oldest first, as they were written. */
+/** Returns the stored lines of the last `count` records, oldest first. */
 export function latestAudit(directory: string, count: number): readonly string[] {
   let lines: string[] = [];
   for (const { name } of [...auditFiles(directory)].reverse()) {
