@@ -3,6 +3,7 @@ import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import type { KnownNames } from '../base/user-names.js';
 import type { PermissionValue } from './catalogue/amqp-resources.js';
 import type { Command, CommandOutcome } from './catalogue/commands.js';
+import { keyText } from './catalogue/keys.js';
 import type {
   AclRuleValue,
   BanValue,
@@ -83,6 +84,29 @@ export interface CatalogueReader {
   streamOfId(id: number): ResourceRecord<'stream'> | null;
   /** Numbers of streams that are no more. */
   readonly deletedStreams: readonly number[];
+}
+
+/** Decoding this many users or rules takes a few milliseconds. */
+const PAGE_RECORDS = 1000;
+
+/**
+ * Yields the records of a kind in pages, in the order of their keys. Each page is read when it is asked for, so the caller can let other work
+ * run in between. A record that stays unchanged meanwhile is yielded exactly once.
+ * @param tenant empty for all tenants. @param after the key text after which to begin.
+ */
+export function* recordPages<K extends ResourceKind>(
+  reader: CatalogueReader,
+  kind: K,
+  tenant: string,
+  after = '',
+): Generator<readonly ResourceRecord<K>[], undefined> {
+  const query = { limit: PAGE_RECORDS, ...(tenant === '' ? {} : { tenant }) };
+  let page = reader.list(kind, after === '' ? query : { ...query, after });
+  while (page.length > 0) {
+    yield page;
+    if (page.length < PAGE_RECORDS) return;
+    page = reader.list(kind, { ...query, after: keyText(kind, page[page.length - 1]) });
+  }
 }
 
 /** The tags of a user of the default tenant that count in all vhosts. */

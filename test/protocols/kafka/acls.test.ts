@@ -152,3 +152,23 @@ test('kafka acls: the principal Role:NAME is a rule for a role, and is never sho
   assert.deepEqual(await list(root), [`${TOPIC} ${LITERAL} invoices ${WRITE} ${ALLOW} Role:billing *`]);
   root.close();
 });
+
+test('kafka acls: thousands of bindings of one resource are each described once, and deleted', async () => {
+  const { operator, port } = await withUsers();
+  await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
+  const root = await loggedIn(port, 'root');
+  const principals = Array.from({ length: 2100 }, (_, at) => `User:device-${at}`);
+  assert.deepEqual(
+    new Set(await create(root, ...principals.map((principal) => ({ ...acl, resourceName: 'fleet', principal })))),
+    new Set([0]),
+  );
+  const filter = { ...everything, resourceNameFilter: 'fleet' };
+  const { resources } = await root.ask(DESCRIBE_ACLS, 3, filter);
+  assert.deepEqual(
+    resources.map(({ acls }) => acls.map(({ principal }) => principal).sort()),
+    [principals.sort()],
+  );
+  const { filterResults } = await root.ask(DELETE_ACLS, 3, { filters: [filter] });
+  assert.equal(filterResults[0].matchingAcls.filter(({ errorCode }) => errorCode === 0).length, principals.length);
+  assert.deepEqual(await list(root, filter), []);
+});

@@ -91,3 +91,17 @@ test('kafka users: a password that SASLprep changes works by PLAIN however it wa
       return code === 0;
     });
 });
+
+test('kafka users: a request for all users describes each of thousands once', async () => {
+  const { operator, port } = await withUsers();
+  await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
+  const root = await loggedIn(port, 'root');
+  const keys = setting('', 'secret');
+  const names = Array.from({ length: 2100 }, (_, at) => `device-${at}`).sort();
+  await root.ask(ALTER_USER_SCRAM_CREDENTIALS, 0, { deletions: [], upsertions: names.map((name) => ({ ...keys, name })) });
+  const { results } = await root.ask(DESCRIBE_USER_SCRAM_CREDENTIALS, 0, { users: null });
+  assert.deepEqual(
+    results.map(({ user }) => user).filter((user) => user.startsWith('device-')),
+    names,
+  );
+});

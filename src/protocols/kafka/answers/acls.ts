@@ -1,11 +1,13 @@
 import type { AccessAction } from '../../../base/access-actions.js';
-import type { CatalogueCommand, StoredAclRule } from '../../../metadata/ports.js';
+import { isClosingRule } from '../../../base/access-actions.js';
+import { type CatalogueCommand, recordPages, type StoredAclRule } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { CREATE_ACLS, DELETE_ACLS, DESCRIBE_ACLS } from '../messages/access.js';
 import { isSuperuser, nameOf } from '../rights.js';
-import { type KafkaContext, type Route, route } from '../route.js';
-import type { RequestOf } from '../wire/api.js';
+import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { ANY, type Binding, bindingsOf, LITERAL, PREFIXED, ruleOf } from './acl-bindings.js';
 import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
 
@@ -13,10 +15,13 @@ import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
 
 /** Patterns of any kind that a resource of this name is under. */
 const MATCH = 2;
-const RULES_MAX = 1_000_000;
+/** The bindings of a resource are encoded in slices too if there are more than this. */
+const BINDINGS_AT_ONCE_MAX = 1000;
 const NOT_ALLOWED = 'only superusers can describe and change ACLs';
 
 type KnownRule = StoredAclRule & { readonly revision: number };
+type Described = ResponseOf<typeof DESCRIBE_ACLS>;
+type Deleted = ResponseOf<typeof DELETE_ACLS>;
 type Filter = RequestOf<typeof DELETE_ACLS>['filters'][number];
 
 function isWanted(filter: Filter, binding: Binding): boolean {
@@ -37,24 +42,39 @@ function isNamed({ resourceNameFilter: name, patternTypeFilter: type }: Filter, 
   return type === MATCH && (patternType === PREFIXED ? name.startsWith(resourceName) : resourceName === '*');
 }
 
-function rulesOf({ catalogue }: KafkaContext, { tenantName: tenant }: Client): readonly KnownRule[] {
-  return catalogue.reader.list('acl-rule', { tenant, limit: RULES_MAX });
+function* rulesOf({ catalogue }: KafkaContext, { tenantName }: Client): Generator<KnownRule, undefined> {
+  for (const page of recordPages(catalogue.reader, 'acl-rule', tenantName)) yield* page;
 }
 
-export const describeAclsRoute: Route = route(DESCRIBE_ACLS, (filter, { kafka, client, answer }) => {
-  if (!isSuperuser(client)) {
-    answer({ throttleTimeMs: 0, errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, resources: [] });
-    return;
-  }
+export const describeAclsRoute: Route = route(DESCRIBE_ACLS, (filter, exchange) =>
+  answerInSlices(exchange, describeAcls(filter, exchange)),
+);
+
+function* describeAcls(filter: Filter, { kafka, client, version }: Exchange<Described>): Sliced<Described> {
+  if (!isSuperuser(client))
+    return { throttleTimeMs: 0, errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, resources: [] };
   const byPattern = new Map<string, Binding[]>();
-  for (const { binding } of rulesOf(kafka, client).flatMap(bindingsOf)) {
-    if (!isWanted(filter, binding)) continue;
-    const key = JSON.stringify([binding.resourceType, binding.patternType, binding.resourceName]);
-    byPattern.set(key, [...(byPattern.get(key) ?? []), binding]);
+  for (const rule of rulesOf(kafka, client)) {
+    for (const { binding } of bindingsOf(rule)) {
+      if (!isWanted(filter, binding)) continue;
+      const key = JSON.stringify([binding.resourceType, binding.patternType, binding.resourceName]);
+      const bindings = byPattern.get(key) ?? [];
+      if (bindings.push(binding) === 1) byPattern.set(key, bindings);
+    }
+    yield;
   }
-  const resources = [...byPattern.values()].map((acls) => ({ ...acls[0], acls }));
-  answer({ throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, resources });
-});
+  const form = DESCRIBE_ACLS.definition.response.resources;
+  const resources = encodedList(DESCRIBE_ACLS, form, version);
+  for (const bindings of byPattern.values()) {
+    const encoded = bindings.length > BINDINGS_AT_ONCE_MAX ? encodedList(DESCRIBE_ACLS, form.list.acls, version) : null;
+    for (const binding of bindings) {
+      encoded?.add(binding);
+      yield;
+    }
+    resources.add({ ...bindings[0], acls: encoded ?? bindings });
+  }
+  return { throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, resources };
+}
 
 export const createAclsRoute: Route = route(CREATE_ACLS, ({ creations }, { kafka, client, answer }) => {
   const planned = creations.map(({ resourcePatternType: patternType, ...binding }) =>
@@ -76,16 +96,21 @@ export const createAclsRoute: Route = route(CREATE_ACLS, ({ creations }, { kafka
   else kafka.catalogue.change(commands, nameOf(client), reply);
 });
 
-export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, { kafka, client, answer }) => {
+export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, exchange) =>
+  answerInSlices(exchange, deleteAcls(filters, exchange)),
+);
+
+function* deleteAcls(filters: readonly Filter[], { kafka, client }: Exchange<Deleted>): Sliced<Deleted> {
   if (!isSuperuser(client)) {
     const refusal = { errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, matchingAcls: [] };
-    answer({ throttleTimeMs: 0, filterResults: filters.map(() => refusal) });
-    return;
+    return { throttleTimeMs: 0, filterResults: filters.map(() => refusal) };
   }
   /** What goes of each rule, by its name. */
   const gone = new Map<string, { readonly rule: KnownRule; readonly actions: Set<AccessAction> }>();
   const found = filters.map((): { readonly binding: Binding; readonly name: string }[] => []);
-  for (const rule of rulesOf(kafka, client))
+  const storedClosing: KnownRule[] = [];
+  for (const rule of rulesOf(kafka, client)) {
+    if (isClosingRule(rule)) storedClosing.push(rule);
     for (const { binding, actions } of bindingsOf(rule))
       for (const [at, filter] of filters.entries()) {
         if (!isWanted(filter, binding)) continue;
@@ -94,28 +119,35 @@ export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, { kafka, 
         for (const action of actions) known.actions.add(action);
         gone.set(rule.name, known);
       }
-  const reply = (faults: readonly (string | null)[]): void => {
-    const byName = new Map([...gone.keys()].map((name, at) => [name, faults[at]]));
-    const filterResults = found.map((each) => ({
-      ...{ errorCode: ERROR.none, errorMessage: null },
-      matchingAcls: each.map(({ binding, name }) => {
-        const errorMessage = byName.get(name) ?? null;
-        return { ...binding, errorCode: errorMessage === null ? ERROR.none : ERROR.invalidRequest, errorMessage };
-      }),
-    }));
-    answer({ throttleTimeMs: 0, filterResults });
-  };
+    yield;
+  }
   const commands = [...gone.values()].map(({ rule, actions }) => without(rule, actions));
   const deleted = [...gone.values()].filter(({ rule, actions }) => actions.size === rule.actions.length).map(({ rule }) => rule);
-  if (commands.length === 0) reply([]);
-  else closeAndChange(kafka, client, closingRulesFor(deleted), commands, reply);
-});
+  let faults: readonly (string | null)[] = [];
+  if (commands.length > 0)
+    yield (resume) =>
+      closeAndChange(kafka, client, closingRulesFor(deleted), storedClosing, commands, (results) => {
+        faults = results;
+        resume();
+      });
+  const byName = new Map([...gone.keys()].map((name, at) => [name, faults[at]]));
+  const filterResults = found.map((each) => ({
+    errorCode: ERROR.none,
+    errorMessage: null,
+    matchingAcls: each.map(({ binding, name }) => {
+      const errorMessage = byName.get(name) ?? null;
+      return { ...binding, errorCode: errorMessage === null ? ERROR.none : ERROR.invalidRequest, errorMessage };
+    }),
+  }));
+  return { throttleTimeMs: 0, filterResults };
+}
 
 /** Writes the closing rules first, and deletes nothing if that fails: there is no moment at which everything is open. */
 function closeAndChange(
   kafka: KafkaContext,
   client: Client,
   closing: readonly StoredAclRule[],
+  storedClosing: readonly KnownRule[],
   commands: readonly CatalogueCommand[],
   done: (faults: readonly (string | null)[]) => void,
 ): void {
@@ -127,7 +159,7 @@ function closeAndChange(
       return;
     }
     const streamExists = (name: string): boolean => catalogue.reader.get('stream', { tenant: client.tenantName, name }) !== null;
-    catalogue.change([...commands, ...obsoleteClosingRules(rulesOf(kafka, client), closing, streamExists)], nameOf(client), done);
+    catalogue.change([...commands, ...obsoleteClosingRules(storedClosing, closing, streamExists)], nameOf(client), done);
   };
   const puts = closing.map((value): CatalogueCommand => ({ kind: 'put-acl-rule', value, expected: null }));
   if (puts.length === 0) change([]);

@@ -1,13 +1,14 @@
 import { rolesField } from '../../../base/client-roles.js';
 import { digestBytesOf, parseScramKeys, SCRAM_MECHANISMS, type ScramMechanism, scramKeysText } from '../../../base/scram-keys.js';
 import { withoutSecretKey } from '../../../base/secret-keys.js';
-import { type CatalogueCommand, type CatalogueReader, reachesOtherTenants } from '../../../metadata/ports.js';
+import { type CatalogueCommand, type CatalogueReader, reachesOtherTenants, recordPages } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ALTER_USER_SCRAM_CREDENTIALS, DESCRIBE_USER_SCRAM_CREDENTIALS } from '../messages/access.js';
 import { isSuperuser, nameOf } from '../rights.js';
-import { type Route, route } from '../route.js';
-import type { RequestOf } from '../wire/api.js';
+import { type Exchange, type Route, route } from '../route.js';
+import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import type { RequestOf, ResponseOf } from '../wire/api.js';
 
 /*
   Passwords of users, as Kafka's admin clients set them: they send what SCRAM makes of one, and never the password itself (KIP-554).
@@ -20,11 +21,12 @@ import type { RequestOf } from '../wire/api.js';
 const MECHANISMS: readonly (ScramMechanism | undefined)[] = [undefined, ...SCRAM_MECHANISMS];
 const ITERATIONS_MIN = 4096;
 const ITERATIONS_MAX = 16_384;
-const USERS_MAX = 1_000_000;
 
 const NOT_ALLOWED = 'only superusers can describe and change SCRAM credentials';
 
 type AlterRequest = RequestOf<typeof ALTER_USER_SCRAM_CREDENTIALS>;
+type DescribeRequest = RequestOf<typeof DESCRIBE_USER_SCRAM_CREDENTIALS>;
+type Described = ResponseOf<typeof DESCRIBE_USER_SCRAM_CREDENTIALS>;
 type Upsertion = AlterRequest['upsertions'][number];
 
 interface KnownKeys {
@@ -37,29 +39,39 @@ function keysOf(texts: readonly string[]): KnownKeys[] {
   return keys.map(({ mechanism, iterations }) => ({ mechanism: MECHANISMS.indexOf(mechanism), iterations }));
 }
 
-export const describeScramRoute: Route = route(DESCRIBE_USER_SCRAM_CREDENTIALS, ({ users }, { kafka, client, answer }) => {
-  if (!isSuperuser(client)) {
-    answer({ throttleTimeMs: 0, errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, results: [] });
-    return;
-  }
+export const describeScramRoute: Route = route(DESCRIBE_USER_SCRAM_CREDENTIALS, (request, exchange) =>
+  answerInSlices(exchange, describeUsers(request, exchange)),
+);
+
+function* describeUsers({ users }: DescribeRequest, { kafka, client, version }: Exchange<Described>): Sliced<Described> {
+  if (!isSuperuser(client))
+    return { throttleTimeMs: 0, errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, results: [] };
   const { reader } = kafka.catalogue;
   const { tenantName: tenant } = client;
-  const isAll = users === null || users.length === 0;
-  const names = isAll ? reader.list('user', { tenant, limit: USERS_MAX }).map(({ name }) => name) : users.map(({ name }) => name);
-  const results = [...new Set(names)].map((user) => {
-    const credentialInfos = keysOf(reader.get('user', { tenant, name: user })?.scram ?? []);
-    const isTwice = names.indexOf(user) !== names.lastIndexOf(user);
-    const errorCode = isTwice ? ERROR.duplicateResource : credentialInfos.length === 0 ? ERROR.resourceNotFound : ERROR.none;
-    const errorMessage = isTwice
-      ? 'the request names the user more than once'
-      : credentialInfos.length === 0
-        ? 'the user has no SCRAM credentials'
-        : null;
-    return { user, errorCode, errorMessage, credentialInfos: errorCode === ERROR.none ? credentialInfos : [] };
-  });
-  const shown = isAll ? results.filter(({ errorCode }) => errorCode === ERROR.none) : results;
-  answer({ throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, results: shown });
-});
+  const results = encodedList(DESCRIBE_USER_SCRAM_CREDENTIALS, DESCRIBE_USER_SCRAM_CREDENTIALS.definition.response.results, version);
+  if (users === null || users.length === 0)
+    for (const page of recordPages(reader, 'user', tenant))
+      for (const { name, scram } of page) {
+        const credentialInfos = keysOf(scram);
+        if (credentialInfos.length > 0) results.add({ user: name, errorCode: ERROR.none, errorMessage: null, credentialInfos });
+        yield;
+      }
+  const isRepeated = new Map<string, boolean>();
+  for (const { name } of users ?? []) {
+    isRepeated.set(name, isRepeated.has(name));
+    yield;
+  }
+  for (const [user, isTwice] of isRepeated) {
+    const credentialInfos = isTwice ? [] : keysOf(reader.get('user', { tenant, name: user })?.scram ?? []);
+    if (isTwice)
+      results.add({ user, errorCode: ERROR.duplicateResource, errorMessage: 'the request names the user more than once', credentialInfos });
+    else if (credentialInfos.length === 0)
+      results.add({ user, errorCode: ERROR.resourceNotFound, errorMessage: 'the user has no SCRAM credentials', credentialInfos });
+    else results.add({ user, errorCode: ERROR.none, errorMessage: null, credentialInfos });
+    yield;
+  }
+  return { throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, results };
+}
 
 interface Fault {
   readonly errorCode: ErrorCode;

@@ -3,13 +3,12 @@ import { type Membership, ROLE_GRANT, ROLE_LIST, ROLE_REVOKE, ROLE_SHOW, type Ro
 import type { Done } from '../../../admin/questions/question.js';
 import { rolesField } from '../../../base/client-roles.js';
 import { BrokerError } from '../../../base/errors.js';
-import { keyText } from '../../../metadata/catalogue/keys.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
+import { recordPages } from '../../../metadata/ports.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, partsOf } from './pages.js';
 import { change, doneText } from './resource-answers.js';
 
-const RECORDS_PER_TURN = 1000;
 const NAMES_LISTED = 5;
 const NAMES_SHOWN = 1000;
 
@@ -27,13 +26,9 @@ async function scan<K extends 'user' | 'acl-rule'>(
   tenant: string,
   visit: (record: ResourceRecord<K>) => void,
 ): Promise<void> {
-  const query = { limit: RECORDS_PER_TURN, ...(tenant === '' ? {} : { tenant }) };
-  let records = catalogue.list(kind, query);
-  for (;;) {
-    for (const record of records) visit(record);
-    if (records.length < RECORDS_PER_TURN) return;
+  for (const page of recordPages(catalogue, kind, tenant)) {
+    for (const record of page) visit(record);
     await nextTurn();
-    records = catalogue.list(kind, { ...query, after: keyText(kind, records[records.length - 1]) });
   }
 }
 
