@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { BrokerError } from '../../base/errors.js';
 import { DONE, defineQuestion, openObject, tenantAsk } from './question.js';
 import { secret } from './secret-fields.js';
 import type { StateEntry } from './state-forms.js';
@@ -19,11 +20,21 @@ const entry: z.ZodType = openObject({
   value: fields.describe('Fields as in the state file, including defaults; durations are milliseconds, and sizes are bytes'),
 });
 
+export function tooManyEntries(): BrokerError {
+  return new BrokerError('RMQ-1036', `(the state has more than ${STATE_ENTRIES_MAX} entries)`, { cure: 'Use a file for each tenant' });
+}
+
 export const STATE_READ = defineQuestion({
   name: 'state-read',
   summary: 'Lists everything that a state file describes, without secrets',
-  asks: z.strictObject({ tenant: name.default('').describe('Only this tenant; all tenants by default') }),
-  answers: openObject({ entries: z.array(entry as z.ZodType<StateEntry>) }),
+  asks: z.strictObject({
+    tenant: name.default('').describe('Only this tenant; all tenants by default'),
+    page: z.string().max(8192).optional().describe('Read in pages: empty for the first, then the `nextPage` of the last response'),
+  }),
+  answers: openObject({
+    entries: z.array(entry as z.ZodType<StateEntry>),
+    nextPage: z.string().optional().describe('Absent if no further page follows'),
+  }),
   http: { method: 'GET', path: '/state' },
   role: 'viewer',
   tenantScope: 'none',

@@ -51,6 +51,16 @@ export class NodeClient {
     return this.ask({ verb: 'ask', question: question.name, ask }, question.answers);
   }
 
+  /** Like `put`. A server of an earlier version refuses fields that it does not know, and is then asked without them. */
+  async putOrElse<A extends object, R extends object>(question: Question<A, R>, ask: A, askOfEarlierVersion: A): Promise<R> {
+    try {
+      return await this.put(question, ask);
+    } catch (error) {
+      if (!(error instanceof RemoteError) || error.code !== 'RMQ-1036') throw error;
+      return await this.put(question, askOfEarlierVersion);
+    }
+  }
+
   /** Sends a verb of the control socket, and validates the response with that verb's schema. @throws as `ask`. */
   send<Request extends VerbRequest>(request: Request): Promise<VerbResponse<Request['verb']>> {
     return this.ask(request, findVerb(request.verb)?.answers as z.ZodType<VerbResponse<Request['verb']>>);

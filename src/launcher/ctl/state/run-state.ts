@@ -1,15 +1,17 @@
-import { STATE_READ } from '../../../admin/questions/state.js';
+import { STATE_ENTRIES_MAX, STATE_READ, tooManyEntries } from '../../../admin/questions/state.js';
 import type { StateEntry } from '../../../admin/questions/state-forms.js';
 import { BrokerError } from '../../../base/errors.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { EXIT } from '../../command-line.js';
 import { counted, json } from '../columns.js';
+import { ProgressLine } from '../progress-line.js';
 import { confirm } from '../terminal.js';
 import type { RunCall } from '../verb.js';
 import { type Change, checkDeletions, deletionsOf, type Entries, writesOf } from './changes.js';
 import { areEqual, byKey, KINDS, keyOf, titleOf } from './entries.js';
 import { fileTextOf } from './file-text.js';
 import { changeRow, linesText, outcomesOf, outcomesText, planText } from './plan-text.js';
+import { stopIfInterrupted } from './requests.js';
 import { resolveSecrets } from './secrets.js';
 import { openSourceFile } from './source-file.js';
 import { StateFile } from './state-file.js';
@@ -28,8 +30,21 @@ interface Plan {
   readonly notes: readonly string[];
 }
 
-async function readEntries({ node }: RunCall, tenant: string): Promise<readonly StateEntry[]> {
-  const { entries } = await node.put(STATE_READ, { tenant });
+async function readEntries(call: RunCall, tenant: string): Promise<readonly StateEntry[]> {
+  const progress = new ProgressLine(call.terminal);
+  const first = await call.node.putOrElse(STATE_READ, { tenant, page: '' }, { tenant });
+  const entries = [...first.entries];
+  try {
+    for (let page = first.nextPage; page !== undefined; ) {
+      stopIfInterrupted(call);
+      const read = await call.node.put(STATE_READ, { tenant, page });
+      if (entries.push(...read.entries) > STATE_ENTRIES_MAX) throw tooManyEntries();
+      progress.show(`read ${counted(entries.length, 'object')}`);
+      page = read.nextPage;
+    }
+  } finally {
+    progress.clear();
+  }
   if (entries.every(({ kind }) => KINDS.includes(kind))) return entries;
   throw new BrokerError('RMQ-1015', '(the state has entries of an unknown kind)', {
     cure: 'Use the robust-ctl that has the same version as the server',

@@ -53,25 +53,28 @@ export function tenantEntry(reader: CatalogueReader, { name: tenant, comment, qu
   return { kind: 'tenants', tenant, name: tenant, value };
 }
 
-export function* accessEntries(reader: CatalogueReader, only: string): Iterable<StateEntry> {
-  for (const { tenant, name, ...user } of recordsOf(reader, 'user', only)) {
-    const amqp = reader.get('amqp-user', { tenant, name });
-    const value = {
-      comment: user.comment,
-      password: user.passwordHash === '' && user.scram.length === 0 ? undefined : variableFor('password', tenant, name),
-      secret_key: includesSecretKey(user.scram),
-      superuser: user.isSuperuser,
-      roles: user.roles ?? [],
-      amqp_tags: amqp?.tags ?? [],
-      amqp_connections_max: amqp?.connectionsMax ?? NO_LIMIT,
-      amqp_channels_max: amqp?.channelsMax ?? NO_LIMIT,
-    };
-    yield { kind: 'users', tenant, name, value };
-  }
-  for (const { tenant, name, order, permission, principal, actions, filter, qos, retain } of recordsOf(reader, 'acl-rule', only)) {
-    const clients = principal.kind === 'any' ? {} : { [principal.kind]: principal.value };
-    yield { kind: 'access_rules', tenant, name, value: { order, permission, ...clients, actions, filter, qos, retain } };
-  }
+export function userEntry(reader: CatalogueReader, { tenant, name, ...user }: ResourceRecord<'user'>): StateEntry {
+  const amqp = reader.get('amqp-user', { tenant, name });
+  const value = {
+    comment: user.comment,
+    password: user.passwordHash === '' && user.scram.length === 0 ? undefined : variableFor('password', tenant, name),
+    secret_key: includesSecretKey(user.scram),
+    superuser: user.isSuperuser,
+    roles: user.roles ?? [],
+    amqp_tags: amqp?.tags ?? [],
+    amqp_connections_max: amqp?.connectionsMax ?? NO_LIMIT,
+    amqp_channels_max: amqp?.channelsMax ?? NO_LIMIT,
+  };
+  return { kind: 'users', tenant, name, value };
+}
+
+export function accessRuleEntry(rule: ResourceRecord<'acl-rule'>): StateEntry {
+  const { tenant, name, order, permission, principal, actions, filter, qos, retain } = rule;
+  const clients = principal.kind === 'any' ? {} : { [principal.kind]: principal.value };
+  return { kind: 'access_rules', tenant, name, value: { order, permission, ...clients, actions, filter, qos, retain } };
+}
+
+export function* permissionEntries(reader: CatalogueReader, only: string): Iterable<StateEntry> {
   for (const { tenant, user, vhostTenant, isGranted, configure, write, read, topics } of recordsOf(reader, 'permission', '')) {
     if (only !== '' && vhostTenant !== only) continue;
     const value = {

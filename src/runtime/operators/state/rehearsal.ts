@@ -3,6 +3,7 @@ import { AMQP_BINDING_ADD, AMQP_EXCHANGE_DECLARE, AMQP_POLICY_PUT } from '../../
 import { SINKS, SOURCES } from '../../../admin/questions/connectors.js';
 import { USER_PUT } from '../../../admin/questions/mqtt-access.js';
 import { BrokerError } from '../../../base/errors.js';
+import type { Steps } from '../../../base/steps.js';
 import { CATCH_ALL } from '../../../broker/topics/streams/definition.js';
 import { CatalogueVhosts } from '../../../protocols/amqp/access/vhosts.js';
 import { Refusal } from '../../../protocols/amqp/message/refusal.js';
@@ -55,12 +56,27 @@ export class Rehearsal {
   readonly #scratch: AskedNode;
   readonly #answer: AnswerQuestion;
   readonly #vhosts = new Map<string, VhostRehearsal>();
+  /** The remaining steps of copying the catalogue, or null when the copy is complete. */
+  #copying: Steps | null;
 
   constructor(node: AskedNode, answer: AnswerQuestion) {
     this.#real = node;
-    this.#scratch = scratchNodeOf(node);
+    const { scratch, copying } = scratchNodeOf(node);
+    this.#scratch = scratch;
+    this.#copying = copying;
     this.#answer = answer;
     shareSchemaThread(node, this.#scratch);
+  }
+
+  /** Whether the copy of the catalogue is complete. No operation may be tried before that. */
+  get isReady(): boolean {
+    return this.#copying === null;
+  }
+
+  /** Copies the next page of users or rules. @returns `isReady`. */
+  copySome(): boolean {
+    if (this.#copying?.next().done === true) this.#copying = null;
+    return this.isReady;
   }
 
   /** @returns why the operation would be refused, or null. @throws BrokerError if the broker cannot judge it now. */

@@ -1,3 +1,4 @@
+import type { Steps } from '../../../base/steps.js';
 import { counterOfStream } from '../../../base/stream-ids.js';
 import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import type { NodeConnectors } from '../../../connectors/control/ports.js';
@@ -5,17 +6,22 @@ import type { Command, CommandOutcome } from '../../../metadata/catalogue/comman
 import { Edit } from '../../../metadata/catalogue/edit.js';
 import { RESOURCE_KINDS } from '../../../metadata/catalogue/record-forms.js';
 import { ResourceTables } from '../../../metadata/catalogue/resource-tables.js';
+import type { ResourceKind } from '../../../metadata/catalogue/resources.js';
 import { MEMORY_STREAMS_FROM, type ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { applyCommand } from '../../../metadata/catalogue/rules.js';
 import { catchAllCommand } from '../../../metadata/catch-all-streams.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import { recordPages } from '../../../metadata/ports.js';
 import { plansOf } from '../../connectors/plans.js';
 import { definitionOf } from '../../threads/thread-catalogue.js';
 import type { AskedNode } from '../answers/answerer.js';
 import { connectorsOf, recordsOf } from '../connectors/ground.js';
 import { StreamCatalogue } from '../stream-catalogue.js';
 
-/** A private copy of the catalogue, which takes commands by the rules of the real one. Records are immutable, so the two share them. */
+/** A fleet has a record of these kinds for each device, so they are copied in steps. */
+const LARGE_KINDS: readonly ResourceKind[] = ['user', 'acl-rule'];
+
+/** A private copy of the catalogue, which takes commands by the rules of the real one. It is complete after `copyLargeKinds`. */
 class ScratchCatalogue {
   readonly reader = new ResourceTables();
   readonly #edit = new Edit(this.reader);
@@ -24,12 +30,21 @@ class ScratchCatalogue {
   constructor(original: CatalogueReader) {
     const { reader } = this;
     const { counters } = this.#edit;
-    for (const kind of RESOURCE_KINDS) for (const record of recordsOf(original, kind, '')) reader.put(kind, record);
-    reader.revision = original.revision;
+    for (const kind of RESOURCE_KINDS.filter((each) => !LARGE_KINDS.includes(each)))
+      for (const record of recordsOf(original, kind, '')) reader.put(kind, record);
     for (const { id } of [...reader.capture('stream'), ...reader.capture('deleted-stream')]) {
       const counter = id < MEMORY_STREAMS_FROM ? 'streamIdNext' : 'memoryStreamIdNext';
       counters[counter] = Math.max(counters[counter], counterOfStream(id) + 1);
     }
+  }
+
+  *copyLargeKinds(original: CatalogueReader): Steps {
+    for (const kind of LARGE_KINDS)
+      for (const page of recordPages(original, kind, '')) {
+        for (const record of page) this.reader.put(kind, record);
+        yield;
+      }
+    this.reader.revision = original.revision;
   }
 
   get streams(): readonly StreamDefinition[] {
@@ -48,8 +63,11 @@ class ScratchCatalogue {
   }
 }
 
-/** Returns a node whose changes of the catalogue go to a copy. Its shards are the real ones, so an answer that changes them must not get it. */
-export function scratchNodeOf(node: AskedNode): AskedNode {
+/**
+ * Returns a node whose changes of the catalogue go to a copy, and the steps that complete this copy. Its shards are the real ones, so an answer
+ * that changes them must not get it.
+ */
+export function scratchNodeOf(node: AskedNode): { readonly scratch: AskedNode; readonly copying: Steps } {
   const catalogue = new ScratchCatalogue(node.catalogue);
   const { journal, storage } = node.about().settings;
   const propose: AskedNode['changeCatalogue'] = async (commands) => commands.map((command) => catalogue.apply(command));
@@ -59,7 +77,7 @@ export function scratchNodeOf(node: AskedNode): AskedNode {
     () => journal,
     () => storage.remote.url,
   );
-  return {
+  const scratch: AskedNode = {
     ...node,
     catalogue: catalogue.reader,
     changeCatalogue: propose,
@@ -77,6 +95,7 @@ export function scratchNodeOf(node: AskedNode): AskedNode {
       delete: async (name, tenant) => ({ definition: await streams.delete(name, tenant), silent: [] }),
     },
   };
+  return { scratch, copying: catalogue.copyLargeKinds(node.catalogue) };
 }
 
 /** It never connects to a target, and looks for loops among the connectors of the copy. */

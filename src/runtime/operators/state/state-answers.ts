@@ -1,17 +1,20 @@
 import { createHash, randomUUID, timingSafeEqual } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AnswerOf, AskOf } from '../../../admin/questions/question.js';
-import { STATE_COMPARE_SECRETS, STATE_ENTRIES_MAX, STATE_READ, STATE_REHEARSE } from '../../../admin/questions/state.js';
+import { STATE_COMPARE_SECRETS, STATE_ENTRIES_MAX, STATE_READ, STATE_REHEARSE, tooManyEntries } from '../../../admin/questions/state.js';
 import type { StateEntry } from '../../../admin/questions/state-forms.js';
 import { BrokerError } from '../../../base/errors.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
+import { keyText } from '../../../metadata/catalogue/keys.js';
+import { recordPages } from '../../../metadata/ports.js';
 import { fittedDefaultsOf } from '../../metadata/fitted-defaults.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
+import { cursorOf, partsOf } from '../answers/pages.js';
 import { readStreamSizes } from '../answers/stream-activity.js';
 import { recordsOf, storedDefinition } from '../connectors/ground.js';
 import { settingsOf } from '../stream-catalogue.js';
 import { amqpEntries, readTopology, streamOfQueue, type TopologyRows } from './amqp-entries.js';
-import { accessEntries, connectorEntries, schemaEntries, tenantEntry } from './catalogue-entries.js';
+import { accessRuleEntry, connectorEntries, permissionEntries, schemaEntries, tenantEntry, userEntry } from './catalogue-entries.js';
 import { isStreamSetting, STATE_RECORD_ANSWERS } from './record-answers.js';
 import type { AnswerQuestion, Rehearsal } from './rehearsal.js';
 
@@ -20,18 +23,45 @@ const REHEARSAL_IDLE_MS = 60_000;
 /** A request begins no further step after this time, so that it is answered before its caller gives up. */
 const REQUEST_MS = 3000;
 
-async function readEntries(node: AskedNode, only: string): Promise<StateEntry[]> {
+type StatePage = AnswerOf<typeof STATE_READ>;
+
+/** The first page has everything but users and access rules. The further pages have the users, and then the rules. */
+async function readPage(node: AskedNode, only: string, page: string): Promise<StatePage> {
+  const { catalogue } = node;
+  if (page === '') return { entries: await readOtherEntries(node, only), nextPage: cursorOf('user', '') };
+  const [kind, after] = partsOf(page, 2);
+  const users = kind === 'user' ? recordPages(catalogue, 'user', only, after).next().value : undefined;
+  if (users !== undefined)
+    return {
+      entries: users.map((user) => userEntry(catalogue, user)),
+      nextPage: cursorOf('user', keyText('user', users[users.length - 1])),
+    };
+  const rules = recordPages(catalogue, 'acl-rule', only, kind === 'user' ? '' : after).next().value;
+  if (rules === undefined) return { entries: [] };
+  return { entries: rules.map(accessRuleEntry), nextPage: cursorOf('acl-rule', keyText('acl-rule', rules[rules.length - 1])) };
+}
+
+/** Joins all pages for a caller that does not ask for them one by one. */
+async function readAllPages(node: AskedNode, only: string): Promise<StatePage> {
+  const entries: StateEntry[] = [];
+  for (let page: string | undefined = ''; page !== undefined; await nextTurn()) {
+    const read: StatePage = await readPage(node, only, page);
+    for (const entry of read.entries) if (entries.push(entry) > STATE_ENTRIES_MAX) throw tooManyEntries();
+    page = read.nextPage;
+  }
+  return { entries };
+}
+
+async function readOtherEntries(node: AskedNode, only: string): Promise<StateEntry[]> {
   const { catalogue } = node;
   const entries: StateEntry[] = [];
   const add = (more: Iterable<StateEntry>): void => {
-    for (const entry of more)
-      if (entries.push(entry) > STATE_ENTRIES_MAX)
-        throw new BrokerError('RMQ-1036', `(the state has more than ${STATE_ENTRIES_MAX} entries)`, { cure: 'Use a file for each tenant' });
+    for (const entry of more) if (entries.push(entry) > STATE_ENTRIES_MAX) throw tooManyEntries();
   };
   const topology = await readTopology(node, only);
   add(amqpEntries(topology));
   add(await streamEntries(node, only, topology));
-  add(accessEntries(catalogue, only));
+  add(permissionEntries(catalogue, only));
   add(connectorEntries(catalogue, only));
   const tenants = recordsOf(catalogue, 'tenant', '').filter(({ name }) => only === '' || name === only);
   add(tenants.map((tenant) => tenantEntry(catalogue, tenant)));
@@ -98,7 +128,8 @@ class Rehearsals {
       const rehearsal = ask.id === '' ? new (await import('./rehearsal.js')).Rehearsal(node, this.#answer) : this.#resume(ask.id);
       const untilMs = node.clock.monotonicMs() + REQUEST_MS;
       const faults: (string | null)[] = [];
-      for (const { operation, fields } of ask.steps) {
+      while (!rehearsal.copySome() && node.clock.monotonicMs() <= untilMs) await nextTurn();
+      for (const { operation, fields } of rehearsal.isReady ? ask.steps : []) {
         faults.push(await rehearsal.faultOf(operation, fields));
         if (node.clock.monotonicMs() > untilMs) break;
         await nextTurn();
@@ -129,7 +160,7 @@ export function stateAnswers(answer: AnswerQuestion): readonly Answerer[] {
   const rehearsals = new Rehearsals(answer);
   return [
     ...STATE_RECORD_ANSWERS,
-    answerer(STATE_READ, async (node, { tenant }) => ({ entries: await readEntries(node, tenant) })),
+    answerer(STATE_READ, (node, { tenant, page }) => (page === undefined ? readAllPages(node, tenant) : readPage(node, tenant, page))),
     answerer(STATE_REHEARSE, (node, ask) => rehearsals.run(node, ask)),
     answerer(STATE_COMPARE_SECRETS, async (node, { secrets }) => {
       const areEqual: boolean[] = [];
