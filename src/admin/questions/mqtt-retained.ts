@@ -1,6 +1,17 @@
 import * as z from 'zod';
 import type { Infer, InferFields } from '../../settings/infer.js';
-import { type AskOf, DONE, defineQuestion, openObject, pageAsk, pageOf, silentField, tenantAsk } from './question.js';
+import {
+  type AskOf,
+  DONE,
+  defineQuestion,
+  openObject,
+  pageAsk,
+  pageOf,
+  resumeAsk,
+  resumeField,
+  silentField,
+  tenantAsk,
+} from './question.js';
 
 /* Retained messages. */
 
@@ -65,8 +76,8 @@ export const RETAINED_DELETE = defineQuestion({
 export const RETAINED_CLEAR = defineQuestion({
   name: 'mqtt-retained-clear',
   summary: 'Deletes all retained messages whose topics match a filter',
-  asks: z.strictObject({ tenant: tenantAsk, filter: z.string().min(1).max(65_535).describe('Topic filter') }),
-  answers: openObject({ deleted: z.int(), silent: silentField }),
+  asks: z.strictObject({ tenant: tenantAsk, filter: z.string().min(1).max(65_535).describe('Topic filter'), resume: resumeAsk }),
+  answers: openObject({ deleted: z.int(), silent: silentField, resume: resumeField }),
   http: { method: 'DELETE', path: '/mqtt/retained' },
   role: 'operator',
   tenantScope: 'own',

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type AskOf, DONE, defineQuestion, tenantAsk } from './question.js';
+import { type AskOf, defineQuestion, openObject, resumeAsk, resumeField, tenantAsk } from './question.js';
 import { resourceQuestions } from './resources.js';
 
 /* Rules that change what clients publish and subscribe to, and tenants, to which everything belongs. */
@@ -74,8 +74,15 @@ export type Tenant = Omit<AskOf<typeof TENANTS.put>, 'expected'>;
 export const TENANT_CLEAR = defineQuestion({
   name: 'mqtt-tenant-clear',
   summary: 'Deletes a tenant and all its data: streams, consumer groups, users, rules, sessions and retained messages',
-  asks: z.strictObject({ name, expected: z.int().min(0).nullable().default(null).describe('Fail unless the tenant has this revision') }),
-  answers: DONE,
+  asks: z.strictObject({
+    name,
+    expected: z.int().min(0).nullable().default(null).describe('Fail unless the tenant has this revision'),
+    resume: resumeAsk,
+  }),
+  answers: openObject({
+    text: z.string().describe('A sentence that says what was changed'),
+    resume: resumeField,
+  }),
   http: { method: 'DELETE', path: '/tenants/{name}/everything' },
   role: 'admin',
   tenantScope: 'none',

@@ -131,3 +131,12 @@ export const tenantPatternAsk = z.string().max(65_535).default('').describe('Onl
 export function takesTenantPattern({ asks }: AnyQuestion): boolean {
   return asks instanceof z.ZodObject && asks.shape.tenant === tenantPatternAsk;
 }
+
+/* The fields of a deletion that can be spread over several requests. */
+
+export const resumeAsk = z
+  .string()
+  .max(64)
+  .optional()
+  .describe('Respond after about two seconds: empty in the first request, then the `resume` of the last response');
+export const resumeField = z.string().optional().describe('Present if the deletion is incomplete; repeat the request with it');

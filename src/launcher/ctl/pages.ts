@@ -50,11 +50,14 @@ export async function showRows<A extends PageAsk, Row>(
 
 /** Does one change, and says the sentence of the server. @returns the exit code. */
 export async function tellDone<A extends object, R extends { readonly text: string }>(
-  { node, form, terminal }: RunCall,
+  call: RunCall,
   question: Question<A, R>,
   ask: A,
 ): Promise<number> {
-  const answer = await node.put(question, ask);
+  return await showDone(call, await call.node.put(question, ask));
+}
+
+export async function showDone({ form, terminal }: RunCall, answer: { readonly text: string }): Promise<number> {
   await terminal.out(form === 'json' ? json(answer) : `${answer.text}\n`);
   return EXIT.ok;
 }

@@ -40,6 +40,8 @@ export interface Layout<A, R> {
   readonly text?: (answer: R, ask: A) => string;
   /** The part of the answer that `-o json` prints. */
   readonly json?: (answer: R) => unknown;
+  /** Gets the answer in another way than by one request. */
+  readonly request?: (call: RunCall, ask: A) => Promise<R>;
   readonly hasFailed?: (answer: R) => boolean;
   readonly exists?: ExistenceCheck;
 }
@@ -184,13 +186,14 @@ function showPages(call: RunCall, question: AnyQuestion, ask: PageAsk, layout: u
 
 /** Sends the fields as they were typed: a schema that converts them, such as that of a duration, must do so only once. */
 async function showAnswer<A extends object, R extends object>(
-  { node, form, terminal }: RunCall,
+  call: RunCall,
   question: Question<A, R>,
   ask: object,
   checked: A,
   layout: Layout<A, R>,
 ): Promise<number> {
-  const answer = await node.ask({ verb: 'ask', question: question.name, ask }, question.answers);
+  const { node, form, terminal } = call;
+  const answer = await (layout.request?.(call, checked) ?? node.ask({ verb: 'ask', question: question.name, ask }, question.answers));
   await terminal.out(form === 'json' ? json(layout.json?.(answer) ?? answer) : (layout.text?.(answer, checked) ?? answerText(answer)));
   const silent = 'silent' in answer && Array.isArray(answer.silent) ? answer.silent : [];
   const silentNames = 'silentNames' in answer && Array.isArray(answer.silentNames) ? answer.silentNames : undefined;

@@ -4,7 +4,8 @@ import { TENANT_CLEAR, TENANTS, type Tenant } from '../../../admin/questions/mqt
 import { TENANT_USAGE_LIST, type TenantUsageRow } from '../../../admin/questions/tenant-usage.js';
 import { RemoteError } from '../../control-client.js';
 import { valueText } from '../answer-text.js';
-import { tellDone } from '../pages.js';
+import { deleteToEnd } from '../long-deletion.js';
+import { showDone, tellDone } from '../pages.js';
 import { questionVerb } from '../question-verb.js';
 import { confirm } from '../terminal.js';
 import { isListed } from '../upserts.js';
@@ -102,7 +103,8 @@ export const TENANT_VERBS: VerbGroup = {
         const question =
           withEverything === true ? `Permanently delete the tenant "${name}" and all its data?` : `Delete the tenant "${name}"?`;
         await confirm(call.terminal, isConfirmed === true, question);
-        return await tellDone(call, withEverything === true ? TENANT_CLEAR : TENANTS.delete, { name, expected: null });
+        if (withEverything !== true) return await tellDone(call, TENANTS.delete, { name, expected: null });
+        return await showDone(call, await deleteToEnd(call, TENANT_CLEAR, { name, expected: null }, ({ text }) => text));
       },
     }),
   ],

@@ -1,5 +1,6 @@
 import { RETAINED_CLEAR, RETAINED_DELETE, RETAINED_LIST, RETAINED_SHOW, type RetainedRow } from '../../../admin/questions/mqtt-retained.js';
 import { bytesText, counted, facts, secondText } from '../columns.js';
+import { deleteToEnd } from '../long-deletion.js';
 import { questionVerb } from '../question-verb.js';
 import type { VerbGroup } from '../verb.js';
 
@@ -39,11 +40,17 @@ export const RETAINED: VerbGroup = {
     }),
     questionVerb('mqtt retained clear', RETAINED_CLEAR, {
       confirm: ({ filter }) => `Delete all retained messages that match ${filter}?`,
-      text: ({ deleted }) => `deleted ${counted(deleted, 'retained message')}\n`,
+      flags: { resume: null },
+      request: (call, ask) => deleteToEnd(call, RETAINED_CLEAR, ask, deletedText),
+      text: (answer) => `${deletedText(answer)}\n`,
       examples: ["mqtt retained clear 'site/1/#'", "mqtt retained clear '#' --yes", "mqtt retained clear 'site/+/state' --yes -o json"],
     }),
   ],
 };
+
+function deletedText({ deleted }: { readonly deleted: number }): string {
+  return `deleted ${counted(deleted, 'retained message')}`;
+}
 
 function expiryText({ expiresAtMs }: RetainedRow): string {
   return expiresAtMs === null ? 'never' : secondText(expiresAtMs);

@@ -1,7 +1,9 @@
 import { ACL_RULES } from '../../../admin/questions/mqtt-access.js';
+import { TENANT_CLEAR } from '../../../admin/questions/mqtt-rules.js';
 import { STATE_REHEARSE, STATE_RULES, STEPS_PER_REQUEST_MAX } from '../../../admin/questions/state.js';
 import type { StateEntry } from '../../../admin/questions/state-forms.js';
 import { RemoteError } from '../../control-client.js';
+import { deleteToEnd } from '../long-deletion.js';
 import type { RunCall } from '../verb.js';
 import type { Change, Entries } from './changes.js';
 import { keyOf, keyOfName } from './entries.js';
@@ -119,6 +121,8 @@ export async function runSteps(call: Pick<RunCall, 'node' | 'terminal'>, steps: 
       stopIfInterrupted(call);
       unsent = at + batch.length;
       if (isRule) await call.node.put(STATE_RULES, { put: fieldsOf(ACL_RULES.put.name), delete: fieldsOf(ACL_RULES.delete.name) });
+      else if (question.name === TENANT_CLEAR.name)
+        await deleteToEnd(call, TENANT_CLEAR, TENANT_CLEAR.asks.parse(fields), ({ text }) => text);
       else await call.node.put(question, fields);
     } catch (error) {
       // An auto-delete exchange goes with its last binding, and a stream with its stream queue.

@@ -27,7 +27,7 @@ import { GUEST_RETIRED, isClosedToAnonymous } from '../../../metadata/ports.js';
 import { type Account, AmqpAccounts, BUILT_IN_GUEST } from '../amqp-accounts.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, partsOf } from './pages.js';
-import { change, doneText } from './resource-answers.js';
+import { change, deleteWithEverything, doneText } from './resource-answers.js';
 import { isOpenToAnonymous, newCredentials, noteOfNewUser } from './user-answers.js';
 
 /* Vhosts and users as RabbitMQ has them. */
@@ -201,7 +201,7 @@ export const AMQP_ACCOUNT_ANSWERS: readonly Answerer[] = [
   answerer(VHOST_PUT, (node, ask) => untilSaved(() => putVhost(node, ask))),
   answerer(VHOST_DELETE, (node, { name }) =>
     untilSaved(async () => {
-      await change(node, { kind: 'clear-tenant', key: { name: tenantOfVhost(name) }, expected: null }, `vhost "${name}"`);
+      await deleteWithEverything(node, { name: tenantOfVhost(name), expected: null }, `vhost "${name}"`);
       return { text: `deleted vhost "${name}" and all its data` };
     }),
   ),

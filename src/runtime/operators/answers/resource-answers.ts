@@ -1,7 +1,7 @@
 import { firstRuleText, lastRuleText } from '../../../admin/questions/first-and-last.js';
 import { ACL_RULES, BANS } from '../../../admin/questions/mqtt-access.js';
 import { AUTO_SUBSCRIPTIONS, TENANT_CLEAR, TENANTS, TOPIC_REWRITES } from '../../../admin/questions/mqtt-rules.js';
-import type { Done, Page } from '../../../admin/questions/question.js';
+import type { AskOf, Done, Page } from '../../../admin/questions/question.js';
 import type { Expecting, Kept, ResourceListAsk, ResourceQuestions } from '../../../admin/questions/resources.js';
 import { type AccessThing, thingOf } from '../../../base/access-actions.js';
 import { BrokerError } from '../../../base/errors.js';
@@ -11,9 +11,11 @@ import { keyText, listPrefix } from '../../../metadata/catalogue/keys.js';
 import type { KeyByKind, ResourceKind, ResourceRecord, ValueByKind } from '../../../metadata/catalogue/resources.js';
 import { faultOfCommandLevel } from '../../../metadata/feature-level.js';
 import { faultOfCommand } from '../../metadata/command-faults.js';
+import { LongDeletions, type Tally } from '../long-deletions.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, partsOf } from './pages.js';
 import { listRules } from './rules-in-order.js';
+import { clearTenant } from './tenant-clearing.js';
 
 /* Resources of the catalogue: read from main's copy, which is a moment behind at most, and changed by the leader. */
 
@@ -66,6 +68,18 @@ export async function change(node: AskedNode, command: Command, what: string, in
       cure: 'Use --with-everything to delete them too, or DELETE /api/v1/tenants/{name}/everything',
     });
   throw new BrokerError(outcome.code === 'conflict' ? 'RMQ-1030' : 'RMQ-1031', `(${what}: ${outcome.detail})`);
+}
+
+const TENANT_CLEARS = new LongDeletions<Tally>();
+
+/** @param what names the tenant in errors. @throws as `change`. */
+export function deleteWithEverything(
+  node: AskedNode,
+  { name, expected, resume }: AskOf<typeof TENANT_CLEAR>,
+  what: string,
+): Promise<Tally & { readonly resume?: string }> {
+  const clear = (): Promise<void> => change(node, { kind: 'clear-tenant', key: { name }, expected }, what);
+  return TENANT_CLEARS.run(node.clock, name, resume, (deletedBefore) => clearTenant(node, name, expected, deletedBefore, clear));
 }
 
 type Simple = 'acl-rule' | 'ban' | 'auto-subscription' | 'topic-rewrite' | 'tenant';
@@ -167,8 +181,11 @@ export const RESOURCE_ANSWERS: readonly Answerer[] = [
     delete: (key, expected) => ({ kind: 'delete-tenant', key, expected }),
     name: ({ name }) => `tenant "${name}"`,
   }),
-  answerer(TENANT_CLEAR, async (node, { name, expected }): Promise<Done> => {
-    await change(node, { kind: 'clear-tenant', key: { name }, expected }, `tenant "${name}"`);
-    return { text: `deleted tenant "${name}" and all its data` };
+  answerer(TENANT_CLEAR, async (node, ask) => {
+    const what = `tenant "${ask.name}"`;
+    const { deleted, resume } = await deleteWithEverything(node, ask, what);
+    return resume === undefined
+      ? { text: `deleted ${what} and all its data` }
+      : { text: `deleted ${deleted} users and rules of ${what}`, resume };
   }),
 ];

@@ -10,22 +10,22 @@ import {
   type RetainedMessage,
   type RetainedRow,
 } from '../../../admin/questions/mqtt-retained.js';
-import type { Done, Page } from '../../../admin/questions/question.js';
+import type { AnswerOf, Done, Page } from '../../../admin/questions/question.js';
 import { BrokerError } from '../../../base/errors.js';
 import { levelHas } from '../../../base/features.js';
 import { plainName, routingFilter, routingName } from '../../../base/tenant-names.js';
 import type { ClearAsk } from '../../../broker/operator/clear-retained.js';
 import type { RetainedFacts } from '../../../broker/operator/retained.js';
+import { type Deletion, LongDeletions } from '../long-deletions.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, mergePages, partsOf } from './pages.js';
-
-/** No further round of a clear starts after this time, so that the answer comes before `robust-ctl` stops waiting. */
-const CLEAR_MS_MAX = 14_000;
 
 interface Cleared {
   readonly deleted: number;
   readonly silent: readonly number[];
 }
+
+const CLEARS = new LongDeletions<Cleared>();
 
 async function listRetained(node: AskedNode, { after, limit, tenant, filter }: RetainedListAsk): Promise<Page<RetainedRow>> {
   const [seen] = partsOf(after, 1);
@@ -54,32 +54,28 @@ async function deleteRetained(node: AskedNode, { tenant, topic }: RetainedAsk): 
   return { text: `deleted the retained message of ${topic}` };
 }
 
-/** @throws BrokerError RMQ-1019 or RMQ-1024 if messages remain. The error says how many were deleted. */
-async function clearInRounds(node: AskedNode, filter: string): Promise<Cleared> {
-  const endMs = node.clock.monotonicMs() + CLEAR_MS_MAX;
+/** @throws BrokerError RMQ-1019 if a deletion cannot be stored. The error says how many messages were deleted. */
+async function* clearInRounds(node: AskedNode, filter: string, deletedBefore: number): Deletion<Cleared> {
   const silentShards = new Set<number>();
-  let deleted = 0;
+  let deleted = deletedBefore;
   let ask: ClearAsk = { filter, places: null };
   for (;;) {
     const { bodies, silent } = await node.askAll('clear-retained', ask);
     for (const shard of silent) silentShards.add(shard);
     for (const [, round] of bodies) deleted += round.deleted;
-    const progress = `deleted ${deleted} retained messages`;
     if (bodies.some(([, { isRefused }]) => isRefused))
-      throw new BrokerError('RMQ-1019', `(${progress}; further deletions could not be stored)`);
+      throw new BrokerError('RMQ-1019', `(deleted ${deleted} retained messages; further deletions could not be stored)`);
     const places = bodies.flatMap(([, round]) => round.places);
     if (places.length === 0) return { deleted, silent: [...silentShards] };
-    if (node.clock.monotonicMs() >= endMs)
-      throw new BrokerError('RMQ-1024', `(${progress}, and stopped at the time limit of one request)`, {
-        cure: 'Repeat the command to delete the rest',
-      });
+    yield { deleted, silent: [...silentShards] };
     ask = { filter, places };
   }
 }
 
-async function clearRetained(node: AskedNode, filter: string): Promise<Cleared> {
+async function clearRetained(node: AskedNode, filter: string, resume: string | undefined): Promise<AnswerOf<typeof RETAINED_CLEAR>> {
   const { plan } = node.shards;
-  if (plan === null || levelHas(plan.level, 'retained-clear-rounds')) return await clearInRounds(node, filter);
+  if (plan === null || levelHas(plan.level, 'retained-clear-rounds'))
+    return await CLEARS.run(node.clock, filter, resume, (deletedBefore) => clearInRounds(node, filter, deletedBefore));
   const { bodies, silent } = await node.askAll('delete-retained', { filter });
   return { deleted: bodies.reduce((sum, [, count]) => sum + count, 0), silent };
 }
@@ -111,5 +107,5 @@ export const RETAINED_ANSWERS: readonly Answerer[] = [
   answerer(RETAINED_LIST, listRetained),
   answerer(RETAINED_SHOW, showRetained),
   answerer(RETAINED_DELETE, deleteRetained),
-  answerer(RETAINED_CLEAR, (node, { tenant, filter }) => clearRetained(node, routingFilter(tenant, filter))),
+  answerer(RETAINED_CLEAR, (node, { tenant, filter, resume }) => clearRetained(node, routingFilter(tenant, filter), resume)),
 ];

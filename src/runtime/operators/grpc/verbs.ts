@@ -141,7 +141,7 @@ export const VERBS: Readonly<Record<Exclude<MqttMethod, 'ask'>, MqttVerb>> = {
     payload: bytesOf(payload),
   })),
   deleteRetained: verb(others.deleteRetained, RETAINED_DELETE, done),
-  clearRetained: verb(others.clearRetained, RETAINED_CLEAR, ({ deleted, silent }) => ({ deleted, silentShards: silent })),
+  clearRetained: verb(others.clearRetained, RETAINED_CLEAR, ({ deleted, silent, resume }) => ({ deleted, silentShards: silent, resume })),
   listDelayed: verb(others.listDelayed, DELAYED_LIST, (page) => ({ messages: page.items, ...tailOf(page) })),
   cancelDelayed: verb(others.cancelDelayed, DELAYED_CANCEL, done),
   clearDelayed: verb(others.clearDelayed, DELAYED_CLEAR, ({ cancelled, silent }) => ({ cancelled, silentShards: silent })),

@@ -477,11 +477,15 @@ export interface ClearRetainedRequest {
   readonly tenant: string;
   /** Topic filter; # is all. */
   readonly filter: string;
+  /** Respond after about two seconds: empty in the first request, then the resume of the last response. */
+  readonly resume?: string | undefined;
 }
 
 export interface ClearRetainedResponse {
   readonly deleted: number;
   readonly silentShards: readonly number[];
+  /** Present if the deletion is incomplete; repeat the request with it. */
+  readonly resume?: string | undefined;
 }
 
 export interface DelayedRow {
@@ -4534,7 +4538,7 @@ export const DeleteRetainedResponse: MessageFns<DeleteRetainedResponse> = {
 };
 
 function createBaseClearRetainedRequest(): ClearRetainedRequest {
-  return { tenant: "", filter: "" };
+  return { tenant: "", filter: "", resume: undefined };
 }
 
 export const ClearRetainedRequest: MessageFns<ClearRetainedRequest> = {
@@ -4544,6 +4548,9 @@ export const ClearRetainedRequest: MessageFns<ClearRetainedRequest> = {
     }
     if (message.filter !== "") {
       writer.uint32(18).string(message.filter);
+    }
+    if (message.resume !== undefined) {
+      writer.uint32(26).string(message.resume);
     }
     return writer;
   },
@@ -4577,6 +4584,14 @@ export const ClearRetainedRequest: MessageFns<ClearRetainedRequest> = {
             message.filter = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.resume = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -4591,7 +4606,7 @@ export const ClearRetainedRequest: MessageFns<ClearRetainedRequest> = {
 };
 
 function createBaseClearRetainedResponse(): ClearRetainedResponse {
-  return { deleted: 0, silentShards: [] };
+  return { deleted: 0, silentShards: [], resume: undefined };
 }
 
 export const ClearRetainedResponse: MessageFns<ClearRetainedResponse> = {
@@ -4605,6 +4620,9 @@ export const ClearRetainedResponse: MessageFns<ClearRetainedResponse> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.resume !== undefined) {
+      writer.uint32(26).string(message.resume);
     }
     return writer;
   },
@@ -4647,6 +4665,14 @@ export const ClearRetainedResponse: MessageFns<ClearRetainedResponse> = {
             }
 
             break;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.resume = reader.string();
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
