@@ -47,7 +47,7 @@ export async function openMetadata(handOver: MetadataHandOver, post: (notice: Me
   const log = new PortLogger(post, new ThreadCells(cells));
   const files = handOver.peerFiles ?? readPeerFiles(settings.grpc.tls);
   const tls = files === null ? null : peerTlsOf(files);
-  const store = openStore(settings.data_path, settings.journal.flush_deadline);
+  const store = await openStore(settings.data_path, settings.journal.flush_deadline);
   store.queue.onFull = (isFull) => {
     if (isFull) log.error('metadata.full', 'the metadata disk is full; this node commits nothing until there is space');
     else log.info('metadata.room', 'the metadata disk has space again');
@@ -157,9 +157,9 @@ function foundingOf(nodeName: string, metadata: MetadataSettings, hasLegacy: boo
   return { kind: 'first-voters', identity, voters: peers.map((_, at) => at + 1) };
 }
 
-function openStore(dataPath: string, flushDeadlineMs: number): MetadataStore {
+async function openStore(dataPath: string, flushDeadlineMs: number): Promise<MetadataStore> {
   try {
-    return MetadataStore.open(join(dataPath, 'metadata'), flushDeadlineMs);
+    return await MetadataStore.openInTurns(join(dataPath, 'metadata'), flushDeadlineMs);
   } catch (error) {
     throw storeFailure(error);
   }

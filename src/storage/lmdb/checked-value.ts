@@ -1,4 +1,4 @@
-import { crc32c } from '../../wire/crc32c.js';
+import { checksum } from '../checksum.js';
 
 /*
   A footer, or a row of the table, as it is stored: its value, then the CRC-32C of key and value, u32 big-endian. What they say decides which
@@ -28,5 +28,5 @@ export function contentOf(stored: Uint8Array): Uint8Array {
 }
 
 function sumOf(key: Uint8Array, value: Uint8Array, length: number): number {
-  return crc32c(value, 0, length, crc32c(key, 0, key.length));
+  return checksum(value, 0, length, checksum(key, 0, key.length));
 }

@@ -1,4 +1,5 @@
 import { closeSync } from 'node:fs';
+import type { Steps } from '../../base/steps.js';
 import { isWhole } from './checked-value.js';
 import { corrupt, type FileMeta, readMeta } from './file-meta.js';
 import { isThere, openFile } from './files.js';
@@ -10,6 +11,10 @@ import { BYTE_ORDER, type LeafNode, NUMBER_ORDER, PageTrees } from './page-tree.
   reads behind the end of the map, which ends the process. So every page of both trees is read and checked first, and the checksums of footers
   and rows. Not read are values that have pages of their own: entries have a checksum. It costs a few microseconds a page.
 */
+
+/** The bytes of rows that one step of `checkTableRows` reads. Each row counts as at least `ROW_BYTES_MIN`. */
+const STEP_BYTES = 1024 * 1024;
+const ROW_BYTES_MIN = 1024;
 
 export type FileRole = 'segment' | 'table';
 
@@ -39,12 +44,16 @@ export class LmdbFile {
     if (this.meta !== null) this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after);
   }
 
-  /** Both trees, and that no page which is in use is in the free list: the next commit would write over it. @throws StoreError corrupt. */
-  check(): void {
+  /**
+   * Checks both trees, and that no page which is in use is in the free list: the next commit would write over it.
+   * @param areRowsChecked `checkTableRows` has passed, so no value is read. @throws StoreError corrupt.
+   */
+  check(areRowsChecked = false): void {
     const { meta } = this;
     if (meta === null) return;
     const trees = new PageTrees(this.path, this.#file, meta);
-    this.#walkMain(trees, meta, () => true);
+    if (areRowsChecked) trees.walk(meta.main, BYTE_ORDER, () => true);
+    else this.#walkMain(trees, meta, () => true);
     const free: Uint8Array[] = [];
     trees.walk(meta.free, NUMBER_ORDER, (node) => {
       free.push(node.value());
@@ -107,18 +116,18 @@ export class LmdbFile {
 }
 
 /** Checks that LMDB may map the file. @throws StoreError corrupt. */
-export function checkLmdbFile(path: string, role: FileRole): void {
+export function checkLmdbFile(path: string, role: FileRole, areRowsChecked = false): void {
   const file = new LmdbFile(path, role);
   try {
-    file.check();
+    file.check(areRowsChecked);
   } finally {
     file.close();
   }
 }
 
 /** LMDB maps what it opens, and believes it. @throws StoreError corrupt. */
-export function checkIfThere(path: string, role: FileRole): void {
-  if (isThere(path)) checkLmdbFile(path, role);
+export function checkIfThere(path: string, role: FileRole, areRowsChecked = false): void {
+  if (isThere(path)) checkLmdbFile(path, role, areRowsChecked);
 }
 
 /** Costs a few small reads. @throws StoreError corrupt. */
@@ -129,4 +138,27 @@ export function isSealedFile(path: string): boolean {
   } finally {
     file.close();
   }
+}
+
+/** Verifies the checksums of a table's rows in steps, if the file exists. Nothing may write it meanwhile. @throws StoreError corrupt or busy. */
+export function* checkTableRows(path: string): Steps {
+  if (!isThere(path)) return;
+  const file = new LmdbFile(path, 'table');
+  try {
+    for (let after = checkSomeRows(file, null); after !== null; after = checkSomeRows(file, after)) yield;
+  } finally {
+    file.close();
+  }
+}
+
+/** @returns the key of the last row that was checked, or null if the file has no more. */
+function checkSomeRows(file: LmdbFile, after: Uint8Array | null): Uint8Array | null {
+  let bytes = 0;
+  let last: Uint8Array | null = null;
+  file.walk(({ key, valueLength }) => {
+    bytes += Math.max(ROW_BYTES_MIN, valueLength);
+    if (bytes >= STEP_BYTES) last = Uint8Array.from(key);
+    return last === null;
+  }, after);
+  return last;
 }

@@ -130,7 +130,7 @@ class LmdbStore implements SegmentStore {
     this.#line = new WriteLine({ ...options, check: () => this.#checkActive(), onFailed: (error) => this.#background.fail(error) });
     this.#background = new WriteLine({ ...options, onFailed: (error) => this.#line.fail(error) });
     const path = join(directory, TABLE_FILE);
-    checkIfThere(path, 'table');
+    checkIfThere(path, 'table', storeOptions.areTableRowsChecked);
     // LMDB ends the process if it cannot write the first pages of a file, and leaves a torn one that no start opens.
     if (sizeOf(path) === 0 && !options.hasRoom(SEGMENT_BYTES_MIN)) throw new StoreError('disk-full', 'the disk has no room for a new lane');
     this.#tableEnvironment = openEnvironment(path, TABLE_MAP_BYTES);
