@@ -2,7 +2,7 @@ import { isClusterFront } from '../../../base/shard-numbers.js';
 import { eachInSteps } from '../../../base/steps.js';
 import type { Call, Front, FrontRequests } from '../../core/peers/ports.js';
 import type { StepQueue } from '../../core/step-queue.js';
-import type { HomeRows } from './home-rows.js';
+import type { HolderRow, HomeRows } from './home-rows.js';
 import { REFUSED } from './ports.js';
 import {
   type Claim,
@@ -36,7 +36,7 @@ export interface HomeSleep {
 }
 
 export interface HoldersParts {
-  readonly rows: Pick<HomeRows, 'has' | 'read' | 'holderOf'>;
+  readonly rows: Pick<HomeRows, 'has' | 'read'>;
   readonly fronts: FrontRequests;
   readonly sleep: HomeSleep;
   /** Restores many sessions, a few in each turn. */
@@ -46,6 +46,8 @@ export interface HoldersParts {
   /** Calls back when no will of the session is on its way to its log, which may be at once. */
   whenWillsArrived(key: string, done: () => void): void;
 }
+
+export type AwakeSession = readonly [key: string, holder: HolderRow | null];
 
 interface Holder {
   readonly front: Front;
@@ -87,13 +89,13 @@ export class Holders {
 
   /**
    * The lead begins. Sessions whose holder cannot be alive are restored.
-   * @param keys the stored sessions that do not sleep.
+   * @param awake the stored sessions that do not sleep, with their last holders.
    * @param mayBeAlive whether a front may have outlived the previous leader.
    */
-  start(keys: readonly string[], mayBeAlive: (front: Front) => boolean): void {
+  start(awake: Iterable<AwakeSession>, mayBeAlive: (front: Front) => boolean): void {
     const orphans: string[] = [];
-    for (const key of keys) {
-      const [front, epoch] = this.#parts.rows.holderOf(key) ?? [null, 0];
+    for (const [key, holder] of awake) {
+      const [front, epoch] = holder ?? [null, 0];
       this.#epoch = Math.max(this.#epoch, epoch);
       if (front !== null && (mayBeAlive(front) || this.#maybeAwait(front))) this.#holders.set(key, { front, epoch, isPresumed: true });
       else orphans.push(key);

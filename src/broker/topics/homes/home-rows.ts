@@ -20,7 +20,7 @@ const PROGRESS = 'progress';
 const HOLDER = 'holder';
 const STARTS = 'starts';
 
-type HolderRow = readonly [front: Front, epoch: number, serial: number];
+export type HolderRow = readonly [front: Front, epoch: number, serial: number];
 
 type SleepFields = readonly [
   dueMs: number,

@@ -6,7 +6,7 @@ import type { Call, Front } from '../../core/peers/ports.js';
 import type { StepQueue } from '../../core/step-queue.js';
 import type { ShardContext } from '../context.js';
 import { sessionRowOf } from '../sessions/rows.js';
-import { Holders, type HomeSleep } from './holders.js';
+import { type AwakeSession, Holders, type HomeSleep } from './holders.js';
 import { HomeFilters } from './home-filters.js';
 import { HomeRows, type StoredSleep } from './home-rows.js';
 import { HomeWills } from './home-wills.js';
@@ -33,7 +33,7 @@ export class SessionHome {
 
   readonly #shared: SharedByHomes;
   /** The sessions that `load` has found awake, until `start`. */
-  #awake: string[] = [];
+  #awake: AwakeSession[] = [];
 
   constructor(context: ShardContext, log: GroupLog, shared: SharedByHomes) {
     const { peers: fronts, leadership: leads, watches } = context;
@@ -72,7 +72,7 @@ export class SessionHome {
     yield* eachInSteps(this.rows.keys(), LOAD_STEP, (key) => {
       const sleep = this.rows.sleepOf(key);
       if (sleep === null) {
-        this.#awake.push(key);
+        this.#awake.push([key, this.rows.holderOf(key)]);
         this.filters.load(key);
       } else {
         this.filters.loadSleeping(sleep);

@@ -44,7 +44,6 @@ class HomeRig {
       rows: {
         has: (key) => this.rows.has(key),
         read: (key) => (this.rows.has(key) ? { session: STATE, progress: null } : null),
-        holderOf: (key) => this.rows.get(key) ?? null,
       },
       fronts: { self: 0, fronts: this.linked, askFront } as unknown as FrontRequests,
       sleep: { has: () => false, mayResume: () => false, wake: () => assert.fail('no session sleeps') },
@@ -165,7 +164,7 @@ test('holders: a grant waits for the will of the earlier connection, and notices
 test('holders: a new leader waits only for the front that a row names, and restores what that front does not report', () => {
   const rig = new HomeRig();
   rig.rows.set('held', [1, 5, 0]).set('given up', [1, 6, 0]).set('of the dead', [0, 7, 0]).set('old', null);
-  rig.holders.start([...rig.rows.keys()], (front) => front !== 0);
+  rig.holders.start(rig.rows, (front) => front !== 0);
   const restored = (): string[] => rig.restored.map(({ key }) => key);
   assert.deepEqual(restored(), ['of the dead', 'old']);
   assert.ok(rig.isCurrent(rig.claim(2)), 'a new session waits for no report');
@@ -177,7 +176,7 @@ test('holders: a new leader waits only for the front that a row names, and resto
 test('holders: a report is believed for a session without rows, unless a later CONNECT has it; against the rows it never is', () => {
   const rig = new HomeRig();
   rig.rows.set('moved', [1, 5, 0]);
-  rig.holders.start(['moved'], () => true);
+  rig.holders.start([['moved', rig.rows.get('moved') ?? null]], () => true);
   const later = rig.claim(1);
   const reported = ['clean', KEY, 'moved'].map((key, at) => ({ key, epoch: 10 + at, wasStored: false }));
   rig.holders.onReport(2, reported);
@@ -191,7 +190,7 @@ test('holders: a report is believed for a session without rows, unless a later C
 test('holders: after a long break of its link a front keeps only the sessions that had no rows, so no will is sent twice', () => {
   const rig = new HomeRig();
   rig.rows.set('persistent', [10_000, 5, 0]).set('with a will', [10_000, 6, 0]);
-  rig.holders.start([...rig.rows.keys()], () => true);
+  rig.holders.start(rig.rows, () => true);
   rig.holders.onFrontLost(10_000);
   rig.holders.onTick(rig.nowMs + 1999);
   assert.equal(rig.restored.length, 0);
@@ -218,7 +217,7 @@ test('holders: a front that links again in time keeps the sessions that it repor
     const rig = new HomeRig();
     const reported = { key: 'reported', epoch: 5, wasStored: true };
     rig.rows.set('reported', [10_000, 5, 0]).set('dropped', [10_000, 6, 0]);
-    rig.holders.start([...rig.rows.keys()], () => !isNewLeader);
+    rig.holders.start(rig.rows, () => !isNewLeader);
     if (!isNewLeader) rig.holders.onFrontLost(10_000);
     rig.linked.push(10_000);
     rig.holders.onFrontLost(10_000);
@@ -234,7 +233,7 @@ test('holders: epochs rise above the stored ones when the clock was set back', (
   const rig = new HomeRig();
   const stored = (rig.nowMs + 60_000) * 1000;
   rig.rows.set('other', [1, stored, 0]);
-  rig.holders.start(['other'], () => false);
+  rig.holders.start([['other', rig.rows.get('other') ?? null]], () => false);
   assert.ok(grantOf(rig.claim(1)).epoch > stored);
 });
 
@@ -242,7 +241,7 @@ test('holders: rows that cannot be read are tried once, and do not keep their cl
   const rig = new HomeRig();
   rig.areRowsReadable = false;
   rig.rows.set(KEY, null);
-  rig.holders.start([KEY], () => false);
+  rig.holders.start([[KEY, rig.rows.get(KEY) ?? null]], () => false);
   assert.equal(grantOf(rig.claim(1)).state, null);
   assert.equal(rig.restored.length, 1);
 });
