@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { finishInTurns } from '../../base/steps.js';
-import { checkTableRows } from '../../storage/lmdb/file-check.js';
+import { checkStoreFiles } from '../../storage/lmdb/directory-check.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
-import { TABLE_FILE } from '../../storage/lmdb/names.js';
 import { type SegmentStore, type StateTableStore, StoreError, type TableChange } from '../../storage/ports.js';
 import { VersionFile } from '../../storage/version-file.js';
 import { type ChunkSums, sumSlots } from './chunk-sums.js';
@@ -37,13 +36,10 @@ export class MetadataStore {
     return new MetadataStore(openLmdbStore({ directory, flushDeadlineMs }), new VersionFile(join(directory, VERSION_FILE)));
   }
 
-  /** Like `open`, but verifies the checksums of the table's rows in short turns, because they include whole snapshots. */
+  /** Like `open`, but checks the table in short turns, because its rows include whole snapshots. */
   static async openInTurns(directory: string, flushDeadlineMs: number): Promise<MetadataStore> {
-    await finishInTurns(checkTableRows(join(directory, TABLE_FILE)));
-    return new MetadataStore(
-      openLmdbStore({ directory, flushDeadlineMs, areTableRowsChecked: true }),
-      new VersionFile(join(directory, VERSION_FILE)),
-    );
+    const checkedFiles = await finishInTurns(checkStoreFiles(directory));
+    return new MetadataStore(openLmdbStore({ directory, flushDeadlineMs, checkedFiles }), new VersionFile(join(directory, VERSION_FILE)));
   }
 
   /** @throws StoreError corrupt if the table was rolled back. */

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
+import type { Steps } from '../../base/steps.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
 import { type CopyFacts, factsOf, isOutdated, recoverCopy } from '../../journal/replication/forced-recovery.js';
 import { LaneReplica } from '../../journal/replication/lane-replica.js';
@@ -83,6 +84,12 @@ export class LaneCopies {
     this.#parts = parts;
     this.#fence = new GenerationFence(parts);
     this.followPlan();
+  }
+
+  /** Checks the files of the stored copies. It must end before the first tick, which opens them. */
+  *checkFiles(): Steps {
+    const { disks } = this.#parts;
+    for (const { lane, isStored } of this.#slots.values()) if (isStored && disks.checkFiles !== undefined) yield* disks.checkFiles(lane);
   }
 
   /** Gives each lane of this thread a slot. A split adds lanes. */

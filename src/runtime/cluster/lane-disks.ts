@@ -3,9 +3,11 @@ import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { flushPath } from '../../base/durable-file.js';
 import type { Logger } from '../../base/logger.js';
+import type { Steps } from '../../base/steps.js';
 import { checkEntry } from '../../journal/log/entry.js';
 import { isIntact } from '../../journal/replication/checked-bytes.js';
 import type { Settings } from '../../settings/schema.js';
+import { checkStoreFiles } from '../../storage/lmdb/directory-check.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import type { SegmentStore, StoredVersion } from '../../storage/ports.js';
 import { VersionFile } from '../../storage/version-file.js';
@@ -18,6 +20,8 @@ export interface LaneDisks {
   /** The free space of the disk; 0 if it cannot be measured. */
   freeBytes(): number;
   has(lane: number): boolean;
+  /** Checks the files of a closed copy and of its Raft log in steps, which makes the next opening of each quick. */
+  checkFiles?(lane: number): Steps;
   /** Both make the store if it is not there. @throws StoreError. */
   openCopy(lane: number): SegmentStore;
   openLog(lane: number): SegmentStore;
@@ -53,11 +57,19 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
   const pathOf = (lane: number, part: 'log' | 'all'): string =>
     resolve(settings.data_path, 'journal', `lane-${lane}`, part === 'log' ? LOG_DIRECTORY : '');
   const versionPathOf = (lane: number): string => resolve(settings.data_path, 'journal', `raft-${lane}.version`);
+  const checked = new Map<string, ReadonlySet<string>>();
+  const takeChecked = (directory: string): ReadonlySet<string> | undefined => {
+    const names = checked.get(directory);
+    checked.delete(directory);
+    return names;
+  };
   /** A rename is one step, so a crash leaves no half of a copy that would be taken for a whole one. */
   const rename = (lane: number, part: 'log' | 'all', name: string): string => {
     const from = pathOf(lane, part);
     const to = resolve(settings.data_path, 'journal', name);
     if (!existsSync(from)) return to;
+    checked.delete(from);
+    checked.delete(pathOf(lane, 'log'));
     renameSync(from, to);
     for (const directory of new Set([dirname(from), dirname(to)])) flushPath(directory);
     return to;
@@ -66,6 +78,7 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
     openCopy: (directory) =>
       openLmdbStore({
         directory,
+        checkedFiles: takeChecked(directory),
         flushDeadlineMs,
         log,
         mayLend,
@@ -74,6 +87,7 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
     openLog: (lane) =>
       openLmdbStore({
         directory: resolve(lane, LOG_DIRECTORY),
+        checkedFiles: takeChecked(resolve(lane, LOG_DIRECTORY)),
         flushDeadlineMs,
         log,
         needsWholeLog,
@@ -84,6 +98,9 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
     freeBytes: () => freeBytesOf(resolve(settings.data_path, 'journal')) ?? 0,
     staged: openStagedLanes(resolve(settings.data_path, 'journal'), openers),
     has: (lane) => existsSync(pathOf(lane, 'all')),
+    *checkFiles(lane): Steps {
+      for (const directory of [pathOf(lane, 'all'), pathOf(lane, 'log')]) checked.set(directory, yield* checkStoreFiles(directory));
+    },
     openCopy: (lane) => openers.openCopy(pathOf(lane, 'all')),
     openLog: (lane) => openers.openLog(pathOf(lane, 'all')),
     openLogVersion: (lane) => new VersionFile(versionPathOf(lane)),

@@ -42,16 +42,20 @@ export function* openJournal(
   const ownLanes = lanesOf(shard, shape, shardCount);
   const limits = laneLimits(settings, shardCount, ownLanes.length);
   try {
-    const lanes = ownLanes.map((lane): LaneParts => {
+    const lanes: LaneParts[] = [];
+    for (const lane of ownLanes) {
+      const directory = laneDirectory(settings.data_path, lane);
+      const checkedFiles = platform.checkStoreFiles && (yield* platform.checkStoreFiles(directory));
       const store = platform.openStore({
-        directory: laneDirectory(settings.data_path, lane),
+        directory,
+        checkedFiles,
         flushDeadlineMs: journal.flush_deadline,
         log,
         spareTime,
         isEntry: ({ group, index, bytes }) => checkEntry(bytes, group, index) === null,
       });
-      return { store, groups: groupsOfLane(lane, shape), limits };
-    });
+      lanes.push({ store, groups: groupsOfLane(lane, shape), limits });
+    }
     lanes.push(...memoryLanes(memoryGroupsOf(shard, shape, shardCount), limits, platform));
     return yield* ShardJournal.open({
       ...journalLimits(settings),

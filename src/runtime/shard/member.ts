@@ -2,6 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { levelHas } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import { frontNumber } from '../../base/shard-numbers.js';
+import type { Steps } from '../../base/steps.js';
 import type { ShardId } from '../../broker/core/model.js';
 import type { EventWants } from '../../broker/topics/observe/live-events.js';
 import { shapeOfLanes } from '../../journal/placement.js';
@@ -148,6 +149,11 @@ export class Member implements ClusterDirectory {
   /** No lead of this thread can move to another node any more. */
   get hasHandedOver(): boolean {
     return [...this.#copies.replicas()].every(([, { lead }]) => lead === null || !lead.mayHandOver);
+  }
+
+  /** Checks the files of this thread's copies. It must end before `start`. */
+  checkFiles(): Steps {
+    return this.#copies.checkFiles();
   }
 
   /** The front has started, and its listeners are known. */

@@ -7,6 +7,7 @@ import { type Random, SystemRandom } from '../../base/random.js';
 import { REPLICA_LIMITS, type ReplicaLimits } from '../../journal/replication/limits.js';
 import { type CellWaits, systemWaits } from '../../ring/cell-waits.js';
 import type { Settings } from '../../settings/schema.js';
+import { checkStoreFiles } from '../../storage/lmdb/directory-check.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import type { LmdbStoreOptions } from '../../storage/lmdb/store-options.js';
 import { scrubTable } from '../../storage/lmdb/store-scrub.js';
@@ -36,6 +37,8 @@ export interface ShardPlatform {
   openArrivals(anchor: ClockAnchor): ArrivalClock;
   /** Opens the store of one lane of the journal. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
+  /** Checks the files of a store in steps before it is opened. A platform without files lacks it. */
+  readonly checkStoreFiles?: typeof checkStoreFiles;
   /** Checks the table of a store that another thread has open. A platform without files lacks it. */
   readonly scrubTable?: typeof scrubTable;
   /** Serves all journals of the thread. Undefined on a node without `storage.remote.url`. */
@@ -65,6 +68,7 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     garbage: new GarbageWatch(peers.length),
     openArrivals: (anchor) => new ArrivalClock(anchor),
     openStore: openLmdbStore,
+    checkStoreFiles,
     scrubTable,
     remote,
     connectRemote: (port) => remote?.connect(port),

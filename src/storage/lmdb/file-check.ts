@@ -1,5 +1,5 @@
 import { closeSync } from 'node:fs';
-import type { Steps } from '../../base/steps.js';
+import { finishSteps, type Steps } from '../../base/steps.js';
 import { isWhole } from './checked-value.js';
 import { corrupt, type FileMeta, readMeta } from './file-meta.js';
 import { isThere, openFile } from './files.js';
@@ -11,10 +11,6 @@ import { BYTE_ORDER, type LeafNode, NUMBER_ORDER, PageTrees } from './page-tree.
   reads behind the end of the map, which ends the process. So every page of both trees is read and checked first, and the checksums of footers
   and rows. Not read are values that have pages of their own: entries have a checksum. It costs a few microseconds a page.
 */
-
-/** The bytes of rows that one step of `checkTableRows` reads. Each row counts as at least `ROW_BYTES_MIN`. */
-const STEP_BYTES = 1024 * 1024;
-const ROW_BYTES_MIN = 1024;
 
 export type FileRole = 'segment' | 'table';
 
@@ -41,19 +37,20 @@ export class LmdbFile {
 
   /** Checks and visits rows in order until `visit` returns false. @param after skips the keys up to this one. @throws StoreError corrupt. */
   walk(visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
-    if (this.meta !== null) this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after);
+    if (this.meta !== null) finishSteps(this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after));
   }
 
-  /**
-   * Checks both trees, and that no page which is in use is in the free list: the next commit would write over it.
-   * @param areRowsChecked `checkTableRows` has passed, so no value is read. @throws StoreError corrupt.
-   */
-  check(areRowsChecked = false): void {
+  /** Both trees, and that no page which is in use is in the free list: the next commit would write over it. @throws StoreError corrupt. */
+  check(): void {
+    finishSteps(this.checkInSteps());
+  }
+
+  /** Like `check`. Nothing may write the file between the steps. */
+  *checkInSteps(): Steps {
     const { meta } = this;
     if (meta === null) return;
     const trees = new PageTrees(this.path, this.#file, meta);
-    if (areRowsChecked) trees.walk(meta.main, BYTE_ORDER, () => true);
-    else this.#walkMain(trees, meta, () => true);
+    yield* this.#walkMain(trees, meta, () => true);
     const free: Uint8Array[] = [];
     trees.walk(meta.free, NUMBER_ORDER, (node) => {
       free.push(node.value());
@@ -74,12 +71,12 @@ export class LmdbFile {
     closeSync(this.#file);
   }
 
-  #walkMain(trees: PageTrees, meta: FileMeta, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
+  #walkMain(trees: PageTrees, meta: FileMeta, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Steps {
     const visitChecked = (node: LeafNode): boolean => {
       this.#checkRow(node);
       return visit(node);
     };
-    trees.walk(meta.main, BYTE_ORDER, visitChecked, after);
+    return trees.walkInSteps(meta.main, BYTE_ORDER, visitChecked, after);
   }
 
   #checkRow(node: LeafNode): void {
@@ -116,18 +113,18 @@ export class LmdbFile {
 }
 
 /** Checks that LMDB may map the file. @throws StoreError corrupt. */
-export function checkLmdbFile(path: string, role: FileRole, areRowsChecked = false): void {
+export function checkLmdbFile(path: string, role: FileRole): void {
   const file = new LmdbFile(path, role);
   try {
-    file.check(areRowsChecked);
+    file.check();
   } finally {
     file.close();
   }
 }
 
 /** LMDB maps what it opens, and believes it. @throws StoreError corrupt. */
-export function checkIfThere(path: string, role: FileRole, areRowsChecked = false): void {
-  if (isThere(path)) checkLmdbFile(path, role, areRowsChecked);
+export function checkIfThere(path: string, role: FileRole): void {
+  if (isThere(path)) checkLmdbFile(path, role);
 }
 
 /** Costs a few small reads. @throws StoreError corrupt. */
@@ -138,27 +135,4 @@ export function isSealedFile(path: string): boolean {
   } finally {
     file.close();
   }
-}
-
-/** Verifies the checksums of a table's rows in steps, if the file exists. Nothing may write it meanwhile. @throws StoreError corrupt or busy. */
-export function* checkTableRows(path: string): Steps {
-  if (!isThere(path)) return;
-  const file = new LmdbFile(path, 'table');
-  try {
-    for (let after = checkSomeRows(file, null); after !== null; after = checkSomeRows(file, after)) yield;
-  } finally {
-    file.close();
-  }
-}
-
-/** @returns the key of the last row that was checked, or null if the file has no more. */
-function checkSomeRows(file: LmdbFile, after: Uint8Array | null): Uint8Array | null {
-  let bytes = 0;
-  let last: Uint8Array | null = null;
-  file.walk(({ key, valueLength }) => {
-    bytes += Math.max(ROW_BYTES_MIN, valueLength);
-    if (bytes >= STEP_BYTES) last = Uint8Array.from(key);
-    return last === null;
-  }, after);
-  return last;
 }

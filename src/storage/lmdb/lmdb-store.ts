@@ -101,6 +101,8 @@ class LmdbStore implements SegmentStore {
   readonly #sealedBytes = new Map<SegmentId, number>();
   /** Sealed segments that this process checked or wrote: they are opened again without a check, which reads all of a file. */
   readonly #checked = new Set<SegmentId>();
+  /** The names of the files that were checked before the store was opened, and have not been mapped yet. */
+  readonly #checkedBefore: Set<string>;
   readonly #sums: SealedSums;
   /** See `ScrubbedStore.segments`. */
   readonly #scrubbed = new Map<SegmentId, boolean>();
@@ -130,7 +132,8 @@ class LmdbStore implements SegmentStore {
     this.#line = new WriteLine({ ...options, check: () => this.#checkActive(), onFailed: (error) => this.#background.fail(error) });
     this.#background = new WriteLine({ ...options, onFailed: (error) => this.#line.fail(error) });
     const path = join(directory, TABLE_FILE);
-    checkIfThere(path, 'table', storeOptions.areTableRowsChecked);
+    this.#checkedBefore = new Set(storeOptions.checkedFiles);
+    if (!this.#checkedBefore.delete(TABLE_FILE)) checkIfThere(path, 'table');
     // LMDB ends the process if it cannot write the first pages of a file, and leaves a torn one that no start opens.
     if (sizeOf(path) === 0 && !options.hasRoom(SEGMENT_BYTES_MIN)) throw new StoreError('disk-full', 'the disk has no room for a new lane');
     this.#tableEnvironment = openEnvironment(path, TABLE_MAP_BYTES);
@@ -334,7 +337,7 @@ class LmdbStore implements SegmentStore {
 
   #openSegment(id: SegmentId): LmdbSegment {
     const path = this.#pathOf(id);
-    if (!this.#checked.has(id)) checkIfThere(path, 'segment');
+    if (!this.#checkedBefore.delete(segmentName(id)) && !this.#checked.has(id)) checkIfThere(path, 'segment');
     const environment = openEnvironment(path, SEGMENT_MAP_BYTES);
     const data = new EntryFile(dataName(path), this.#laneDirectory);
     const segment = new LmdbSegment({
@@ -401,6 +404,7 @@ class LmdbStore implements SegmentStore {
     this.#close(id);
     this.#sealedBytes.delete(id);
     this.#checked.delete(id);
+    this.#checkedBefore.delete(segmentName(id));
     this.#scrubbed.delete(id);
   }
 

@@ -1,4 +1,5 @@
 import { readSync } from 'node:fs';
+import { finishSteps, type Steps } from '../../base/steps.js';
 import { corrupt, type FileMeta, type TreeRoot } from './file-meta.js';
 
 /*
@@ -19,6 +20,8 @@ const PAGE_FLAG_BRANCH = 0x01;
 const PAGE_FLAG_LEAF = 0x02;
 const PAGE_FLAG_OVERFLOW = 0x04;
 const NODE_FLAG_OVERFLOW = 0x01;
+/** A walk in steps pauses at the end of a leaf page once it has seen this many pages. */
+const STEP_PAGES = 64;
 
 /** Whether `left` comes before `right`. */
 type KeyOrder = (left: Uint8Array, right: Uint8Array) => boolean;
@@ -49,6 +52,7 @@ export class PageTrees {
   readonly #used: Uint8Array;
   readonly #levels: Buffer[] = [];
   readonly #overflowHead = Buffer.alloc(HEADER_BYTES);
+  #stepPages = 0;
 
   constructor(path: string, file: number, meta: FileMeta) {
     this.#path = path;
@@ -59,9 +63,14 @@ export class PageTrees {
 
   /** All nodes in order of their keys, or those after a key, until `visit` returns false. @throws StoreError corrupt. */
   walk(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
+    finishSteps(this.walkInSteps(root, order, visit, after));
+  }
+
+  /** Like `walk`. Nothing may write the file between the steps. */
+  *walkInSteps(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Steps {
     if (root.depth === 0) return;
     const walk = new Walk(this, order, visit, after);
-    if (this.#descend(root.page, root.depth, walk) && after === null && walk.entries !== root.entries)
+    if ((yield* this.#descend(root.page, root.depth, walk)) && after === null && walk.entries !== root.entries)
       throw corrupt(this.#path, `has ${walk.entries} entries of ${root.entries}`);
   }
 
@@ -103,24 +112,29 @@ export class PageTrees {
   }
 
   /** @returns false if the visitor ended it. */
-  #descend(number: number, depth: number, walk: Walk): boolean {
+  *#descend(number: number, depth: number, walk: Walk): Steps<boolean> {
     const page = this.#read(number, depth);
     const count = this.#checkHead(page, number, depth === 1 ? PAGE_FLAG_LEAF : PAGE_FLAG_BRANCH);
+    if (depth === 1) return this.#leafPage(page, number, count, walk);
     for (let i = 0; i < count; i += 1) {
       const at = this.#nodeAt(page, number, i);
-      if (depth === 1) {
-        if (!this.#leafNode(page, number, at, walk)) return false;
-        continue;
-      }
       const keyLength = page.readUInt16LE(at + 6);
       if (at + NODE_BYTES + keyLength > page.length) throw this.#bad(number, 'a key extends beyond the page');
       if (i > 0 && !walk.enter(page.subarray(at + NODE_BYTES, at + NODE_BYTES + keyLength)))
         throw this.#bad(number, 'keys are out of order');
       // All keys of a child are below the key of the next one.
       if (i + 1 < count && walk.skips(page, this.#nodeAt(page, number, i + 1))) continue;
-      if (!this.#descend(childOf(page, at), depth - 1, walk)) return false;
+      if (!(yield* this.#descend(childOf(page, at), depth - 1, walk))) return false;
+      if (this.#stepPages < STEP_PAGES) continue;
+      this.#stepPages = 0;
+      yield;
     }
-    if (depth === 1) walk.leave();
+    return true;
+  }
+
+  #leafPage(page: Buffer, number: number, count: number, walk: Walk): boolean {
+    for (let i = 0; i < count; i += 1) if (!this.#leafNode(page, number, this.#nodeAt(page, number, i), walk)) return false;
+    walk.leave();
     return true;
   }
 
@@ -188,6 +202,7 @@ export class PageTrees {
   #use(number: number): void {
     if (this.#used[number] === 1) throw this.#bad(number, 'referenced twice');
     this.#used[number] = 1;
+    this.#stepPages += 1;
   }
 
   /** Beyond 2^48 it is no page of ours, whatever the rest says. */

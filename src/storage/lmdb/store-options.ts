@@ -15,8 +15,8 @@ export interface LmdbStoreOptions {
   readonly mayLend?: () => boolean;
   /** Whether an entry is as it was written: what a crash interrupted is not. Asked of the last long ones at a start. By default it has to have bytes. */
   readonly isEntry?: (entry: SegmentEntry) => boolean;
-  /** The caller has just run `checkTableRows` on the table, so opening checks only its pages. */
-  readonly areTableRowsChecked?: boolean;
+  /** The result of `checkStoreFiles`, if nothing has written to the directory since. These files are opened once without a check. */
+  readonly checkedFiles?: ReadonlySet<string> | undefined;
 }
 
 /** The default of `isEntry`. */
