@@ -377,7 +377,13 @@ class LmdbStore implements SegmentStore {
   /** What the write-ahead log says of a segment that is sealed, or gone, is in it, or was. Long commits are looked for beside the others. */
   #adopt(ahead: WriteAheadLog): void {
     const newest = Math.max(0, ...this.list().map(({ id }) => id));
-    const isOver = (id: SegmentId): boolean => (this.#names.has(segmentName(id)) ? this.#readSealed(id) === true : id < newest);
+    // The log asks for each of its commits, and the answer for an unsealed segment comes from its file.
+    const answers = new Map<SegmentId, boolean>();
+    const isOver = (id: SegmentId): boolean => {
+      const answer = answers.get(id) ?? (this.#names.has(segmentName(id)) ? this.#readSealed(id) === true : id < newest);
+      answers.set(id, answer);
+      return answer;
+    };
     ahead.forget(isOver);
     const missingOf = (id: SegmentId, entries: readonly SegmentEntry[]): readonly SegmentEntry[] => {
       try {
