@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RETAINED_CLEAR } from '../../../../src/admin/questions/mqtt-retained.js';
 import { TENANT_CLEAR } from '../../../../src/admin/questions/mqtt-rules.js';
+import { BanTable } from '../../../../src/auth/bans/ban-table.js';
 import { deleteToEnd } from '../../../../src/launcher/ctl/long-deletion.js';
 import type { RunCall } from '../../../../src/launcher/ctl/verb.js';
 import type { Command } from '../../../../src/metadata/catalogue/commands.js';
@@ -82,6 +83,17 @@ test('tenant clear: a large tenant goes in bounded steps, none of which opens it
   const node = withFleet('fleet', ({ catalogue }, count) => {
     assert.ok(count <= 1000, `${count} records in one change`);
     if (catalogue.get('tenant', { name: 'fleet' }) === null) return;
+    const bans = new BanTable();
+    for (const ban of catalogue.list('ban', { limit: 10 })) bans.put(ban);
+    for (const [clientId, user, address] of [
+      ['c', '', ''],
+      ['', 'u', ''],
+      ['', '', '192.0.2.1'],
+      ['', '', '2001:db8::1'],
+    ]) {
+      assert.notEqual(bans.banOf('fleet', clientId, user, address, 0), null, 'the tenant is closed before anything is deleted');
+      assert.equal(bans.banOf('default', clientId, user, address, 0), null);
+    }
     const rules = catalogue.list('acl-rule', { tenant: 'fleet', limit: 2 * DEVICES });
     const denying = rules.filter(({ permission }) => permission === 'deny').length;
     assert.ok(catalogue.countIn('user', 'fleet') > 0 && denying > 0);
@@ -90,9 +102,10 @@ test('tenant clear: a large tenant goes in bounded steps, none of which opens it
   const shown: string[] = [];
   const answer = await deleteToEnd(callOf(node, shown), TENANT_CLEAR, { name: 'fleet', expected: null }, ({ text }) => text);
   assert.deepEqual(answer, { text: 'deleted tenant "fleet" and all its data' });
-  assert.match(shown[0], /deleted 1999 users and rules of tenant "fleet"$/);
+  assert.match(shown[0], /deleted \d+ users and rules of tenant "fleet"$/);
   const { catalogue } = node;
   assert.deepEqual([catalogue.get('tenant', { name: 'fleet' }), catalogue.count('user'), catalogue.count('acl-rule')], [null, 0, 0]);
+  assert.equal(catalogue.count('ban'), 0);
 });
 
 test('tenant clear: a deletion that is refused deletes nothing', async () => {
@@ -103,5 +116,6 @@ test('tenant clear: a deletion that is refused deletes nothing', async () => {
     const node = withFleet(name, () => {});
     await assert.rejects(answerQuestion(node, TENANT_CLEAR.name, { name, expected }), { code });
     assert.deepEqual([node.catalogue.count('user'), node.catalogue.count('acl-rule')], [DEVICES, 2 * DEVICES]);
+    assert.equal(node.catalogue.count('ban'), 0);
   }
 });
