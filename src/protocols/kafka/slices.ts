@@ -53,6 +53,17 @@ export function answerInSlices<Response>({ kafka, client, answer }: Exchange<Res
   if (requests.push(slice) === 1) start(broker, slice);
 }
 
+/** Suspends the work until `begin` has called back. @returns what it passed. */
+export function* awaitResult<Result>(begin: (done: (result: Result) => void) => void): Sliced<Result> {
+  let result: Result | undefined;
+  yield (resume) =>
+    begin((given) => {
+      result = given;
+      resume();
+    });
+  return result as Result;
+}
+
 function start(broker: ShardContext, slice: Slice): void {
   if (!slice()) return;
   const line = ofShard.get(broker) ?? [];

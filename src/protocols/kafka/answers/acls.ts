@@ -6,7 +6,7 @@ import { ERROR } from '../error-codes.js';
 import { CREATE_ACLS, DELETE_ACLS, DESCRIBE_ACLS } from '../messages/access.js';
 import { isSuperuser, nameOf } from '../rights.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, awaitResult, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { ANY, type Binding, bindingsOf, LITERAL, PREFIXED, ruleOf } from './acl-bindings.js';
 import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
@@ -21,6 +21,8 @@ const NOT_ALLOWED = 'only superusers can describe and change ACLs';
 
 type KnownRule = StoredAclRule & { readonly revision: number };
 type Described = ResponseOf<typeof DESCRIBE_ACLS>;
+type Faults = readonly (string | null)[];
+type Created = ResponseOf<typeof CREATE_ACLS>;
 type Deleted = ResponseOf<typeof DELETE_ACLS>;
 type Filter = RequestOf<typeof DELETE_ACLS>['filters'][number];
 
@@ -76,25 +78,25 @@ function* describeAcls(filter: Filter, { kafka, client, version }: Exchange<Desc
   return { throttleTimeMs: 0, errorCode: ERROR.none, errorMessage: null, resources };
 }
 
-export const createAclsRoute: Route = route(CREATE_ACLS, ({ creations }, { kafka, client, answer }) => {
+/** It is served like the long requests, so that it does not overtake one of them on its connection. */
+export const createAclsRoute: Route = route(CREATE_ACLS, (request, exchange) => answerInSlices(exchange, createAcls(request, exchange)));
+
+function* createAcls({ creations }: RequestOf<typeof CREATE_ACLS>, { kafka, client }: Exchange<Created>): Sliced<Created> {
   const planned = creations.map(({ resourcePatternType: patternType, ...binding }) =>
     isSuperuser(client) ? ruleOf(client.tenantName, { ...binding, patternType }) : NOT_ALLOWED,
   );
   const commands = planned.flatMap((value): CatalogueCommand[] =>
     typeof value === 'string' ? [] : [{ kind: 'put-acl-rule', value, expected: null }],
   );
-  const reply = (faults: readonly (string | null)[]): void => {
-    const left = [...faults];
-    const results = planned.map((rule) => {
-      const errorMessage = typeof rule === 'string' ? rule : (left.shift() ?? null);
-      const errorCode = errorMessage === null ? ERROR.none : rule === NOT_ALLOWED ? ERROR.clusterAuthorizationFailed : ERROR.invalidRequest;
-      return { errorCode, errorMessage };
-    });
-    answer({ throttleTimeMs: 0, results });
-  };
-  if (commands.length === 0) reply([]);
-  else kafka.catalogue.change(commands, nameOf(client), reply);
-});
+  const left =
+    commands.length === 0 ? [] : [...(yield* awaitResult<Faults>((done) => kafka.catalogue.change(commands, nameOf(client), done)))];
+  const results = planned.map((rule) => {
+    const errorMessage = typeof rule === 'string' ? rule : (left.shift() ?? null);
+    const errorCode = errorMessage === null ? ERROR.none : rule === NOT_ALLOWED ? ERROR.clusterAuthorizationFailed : ERROR.invalidRequest;
+    return { errorCode, errorMessage };
+  });
+  return { throttleTimeMs: 0, results };
+}
 
 export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, exchange) =>
   answerInSlices(exchange, deleteAcls(filters, exchange)),
@@ -123,13 +125,9 @@ function* deleteAcls(filters: readonly Filter[], { kafka, client }: Exchange<Del
   }
   const commands = [...gone.values()].map(({ rule, actions }) => without(rule, actions));
   const deleted = [...gone.values()].filter(({ rule, actions }) => actions.size === rule.actions.length).map(({ rule }) => rule);
-  let faults: readonly (string | null)[] = [];
-  if (commands.length > 0)
-    yield (resume) =>
-      closeAndChange(kafka, client, closingRulesFor(deleted), storedClosing, commands, (results) => {
-        faults = results;
-        resume();
-      });
+  const change = (done: (faults: Faults) => void): void =>
+    closeAndChange(kafka, client, closingRulesFor(deleted), storedClosing, commands, done);
+  const faults = commands.length === 0 ? [] : yield* awaitResult(change);
   const byName = new Map([...gone.keys()].map((name, at) => [name, faults[at]]));
   const filterResults = found.map((each) => ({
     errorCode: ERROR.none,

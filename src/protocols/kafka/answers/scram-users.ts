@@ -7,7 +7,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ALTER_USER_SCRAM_CREDENTIALS, DESCRIBE_USER_SCRAM_CREDENTIALS } from '../messages/access.js';
 import { isSuperuser, nameOf } from '../rights.js';
 import { type Exchange, type Route, route } from '../route.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, awaitResult, encodedList, type Sliced } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 
 /*
@@ -26,6 +26,7 @@ const NOT_ALLOWED = 'only superusers can describe and change SCRAM credentials';
 
 type AlterRequest = RequestOf<typeof ALTER_USER_SCRAM_CREDENTIALS>;
 type DescribeRequest = RequestOf<typeof DESCRIBE_USER_SCRAM_CREDENTIALS>;
+type Altered = ResponseOf<typeof ALTER_USER_SCRAM_CREDENTIALS>;
 type Described = ResponseOf<typeof DESCRIBE_USER_SCRAM_CREDENTIALS>;
 type Upsertion = AlterRequest['upsertions'][number];
 
@@ -78,7 +79,12 @@ interface Fault {
   readonly errorMessage: string;
 }
 
-export const alterScramRoute: Route = route(ALTER_USER_SCRAM_CREDENTIALS, (request, { kafka, client, answer }) => {
+/** It is served like a description, so that it does not overtake one on its connection. */
+export const alterScramRoute: Route = route(ALTER_USER_SCRAM_CREDENTIALS, (request, exchange) =>
+  answerInSlices(exchange, alterUsers(request, exchange)),
+);
+
+function* alterUsers(request: AlterRequest, { kafka, client }: Exchange<Altered>): Sliced<Altered> {
   const users = [...request.deletions, ...request.upsertions].map(({ name }) => name);
   const names = [...new Set(users)];
   const planned = names.map((name): CatalogueCommand | Fault => {
@@ -89,18 +95,15 @@ export const alterScramRoute: Route = route(ALTER_USER_SCRAM_CREDENTIALS, (reque
     return commandFor(kafka.catalogue.reader, client, name, request);
   });
   const commands = planned.filter((each) => 'kind' in each);
-  const reply = (faults: readonly (string | null)[]): void => {
-    const left = [...faults];
-    const results = planned.map((each, at) => {
-      if ('errorCode' in each) return { user: names[at], ...each };
-      const errorMessage = left.shift() ?? null;
-      return { user: names[at], errorCode: errorMessage === null ? ERROR.none : ERROR.unacceptableCredential, errorMessage };
-    });
-    answer({ throttleTimeMs: 0, results });
-  };
-  if (commands.length === 0) reply([]);
-  else kafka.catalogue.change(commands, nameOf(client), reply);
-});
+  const change = (done: (faults: readonly (string | null)[]) => void): void => kafka.catalogue.change(commands, nameOf(client), done);
+  const left = commands.length === 0 ? [] : [...(yield* awaitResult(change))];
+  const results = planned.map((each, at) => {
+    if ('errorCode' in each) return { user: names[at], ...each };
+    const errorMessage = left.shift() ?? null;
+    return { user: names[at], errorCode: errorMessage === null ? ERROR.none : ERROR.unacceptableCredential, errorMessage };
+  });
+  return { throttleTimeMs: 0, results };
+}
 
 function commandFor(
   reader: CatalogueReader,
