@@ -349,10 +349,9 @@ export class ShardJournal implements Journal {
     this.remoteReader.close();
     await this.#compaction.close();
     const { clock, loop = SYSTEM_LOOP } = this.#options;
-    for (const { groups, pins, store } of this.#lanes) {
-      const tables = groups.map((group) => group.tables);
-      if (this.state === 'writable' && !pins.isTablePinned && store.isReplicated !== true) await writeLastCheckpoints(tables, clock, loop);
-    }
+    const lanes = this.#lanes.filter(({ pins, store }) => !pins.isTablePinned && store.isReplicated !== true);
+    const tables = lanes.flatMap(({ groups }) => groups.map((group) => group.tables));
+    if (this.state === 'writable') await writeLastCheckpoints(tables, clock, loop);
     for (const { segments } of this.#lanes) segments.close();
     for (const { store } of this.#lanes) await store.close();
   }
