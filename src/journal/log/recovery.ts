@@ -27,6 +27,7 @@ export function* recover(store: SegmentStore, segments: Segments, groups: readon
   const unsealed: WritableSegment[] = [];
   for (const { id, isSealed, isQuarantined } of store.list()) {
     if (isQuarantined) continue;
+    if (isSealed && store.checkSealed !== undefined) yield* store.checkSealed(id);
     try {
       const segment = isSealed ? null : store.reopen(id);
       if (segment === null) yield* loadSealed(id, segments, groups);

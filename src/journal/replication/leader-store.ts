@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.js';
+import type { Steps } from '../../base/steps.js';
 import type { LogIndex } from '../../raft/messages.js';
 import {
   type ReadableSegment,
@@ -115,6 +116,11 @@ export class LeaderStore implements SegmentStore {
   open(id: SegmentId): WritableSegment {
     this.#reader(id);
     return this.#handleOf(id);
+  }
+
+  *checkSealed(id: SegmentId): Steps {
+    const { store } = this.#copy;
+    if (this.#copy.isSealed(id) && store.checkSealed !== undefined) yield* store.checkSealed(id);
   }
 
   linksOf(id: SegmentId): number {

@@ -20,7 +20,7 @@ export interface LaneDisks {
   /** The free space of the disk; 0 if it cannot be measured. */
   freeBytes(): number;
   has(lane: number): boolean;
-  /** Checks the files of a closed copy and of its Raft log in steps, which makes the next opening of each quick. */
+  /** Checks the tables and unsealed segments of a closed copy and of its Raft log in steps, which makes the next opening of each quick. */
   checkFiles?(lane: number): Steps;
   /** Both make the store if it is not there. @throws StoreError. */
   openCopy(lane: number): SegmentStore;

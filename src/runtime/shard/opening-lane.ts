@@ -56,9 +56,14 @@ export class OpeningLane implements LaneServer {
       throw error;
     }
     // The shard may have found damage in its own start.
-    if (this.#isGivenUp) lane?.end();
+    if (this.#isGivenUp) this.#release();
     else if (!isLoaded) this.#parts.pause(() => this.#advanceLater());
     return isLoaded;
+  }
+
+  #release(): void {
+    this.#parts.journal.cancel();
+    this.#lane?.end();
   }
 
   #advanceJournal(): LaneShard | null {
@@ -68,7 +73,10 @@ export class OpeningLane implements LaneServer {
   }
 
   #advanceLater(): void {
-    if (this.#isGivenUp) return;
+    if (this.#isGivenUp) {
+      this.#parts.journal.cancel();
+      return;
+    }
     let isServed: boolean;
     try {
       isServed = this.#advance();

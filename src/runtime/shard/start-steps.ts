@@ -51,6 +51,11 @@ export class SlicedWork<Result> {
     }
   }
 
+  /** Gives up the remaining steps, and lets them release what they hold, such as an open file. */
+  cancel(): void {
+    this.#steps.return(undefined as Result);
+  }
+
   /** @param inSlice wraps each slice, for example in a turn. */
   async finish(inSlice: (run: () => void) => void = (run) => run()): Promise<Result> {
     for (;;) {

@@ -1,21 +1,32 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Steps } from '../../base/steps.js';
-import { type FileRole, LmdbFile } from './file-check.js';
+import { type FileRole, isSealedFile, LmdbFile } from './file-check.js';
 import { SEGMENT_FILE, TABLE_FILE } from './names.js';
 
 /**
- * Checks the LMDB files of a store in steps, because opening the store would check each of them in one turn. The store must not be open.
+ * Checks the table and the unsealed segments of a store in steps, because opening them would check each in one turn. The store must not be
+ * open. Sealed segments are left for `SegmentStore.checkSealed`, because a follower's copy does not read them.
  * A file that fails the check is left out of the result, so the store checks it again and reports the damage in its usual way.
  * @returns the names of the intact files, for the option `checkedFiles`.
  */
 export function* checkStoreFiles(directory: string): Steps<ReadonlySet<string>> {
   const intact = new Set<string>();
   for (const name of namesIn(directory)) {
-    const role = name === TABLE_FILE ? 'table' : SEGMENT_FILE.test(name) ? 'segment' : null;
-    if (role !== null && (yield* isIntact(join(directory, name), role))) intact.add(name);
+    const path = join(directory, name);
+    const role = name === TABLE_FILE ? 'table' : SEGMENT_FILE.test(name) && isUnsealed(path) ? 'segment' : null;
+    if (role !== null && (yield* isIntactFile(path, role))) intact.add(name);
+    yield;
   }
   return intact;
+}
+
+function isUnsealed(path: string): boolean {
+  try {
+    return !isSealedFile(path);
+  } catch {
+    return false;
+  }
 }
 
 function namesIn(directory: string): readonly string[] {
@@ -26,7 +37,8 @@ function namesIn(directory: string): readonly string[] {
   }
 }
 
-function* isIntact(path: string, role: FileRole): Steps<boolean> {
+/** Checks a file that nothing writes. @returns false if it is damaged or cannot be read. */
+export function* isIntactFile(path: string, role: FileRole): Steps<boolean> {
   let file: LmdbFile | undefined;
   try {
     file = new LmdbFile(path, role);

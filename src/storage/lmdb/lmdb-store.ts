@@ -2,6 +2,7 @@ import { linkSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.js';
 import { SILENT_LOGGER } from '../../base/logger.js';
+import type { Steps } from '../../base/steps.js';
 import { DiskMeter } from '../disk-space.js';
 import {
   type ReadableSegment,
@@ -18,6 +19,7 @@ import type { Settle } from '../wal/half.js';
 import type { WriteAheadLog } from '../wal/write-ahead-log.js';
 import { AheadGuard, checkAhead } from './ahead-guard.js';
 import { BorrowedFiles } from './borrowed-files.js';
+import { isIntactFile } from './directory-check.js';
 import { adoptLongCommits } from './earlier-commits.js';
 import { flushEarlierFiles } from './earlier-files.js';
 import { EntryFile } from './entry-file.js';
@@ -106,6 +108,8 @@ class LmdbStore implements SegmentStore {
   readonly #sums: SealedSums;
   /** See `ScrubbedStore.segments`. */
   readonly #scrubbed = new Map<SegmentId, boolean>();
+  /** Counts the segments that were removed or set aside. */
+  #removals = 0;
   #closed: Promise<void> | null = null;
   readonly #isEntry: (entry: SegmentEntry) => boolean;
   readonly #mayLend: () => boolean;
@@ -203,6 +207,13 @@ class LmdbStore implements SegmentStore {
   open(id: SegmentId): ReadableSegment {
     this.#mustBeOpen();
     return this.#find(id);
+  }
+
+  *checkSealed(id: SegmentId): Steps {
+    if (this.#checked.has(id) || this.#open.has(id)) return;
+    const removals = this.#removals;
+    // A segment that is removed meanwhile may come back from another node as a different file.
+    if ((yield* isIntactFile(this.#pathOf(id), 'segment')) && removals === this.#removals) this.#checked.add(id);
   }
 
   share(id: SegmentId): SharedSegment {
@@ -409,6 +420,7 @@ class LmdbStore implements SegmentStore {
   #forget(id: SegmentId): void {
     this.#close(id);
     this.#sealedBytes.delete(id);
+    this.#removals += 1;
     this.#checked.delete(id);
     this.#checkedBefore.delete(segmentName(id));
     this.#scrubbed.delete(id);

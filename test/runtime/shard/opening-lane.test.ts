@@ -18,7 +18,7 @@ function openLane({ failsAtSlice = 0 } = {}) {
   };
   const lane = new OpeningLane({
     pause: (resume) => void paused.push(resume),
-    journal: { advance: () => ({ done: ++journalSlices === 2, value: {} }) } as never,
+    journal: { advance: () => ({ done: ++journalSlices === 2, value: {} }), cancel: () => events.push('cancelled') } as never,
     build: () => {
       events.push('built');
       return shard as never;
@@ -42,8 +42,8 @@ test('opening lane: it is announced only after its last slice', () => {
 
 test('opening lane: a lane that loses its lead while it loads is never announced', () => {
   for (const [slices, expected] of [
-    [0, []],
-    [2, ['built', 'ended']],
+    [0, ['cancelled']],
+    [2, ['built', 'ended', 'cancelled']],
   ] as const) {
     const { lane, events, resume } = openLane();
     resume(slices);

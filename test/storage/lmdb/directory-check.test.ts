@@ -20,7 +20,7 @@ test('directory check: it pauses in a large table, and leaves a damaged file for
   assert.equal(await new Promise((resolve) => store.table.apply(rows, resolve)), null);
   await store.close();
 
-  assert.ok([...checkStoreFiles(directory)].length >= 7, 'two megabytes of rows take a step for each 256 KiB');
+  assert.ok([...checkStoreFiles(directory)].length >= 10, 'two megabytes of rows take a step for each 256 KiB');
   const intact = finishSteps(checkStoreFiles(directory));
   assert.deepEqual([...intact].sort(), ['segment-0000000001.mdb', 'table.mdb']);
   const reopened = openLmdbStore({ directory, flushDeadlineMs: FLUSH_DEADLINE_MS, checkedFiles: intact });
