@@ -100,6 +100,8 @@ export class ClusterLinks implements ShardLinks {
   #spaces = new Map<Uint8Array, SpaceId>();
   /** Null unless frames are being held. */
   #held: HeldFrame[] | null = null;
+  /** The peers whose links ended while frames were held, and of which `setPeer` has not told yet. */
+  readonly #unlinked = new Set<ShardId>();
   #isClosed = false;
 
   constructor({ self, incarnation, lanes, channel, shards, limits, features }: ClusterLinksOptions) {
@@ -124,6 +126,7 @@ export class ClusterLinks implements ShardLinks {
   setPeer(shard: ShardId, address: ShardAddress | null): void {
     if (shard === this.self || this.#isClosed) return;
     this.closeBatches();
+    this.#unlinked.delete(shard);
     const wasLinked = this.#peers.delete(shard);
     this.#congested.delete(shard);
     if (wasLinked && isClusterFront(shard)) {
@@ -144,11 +147,12 @@ export class ClusterLinks implements ShardLinks {
     this.#held = [];
   }
 
-  /** @param isStillLinked false for a peer whose link has ended meanwhile. `setPeer` must follow for it. */
-  sendHeldFrames(isStillLinked: (shard: ShardId) => boolean): void {
+  /** @param unlinked the peers whose links have ended meanwhile. They get no frame until `setPeer` has been called for them. */
+  sendHeldFrames(unlinked: Iterable<ShardId>): void {
+    for (const shard of unlinked) this.#unlinked.add(shard);
     const held = this.#held ?? [];
     this.#held = null;
-    for (const { node, head, body } of held) if (!this.#isClosed && isStillLinked(head.to)) this.#channel.send(node, head, [body]);
+    for (const { node, head, body } of held) if (!this.#isClosed && !this.#unlinked.has(head.to)) this.#channel.send(node, head, [body]);
   }
 
   /** The lanes have split. None of them is linked. */
@@ -370,6 +374,7 @@ export class ClusterLinks implements ShardLinks {
   }
 
   #write(to: ShardId, { address }: Peer, kind: number, extra: number, pieces: readonly Uint8Array[]): void {
+    if (this.#unlinked.size > 0 && this.#unlinked.has(to)) return;
     const head = this.#head;
     head.thread = address.thread;
     head.kind = kind;

@@ -9,14 +9,15 @@ import type { Turns } from './turns.js';
 
 /**
  * Has the parts of a shard do as the catalogue says: now, and with each change of it.
- * @param whenStarted delays a change of tenants or streams while the shard is loading its stored data.
+ * @param whenStarted delays a change of tenants or streams while the shard is loading its stored data. A later change of the same
+ * kind replaces it.
  * @returns a function that ends that.
  */
 export function followCatalogue(
   parts: ShardParts,
   catalogue: ThreadCatalogue,
   turns: Turns,
-  whenStarted: (apply: () => void) => void = (apply) => apply(),
+  whenStarted: (kind: 'tenants' | 'streams', apply: () => void) => void = (_kind, apply) => apply(),
 ): () => void {
   const { broker, journal, engine, engines, resolver, access } = parts;
   const takeTopicRules = (): void => {
@@ -28,10 +29,11 @@ export function followCatalogue(
   engine.onTenantsChanged(tenantFacts(catalogue));
   takeTopicRules();
   takeClientQuotas();
+  let hasDeletedStreams = false;
   return catalogue.addFollower({
     onTenants: () => {
       const tenants = tenantFacts(catalogue);
-      whenStarted(() => engine.onTenantsChanged(tenants));
+      whenStarted('tenants', () => engine.onTenantsChanged(tenants));
     },
     onMqttRules: takeTopicRules,
     onClientQuotas: () => turns.run(takeClientQuotas),
@@ -39,6 +41,7 @@ export function followCatalogue(
     onStreams: (streams, wereSomeDeleted) => {
       const revision = catalogue.streamsRevision;
       const tenants = tenantFacts(catalogue);
+      hasDeletedStreams ||= wereSomeDeleted;
       const takeStreams = (): void => {
         resolver.update(streams);
         access.rules.takeStreams(new ResolvedStreams(resolver));
@@ -47,9 +50,10 @@ export function followCatalogue(
         engine.onTenantsChanged(tenants);
         engine.onStreamsChanged();
         access.commit();
-        if (wereSomeDeleted) journal.onStreamsDeleted();
+        if (hasDeletedStreams) journal.onStreamsDeleted();
+        hasDeletedStreams = false;
       };
-      whenStarted(() => turns.run(takeStreams));
+      whenStarted('streams', () => turns.run(takeStreams));
     },
   });
 }

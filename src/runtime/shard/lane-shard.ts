@@ -39,8 +39,8 @@ export class LaneShard implements LaneServer {
   readonly #stopFollowing: () => void;
   readonly #ticks = new BundledTicks(() => this.#tick());
   readonly #load: SlicedWork<unknown>;
-  /** The changes of the catalogue that came while the shard was loading. Null after `start`. */
-  #missedChanges: (() => void)[] | null = [];
+  /** The latest change of each kind that came while the shard was loading, oldest first. Null after `start`. */
+  #missedChanges: Map<string, () => void> | null = new Map();
   /** The shards whose address changed while this shard was loading. */
   readonly #movedPeers = new Map<ShardId, ShardAddress | null>();
 
@@ -54,11 +54,11 @@ export class LaneShard implements LaneServer {
     this.linked = new LinkedShard(parts, turns, links);
     this.linked.onActivity = () => this.#ticks.wake();
     setBudgets(parts, handOver);
-    this.#stopFollowing = followCatalogue(parts, catalogue, turns, (apply) => this.#whenStarted(apply));
+    this.#stopFollowing = followCatalogue(parts, catalogue, turns, (kind, apply) => this.#whenStarted(kind, apply));
     turns.followJournal();
     this.#load = new SlicedWork(stepSite, `sessions and retained messages of lane ${links.self}`, parts.engine.load());
     const { settings } = handOver;
-    this.#whenStarted(() => {
+    this.#whenStarted('settings', () => {
       if (handOver.settings !== settings) turns.run(() => takeSettings(parts, handOver, settings));
     });
   }
@@ -86,16 +86,17 @@ export class LaneShard implements LaneServer {
     const { turns, parts, links } = this.linked;
     turns.start();
     turns.run(() => parts.engine.start());
-    links.sendHeldFrames((shard) => !this.#movedPeers.has(shard));
+    links.sendHeldFrames(this.#movedPeers.keys());
     for (const [shard, address] of this.#movedPeers) this.linked.setPeer(shard, address);
-    const missed = this.#missedChanges ?? [];
+    const missed = this.#missedChanges?.values() ?? [];
     this.#missedChanges = null;
     for (const apply of missed) if (this.state !== 'ended') apply();
   }
 
-  #whenStarted(apply: () => void): void {
+  #whenStarted(kind: string, apply: () => void): void {
+    this.#missedChanges?.delete(kind);
     if (this.#missedChanges === null) apply();
-    else this.#missedChanges.push(apply);
+    else this.#missedChanges.set(kind, apply);
   }
 
   /** @param mayRest nothing is being replicated on this thread. */

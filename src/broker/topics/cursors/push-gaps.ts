@@ -1,4 +1,4 @@
-import { eachInSteps } from '../../../base/steps.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { StepQueue } from '../../core/step-queue.js';
 import type { Session } from '../clients/session.js';
@@ -10,10 +10,17 @@ const PULL_STEP = 64;
 /** Makes persistent sessions pull what a group may not have pushed, after its leader has died or a link has dropped its runs. */
 export function pullAfterGaps(context: ShardContext): void {
   const pulls = new StepQueue((run) => context.later(run));
+  let isPassWaiting = false;
+  function* pullAll(): Steps {
+    isPassWaiting = false;
+    yield* eachInSteps(context.sessions.values(), PULL_STEP, (session) => pullAgain(context, session));
+  }
   const onGap = (groups: readonly GroupId[], hasNewLeader: boolean): void => {
     // No session may take a later push as the next record, so all are marked in this turn. Only the pulls can wait.
     markBehind(context, groups, hasNewLeader);
-    pulls.add(eachInSteps(context.sessions.values(), PULL_STEP, (session) => pullAgain(context, session)));
+    if (isPassWaiting) return;
+    isPassWaiting = true;
+    pulls.add(pullAll());
   };
   context.peers.onPushesDropped((groups) => onGap(groups, false));
   context.peers.onNewLeader({ after: (groups, hasKeptMemory) => onGap(groups, !hasKeptMemory) });
