@@ -35,7 +35,8 @@ const CELLS_KEY = 'robustmq.code-caches';
 const UNWRITTEN_CACHES = 0;
 const HAS_CHANGED_FLAGS = 1;
 const IS_STARTING = 2;
-const cells = getEnvironmentData(CELLS_KEY) ?? new Int32Array(new SharedArrayBuffer(3 * Int32Array.BYTES_PER_ELEMENT));
+const LOADED_THREADS = 3;
+const cells = getEnvironmentData(CELLS_KEY) ?? new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT));
 setEnvironmentData(CELLS_KEY, cells);
 if (isServing) Atomics.store(cells, IS_STARTING, 1);
 
@@ -55,6 +56,7 @@ exports.run = function run(name) {
   const module = { exports: {} };
   script.runInThisContext()(module.exports, createRequire(file), module, urlOf, addon);
   kept.keep(script);
+  if (!isMainThread) Atomics.add(cells, LOADED_THREADS, 1);
   return module.exports;
 };
 

@@ -76,7 +76,7 @@ export interface CheckpointVisitor {
 export function readCheckpoint(store: StateTableStore, group: GroupId, visitor: CheckpointVisitor): void {
   try {
     store.scan(footerPrefix(BLOCK.table, group), (key, value) => {
-      readCheckpointRow(Buffer.from(key), value, visitor);
+      readCheckpointRow(Buffer.isBuffer(key) ? key : Buffer.from(key), value, visitor);
       return true;
     });
   } catch (error) {
@@ -89,7 +89,7 @@ export function readCheckpoint(store: StateTableStore, group: GroupId, visitor: 
 export function readCheckpointRow(key: Buffer, value: Uint8Array, visitor: CheckpointVisitor): void {
   if (key.length !== KEY_BYTES) throw new WireViolation('a key of a checkpoint has another length');
   const number = key.readUInt32BE(4);
-  const text = Buffer.from(value.buffer, value.byteOffset, value.length);
+  const text = Buffer.isBuffer(value) ? value : Buffer.from(value.buffer, value.byteOffset, value.length);
   switch (key[FOOTER_PREFIX_BYTES]) {
     case PART.position:
       if (value.length !== POSITION_BYTES || value[0] !== FORMAT_VERSION) throw new WireViolation('a checkpoint of another version');

@@ -5,14 +5,20 @@ import { getEnvironmentData } from 'node:worker_threads';
 const UNWRITTEN_CACHES = 0;
 const HAS_CHANGED_FLAGS = 1;
 const IS_STARTING = 2;
+const LOADED_THREADS = 3;
 
 const shared = getEnvironmentData('robustmq.code-caches');
 /** A process that runs without bundles has no caches. */
-const cells = shared instanceof Int32Array ? shared : new Int32Array(3);
+const cells = shared instanceof Int32Array ? shared : new Int32Array(4);
 
 /** Lets the threads write their caches, which now contain the code of a whole start. */
 export function allowCodeCaches(): void {
   Atomics.store(cells, IS_STARTING, 0);
+}
+
+/** The number of worker threads that have loaded their code, from a cache or not. */
+export function loadedThreads(): number {
+  return Atomics.load(cells, LOADED_THREADS);
 }
 
 export function hasUnwrittenCodeCaches(): boolean {

@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
-import { hasUnwrittenCodeCaches, noteChangedFlags } from './code-caches.js';
+import { hasUnwrittenCodeCaches, loadedThreads, noteChangedFlags } from './code-caches.js';
 
 /** V8's default for the bytes of bytecode that a function runs between two checks for optimisation. */
 const DEFAULT_BUDGET_BYTES = 66 * 1024;
@@ -15,12 +15,17 @@ const WAIT_TICKS_MAX = 100;
 
 /**
  * Makes V8 optimise less code on all threads, until the node is busy for the first time. V8 refuses cached code that was written with other
- * flags, so the flag is set after the start, and after a first start has written its code caches.
+ * flags, so the flag is set when the threads have loaded their code, or when a first start has written its code caches.
  */
 export class CompilerThreshold {
   #isFinal = !process.versions.v8.startsWith(V8_WITH_FLAG) || process.execArgv.some((flag) => BUDGET_FLAG.test(flag));
   #budgetBytes = DEFAULT_BUDGET_BYTES;
   #ticks = 0;
+
+  /** Called every 100 ms during the start. Optimising the code that loads stored data would double the CPU of a start with little of it. */
+  onStartTick(threads: number): void {
+    if (!this.#isFinal && loadedThreads() >= threads && !hasUnwrittenCodeCaches()) this.#setBudget(QUIET_BUDGET_BYTES);
+  }
 
   /** Called every 100 ms once the node has started. */
   onTick(messagesPerSecond: number): void {

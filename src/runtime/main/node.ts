@@ -49,7 +49,8 @@ export class RunningNode {
   readonly #memory = new MemoryKeeper();
   readonly #connectorsOfSettings: ConnectorsOfSettings;
   /** Null until the node has started. */
-  #compilerThreshold: CompilerThreshold | null = null;
+  readonly #compilerThreshold = new CompilerThreshold();
+  #hasStarted = false;
   #ticks = 0;
   #stopped: Promise<void> | null = null;
 
@@ -73,7 +74,7 @@ export class RunningNode {
       await node.stop();
       throw error;
     }
-    node.#compilerThreshold = new CompilerThreshold();
+    node.#hasStarted = true;
     return node;
   }
 
@@ -276,7 +277,8 @@ export class RunningNode {
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
     const messagesPerSecond = watch.numbers.rates.messagesIn + this.connectors.recordsPerSecond + watch.numbers.clusterMessagesPerSecond;
     this.#memory.onTick(messagesPerSecond, memoryMaxBytes(settings.inForce), this.#parts.storage?.status.bytesDown);
-    this.#compilerThreshold?.onTick(messagesPerSecond + watch.numbers.rates.messagesOut);
+    if (this.#hasStarted) this.#compilerThreshold.onTick(messagesPerSecond + watch.numbers.rates.messagesOut);
+    else this.#compilerThreshold.onStartTick(this.shardCount + 1); // The metadata thread is the further one.
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     shards.tick();
