@@ -48,7 +48,6 @@ export class RunningNode {
   readonly #onProcessExit = (): void => endInHaste(this.#parts.cells, this.#parts.supervisor, this.shardCount);
   readonly #memory = new MemoryKeeper();
   readonly #connectorsOfSettings: ConnectorsOfSettings;
-  /** Null until the node has started. */
   readonly #compilerThreshold = new CompilerThreshold();
   #hasStarted = false;
   #ticks = 0;
@@ -278,7 +277,7 @@ export class RunningNode {
     const messagesPerSecond = watch.numbers.rates.messagesIn + this.connectors.recordsPerSecond + watch.numbers.clusterMessagesPerSecond;
     this.#memory.onTick(messagesPerSecond, memoryMaxBytes(settings.inForce), this.#parts.storage?.status.bytesDown);
     if (this.#hasStarted) this.#compilerThreshold.onTick(messagesPerSecond + watch.numbers.rates.messagesOut);
-    else this.#compilerThreshold.onStartTick(this.shardCount + 1); // The metadata thread is the further one.
+    else if (shards.hasBegun) this.#compilerThreshold.onStartTick(this.shardCount + 1); // The metadata thread is the further one.
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     shards.tick();
