@@ -4,17 +4,20 @@ import { PAGE_MAX, type Question } from '../../src/admin/questions/question.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
 
 const DEFAULT = 'default';
+const USERS_AT_ONCE = 32;
 
 /** Takes out of the catalogue what operators put there: tenants with all that is in them, users, rules and bans. Returns when all shards know. */
 export async function emptyCatalogue(node: RunningNode): Promise<void> {
   const ask = async <A extends object, R extends object>(question: Question<A, R>, given: Partial<A>): Promise<R> =>
     question.answers.parse(await node.query({ verb: 'ask', question: question.name, ask: given }));
   const all = { limit: PAGE_MAX };
+  const some = { limit: USERS_AT_ONCE };
   for (const { name, quotas } of (await ask(TENANTS.list, all)).items) {
     if (name !== DEFAULT) await ask(TENANT_CLEAR, { name });
     else if (Object.values(quotas).some((quota) => quota > 0)) await ask(TENANTS.put, { name });
   }
-  for (const { tenant, name } of (await ask(USER_LIST, all)).items) await ask(USER_DELETE, { tenant, name });
+  for (let users = await ask(USER_LIST, some); users.items.length > 0; users = await ask(USER_LIST, some))
+    await Promise.all(users.items.map(({ tenant, name }) => ask(USER_DELETE, { tenant, name })));
   for (const { list, delete: erase } of [ACL_RULES, TOPIC_REWRITES, AUTO_SUBSCRIPTIONS])
     for (const { tenant, name } of (await ask<object, { readonly items: readonly { tenant: string; name: string }[] }>(list, all)).items)
       await ask(erase, { tenant, name });

@@ -171,4 +171,5 @@ test('kafka acls: thousands of bindings of one resource are each described once,
   const { filterResults } = await root.ask(DELETE_ACLS, 3, { filters: [filter] });
   assert.equal(filterResults[0].matchingAcls.filter(({ errorCode }) => errorCode === 0).length, principals.length);
   assert.deepEqual(await list(root, filter), []);
+  root.close();
 });

@@ -100,6 +100,7 @@ test('kafka users: a request for all users describes each of thousands once', as
   const names = Array.from({ length: 2100 }, (_, at) => `device-${at}`).sort();
   await root.ask(ALTER_USER_SCRAM_CREDENTIALS, 0, { deletions: [], upsertions: names.map((name) => ({ ...keys, name })) });
   const { results } = await root.ask(DESCRIBE_USER_SCRAM_CREDENTIALS, 0, { users: null });
+  root.close();
   assert.deepEqual(
     results.map(({ user }) => user).filter((user) => user.startsWith('device-')),
     names,

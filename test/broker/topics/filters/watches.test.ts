@@ -87,6 +87,7 @@ class FilterRig {
       repeat();
     };
     this.rig.endTurn = () => leadership.endTurn();
+    finishSteps(this.filters.indexed.load());
   }
 
   /** Starts with restored sessions that have these filters. */
@@ -271,7 +272,7 @@ test('shapes: a further device needs no commit, and a restarted home knows its s
   }
   assert.deepEqual(committed, [false, true]);
   const restarted = new FilterRig(disk, BEFORE, 16);
-  restarted.watches.wants.load(restarted.home);
+  finishSteps(restarted.watches.wants.load(restarted.home));
   assert.deepEqual(restarted.want('d/++/#').since, rig.want('d/++/#').since);
   assert.equal(restarted.watches.add(restarted.home, 'd/3/#').name, 'd/++/#');
 });
