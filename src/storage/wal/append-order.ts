@@ -38,7 +38,8 @@ interface Long {
     position    5 short    6 long    7 long    8 short        6 says: all up to 4 were answered. 5 and 6 have to be there, or 7 does not count.
 
   Whoever reads them after a crash takes them up to the first that is not there: answers go out in order, so nobody was told of what follows it.
-  An append that is refused takes those behind it along: what was written of them is erased before anybody hears of it.
+  An append that is refused takes those behind it along: what was written of them is erased before anybody hears of it. Its position stays
+  empty, so a later long commit must say that the position was answered. It therefore waits for the appends before that position.
 */
 export class AppendOrder {
   readonly #salt: number;
@@ -116,8 +117,16 @@ export class AppendOrder {
     if (!this.#isReady) return;
     for (const long of this.#longs) {
       if (long.segment !== this.#longs[0].segment) return; // One segment has to be enough to tell whether all are there: another may soon be sealed and gone.
-      if (long.state === 'waiting') this.#begin(long);
+      if (long.state !== 'waiting') continue;
+      if (this.#mayFollowGap(long)) return;
+      this.#begin(long);
     }
+  }
+
+  /** Whether a refused append may lie between the first unanswered append and this commit. */
+  #mayFollowGap({ position }: Long): boolean {
+    const [first] = this.#open;
+    return position > first && this.#open.size <= this.#last - first;
   }
 
   #isNext({ position, state }: Long): boolean {

@@ -124,3 +124,15 @@ test('append order: a long commit of another segment waits, since the first may 
   disk.heads.delete(first);
   assert.deepEqual(disk.left(0), [second]);
 });
+
+test('append order: a start finds an answered long commit that follows a refused append', () => {
+  const disk = new Disk();
+  const [slow, refused] = [disk.long(), disk.short()];
+  disk.order.end(refused, true); // The log has no room, and says so before the first commit is answered.
+  disk.order.advance();
+  const later = [disk.long(), disk.long()];
+  disk.written(slow);
+  for (const position of later) disk.written(position);
+  assert.deepEqual([disk.answers.length, disk.refused], [3, []]);
+  assert.deepEqual(disk.left(0), [slow, ...later]);
+});
