@@ -2,6 +2,7 @@ import type { Logger } from '../../base/logger.js';
 import type { LogTarget } from '../core/model.js';
 import type { DurableLogs } from './filters/shard-filters.js';
 import type { PeerLinks } from './ports.js';
+import type { QuotaRows } from './quotas/ports.js';
 import type { RetainedLimits } from './retained/retained.js';
 import type { RetainedLimitsOf } from './retained/retained-messages.js';
 import type { SharedPolicies } from './shared/ports.js';
@@ -9,7 +10,7 @@ import type { SharedPolicies } from './shared/ports.js';
 export interface BrokerLimits {
   /** Per subscriber. */
   readonly subscriptionsMax: number;
-  /** Per node. Topics are spread over the shards by hash, and so are the limits. */
+  /** For all shards together. */
   readonly retained: RetainedLimits;
 }
 
@@ -30,6 +31,8 @@ export interface ShardBrokerOptions {
   readonly durableLogs?: DurableLogs;
   /** What single tenants may retain. */
   readonly retainedLimitsOf?: RetainedLimitsOf;
+  /** Where the shards count their retained messages together. The lanes of a cluster share no memory, and divide the limits instead. */
+  readonly quotaRows?: QuotaRows | null;
   /** How shared subscriptions choose; by turns if not given. */
   readonly sharedPolicies?: SharedPolicies;
 }

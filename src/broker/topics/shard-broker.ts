@@ -43,8 +43,8 @@ export class ShardBroker<S> implements Broker<S> {
   onPeerSubscribed: Broker<S>['onPeerSubscribed'] = () => {};
   onLaneSkipped: Broker<S>['onLaneSkipped'] = () => {};
   onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
-  /** The shards that divide the limits of retained messages. Those without a partition of their stream keep none. */
-  readonly #retainingShards: () => number;
+  /** The number of parts into which the limits of retained messages are divided. A shard without a partition of their stream needs none. */
+  readonly #retainedShares: () => number;
   readonly #links: PeerLinks;
   readonly #clock: ShardBrokerOptions['clock'];
   readonly #groups: SharedGroups<S>;
@@ -75,13 +75,16 @@ export class ShardBroker<S> implements Broker<S> {
 
     this.#lagging = new Interest(hashSeed);
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
-    this.#retainingShards = () =>
-      Math.min(links.shardCount, options.durableLogs?.resolver.find(DEFAULT_TENANT, RETAINED)?.partitions ?? links.shardCount);
+    const { quotaRows = null } = options;
+    this.#retainedShares = () =>
+      quotaRows === null
+        ? Math.min(links.shardCount, durableLogs?.resolver.find(DEFAULT_TENANT, RETAINED)?.partitions ?? links.shardCount)
+        : 1;
     const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
       const own = options.retainedLimitsOf?.(tenant) ?? null;
-      return own === null ? null : shareOf(own, this.#retainingShards());
+      return own === null ? null : shareOf(own, this.#retainedShares());
     };
-    this.retained = new RetainedMessages(clock, shareOf(limits.retained, this.#retainingShards()), retainedLimitsOf, hashSeed);
+    this.retained = new RetainedMessages(clock, shareOf(limits.retained, this.#retainedShares()), retainedLimitsOf, hashSeed, quotaRows);
     this.#rounds = new SubscribeRounds({
       self,
       shardsOf: (filter) => this.#announcements.shardsOf(filter),
@@ -106,7 +109,7 @@ export class ShardBroker<S> implements Broker<S> {
   /** Other limits from now on, and other policies of shared subscriptions: those that the runtime gave are asked again. */
   takeRules({ subscriptionsMax, retained }: BrokerLimits): void {
     this.#subscriptions.limit = subscriptionsMax;
-    this.retained.take(shareOf(retained, this.#retainingShards()));
+    this.retained.take(shareOf(retained, this.#retainedShares()));
     for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
   }
 

@@ -40,6 +40,7 @@ import { applySettings, storageUse } from './journal-parts.js';
 import { type CatalogueRequests, ShardCatalogue } from './kafka-catalogue.js';
 import { AdvertisedNode } from './kafka-node.js';
 import { MainRequests } from './main-requests.js';
+import { nodeQuotas } from './node-quotas.js';
 import type { ShardHandOver, ShardNotice } from './orders.js';
 import { Origins } from './origins.js';
 import { connectOtherLanes } from './other-lanes.js';
@@ -219,6 +220,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     durableLogs: { journal, resolver, revision: catalogue.streamsRevision },
     sharedPolicies: sharedPolicies(() => handOver.settings.mqtt),
     retainedLimitsOf: retainedLimits(catalogue),
+    quotaRows: parts.directory === null ? nodeQuotas(handOver).rows : null,
   });
 }
 

@@ -2,6 +2,8 @@ import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
 import type { RetainedPlace, StoredMessage } from '../../core/model.js';
+import type { QuotaRows } from '../quotas/ports.js';
+import { NodeUsage } from './node-usage.js';
 import { type PageLimits, type RetainedLimits, RetainedStore, SWEEP_NODES } from './retained.js';
 import { RetainedInFlight } from './retained-in-flight.js';
 import { RetainedUsage } from './retained-usage.js';
@@ -36,18 +38,22 @@ interface OpenStore {
   readonly erase: (topic: string) => void;
 }
 
-/** Reads the retained messages of the log groups that this shard leads, and holds them to the shard's share of the limits. */
+/** Reads the retained messages of the log groups that this shard leads, and holds them to the limits. */
 export class RetainedMessages {
   readonly inFlight: RetainedInFlight;
   readonly #clock: { nowMs(): number };
   readonly #limitsOf: RetainedLimitsOf;
   readonly #seed: number;
   readonly #stores = new Map<GroupId, OpenStore>();
-  readonly #usage = new RetainedUsage();
+  readonly #usage: RetainedUsage;
+  readonly #nodeUsage: NodeUsage | null;
   #limits: RetainedLimits;
   #epochLast = 0;
 
-  constructor(clock: { nowMs(): number }, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number) {
+  /** @param rows where the shards count their messages together. Without them the limits apply to this shard alone. */
+  constructor(clock: { nowMs(): number }, limits: RetainedLimits, limitsOf: RetainedLimitsOf, seed: number, rows: QuotaRows | null = null) {
+    this.#nodeUsage = rows === null ? null : new NodeUsage(rows);
+    this.#usage = new RetainedUsage(null, this.#nodeUsage);
     this.inFlight = new RetainedInFlight(clock);
     this.#clock = clock;
     this.#limits = limits;
@@ -69,7 +75,7 @@ export class RetainedMessages {
     this.#stores.delete(group);
   }
 
-  /** Sets the shard's share of the limits from now on. */
+  /** Sets the limits from now on. */
   take(limits: RetainedLimits): void {
     this.#limits = limits;
     for (const { store } of this.#stores.values()) store.take(this.#limits);
@@ -133,6 +139,7 @@ export class RetainedMessages {
   /** The tenant is gone: the next one of its name begins with nothing. The caller then calls `purgeStep` until that returns false. */
   forgetTenant(tenant: string): void {
     for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
+    this.#nodeUsage?.forget(tenant);
   }
 
   get isPurging(): boolean {

@@ -3,6 +3,14 @@ export interface Usage {
   bytes: number;
 }
 
+/** The other shards that are held to the same limits. A tenant of null stands for all tenants together. */
+export interface OtherShards {
+  /** Tells them the usage of this shard. */
+  report(tenant: string | null, usage: Usage): void;
+  messagesOf(tenant: string | null): number;
+  bytesOf(tenant: string | null): number;
+}
+
 const NONE: Readonly<Usage> = { messages: 0, bytes: 0 };
 
 /** The retained messages of one store or of one shard, counted in total and for each tenant. */
@@ -10,14 +18,25 @@ export class RetainedUsage {
   readonly total: Usage = { messages: 0, bytes: 0 };
   readonly #byTenant = new Map<string, Usage>();
   readonly #whole: RetainedUsage | null;
+  readonly #others: OtherShards | null;
 
   /** @param whole the usage that this one is a part of. It gets all changes too. */
-  constructor(whole: RetainedUsage | null = null) {
+  constructor(whole: RetainedUsage | null = null, others: OtherShards | null = null) {
     this.#whole = whole;
+    this.#others = others;
   }
 
   of(tenant: string): Readonly<Usage> {
     return this.#byTenant.get(tenant) ?? NONE;
+  }
+
+  /** The messages that count towards the limit of a tenant, or towards that of the node if the tenant is null. */
+  countedMessages(tenant: string | null): number {
+    return (tenant === null ? this.total : this.of(tenant)).messages + (this.#others?.messagesOf(tenant) ?? 0);
+  }
+
+  countedBytes(tenant: string | null): number {
+    return (tenant === null ? this.total : this.of(tenant)).bytes + (this.#others?.bytesOf(tenant) ?? 0);
   }
 
   /** Both numbers may be negative. */
@@ -33,6 +52,8 @@ export class RetainedUsage {
     this.total.bytes += bytes;
     if (usage.messages === 0) this.#byTenant.delete(tenant);
     this.#whole?.add(tenant, messages, bytes);
+    this.#others?.report(null, this.total);
+    this.#others?.report(tenant, usage);
   }
 
   clearTenant(tenant: string): void {

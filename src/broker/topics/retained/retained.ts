@@ -5,7 +5,7 @@ import type { StoredMessage } from '../../core/model.js';
 import { levelHash } from '../routes/level-hash.js';
 import { LevelTree, levelEnd, NO_NODE, PLUS, POUND, ROOT } from '../routes/level-tree.js';
 import { type BorrowedMessage, PackedMessages } from './packed-messages.js';
-import { RetainedUsage, type Usage } from './retained-usage.js';
+import { RetainedUsage } from './retained-usage.js';
 
 const DOLLAR = 0x24;
 /** A topic may have 65,536 levels, each of them a node that takes more memory than the level has bytes: few filters can tell so many apart. */
@@ -67,7 +67,7 @@ export class RetainedStore {
   #sweepAt: number = ROOT + 1;
 
   /**
-   * @param limits of this shard; a message beyond them is refused.
+   * @param limits a message beyond them is refused.
    * @param limitsOf what the tenant of a topic may have here, beside that; null: nothing is said.
    * @param levelsMax of the tree.
    * @param usage is held to the limits. Stores that share it share the limits.
@@ -223,8 +223,20 @@ export class RetainedStore {
 
   #hasRoom(topic: string, length: number, node: number, own: RetainedLimits | null): boolean {
     const oldLength = node === NO_NODE ? null : this.#messages.lengthOf(node);
-    if (!hasRoom(this.#limits, this.#usage.total, length, oldLength)) return false;
-    return own === null || hasRoom(own, this.#usage.of(tenantOf(topic)), length, oldLength);
+    return this.#fits(this.#limits, null, length, oldLength) && (own === null || this.#fits(own, tenantOf(topic), length, oldLength));
+  }
+
+  /** @param oldLength the length of the message that would be replaced; null if there is none. */
+  #fits(
+    { messagesMax, bytesMax, payloadBytesMax }: RetainedLimits,
+    tenant: string | null,
+    length: number,
+    oldLength: number | null,
+  ): boolean {
+    if (payloadBytesMax > 0 && length > payloadBytesMax) return false;
+    if (oldLength === null && this.#usage.countedMessages(tenant) >= messagesMax) return false;
+    const growth = length - (oldLength ?? 0);
+    return bytesMax === 0 || growth <= 0 || this.#usage.countedBytes(tenant) + growth <= bytesMax;
   }
 
   get(topic: string, nowMs: number): StoredMessage | undefined {
@@ -367,18 +379,6 @@ export class RetainedStore {
 
 function borrowed({ frame, version, receivedAtMs, expiresAtMs }: StoredMessage): BorrowedMessage {
   return { bytes: frame, offset: 0, length: frame.length, version, receivedAtMs, expiresAtMs };
-}
-
-/** @param oldLength the length of the message that would be replaced; null if there is none. */
-function hasRoom(
-  { messagesMax, bytesMax, payloadBytesMax }: RetainedLimits,
-  { messages, bytes }: Usage,
-  length: number,
-  oldLength: number | null,
-): boolean {
-  if (payloadBytesMax > 0 && length > payloadBytesMax) return false;
-  if (oldLength === null && messages >= messagesMax) return false;
-  return bytesMax === 0 || bytes + length - (oldLength ?? 0) <= bytesMax;
 }
 
 /** Of two times of which 0 means never. */
