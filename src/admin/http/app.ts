@@ -1,4 +1,5 @@
 import type { RequestListener, Server } from 'node:http';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastify, { type FastifyHttpOptions, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { faultOfParsing, parseBoundedJson } from '../../base/bounded-json.js';
 import { BrokerError } from '../../base/errors.js';
@@ -153,7 +154,10 @@ export async function openAdminApp({
   app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>
     reply.type(EXPOSITION_TYPE).send(await metricsPage(access)),
   );
+  // Loading this code, loading the questions and adding their routes are each a long turn of the thread that accepts connections.
+  await nextTurn();
   const questions = await access.questions();
+  await nextTurn();
   addControlRoutes(app, access, callers, questions);
   addBackupRoute(app, access.control, callers);
   const routes = routesOf(questions);

@@ -24,6 +24,7 @@ import { recover } from './recovery.js';
 import { finishRewrite } from './rewrite.js';
 import { Segments } from './segments.js';
 import { SharedValues } from './shared-values.js';
+import { TableTicks } from './table-ticks.js';
 import { Tail } from './tail.js';
 
 /** A small lane loads without a pause, because each pause delays a failover on a busy thread. */
@@ -113,6 +114,7 @@ export class Lane implements GroupHost {
   foreign!: ForeignData;
   #options: LaneOptions;
   readonly #tail: Tail;
+  readonly #tableTicks: TableTicks;
   readonly #builder: EntryBuilder;
   /** Has every dirty group, in order of their ids, so that a turn costs nothing for the others. */
   readonly #listed: Group[] = [];
@@ -131,6 +133,7 @@ export class Lane implements GroupHost {
     this.journal = options.journal;
     this.store = store;
     this.clock = clock;
+    this.#tableTicks = new TableTicks(this.groups, clock);
     this.pending = options.pending;
     this.writers = new Writers(limits.tailBytes / 2);
     const memory = new EntryMemory(Math.max(limits.tailBytes, 1 << 22));
@@ -240,7 +243,7 @@ export class Lane implements GroupHost {
   }
 
   onTick(nowMs: number): void {
-    if (!this.pins.isTablePinned) for (const { tables } of this.groups) tables.onTick(nowMs);
+    if (!this.pins.isTablePinned) this.#tableTicks.onTick(nowMs);
     if (!this.pins.isTablePinned) this.foreign.deleteRows();
     this.segments.onTick(nowMs);
     this.inflated.onTick();
