@@ -46,7 +46,7 @@ export class GroupCursor {
     this.#fetched = Math.max(this.#fetched, next);
   }
 
-  /** What was read and waits for its turn. Use `openArrivals` to add to it. */
+  /** The messages that were read and wait to be merged with those of other groups. Use `openArrivals` to add some. */
   get arrivals(): Omit<Arrivals, 'push'> {
     return this.#arrivals;
   }

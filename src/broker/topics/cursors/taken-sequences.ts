@@ -6,7 +6,7 @@ const HEAD_MAX = 256;
 const NO_SEQUENCES: Sequence[] = [];
 const NO_FLAGS: boolean[] = [];
 const NO_STRETCHES: SettledStretch[] = [];
-/** From so many taken sequences on, those that are settled are remembered as stretches. */
+/** Once this many sequences are taken, the settled ones are stored as stretches. */
 const SINGLE_MAX = 1024;
 
 /** From `first` to `last` each record is settled, or does not concern the session; `count` of them do. */

@@ -14,7 +14,7 @@ interface Counts {
 
 type Rows = Pick<HomeRows, 'read' | 'sleepOf'>;
 
-/** What the sleeping sessions of one tenant in one home share. */
+/** The sleeping sessions of one tenant in one home. */
 interface Cohort {
   readonly rows: Rows;
   /** The tenant was deleted. The sessions are ended in steps, and meanwhile no client may resume them. */

@@ -58,7 +58,7 @@ export class DurableSession {
   isLive = false;
   /** Filters that are indexed, and from where on in groups where the session is still before it. */
   readonly filters: Map<string, SparseMap<Sequence>> = new Map();
-  /** Filters that are being subscribed to: nobody knows yet from where on they count, and nothing that waits is theirs. Never empty. */
+  /** The filters whose start positions are not known yet, or null if there are none. No waiting message belongs to them. */
   #opening: Set<string> | null = null;
   /** How often filters have left `opening`. A pull that was asked before does not cover them. */
   openedCount = 0;
