@@ -9,6 +9,7 @@ import { dropFor } from '../observe/drop-for.js';
 import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import type { GroupCursor } from './group-cursor.js';
+import { mergeArrivals } from './merge.js';
 import { pull } from './pull.js';
 import { type Backlog, QueueRoom } from './queue-room.js';
 import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
@@ -18,7 +19,8 @@ import { noteProgress } from './turn.js';
 /*
   The limits of a session's queue, where the queue is the log: when the client is back, its groups are asked how much they have for it.
 
-    count-waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped
+    count-waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped. A group without
+                      waiting records has caught up, so a device usually pulls from one leader only
     weigh-waiting     else, if the oldest go: exactly, so that the session begins where the limits allow
 
   What is too much is then passed over one by one, in the order of publishing (queue-room.ts, merge.ts).
@@ -40,17 +42,22 @@ export function countBacklog(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null) return;
   const filters = durable.positions();
+  const { openedCount } = durable;
   askLeaders(context, session, durable, {
     kind: COUNT_WAITING,
     weighed: null,
-    requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const) }),
+    requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const), listsEmpty: true }),
     take: (backlog, groups) => {
       for (const [id, count, bytes, end] of groups) {
         backlog.messages += count;
         backlog.bytes += bytes;
         const cursor = durable.cursors.get(id);
-        if (cursor !== undefined) cursor.waitedBelow = end;
+        if (cursor === undefined) continue;
+        if (count > 0) cursor.waitedBelow = end;
+        // An answer for fewer filters would move the cursor past the messages of a new subscription.
+        else if (durable.openedCount === openedCount) cursor.catchUp(end);
       }
+      durable.isProgressDirty = true;
     },
   });
 }
@@ -104,7 +111,7 @@ function askLeaders<Request, Answer>(
 }
 
 /** On the shard that leads the groups. @throws StoreError busy. */
-export function countWaiting(call: Call<unknown>, { filters, from: positions }: CountRequest): CountedGroup[] {
+export function countWaiting(call: Call<unknown>, { filters, from: positions }: CountRequest, listsEmpty: boolean): CountedGroup[] {
   const groups: CountedGroup[] = [];
   for (const [id, start] of positions) {
     const log = call.logOf(id);
@@ -117,6 +124,7 @@ export function countWaiting(call: Call<unknown>, { filters, from: positions }: 
       }
     }
     if (count > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence]);
+    else if (listsEmpty) groups.push([id, 0, 0, log.nextSequence]);
   }
   return groups;
 }
@@ -144,10 +152,15 @@ function onAllAnswered(context: ShardContext, session: Session, durable: Durable
     weighBacklog(context, session, durable);
     return;
   } else if (mayBeTooMuch) durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+  // If every group is empty, no pull follows, so the session must become live here.
+  mergeArrivals(context, session, durable);
   // A backlog this short was just read for its sample. It leaves in the same write as CONNACK.
   const isShort = backlog.messages > 0 && backlog.messages <= SAMPLE_RECORDS && backlog.bytes <= SAMPLE_BYTES_MAX;
   if (isShort) context.pulls.atOnce(() => pull(context, session));
   else pull(context, session);
+  context.lateProgress.add(session);
+  session.updateReady();
+  session.drain();
 }
 
 /** Begins in each group with the newest stretches that the limits reach; the rest of what is too much goes one by one. */

@@ -32,7 +32,10 @@ export function serveCursors(context: ShardContext): void {
   peers.serve(FETCH_IN_FLIGHT, ({ sequences, takesReferences }, call) =>
     answer(call, exactReader(context, call.log, sequences, true, takesReferences)),
   );
-  peers.serve(COUNT_WAITING, (request, call) => answer(call, () => countWaiting(call, request)));
+  // The session relies on pushes from a group that is listed as empty, and a full link may drop them.
+  peers.serve(COUNT_WAITING, (request, call) =>
+    answer(call, () => countWaiting(call, request, request.listsEmpty === true && !runLinks.isFull(call.from))),
+  );
   peers.serve(SURVEY, (sessions, call) => answer(call, () => surveyLogs(context, call, times, sessions)));
   peers.serve(WEIGH_WAITING, (request, call) => onWeighWaiting(context, request, call));
 }

@@ -46,6 +46,13 @@ export class GroupCursor {
     this.#fetched = Math.max(this.#fetched, next);
   }
 
+  /** The group has nothing more for the session below `end`, and pushes the records that follow. */
+  catchUp(end: Sequence): void {
+    this.fetchedTo(end);
+    this.isLive = true;
+    if (this.#arrivals.length === 0) this.passTo(end);
+  }
+
   /** The messages that were read and wait to be merged with those of other groups. Use `openArrivals` to add some. */
   get arrivals(): Omit<Arrivals, 'push'> {
     return this.#arrivals;

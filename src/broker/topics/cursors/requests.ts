@@ -52,7 +52,10 @@ export interface InFlightRequest {
   readonly takesReferences: boolean;
 }
 
-export type CountRequest = Pick<PullRequest, 'filters' | 'from'>;
+export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
+  /** Asks to list the groups without a waiting record too, which saves pulling from them. Earlier releases ignore this. */
+  readonly listsEmpty?: boolean;
+}
 
 /** A record that several filters match counts several times, and bytes are estimated. The next record gets at least the sequence `end`. */
 export type CountedGroup = readonly [group: GroupId, count: number, bytes: number, end: Sequence];

@@ -4,9 +4,10 @@ import { Peers } from '../../../../src/broker/core/peers/peers.js';
 import type { PeerRequestMessage } from '../../../../src/broker/core/peers/ports.js';
 import type { Session } from '../../../../src/broker/topics/clients/session.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
+import { countBacklog } from '../../../../src/broker/topics/cursors/backlog.js';
 import { pull } from '../../../../src/broker/topics/cursors/pull.js';
 import { Pulls } from '../../../../src/broker/topics/cursors/pulls.js';
-import { PULL, type PullRequest } from '../../../../src/broker/topics/cursors/requests.js';
+import { COUNT_WAITING, PULL, type PullRequest } from '../../../../src/broker/topics/cursors/requests.js';
 import { DurableSession } from '../../../../src/broker/topics/sessions/durable-session.js';
 import type { GroupLog } from '../../../../src/journal/ports.js';
 
@@ -63,3 +64,21 @@ test('pull: a session that reads all groups sends one request to each leader, an
   const [first, second] = [1, 2].map((shard) => [shard, GROUPS.filter((group) => group % 3 === shard)]);
   assert.deepEqual(sent, [first, second, second]);
 });
+
+for (const hasSubscribed of [false, true])
+  test(`pull: a group that the count found empty is pulled ${hasSubscribed ? 'if the session has a new filter' : 'no more'}`, () => {
+    const front = openFront(1);
+    const { durable } = front;
+    const limits = { queueMessagesMax: 1000, queueBytesMax: 2 ** 20 };
+    const context = { ...front.context, limits, lateProgress: new Set() } as unknown as ShardContext;
+    const session = { ...front.session, updateReady: () => {}, drain: () => {} } as unknown as Session;
+    const pulled: number[] = [];
+    context.peers.serve(PULL, ({ from }) => void pulled.push(...from.map(([group]) => group)));
+    context.peers.serve(COUNT_WAITING, ({ from }, call) => {
+      if (hasSubscribed) durable.openedCount += 1;
+      call.answer(from.map(([group]) => [group, Number(group === 5), 0, 70]));
+    });
+    countBacklog(context, session);
+    assert.deepEqual(pulled, hasSubscribed ? GROUPS : [5]);
+    assert.deepEqual([durable.cursors.get(4)?.next, durable.cursors.get(5)?.next], [hasSubscribed ? 1 : 70, 1]);
+  });
