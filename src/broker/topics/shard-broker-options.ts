@@ -33,6 +33,8 @@ export interface ShardBrokerOptions {
   readonly retainedLimitsOf?: RetainedLimitsOf;
   /** Where the shards count their retained messages together. The lanes of a cluster share no memory, and divide the limits instead. */
   readonly quotaRows?: QuotaRows | null;
+  /** Messages about filters travel in batches from the start, so each turn must end with `endTurn`. A cluster waits for its feature level. */
+  readonly batchesInterest?: boolean;
   /** How shared subscriptions choose; by turns if not given. */
   readonly sharedPolicies?: SharedPolicies;
 }

@@ -43,7 +43,7 @@ export class ShardBroker<S> implements Broker<S> {
   onPeerSubscribed: Broker<S>['onPeerSubscribed'] = () => {};
   onLaneSkipped: Broker<S>['onLaneSkipped'] = () => {};
   onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
-  /** The number of parts into which the limits of retained messages are divided. A shard without a partition of their stream needs none. */
+  /** The limits of retained messages are divided by this: 1 if the shards count together, or else the shards that can store any. */
   readonly #retainedShares: () => number;
   readonly #links: PeerLinks;
   readonly #clock: ShardBrokerOptions['clock'];
@@ -71,6 +71,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#groups = new SharedGroups(self, hashSeed, options.sharedPolicies);
     this.#subscriptions = new Subscriptions(limits.subscriptionsMax, this.#groups, hashSeed);
     this.#announcements = new Announcements(this.#subscriptions, this.#groups, links);
+    if (options.batchesInterest === true) this.#announcements.useBatches();
     this.#interest = new Interest(hashSeed, awaitsHolds ? links.members : null);
 
     this.#lagging = new Interest(hashSeed);
@@ -120,7 +121,12 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   endTurn(): void {
-    this.#announcements.endTurn();
+    this.#announcements.sendBatches();
+  }
+
+  /** A successor counts its tickets anew, so it must not get the answers to the last requests of the shard that died. */
+  discardUnsent(peer: ShardId): void {
+    this.#announcements.discardBatch(peer);
   }
 
   exactInterestOf(routing: string): ExactInterest {
@@ -225,6 +231,8 @@ export class ShardBroker<S> implements Broker<S> {
     }
     const order = new SubscribeOrder(requests.length, done);
     for (let index = 0; index < requests.length; index += 1) this.#subscribeOne(subscriber, requests[index], order, index);
+    // A publish that follows in the same turn must not overtake the filters. In a cluster, push marks see to that.
+    if (this.#scope === null) this.#announcements.sendBatches();
   }
 
   unsubscribe(subscriber: S, filters: readonly string[]): readonly boolean[] {
@@ -323,6 +331,8 @@ export class ShardBroker<S> implements Broker<S> {
     this.onSubscribed(filter, -1);
     this.#changed(filter);
     this.#announcements.onWithdrawn(filter);
+    // Until the peers hear of it, they choose this shard for the messages of a shared subscription.
+    if (this.#scope === null && isShared(filter)) this.#announcements.sendBatches();
   }
 
   #changed(subscribed: string, isLinkLost = false): void {
@@ -426,7 +436,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 }
 
-/** Topics are spread over the shards by hash, and so are the limits. */
+/** Returns one of several equal shares of the limits. */
 function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
   return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
 }

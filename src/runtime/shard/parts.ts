@@ -220,6 +220,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     durableLogs: { journal, resolver, revision: catalogue.streamsRevision },
     sharedPolicies: sharedPolicies(() => handOver.settings.mqtt),
     retainedLimitsOf: retainedLimits(catalogue),
+    batchesInterest: parts.directory === null,
     quotaRows: parts.directory === null ? nodeQuotas(handOver).rows : null,
   });
 }
@@ -265,12 +266,15 @@ function openEngine(
 
 /** What other shards and the journal say goes to the broker, the protocol and the metrics. */
 function wire(
-  { rings, links, directory, journal, engine, metrics, log, transport }: ShardParts,
+  { rings, links, directory, journal, broker, engine, metrics, log, transport }: ShardParts,
   post: (notice: ShardNotice) => void,
 ): void {
   const tellBroker = links.onPeerReplaced;
   links.onPeerReplaced = (peer, hasKeptMemory) => {
-    if (directory === null) log.info('shard.peer-replaced', 'another shard was replaced', { peer });
+    if (directory === null) {
+      log.info('shard.peer-replaced', 'another shard was replaced', { peer });
+      broker.discardUnsent(peer);
+    }
     engine.onPeerReplaced(peer, hasKeptMemory);
     tellBroker(peer);
     engine.onSessionsReturned(peer);

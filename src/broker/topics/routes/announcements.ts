@@ -13,8 +13,9 @@ export class Announcements<S> {
   readonly #subscriptions: Subscriptions<S>;
   readonly #groups: SharedGroups<S>;
   readonly #links: PeerLinks;
-  /** Both are null while every shard is told every filter. */
+  /** Null while every shard is told every filter. */
   #places: FilterPlaces | null = null;
+  /** Null while a peer may be too old for batches. */
   #batches: InterestBatches | null = null;
 
   constructor(subscriptions: Subscriptions<S>, groups: SharedGroups<S>, links: PeerLinks) {
@@ -38,6 +39,10 @@ export class Announcements<S> {
 
   usePlacement(placement: FilterPlacement): void {
     this.#places = new FilterPlaces(placement);
+    this.useBatches();
+  }
+
+  useBatches(): void {
     this.#batches = new InterestBatches((to, message) => this.#links.send(to, message));
   }
 
@@ -77,8 +82,12 @@ export class Announcements<S> {
     for (const shard of shards) if (shard !== this.#links.self) this.send(shard, message);
   }
 
-  endTurn(): void {
+  sendBatches(): void {
     this.#batches?.endTurn();
+  }
+
+  discardBatch(to: ShardId): void {
+    this.#batches?.discard(to);
   }
 
   /** Lists the filters that a peer needs. */

@@ -34,6 +34,10 @@ export class InterestBatches {
     if (this.#open.size > 0) for (const to of this.#open.keys()) this.#close(to);
   }
 
+  discard(to: ShardId): void {
+    this.#open.delete(to);
+  }
+
   #close(to: ShardId): void {
     const messages = this.#open.get(to)?.messages;
     if (messages === undefined) return;
