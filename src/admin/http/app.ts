@@ -154,7 +154,7 @@ export async function openAdminApp({
   app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>
     reply.type(EXPOSITION_TYPE).send(await metricsPage(access)),
   );
-  // Loading this code, loading the questions and adding their routes are each a long turn of the thread that accepts connections.
+  // Loading this code, loading the questions and adding their routes take long. The pauses let the thread accept connections in between.
   await nextTurn();
   const questions = await access.questions();
   await nextTurn();

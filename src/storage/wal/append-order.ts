@@ -123,7 +123,7 @@ export class AppendOrder {
     }
   }
 
-  /** Whether a refused append may lie between the first unanswered append and this commit. */
+  /** Whether a refused append may lie between the first unanswered append and this commit. Then fewer positions are open than were given out. */
   #mayFollowGap({ position }: Long): boolean {
     const [first] = this.#open;
     return position > first && this.#open.size <= this.#last - first;

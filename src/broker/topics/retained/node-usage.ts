@@ -13,7 +13,8 @@ interface Contribution {
 
 /**
  * Counts the retained messages of a node's shards together, in the shared quota table. Topics are never spread quite evenly, so equal
- * shares of a limit would refuse messages before the node has reached it.
+ * shares of a limit would refuse messages before the node has reached it. The price is that shards which check at the same moment, or
+ * while another shard is still loading, can go beyond the limit.
  */
 export class NodeUsage implements OtherShards {
   readonly #rows: QuotaRows;
@@ -22,44 +23,46 @@ export class NodeUsage implements OtherShards {
 
   constructor(rows: QuotaRows) {
     this.#rows = rows;
+    this.#contributionTo(null); // Clients may fill the table later.
   }
 
   report(tenant: string | null, { messages, bytes }: Usage): void {
     const own = this.#contributionTo(tenant);
-    if (own.row === NO_ROW) return;
+    if (own === null) return;
     const kibibytes = Math.floor(bytes / KIB);
     if (messages !== own.messages) this.#rows.add(own.row, GAUGE.retained, messages - own.messages);
     if (kibibytes !== own.kibibytes) this.#rows.add(own.row, GAUGE.storage, kibibytes - own.kibibytes);
     own.messages = messages;
     own.kibibytes = kibibytes;
+    if (tenant !== null && messages === 0) this.release(tenant);
   }
 
   messagesOf(tenant: string | null): number {
-    const { row, messages } = this.#contributionTo(tenant);
-    return row === NO_ROW ? 0 : this.#rows.sum(row, GAUGE.retained) - messages;
+    const own = this.#contributionTo(tenant);
+    return own === null ? 0 : this.#rows.sum(own.row, GAUGE.retained) - own.messages;
   }
 
   bytesOf(tenant: string | null): number {
-    const { row, kibibytes } = this.#contributionTo(tenant);
-    return row === NO_ROW ? 0 : (this.#rows.sum(row, GAUGE.storage) - kibibytes) * KIB;
+    const own = this.#contributionTo(tenant);
+    return own === null ? 0 : (this.#rows.sum(own.row, GAUGE.storage) - own.kibibytes) * KIB;
   }
 
-  /** Gives back the row of a deleted tenant. */
-  forget(tenant: string): void {
+  /** Gives back the row of a tenant that has no messages on this shard. */
+  release(tenant: string): void {
     const own = this.#contributions.get(tenant);
     if (own === undefined) return;
-    this.report(tenant, { messages: 0, bytes: 0 });
-    if (own.row !== NO_ROW) this.#rows.release(own.row);
+    this.#rows.release(own.row);
     this.#contributions.delete(tenant);
   }
 
-  /** If the table is full, there is no row, and the shard counts only its own messages. */
-  #contributionTo(tenant: string | null): Contribution {
-    let own = this.#contributions.get(tenant);
-    if (own === undefined) {
-      own = { row: this.#rows.hold(tenant === null ? 'retained' : `retained ${tenant}`, NO_RATES, 0), messages: 0, kibibytes: 0 };
-      this.#contributions.set(tenant, own);
-    }
+  /** @returns null while the table has no room. The shard then counts only its own messages, and its next report makes up for that. */
+  #contributionTo(tenant: string | null): Contribution | null {
+    const known = this.#contributions.get(tenant);
+    if (known !== undefined) return known;
+    const row = this.#rows.hold(tenant === null ? 'retained' : `retained ${tenant}`, NO_RATES, 0);
+    if (row === NO_ROW) return null;
+    const own = { row, messages: 0, kibibytes: 0 };
+    this.#contributions.set(tenant, own);
     return own;
   }
 }

@@ -139,7 +139,7 @@ export class RetainedMessages {
   /** The tenant is gone: the next one of its name begins with nothing. The caller then calls `purgeStep` until that returns false. */
   forgetTenant(tenant: string): void {
     for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
-    this.#nodeUsage?.forget(tenant);
+    this.#nodeUsage?.release(tenant);
   }
 
   get isPurging(): boolean {
