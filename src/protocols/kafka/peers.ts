@@ -36,6 +36,8 @@ interface Part {
   readonly clientId: string;
   readonly client: { readonly identity: Identity | null; readonly address: string; readonly listener: number };
   readonly request: Uint8Array;
+  /** Milliseconds since the epoch. Earlier releases leave it out. */
+  readonly askedMs?: number;
 }
 
 /**
@@ -187,6 +189,7 @@ export class Peers {
       clientId,
       client: { identity, address, listener },
       request: isClustered ? this.#writer.written().slice() : this.#writer.written(),
+      askedMs: broker.nowMs,
     };
     const read = (bytes: Uint8Array): Response | null =>
       readOrNull(bytes, (reader) => api.readResponse(reader, version)) as Response | null;
@@ -205,7 +208,7 @@ export class Peers {
     };
   }
 
-  #onPart({ id: partId, api: key, version, clientId, client: said, request }: Part, call: Call<Uint8Array | null>): void {
+  #onPart({ id: partId, api: key, version, clientId, client: said, request, askedMs }: Part, call: Call<Uint8Array | null>): void {
     this.wereAsked = true;
     const route = this.#routes.get(key);
     assert(route !== undefined, 'both shards offer the same');
@@ -220,7 +223,7 @@ export class Peers {
     const confirmed = broker.peers.isClustered ? new ConfirmedResponse(broker, call.log, key) : null;
     const client: PeerClient = new PeerClient(said, refuse);
     const exchange: Exchange<Response> = {
-      ...{ kafka: this.#context, client, version, clientId, isKept: false, answerNothing: () => {}, onHurry: () => {} },
+      ...{ kafka: this.#context, client, version, clientId, askedMs, isKept: false, answerNothing: () => {}, onHurry: () => {} },
       answer: (response) => {
         const writer = this.#responseWriter;
         writer.reset();

@@ -23,6 +23,8 @@ export interface Exchange<Response> {
   readonly version: number;
   /** As the client calls itself; empty: not at all. */
   readonly clientId: string;
+  /** When another shard passed the request on, by the clock of its node. */
+  readonly askedMs?: number | undefined;
   answer(response: Response): void;
   /** The response is looked at after the call of `answer`: what is bytes in it has to be its own. */
   readonly isKept: boolean;

@@ -9,6 +9,7 @@ import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, T
 import { HERE, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { toGroup } from '../spreads.js';
 import type { TransactionCoordinator } from '../transactions/coordinator.js';
+import { InitOrder } from '../transactions/init-order.js';
 import { askCoordinator, serveTransactionSteps } from '../transactions/requests.js';
 import type { TopicPartitions } from '../transactions/transaction.js';
 import { newProducerId, SETTLE_OFFSETS } from '../transactions/transactional-ids.js';
@@ -38,9 +39,11 @@ function fencedFrom(first: number, version: number, errorCode: ErrorCode): Error
 }
 
 export function initRoute(coordinator: TransactionCoordinator): Route {
+  const order = new InitOrder();
   return route(
     INIT_PRODUCER_ID,
-    ({ transactionalId: id, transactionTimeoutMs, producerId, producerEpoch: epoch }, { kafka, client, version, answer }) => {
+    ({ transactionalId: id, transactionTimeoutMs, producerId, producerEpoch: epoch }, { kafka, client, version, askedMs, answer }) => {
+      const { nowMs } = kafka.broker;
       const refuse = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode, producerId: NONE, producerEpoch: NONE });
       const current = producerId < 0 ? null : { producerId, epoch };
       if ((producerId === NONE) !== (epoch === NONE)) refuse(ERROR.invalidRequest);
@@ -49,6 +52,7 @@ export function initRoute(coordinator: TransactionCoordinator): Route {
       else if (!mayUseTransaction(kafka.broker, client, id)) refuse(ERROR.transactionalIdAuthorizationFailed);
       else if (transactionTimeoutMs <= 0 || transactionTimeoutMs > kafka.node.settings.transactionTimeoutMsMax)
         refuse(ERROR.invalidTransactionTimeout);
+      else if (!order.admit(sessionKey(client.tenantName, id), askedMs ?? nowMs, nowMs)) refuse(ERROR.coordinatorNotAvailable);
       else
         coordinator.homeOf(client.tenantName, id).init(sessionKey(client.tenantName, id), transactionTimeoutMs, current, (given) =>
           answer({
