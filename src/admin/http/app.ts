@@ -77,7 +77,7 @@ export interface AdminAppOptions {
   readonly log: Logger;
   /** Who has the port. Null: requests come from `inject`, in tests. */
   readonly server: Server | null;
-  /** Is given what takes the requests of that server. */
+  /** Is given the handler for the requests of that server, once all routes are ready. */
   readonly onRequests: (listener: RequestListener) => void;
   /** Is given what ends streams of events in order; left out by tests. */
   readonly onStreams?: (endAll: () => void) => void;
@@ -102,11 +102,7 @@ export async function openAdminApp({
     trustProxy: isBehindProxy && ((_address, hop) => hop === 0), // What the proxy itself saw: a browser may write other addresses before it.
     routerOptions: { maxParamLength: PARAMETER_LENGTH_MAX },
   };
-  if (server !== null)
-    options.serverFactory = (onRequest) => {
-      onRequests(onRequest);
-      return server;
-    };
+  if (server !== null) options.serverFactory = () => server;
   const app = fastify<Server>(options);
   app.addContentTypeParser('application/json', { parseAs: 'string' }, (_request, body, done) => {
     try {
@@ -179,6 +175,7 @@ export async function openAdminApp({
   onStreams?.(endStreams);
   app.get('/api/openapi.json', { config: { needs: TO_VIEWERS } }, async () => openApi(routes, access.version));
   await app.ready();
+  onRequests(app.routing);
   return app;
 }
 

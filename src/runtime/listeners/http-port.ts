@@ -117,7 +117,7 @@ export class HttpPort {
     this.#loaded = null;
     // The file may have a sign-out that the other nodes have not heard of, which must not wait for a request.
     if (access.sessions?.hasOtherNodes() === true) void this.#openSessions(served);
-    this.#load = async () => {
+    const load = async (): Promise<void> => {
       const [{ openAdminApp }, { AccessToken }, sessions, { SingleSignOn }] = await Promise.all([
         import('../../admin/http/app.js'),
         import('../../admin/http/access-token.js'),
@@ -127,11 +127,12 @@ export class HttpPort {
       // A node that has only the role meta has no operators and no audit log.
       const hasSso = oidc.issuer !== '' && access.sessions !== undefined;
       const origin = (): string => browserOriginOf(this.#settings, access.publicHost ?? '', this.port) ?? this.url;
+      // The settings may be reloaded while this app loads. It must not serve with the old token then.
       const onRequests = (listener: RequestListener): void => {
-        this.#listener = listener;
+        if (this.#load === load) this.#listener = listener;
       };
       const onStreams = (endAll: () => void): void => {
-        this.#endStreams = endAll;
+        if (this.#load === load) this.#endStreams = endAll;
       };
       const app = await openAdminApp({
         access,
@@ -147,6 +148,7 @@ export class HttpPort {
       });
       this.#closeApp = () => app.close();
     };
+    this.#load = load;
   }
 
   /** Its port is free for another one; requests under way end. */
@@ -180,7 +182,7 @@ export class HttpPort {
   }
 
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    if (this.#listener === null && this.#load !== null) {
+    while (this.#listener === null && this.#load !== null) {
       this.#loaded ??= this.#load();
       await this.#loaded;
     }

@@ -4,6 +4,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import mqtt from 'mqtt';
 import type { RunningNode } from '../../../src/runtime/main/node.js';
 import { CONNECTIONS, HISTOGRAM_FAMILIES, SHARD_FAMILIES, SLOT_FAMILIES } from '../../../src/telemetry/metrics/families.js';
@@ -171,6 +172,18 @@ test('http: the API answers with the token that the first start made, and change
   });
   await withNode(settings, async () => {
     assert.ok(readFileSync(path, 'utf8').length > 16, 'and the next start has the same');
+  });
+});
+
+test('http: requests that arrive while the API is loading are all answered', async () => {
+  await withNode(settingsWithAllPorts('native', 3), async (node) => {
+    const statuses: Promise<number>[] = [];
+    for (let turn = 0; turn < 30; turn += 1) {
+      const reply = fetch(urlOf(node, '/api/v1/mqtt/clients'), { signal: AbortSignal.timeout(30_000) });
+      statuses.push(reply.then(({ status }) => status));
+      await nextTurn();
+    }
+    assert.deepEqual(new Set(await Promise.all(statuses)), new Set([401]));
   });
 });
 
