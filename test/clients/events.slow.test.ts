@@ -45,9 +45,11 @@ test('events: alarms, refused clients and the audit log arrive; who asks for one
   await all.until('the refusal in the audit log', ({ event, data }) => event === 'audit' && data.event === 'ban.refused');
 
   await sharedBroker(...own, 'alarms.disk_free_low=1024TiB');
-  const { data } = await alarms.until('an alarm', ({ event }) => event === 'alarm');
+  // Without a hold time, a busy moment raises the CPU alarm too.
+  const isDiskAlarm = ({ event, data }: HeardEvent): boolean => event === 'alarm' && data.name === 'disk-low';
+  const { data } = await alarms.until('an alarm', isDiskAlarm);
   assert.deepEqual([data.name, data.subject, data.deactivatedAtMs], ['disk-low', '', null]);
-  await all.until('the alarm', ({ event }) => event === 'alarm');
+  await all.until('the alarm', isDiskAlarm);
   assert.deepEqual(new Set(alarms.events.map(({ event }) => event)), new Set(['alarm']));
 });
 

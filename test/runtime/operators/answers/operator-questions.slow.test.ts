@@ -78,7 +78,9 @@ test('operator questions: clients tell what they sent and got, and the largest c
       await one.publishAsync('t', 'x'.repeat(100), { qos: 1 });
       await arrived;
     }
+    const lastArrived = nextMessage(two);
     await three.publishAsync('t', 'y', { qos: 1 });
+    await lastArrived; // PUBACK may come before the delivery.
     const { client: sender } = await ask(node, CLIENT_SHOW, { clientId: idOf(one) });
     const { client: receiver } = await ask(node, CLIENT_SHOW, { clientId: idOf(two) });
     assert.deepEqual([sender.messagesIn, sender.messagesOut, receiver.messagesIn, receiver.messagesOut], [3, 0, 0, 4]);
