@@ -10,7 +10,7 @@ import type { SharedPolicies } from './shared/ports.js';
 export interface BrokerLimits {
   /** Per subscriber. */
   readonly subscriptionsMax: number;
-  /** For all shards together. */
+  /** These limits apply to all shards of the node together. */
   readonly retained: RetainedLimits;
 }
 

@@ -124,7 +124,7 @@ export class ShardBroker<S> implements Broker<S> {
     this.#announcements.sendBatches();
   }
 
-  /** A successor counts its tickets anew, so it must not get the answers to the last requests of the shard that died. */
+  /** Drops the unsent batch for a shard that died. Its replacement reuses the request numbers, and would take the answers as its own. */
   discardUnsent(peer: ShardId): void {
     this.#announcements.discardBatch(peer);
   }

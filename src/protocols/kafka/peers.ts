@@ -223,7 +223,14 @@ export class Peers {
     const confirmed = broker.peers.isClustered ? new ConfirmedResponse(broker, call.log, key) : null;
     const client: PeerClient = new PeerClient(said, refuse);
     const exchange: Exchange<Response> = {
-      ...{ kafka: this.#context, client, version, clientId, askedMs, isKept: false, answerNothing: () => {}, onHurry: () => {} },
+      kafka: this.#context,
+      client,
+      version,
+      clientId,
+      askedMs,
+      isKept: false,
+      answerNothing: () => {},
+      onHurry: () => {},
       answer: (response) => {
         const writer = this.#responseWriter;
         writer.reset();

@@ -4,7 +4,7 @@ import type { OtherShards, Usage } from './retained-usage.js';
 const KIB = 1024;
 const NO_RATES: readonly number[] = new Array<number>(METERS_COUNT).fill(0);
 
-/** What this shard has added to a row. */
+/** The counts that this shard has added to a row of the quota table. */
 interface Contribution {
   readonly row: number;
   messages: number;
