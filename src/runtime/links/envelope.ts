@@ -2,6 +2,7 @@ import { Packr, RESET_BUFFER_MODE } from 'msgpackr';
 import { assert } from '../../base/assert.js';
 import { lengthOf } from '../../base/byte-pieces.js';
 import type { PeerMessage } from '../../broker/topics/peer-messages.js';
+import { type PackedInterest, packInterest, unpackInterest } from './packed-interest.js';
 
 /*
   What crosses rings: a closed catalogue. Numbers are 32-bit, in the machine's order (both ends are this process).
@@ -9,7 +10,7 @@ import type { PeerMessage } from '../../broker/topics/peer-messages.js';
   RUNS      a batch of runs for the subscribers of another shard (frames-batch.ts); nothing in it is encoded
   APPENDS   a batch of runs for the log groups of another shard, in the same form
   ANSWERS   the answers to the APPENDS of one turn: ranges of tickets (answer-ranges.ts), to the end of the record
-  CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it. Requests and responses are arrays (PackedCall)
+  CONTROL   one PeerMessage, by msgpackr; bytes of clients stay binary inside it. The frequent kinds are arrays (PackedCall)
   BULK      a CONTROL with Kafka records or queue messages, which the receiver reads into a buffer of its pool
   ACCEPTED  from the main thread: +0 listener tag  +4... accepted descriptors, to the end of the record
   PART      a piece of a RUNS, APPENDS, CONTROL or BULK that is longer than a record of its ring; pieces of one envelope follow one another:
@@ -33,12 +34,14 @@ const packr = new Packr({ useRecords: false });
 const REQUEST = 0;
 const FRONT_REQUEST = 1;
 const RESPONSE = 2;
+const INTEREST = 3;
 
 /** msgpackr writes and reads an array faster than a map. Only rings carry this form; nodes exchange maps. */
 type PackedCall =
   | readonly [kind: typeof REQUEST, ticket: number, body: unknown, name: string, group: number]
   | readonly [kind: typeof FRONT_REQUEST, ticket: number, body: unknown, name: string]
-  | readonly [kind: typeof RESPONSE, ticket: number, body: unknown];
+  | readonly [kind: typeof RESPONSE, ticket: number, body: unknown]
+  | readonly [kind: typeof INTEREST, values: PackedInterest];
 
 /** MessagePack's `bin 32` begins with this byte and a length of four bytes. */
 const BINARY_MARK = 0xc6;
@@ -67,7 +70,9 @@ export function encodeForRing(message: PeerMessage): readonly Uint8Array[] {
 function packedCallOf(message: PeerMessage): PackedCall | null {
   if (message.kind === 'request') return [REQUEST, message.ticket, message.body, message.name, message.group];
   if (message.kind === 'front-request') return [FRONT_REQUEST, message.ticket, message.body, message.name];
-  return message.kind === 'response' && message.pieces === undefined ? [RESPONSE, message.ticket, message.body] : null;
+  if (message.kind === 'response') return message.pieces === undefined ? [RESPONSE, message.ticket, message.body] : null;
+  const values = packInterest(message);
+  return values === null ? null : [INTEREST, values];
 }
 
 /** Whether the receiver releases the message's memory to its pool. Other messages may be kept, so they get memory of their exact size. */
@@ -99,6 +104,7 @@ export function decodeControl(bytes: Uint8Array): PeerMessage {
 export function decodeFromRing(bytes: Uint8Array): PeerMessage {
   const packed: PackedCall | PeerMessage = packr.unpack(bytes);
   if ('kind' in packed) return checked(packed);
+  if (packed[0] === INTEREST) return unpackInterest(packed[1]);
   const ticket = packed[1];
   const body = packed[2];
   if (packed[0] === REQUEST) return { kind: 'request', ticket, name: packed[3], group: packed[4], body };

@@ -112,7 +112,7 @@ export class SubscribeRounds {
 
   /** Answers a peer, now that this shard routes by its filter. */
   answer(from: ShardId, { ticket, filter, wantsRetained, awaitsRetained }: InterestAdd): void {
-    const tell = (found: Found): void => this.#links.post(from, { kind: 'interest-added', ticket, ...found });
+    const tell = ({ retained, more }: Found): void => this.#links.post(from, { kind: 'interest-added', ticket, retained, more });
     if (wantsRetained) tell(this.#findHere(filter, true));
     else this.#confirm(filter, from, awaitsRetained === true, () => tell(NOTHING_FOUND));
   }
@@ -123,11 +123,12 @@ export class SubscribeRounds {
     this.onPeerGone(lane);
   }
 
-  onInterestAdded(from: ShardId, { ticket, ...found }: InterestAdded): void {
+  onInterestAdded(from: ShardId, answer: InterestAdded): void {
+    const { ticket } = answer;
     const round = this.#rounds.get(ticket);
     // A round that began just before `onPeerReplaced` has asked the peer twice.
     if (round?.awaited.has(from) !== true) return;
-    take(round, found);
+    take(round, answer);
     this.#countAnswer(ticket, round, from);
   }
 
