@@ -45,6 +45,7 @@ export class Watches {
   /** The round that collects watches, and those that are sent and not committed. */
   #open: WatchRound | null = null;
   readonly #inFlight = new Set<WatchRound>();
+  #isDue = false;
   /** Wants whose end is committed, with their count of ends at that time. */
   #ended: (readonly [Want, number])[] = [];
 
@@ -164,8 +165,18 @@ export class Watches {
         });
   }
 
+  /** The watches of all requests that arrive in this turn leave together at its end. */
+  sendAtEndOfTurn(): void {
+    this.#isDue = true;
+  }
+
+  endTurn(): void {
+    if (this.#isDue) this.send();
+  }
+
   /** Sends the collected watches now. Otherwise they leave together, soon after this turn. */
   send(): void {
+    this.#isDue = false;
     const round = this.#open;
     if (round === null) return;
     this.#open = null;

@@ -40,6 +40,8 @@ export class SessionHomes implements Homes {
       const { holders, filters } = this.#of(call.log);
       if (holders.isCurrent(call.from, follow)) filters.follow(follow, (followed) => call.answer(followed));
       else call.answer(REFUSED);
+      // A client of this shard may have sent a PUBLISH behind its SUBSCRIBE, and the positions must be read before that is appended.
+      if (follow.when === 'now' && call.from === peers.self) context.watches.send();
     });
     peers.onFrontLost((front) => {
       for (const { holders } of this.#homes.values()) holders.onFrontLost(front);
