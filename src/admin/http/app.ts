@@ -77,7 +77,7 @@ export interface AdminAppOptions {
   readonly log: Logger;
   /** Who has the port. Null: requests come from `inject`, in tests. */
   readonly server: Server | null;
-  /** Is given the handler for the requests of that server, once all routes are ready. */
+  /** The app calls this with its request handler once all routes are ready. */
   readonly onRequests: (listener: RequestListener) => void;
   /** Is given what ends streams of events in order; left out by tests. */
   readonly onStreams?: (endAll: () => void) => void;

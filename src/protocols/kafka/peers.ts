@@ -36,7 +36,7 @@ interface Part {
   readonly clientId: string;
   readonly client: { readonly identity: Identity | null; readonly address: string; readonly listener: number };
   readonly request: Uint8Array;
-  /** Milliseconds since the epoch. Earlier releases leave it out. */
+  /** When the request was forwarded, in milliseconds since the epoch. Earlier releases omit it. */
   readonly askedMs?: number;
 }
 

@@ -146,7 +146,7 @@ export class HttpPort {
         onRequests,
         onStreams,
       });
-      this.#closeApp = () => app.close();
+      if (this.#load === load) this.#closeApp = () => app.close();
     };
     this.#load = load;
   }

@@ -174,7 +174,7 @@ export class Watches {
     if (this.#isDue) this.send();
   }
 
-  /** Sends the collected watches now. Otherwise they leave together, soon after this turn. */
+  /** Sends the collected watches now. Otherwise they leave soon after this turn, or at its end after `sendAtEndOfTurn`. */
   send(): void {
     this.#isDue = false;
     const round = this.#open;

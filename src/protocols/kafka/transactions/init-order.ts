@@ -1,4 +1,4 @@
-/** How long a request is remembered. A node whose clock is ahead holds up a producer on another node for at most this time. */
+/** How long a request is remembered. A node whose clock is ahead delays a producer on another node for at most this time. */
 const REMEMBERED_MS = 30_000;
 const IDS_MAX = 10_000;
 
@@ -9,14 +9,15 @@ interface LastInit {
 
 /**
  * Finds InitProducerId requests that a later one has overtaken. A producer whose connection breaks repeats its request through another
- * node. If the first request reached the coordinator afterwards, it would fence the producer that has sent it.
+ * node. If the first request reached the coordinator afterwards, it would fence the producer that sent it. The order is
+ * only found if the clocks of the two nodes differ by less than the time between the two requests.
  */
 export class InitOrder {
   /** The last request of each transactional id, in the order of arrival. */
   readonly #last = new Map<string, LastInit>();
 
   /**
-   * @param askedMs when the request was read, by the clock of the client's node.
+   * @param askedMs when the request was forwarded, by the clock of the client's node, or now if it is local.
    * @returns false if it was overtaken. The caller must then answer with an error that clients retry.
    */
   admit(key: string, askedMs: number, nowMs: number): boolean {
