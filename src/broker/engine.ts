@@ -318,7 +318,6 @@ export class BrokerEngine {
       doneLines.flush();
       this.wantsTurn = broker.queues.turn() || !doneLines.isEmpty;
     }
-    context.watches.endTurn();
     context.holder.offline.endTurn();
     context.holder.saves.flush();
     if (context.endTurnOfLeads()) this.wantsTurn = true; // They may have changed something.

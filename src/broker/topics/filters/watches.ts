@@ -45,7 +45,6 @@ export class Watches {
   /** The round that collects watches, and those that are sent and not committed. */
   #open: WatchRound | null = null;
   readonly #inFlight = new Set<WatchRound>();
-  #isDue = false;
   /** Wants whose end is committed, with their count of ends at that time. */
   #ended: (readonly [Want, number])[] = [];
 
@@ -165,18 +164,8 @@ export class Watches {
         });
   }
 
-  /** The watches of all requests that arrive in this turn leave together at its end. */
-  sendAtEndOfTurn(): void {
-    this.#isDue = true;
-  }
-
-  endTurn(): void {
-    if (this.#isDue) this.send();
-  }
-
-  /** Sends the collected watches now. Otherwise they leave soon after this turn, or at its end after `sendAtEndOfTurn`. */
+  /** Sends the collected watches now. Otherwise they leave together, soon after this turn. */
   send(): void {
-    this.#isDue = false;
     const round = this.#open;
     if (round === null) return;
     this.#open = null;

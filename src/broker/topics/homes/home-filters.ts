@@ -165,7 +165,7 @@ export class HomeFilters {
       const followed: Followed = later.length === 0 ? { positions, starts, newestLeadMs } : { positions, starts, newestLeadMs, later };
       answer(isComplete ? { ...followed, revision, isCommitted } : followed);
     });
-    if (when === 'now') watches.sendAtEndOfTurn();
+    if (when === 'now') watches.send();
   }
 
   /** The session's row has these filters as of this turn. */

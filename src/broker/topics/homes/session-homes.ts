@@ -40,8 +40,6 @@ export class SessionHomes implements Homes {
       const { holders, filters } = this.#of(call.log);
       if (holders.isCurrent(call.from, follow)) filters.follow(follow, (followed) => call.answer(followed));
       else call.answer(REFUSED);
-      // A client of this shard may have sent a PUBLISH right after its SUBSCRIBE. The positions are read before that message is appended.
-      if (follow.when === 'now' && call.from === peers.self) context.watches.send();
     });
     peers.onFrontLost((front) => {
       for (const { holders } of this.#homes.values()) holders.onFrontLost(front);

@@ -22,11 +22,11 @@ function follow(when: Follow['when'], newestLeadMs: number): Followed | undefine
   const watched = { positions: POSITIONS, kept: [], isCommitted: true, leadBeganMs: LEAD_BEGAN_MS };
   const leader = { ask: (_kind: unknown, _group: unknown, _request: unknown, answer: (to: unknown) => void) => answer(watched) };
   round.send(leader as GroupRequests, [ON_DISK]);
-  const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced' | 'sendAtEndOfTurn'> = {
+  const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced' | 'send'> = {
     add: (home, filter) => new Want(home, filter),
     watch: (_want, _filter, _read, placed) => placed(POSITIONS, round, false),
     whenPlaced: (done) => done(),
-    sendAtEndOfTurn: () => {},
+    send: () => {},
   };
   const answers: Followed[] = [];
   const request: Follow = { key: 'sleeper', epoch: 1, filters: ['#'], read: [], when, newestLeadMs };
