@@ -5,7 +5,7 @@ import type { CommitNumber, GroupId, GroupLog } from '../journal/ports.js';
 import type { PayloadCheckers } from '../schemas/ports.js';
 import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
-import { StepQueue } from './core/step-queue.js';
+import { coalesceRuns, runInSteps, StepQueue } from './core/step-queue.js';
 import { ShardWrites } from './core/writes/shard-writes.js';
 import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
@@ -18,6 +18,7 @@ import { serveReads } from './streams/records/serve-reads.js';
 import { ShardRecords } from './streams/records/shard-records.js';
 import { ShardStreams } from './streams/shard-streams.js';
 import { CAUSE } from './topics/cause.js';
+import { eachConnection } from './topics/clients/passes.js';
 import type { Protocol } from './topics/clients/protocol.js';
 import { type BrokerParts, ShardContext } from './topics/context.js';
 import { serveCursors } from './topics/cursors/cursor-server.js';
@@ -75,7 +76,7 @@ import { SessionQueueHost } from './topics/shared/queue-host.js';
 import { leadQueues } from './topics/shared/taking.js';
 import type { StreamRegistry } from './topics/streams/ports.js';
 import type { StreamResolver } from './topics/streams/stream-resolver.js';
-import { changeTenants } from './topics/tenants/change-tenants.js';
+import { TenantChanges } from './topics/tenants/change-tenants.js';
 import type { TenantFacts } from './topics/tenants/tenants.js';
 
 /** A spare turn starts no further piece of deferred work after this time. A piece takes about a millisecond. */
@@ -111,6 +112,7 @@ export class BrokerEngine {
   /** Null until `load` has ended. */
   #retainedGroups: Map<GroupId, RetainedGroup> | null = null;
   readonly #relocations = new StepQueue((run) => this.context.later(run));
+  readonly #tenantChanges: TenantChanges;
   readonly #replays: ReplayServer;
   readonly #pushes: LivePushes;
   readonly #forwarded: ForwardedRuns;
@@ -134,7 +136,7 @@ export class BrokerEngine {
     broker.onRequestMessage = (from, message) => context.peers.onMessage(from, message);
     context.tenants.recount = (tenant, sign) => countTenant(context, tenant, sign);
     parts.rights.onChanged = () => onRightsChanged(context);
-    parts.bans.onAdded = () => endBanned(context);
+    parts.bans.onAdded = coalesceRuns(context, () => endBanned(context));
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
     runLinks.onAppended = (_from, firstTicket, count, outcome) => context.remoteAppends.onAnswer(firstTicket, count, outcome);
     runLinks.onLinkRelieved = (shard) => context.linkWaiters.release(shard);
@@ -143,6 +145,7 @@ export class BrokerEngine {
     serveHomes(context);
     followDownLanes(context);
     serveCursors(context);
+    this.#tenantChanges = new TenantChanges(context, (tenant) => void clearDelayed(context, { tenant, filter: '#' }));
     this.#replays = new ReplayServer(context, parts.replayLogs);
     this.#pushes = new LivePushes(context);
     this.#forwarded = new ForwardedRuns(context, this.#pushes);
@@ -199,14 +202,14 @@ export class BrokerEngine {
   setUnavailable(why: string | null): void {
     this.context.unavailable = why;
     if (why === null) return;
-    for (const connection of this.context.connections) connection?.end(CAUSE.unavailable, why);
+    const endAll = eachConnection(this.context, (connection) => connection.end(CAUSE.unavailable, why));
+    runInSteps(this.context, endAll);
     this.writes.abandon();
   }
 
   /** Takes the current tenants. Deleted tenants lose their sessions, retained messages and delayed messages. */
   onTenantsChanged(tenants: ReadonlyMap<string, TenantFacts>): void {
-    const deleted = changeTenants(this.context, tenants);
-    for (const tenant of deleted) void clearDelayed(this.context, { tenant, filter: '#' });
+    this.#tenantChanges.take(tenants);
   }
 
   /** Within a turn. */
@@ -287,8 +290,8 @@ export class BrokerEngine {
   /** Whether an orderly stop should wait for sessions, consumers or publishes. Without a majority or disk space nothing is committed. */
   get isSaving(): boolean {
     const { broker, holder, journal, unavailable } = this.context;
-    const isBusy =
-      !holder.saves.isIdle || !holder.offline.isIdle || broker.retained.isPurging || this.queues.isClosingConsumers || !this.writes.isIdle;
+    const isDeleting = !this.#tenantChanges.isIdle || broker.retained.isPurging;
+    const isBusy = !holder.saves.isIdle || !holder.offline.isIdle || isDeleting || this.queues.isClosingConsumers || !this.writes.isIdle;
     return isBusy && unavailable === null && journal.state === 'writable';
   }
 

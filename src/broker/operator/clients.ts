@@ -9,6 +9,7 @@ import type { ShardContext } from '../topics/context.js';
 import { trafficOf } from './client-traffic.js';
 import { dropsNow } from './drops-now.js';
 import { FirstKeys } from './first-keys.js';
+import { ANY_CLIENT, forEachConnection } from './matching-connections.js';
 import type { ClientFacts, ClientSort, PlaceInOrder } from './ports.js';
 
 /* The connected MQTT clients of this shard, for the `mqtt-client-*` requests. connected-clients.ts has those of all protocols. */
@@ -32,16 +33,15 @@ export interface ClientsFound {
 }
 
 /** The first behind the place that match. */
-function listClients(context: ShardContext, ask: ClientsAsk): ClientsFound {
+async function listClients(context: ShardContext, ask: ClientsAsk): Promise<ClientsFound> {
   const first = new FirstKeys(ask.after, ask.limit, ask.afterValue);
   let total = 0;
   // Not by sessions: those that are away may be many more.
-  for (const connection of context.connections) {
-    const session = connection?.session ?? null;
-    if (session === null || session.connection !== connection || !isWanted(context, session, ask)) continue;
+  await forEachConnection(context, ANY_CLIENT, ({ connection: { session } }) => {
+    if (session === null || !isWanted(context, session, ask)) return;
     total += 1;
     first.offer(session.key, rankOf(context, session, ask.sort));
-  }
+  });
   const clients = first.keys.flatMap((key) => {
     const facts = showClient(context, { key });
     return facts === null ? [] : [facts];

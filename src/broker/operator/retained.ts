@@ -82,14 +82,15 @@ async function deleteRetained(context: ShardContext, { filter }: { readonly filt
 }
 
 /** Waits for the messages that leaders are still collecting. A leader that does not answer delays a reader by only a second. */
-function awaitCollected(context: ShardContext, filter: string): Promise<void> {
-  return new Promise((resolve) => {
+async function awaitCollected(context: ShardContext, filter: string): Promise<void> {
+  await new Promise<void>((resolve) => {
     const stopWaiting = awaitRows(context, resolve, 0);
     afterCollected(context, filter, () => {
       stopWaiting();
       resolve();
     });
   });
+  await new Promise<void>((resolve) => context.broker.retained.whenLoaded(resolve));
 }
 
 /** Visits pages, each in a turn of the shard. */

@@ -28,6 +28,7 @@ import type { TopicConnection } from './clients/topic-connection.js';
 import { EndedSessions } from './cursors/ended-sessions.js';
 import { LateProgress } from './cursors/late-progress.js';
 import { Pulls } from './cursors/pulls.js';
+import { type PushGap, startOfGaps } from './cursors/push-gap.js';
 import type { BacklogSurvey } from './cursors/survey.js';
 import type { Delayed } from './delayed/ports.js';
 import type { DirectAppends } from './direct/ports.js';
@@ -239,6 +240,9 @@ export class ShardContext implements ShardCore {
   readonly features: Features;
   readonly retainedBatches: OutgoingBatches;
   readonly pulls: Pulls = new Pulls(this);
+  lastPushGap: PushGap = startOfGaps();
+  /** The sessions that have a replay running. */
+  readonly replaying: Set<Session> = new Set();
   readonly largeDeliveries: LargeDeliveries;
   readonly largeLoads: LargeLoads = new LargeLoads(this);
   /** Work that can wait, in pieces that are short: see `later`. */

@@ -1,3 +1,6 @@
+import { runInSteps } from '../core/step-queue.js';
+import { eachSession } from './clients/passes.js';
+import type { Session } from './clients/session.js';
 import type { ShardContext } from './context.js';
 import type { OverloadLimits } from './flow/overload.js';
 import { resumeByMeter } from './flow/throttle.js';
@@ -27,13 +30,19 @@ export function takeRules(context: ShardContext, { limits, quotas, overload, slo
   Object.assign(context.limits, limits);
   context.overload.take(overload);
   takeSlow(context, slow);
-  for (const session of context.sessions.values()) {
-    session.queue?.limit(limits.queueMessagesMax, limits.queueBytesMax);
-    session.outbound?.resize(Math.min(limits.inflightMax, session.connection?.receiveMaximum ?? limits.inflightMax));
-  }
+  runInSteps(
+    context,
+    eachSession(context, (session) => limitSession(context, session)),
+  );
   if (isSame(context.quotas, quotas)) return;
   Object.assign(context.quotas, quotas, { rows: context.quotas.rows });
   countAnew(context);
+}
+
+function limitSession({ limits, slow }: ShardContext, session: Session): void {
+  session.queue?.limit(limits.queueMessagesMax, limits.queueBytesMax);
+  session.outbound?.resize(Math.min(limits.inflightMax, session.connection?.receiveMaximum ?? limits.inflightMax));
+  if (slow === null) session.marks = null;
 }
 
 /** Within a turn: quotas of users and clients, all there are. */
@@ -50,11 +59,7 @@ export function countAnew(context: ShardContext): void {
 
 function takeSlow(context: ShardContext, slow: SlowSettings | null): void {
   if (slow !== null && context.slow !== null) context.slow.take(slow);
-  else {
-    // Times that were noted before belong to nobody now.
-    for (const session of context.sessions.values()) session.marks = null;
-    context.slow = slow === null ? null : new SlowSubscriptions(slow);
-  }
+  else context.slow = slow === null ? null : new SlowSubscriptions(slow);
 }
 
 /** Many connections are counted in many pieces: others come to their right in between. */

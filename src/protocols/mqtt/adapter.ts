@@ -1,5 +1,7 @@
 import { assert } from '../../base/assert.js';
+import { eachInSteps } from '../../base/steps.js';
 import type { Receiver } from '../../broker/core/model.js';
+import { runInSteps } from '../../broker/core/step-queue.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { MS_PER_TICK } from '../../broker/topics/clients/keep-alive.js';
 import type { FanOut, Protocol } from '../../broker/topics/clients/protocol.js';
@@ -22,6 +24,7 @@ import { MqttSession } from './session.js';
 import { setTraces } from './trace/set-traces.js';
 import type { TracePart, TraceSpec } from './trace/trace.js';
 
+const DRAIN_STEP = 256;
 const STOPPING = { reasonCode: REASON.serverShuttingDown, sentence: 'the server is shutting down', serverReference: null };
 
 /** When a network fails, thousands of keep-alives expire in one tick. One piece of work closes at most this many connections. */
@@ -121,9 +124,10 @@ export class MqttEngine implements ProtocolEngine, Protocol {
     if (context.isDraining) return;
     context.isDraining = true;
     const { reasonCode, sentence, serverReference } = redirectionOf(context.limits.offer, true) ?? STOPPING;
-    for (const connection of context.connections) {
+    const endAll = eachInSteps(context.connections, DRAIN_STEP, (connection) => {
       if (connection !== null) endConnection(context, connection, reasonCode, sentence, serverReference);
-    }
+    });
+    runInSteps(context.shard, endAll);
   }
 
   /** The deadline of a connection came up: it may have spoken since it was set. */

@@ -184,6 +184,11 @@ export class Peers implements GroupRequests, FrontRequests {
     send(leader, { kind: 'request', ticket: NO_ANSWER, name: kind.name, group, body });
   }
 
+  unanswered<Request>({ name }: RequestKind<Request, unknown>): Request[] {
+    const asked = [...this.#asked.values()].filter(({ message }) => message.kind === 'request' && message.name === name);
+    return asked.map(({ message }) => message.body as Request); // The name tells the type.
+  }
+
   forget(ticket: number): void {
     this.#asked.delete(ticket);
   }

@@ -109,6 +109,8 @@ export interface GroupRequests {
   ): number;
   /** Like `ask`, in the same order, but there is no answer. The request is lost if the leader dies first. */
   tell<Request>(kind: RequestKind<Request, unknown>, group: GroupId, request: Request): void;
+  /** Lists the requests of one kind that this shard has asked, and that have no answer yet. */
+  unanswered<Request>(kind: RequestKind<Request, unknown>): Request[];
   /** The answer is no longer wanted, and the request is not repeated. */
   forget(ticket: number): void;
   /**

@@ -1,5 +1,5 @@
 import { compactList } from '../../../base/compact-list.js';
-import { eachInSteps, finishSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { TopicTrie } from '../routes/topic-trie.js';
@@ -28,7 +28,7 @@ export interface IndexedFiltersParts {
 export class IndexedFilters {
   readonly #parts: IndexedFiltersParts;
   readonly #logs = new Map<GroupId, GroupLog>();
-  /** Holds at least the filters of all groups. The tables decide, so a lost commit needs no undo here. */
+  /** Holds at least the filters of all groups. The tables decide, so a filter whose row was lost with a commit may stay here. */
   readonly #candidates: TopicTrie<string>;
   /** The same for shapes, by their patterns. */
   readonly #shapes: TopicTrie<readonly string[]>;
@@ -68,23 +68,19 @@ export class IndexedFilters {
     return this.#candidates.get(filter) !== undefined || this.#shapes.get(filter) !== undefined;
   }
 
-  /** The lead of a group begins. Before the shard starts, the caller of `load` reads its rows. */
+  /** The lead of a group begins. Before the shard starts, the caller of `load` reads its rows. After a lost commit, see `onUnwatchLost`. */
   begin(log: GroupLog): void {
     this.#logs.set(log.id, log);
-    if (this.#isLoaded) finishSteps(this.#read([log]));
+    if (this.#isLoaded) this.#parts.onLoaded();
   }
 
   /** Reads the rows of all groups. */
   *load(): Steps {
-    yield* this.#read(this.#logs.values());
-    this.#isLoaded = true;
-  }
-
-  *#read(logs: Iterable<GroupLog>): Steps {
-    for (const log of logs)
+    for (const log of this.#logs.values())
       yield* eachInSteps(filterRows(log), LOAD_STEP, ([filter]) => {
         if (this.#candidates.get(filter) === undefined) this.onWanted(filter);
       });
+    this.#isLoaded = true;
     this.#parts.onLoaded();
   }
 
@@ -99,6 +95,11 @@ export class IndexedFilters {
 
   unwatch(log: GroupLog, filter: string, home: GroupId): void {
     if (removeHome(log, filter, home)) this.onUnwanted(this.withSibling(log), filter);
+  }
+
+  /** The commit that removed the rows of these filters is lost, so the group has them again. */
+  onUnwatchLost(log: GroupLog, filters: readonly string[]): void {
+    for (const filter of filters) if (hasFilterRow(log, filter)) this.onWanted(filter);
   }
 
   /** A group has a new row or queue for the filter or shape. */

@@ -32,7 +32,8 @@ export function serveWatches(context: ShardContext): void {
   peers.serve(LOCATE, (request, call) => call.answer({ ...locate(broker.filters.indexed, request, call), leadBeganMs }));
   peers.serve(UNWATCH, ({ home, filters }, call) => {
     for (const filter of filters) broker.filters.indexed.unwatch(call.log, filter, home);
-    leadership.whenCommitted(call.log, () => call.answer(true), askedAgain);
+    const onLost = (): void => broker.filters.indexed.onUnwatchLost(call.log, filters);
+    leadership.whenCommitted(call.log, () => call.answer(true), onLost);
   });
   peers.serve(LIST_WATCHED, ({ home, homes = [home], skip }, call) => call.answer(pageOf(call.log, new Set(homes), skip)));
 }

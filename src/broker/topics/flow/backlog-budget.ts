@@ -33,6 +33,8 @@ export class BacklogBudget {
   tick = 0;
   /** Messages that were dropped and sessions that were disconnected to keep this budget. */
   sacrifices = 0;
+  /** A search for stalled sessions is running (stalled-sessions.ts). */
+  isScanning = false;
   readonly #largeFrames = new SharedBytes();
 
   /** A queue entry or a message in flight refers to the run from now on. */

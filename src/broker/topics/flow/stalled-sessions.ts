@@ -1,4 +1,7 @@
+import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { runInSteps } from '../../core/step-queue.js';
 import { CAUSE } from '../cause.js';
+import { eachConnection, PASS_STEP } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 
@@ -14,18 +17,34 @@ const SCAN_TICKS = 5;
  */
 export function endStalledSessions(context: ShardContext): void {
   const { backlogs } = context.overload;
-  if (backlogs.tick % SCAN_TICKS !== 0 || backlogs.usedBytes <= backlogs.bytesMax / 2) return;
-  const silenceMs = backlogs.usedBytes > (backlogs.bytesMax * 3) / 4 ? SILENCE_SHORT_MS : SILENCE_MS;
+  if (backlogs.tick % SCAN_TICKS !== 0 || backlogs.usedBytes <= backlogs.bytesMax / 2 || backlogs.isScanning) return;
+  runInSteps(context, scan(context));
+}
+
+function* scan(context: ShardContext): Steps {
+  const { backlogs } = context.overload;
+  backlogs.isScanning = true;
   const stalled: Session[] = [];
-  for (const connection of context.connections) {
-    const session = connection?.session ?? null;
-    if (session === null || session.durable !== null || session.queue === null || session.queue.isEmpty) continue;
-    if (context.largeDeliveries.isDownloading(session)) continue;
-    if ((session.outbound?.inFlight ?? 0) > 0 && context.nowMs - session.silentSinceMs >= silenceMs) stalled.push(session);
-  }
-  for (const session of stalled.sort((left, right) => left.silentSinceMs - right.silentSinceMs)) {
-    if (backlogs.usedBytes <= backlogs.bytesMax / 2) return;
+  yield* eachConnection(context, ({ session }) => {
+    if (session !== null && isStalled(context, session)) stalled.push(session);
+  });
+  stalled.sort((left, right) => left.silentSinceMs - right.silentSinceMs);
+  const silenceMs = silenceMsOf(context);
+  yield* eachInSteps(stalled, PASS_STEP, (session) => {
+    if (backlogs.usedBytes <= backlogs.bytesMax / 2 || session.connection === null) return;
+    if (context.nowMs - session.silentSinceMs < silenceMs) return;
     backlogs.sacrifices += 1;
-    session.connection?.end(CAUSE.quotaExceeded, 'the client acknowledged nothing while the broker was short of memory');
-  }
+    session.connection.end(CAUSE.quotaExceeded, 'the client acknowledged nothing while the broker was short of memory');
+  });
+  backlogs.isScanning = false;
+}
+
+function isStalled(context: ShardContext, session: Session): boolean {
+  if (session.durable !== null || session.queue === null || session.queue.isEmpty) return false;
+  if (context.largeDeliveries.isDownloading(session)) return false;
+  return (session.outbound?.inFlight ?? 0) > 0 && context.nowMs - session.silentSinceMs >= silenceMsOf(context);
+}
+
+function silenceMsOf({ overload: { backlogs } }: ShardContext): number {
+  return backlogs.usedBytes > (backlogs.bytesMax * 3) / 4 ? SILENCE_SHORT_MS : SILENCE_MS;
 }

@@ -89,22 +89,17 @@ export function subscriptionsLeft(context: ShardContext, { limits, quotaRow }: T
 
 /** The tenant has that many sessions or subscriptions more on this shard, or fewer. */
 export function countInTenant(context: ShardContext, tenant: string, gauge: 'sessions' | 'subscriptions', amount: number): void {
-  const { quotaRow } = context.tenantOf(tenant);
-  if (quotaRow !== NO_ROW && amount !== 0) context.quotas.rows.add(quotaRow, GAUGE[gauge], amount);
+  const counted = context.tenantOf(tenant);
+  counted[gauge] += amount;
+  if (counted.quotaRow !== NO_ROW && amount !== 0) context.quotas.rows.add(counted.quotaRow, GAUGE[gauge], amount);
 }
 
 /** All that this shard has of a tenant, to or from its row. */
-export function countTenant(context: ShardContext, { name, quotaRow, storageKiB }: Tenant, sign: 1 | -1): void {
+export function countTenant(context: ShardContext, { quotaRow, storageKiB, sessions, subscriptions }: Tenant, sign: 1 | -1): void {
   const { rows } = context.quotas;
-  const sleeping = context.homes.sleeping.countsOf(name);
   rows.add(quotaRow, GAUGE.storage, sign * storageKiB);
-  rows.add(quotaRow, GAUGE.sessions, sign * sleeping.sessions);
-  rows.add(quotaRow, GAUGE.subscriptions, sign * sleeping.subscriptions);
-  for (const session of context.sessions.values()) {
-    if (session.tenant !== name) continue;
-    rows.add(quotaRow, GAUGE.sessions, sign);
-    rows.add(quotaRow, GAUGE.subscriptions, sign * context.broker.subscriptionsOf(session).length);
-  }
+  rows.add(quotaRow, GAUGE.sessions, sign * sessions);
+  rows.add(quotaRow, GAUGE.subscriptions, sign * subscriptions);
 }
 
 /** The shard ends. It gives back the rows of its tenants, with all that it has counted there. */

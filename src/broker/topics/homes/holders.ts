@@ -1,7 +1,8 @@
 import { isClusterFront } from '../../../base/shard-numbers.js';
-import { eachInSteps } from '../../../base/steps.js';
+import { eachInSteps, type Steps } from '../../../base/steps.js';
 import type { Call, Front, FrontRequests } from '../../core/peers/ports.js';
 import type { StepQueue } from '../../core/step-queue.js';
+import { FrontTenures, INHERITED } from './front-tenures.js';
 import type { HolderRow, HomeRows } from './home-rows.js';
 import { REFUSED } from './ports.js';
 import {
@@ -25,6 +26,7 @@ const UNLINKED_MS_MAX = 2000;
 const EPOCHS_PER_MS = 1000;
 
 const RESTORE_STEP = 16;
+const LOOK_STEP = 4096;
 
 /** The sleeping sessions of the home. They have no holder, and are not restored until they are needed. */
 export interface HomeSleep {
@@ -52,8 +54,8 @@ export type AwakeSession = readonly [key: string, holder: HolderRow | null];
 interface Holder {
   readonly front: Front;
   readonly epoch: number;
-  /** The lead or the link is new, and the holder's report has not come. */
-  isPresumed: boolean;
+  /** The tenure of the front in which it got the session, or last reported it. */
+  tenure: number;
 }
 
 interface WaitingClaim {
@@ -72,7 +74,9 @@ interface Asked {
  */
 export class Holders {
   readonly #parts: HoldersParts;
+  /** Holders whose tenure is over stay here until `#restoreLost` reaches them, so lookups go through `#holderOf`. */
   readonly #holders = new Map<string, Holder>();
+  readonly #tenures = new FrontTenures();
   /** The first claim of each list is being served. */
   readonly #claims = new Map<string, WaitingClaim[]>();
   /** Their rows stay on the disk until their client opens a new persistent session. */
@@ -97,16 +101,16 @@ export class Holders {
     for (const [key, holder] of awake) {
       const [front, epoch] = holder ?? [null, 0];
       this.#epoch = Math.max(this.#epoch, epoch);
-      if (front !== null && (mayBeAlive(front) || this.#maybeAwait(front))) this.#holders.set(key, { front, epoch, isPresumed: true });
+      if (front !== null && (mayBeAlive(front) || this.#maybeAwait(front))) this.#holders.set(key, { front, epoch, tenure: INHERITED });
       else orphans.push(key);
     }
-    this.#restoreAll(orphans);
+    if (orphans.length > 0) this.#parts.restores.add(eachInSteps(orphans, RESTORE_STEP, (key) => this.#restore(key)));
   }
 
   /** Restores a stored session that has no holder, even if it sleeps. */
   wake(key: string): void {
     const { rows, fronts, sleep } = this.#parts;
-    if (this.#holders.has(key) || this.#unreadable.has(key)) return;
+    if (this.#holderOf(key) !== undefined || this.#unreadable.has(key)) return;
     const stored = sleep.has(key) ? sleep.wake(key) : rows.read(key);
     if (stored === null) return;
     const holder = this.#hold(key, fronts.self);
@@ -118,11 +122,11 @@ export class Holders {
   }
 
   frontOf(key: string): Front | undefined {
-    return this.#holders.get(key)?.front;
+    return this.#holderOf(key)?.front;
   }
 
   isCurrent(front: Front, { key, epoch }: Hold): boolean {
-    const holder = this.#holders.get(key);
+    const holder = this.#holderOf(key);
     return holder !== undefined && holder.front === front && holder.epoch === epoch;
   }
 
@@ -152,26 +156,28 @@ export class Holders {
   /** A front tells this new leader what it holds. Where the rows or a later claim say otherwise, they count. */
   onReport(front: Front, holds: readonly ReportedHold[]): void {
     const { rows, fronts } = this.#parts;
+    const tenure = this.#tenures.of(front);
     for (const hold of holds) {
       const { key, epoch } = hold;
       this.#epoch = Math.max(this.#epoch, epoch);
-      const isFree = !this.#holders.has(key) && (rows.has(key) ? this.#unreadable.has(key) : !hold.wasStored);
-      if (isFree) this.#holders.set(key, { front, epoch, isPresumed: false });
-      const holder = this.#holders.get(key);
-      if (holder !== undefined && this.isCurrent(front, hold)) holder.isPresumed = false;
+      const isFree = this.#holderOf(key) === undefined && (rows.has(key) ? this.#unreadable.has(key) : !hold.wasStored);
+      if (isFree) this.#holders.set(key, { front, epoch, tenure });
+      const holder = this.#holderOf(key);
+      if (holder !== undefined && this.isCurrent(front, hold)) holder.tenure = tenure;
       else fronts.askFront(REVOKE, front, { key, epoch, isTakenBack: holder === undefined || holder.front === fronts.self });
     }
-    if (holds.length === 0) this.#takeBack((holder) => holder.front === front && holder.isPresumed);
+    if (holds.length === 0) this.#takeBackUnreported(front);
   }
 
   /** In a cluster only the link may have ended. The front then reports its sessions over the next one, as it does to a new leader. */
   onFrontLost(front: Front): void {
-    if (!this.#maybeAwait(front)) this.takeBackFrom(front);
-    else for (const holder of this.#holders.values()) if (holder.front === front) holder.isPresumed = true;
+    if (this.#maybeAwait(front)) this.#tenures.renew(front);
+    else this.takeBackFrom(front);
   }
 
   takeBackFrom(front: Front): void {
-    this.#takeBack((holder) => holder.front === front);
+    this.#tenures.renew(front);
+    this.#takeBackUnreported(front);
   }
 
   onTick(nowMs: number): void {
@@ -196,22 +202,35 @@ export class Holders {
     return true;
   }
 
-  #takeBack(isMeant: (holder: Holder) => boolean): void {
-    const keys: string[] = [];
-    for (const [key, holder] of this.#holders) if (isMeant(holder)) keys.push(key);
-    for (const key of keys) this.#holders.delete(key);
-    this.#restoreAll(keys);
+  #holderOf(key: string): Holder | undefined {
+    const holder = this.#holders.get(key);
+    return holder === undefined || this.#tenures.isOver(holder) ? undefined : holder;
   }
 
-  #restoreAll(keys: readonly string[]): void {
-    if (keys.length > 0) this.#parts.restores.add(eachInSteps(keys, RESTORE_STEP, (key) => this.#restore(key)));
+  #takeBackUnreported(front: Front): void {
+    if (this.#tenures.endEarlier(front) && this.#holders.size > 0) this.#parts.restores.add(this.#restoreLost());
+  }
+
+  *#restoreLost(): Steps {
+    let work = 0;
+    for (const [key, holder] of this.#holders) {
+      const isLost = this.#tenures.isOver(holder);
+      if (isLost) {
+        this.#holders.delete(key);
+        this.#restore(key);
+      }
+      work += isLost ? 1 / RESTORE_STEP : 1 / LOOK_STEP;
+      if (work < 1) continue;
+      work = 0;
+      yield;
+    }
   }
 
   #serve(waiting: WaitingClaim): void {
     const { key } = waiting.claim;
     // The holder judges a claim and knows the form of a session, so even a session that is about to end is restored first.
     if (!this.#parts.sleep.mayResume(waiting.claim)) this.wake(key);
-    const holder = this.#holders.get(key);
+    const holder = this.#holderOf(key);
     if (!waiting.call.isOpen) this.#next(key);
     else if (holder !== undefined) this.#askHolder(waiting, holder);
     else this.#grant(waiting, null, null);
@@ -252,7 +271,7 @@ export class Holders {
     const { key } = claim;
     this.#parts.whenWillsArrived(key, () => {
       // A report or the death of a front may have changed things meanwhile.
-      const isOutdated = (this.#holders.get(key) ?? null) !== kept;
+      const isOutdated = (this.#holderOf(key) ?? null) !== kept;
       if (isOutdated || !call.isOpen) {
         this.#serve(waiting);
         return;
@@ -287,7 +306,7 @@ export class Holders {
 
   #hold(key: string, front: Front): Holder {
     this.#epoch = Math.max(this.#epoch + 1, Math.floor(this.#parts.nowMs()) * EPOCHS_PER_MS);
-    const holder: Holder = { front, epoch: this.#epoch, isPresumed: false };
+    const holder: Holder = { front, epoch: this.#epoch, tenure: this.#tenures.of(front) };
     this.#holders.set(key, holder);
     return holder;
   }

@@ -112,7 +112,6 @@ export class Sleepers implements SleepingSessions {
 
   #count(key: string, { subscriptions }: Sleep, sign: 1 | -1): TenantSleepers {
     const { tenant } = splitSessionKey(key);
-    // A tenant that is opened by this call counts what the shard has up to now.
     this.#countInTenant(tenant, 'sessions', sign);
     this.#countInTenant(tenant, 'subscriptions', sign * subscriptions);
     const counts = this.#byTenant.get(tenant) ?? { ...NOTHING, cohorts: new Map() };

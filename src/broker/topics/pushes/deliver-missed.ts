@@ -1,9 +1,11 @@
+import type { Steps } from '../../../base/steps.js';
 import { routingName } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { topicBytesOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { Receiver } from '../../core/model.js';
 import { CAUSE } from '../cause.js';
+import { eachSession } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { takeFrame } from '../publish/spread.js';
@@ -54,14 +56,18 @@ export function deliverMissed(context: ShardContext, tenant: string, frame: Uint
 }
 
 /** Ends the connections of clean sessions that may have missed QoS 1 or 2 messages of a group. @returns how many. */
-export function endReceiversOf(context: ShardContext, group: GroupId): number {
-  const { broker, sessions } = context;
+export function* endReceiversOf(context: ShardContext, group: GroupId): Steps<number> {
+  const { broker } = context;
   const mayMatch = (filter: string): boolean => /[+#]/.test(filter) || broker.compileRoute(filter).log?.group === group;
   const isOwed = (session: Session): boolean =>
     broker.subscriptionsOf(session).some(({ filter, options }) => options.qos > 0 && !isShared(filter) && mayMatch(filter));
-  const ended = [...sessions.values()].filter((session) => session.durable === null && session.connection !== null && isOwed(session));
-  for (const { connection } of ended) connection?.end(CAUSE.quotaExceeded, TOO_FAR_BEHIND);
-  return ended.length;
+  let ended = 0;
+  yield* eachSession(context, (session) => {
+    if (session.durable !== null || session.connection === null || !isOwed(session)) return;
+    ended += 1;
+    session.connection.end(CAUSE.quotaExceeded, TOO_FAR_BEHIND);
+  });
+  return ended;
 }
 
 /** The plan is that of the run in `context.run`. */

@@ -1,6 +1,8 @@
+import type { Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { frameLength, qosOf } from '../../../wire/frame/frame.js';
 import type { ShardId } from '../../core/model.js';
+import { runInSteps } from '../../core/step-queue.js';
 import type { ShardContext } from '../context.js';
 import { longAt, PUSH_LOG_GROUP, PUSH_SEQUENCE, RUN_COUNT, RUN_OFFSET, type RunRows } from '../messages/run-rows.js';
 import { logOfFrame } from '../routes/route.js';
@@ -155,10 +157,17 @@ export class LivePushes {
     position.mark(page.end, lag > 0 ? context.nowMs : position.markedAtMs);
     this.#behind.delete(group);
     this.#answerAwaited();
-    if (lag <= 0) return;
-    const connections = endReceiversOf(context, group);
-    const fields = { group, records: lag, connections };
-    context.log.warn('delivery.behind', 'a shard could not catch up with a log group, and disconnected its clean subscribers', fields);
+    if (lag > 0) runInSteps(context, this.#giveUp(group, lag));
+  }
+
+  *#giveUp(group: GroupId, records: number): Steps {
+    const connections = yield* endReceiversOf(this.#context, group);
+    const fields = { group, records, connections };
+    this.#context.log.warn(
+      'delivery.behind',
+      'a shard could not catch up with a log group, and disconnected its clean subscribers',
+      fields,
+    );
   }
 
   #deliver(position: PushPosition, { frames, records }: MissedPage): void {

@@ -36,6 +36,7 @@ export function startReplay(
   if (parsed === null) return;
   endReplay(context, session, fields.filter);
   session.replays ??= [];
+  context.replaying.add(session);
   session.replays.push({
     text: fields.filter,
     filter: parsed.filter,
@@ -56,6 +57,7 @@ export function endReplay(context: ShardContext, session: Session, text: string)
   if (ended === undefined) return false;
   const left = (session.replays ?? []).filter((replay) => replay !== ended);
   session.replays = left.length === 0 ? null : left;
+  if (left.length === 0) context.replaying.delete(session);
   for (const { groups, asked } of ended.parts) {
     if (asked === null) continue;
     context.peers.forget(asked.ticket);
@@ -66,7 +68,7 @@ export function endReplay(context: ShardContext, session: Session, text: string)
 
 /** The lanes have split, so each part of a replay is divided among the new leaders of its groups. */
 export function divideReplays(context: ShardContext): void {
-  for (const session of context.sessions.values()) {
+  for (const session of context.replaying) {
     for (const replay of session.replays ?? []) replay.parts = replay.parts.flatMap((part) => divide(context, part));
     goOnWithReplays(context, session);
   }

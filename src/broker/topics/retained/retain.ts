@@ -1,6 +1,6 @@
 import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
-import { finishSteps, type Steps } from '../../../base/steps.js';
+import type { Steps } from '../../../base/steps.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
@@ -8,6 +8,7 @@ import type { LogTarget, RetainStatus, StoredMessage } from '../../core/model.js
 import { mayAppend } from '../../core/outbox/may-append.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
+import { stepInTurns } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
 import { describeRun, type RunView } from '../messages/run-view.js';
 import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
@@ -62,7 +63,7 @@ export function* loadRetained(context: ShardContext, targets: () => readonly Log
   return new Map(groups);
 }
 
-/** Serves the retained messages. @param loaded the result of `loadRetained`. A group that loses a commit later is loaded again. */
+/** Serves the retained messages. @param loaded the result of `loadRetained`. A group that loses a commit later is loaded again, in steps. */
 export function startRetained(context: ShardContext, targets: () => readonly LogTarget[], loaded: Map<GroupId, RetainedGroup>): void {
   const { broker, journal, leadership, outbox, peers } = context;
   const beginLead = (log: GroupLog): RetainedGroup => {
@@ -70,7 +71,9 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     // New subscribers have missed the publishes whose changes are still in the outbox.
     outbox.whenSettled(log, broker.retained.inFlight.beginInherited());
     const group = loaded.get(log.id) ?? new RetainedGroup(context, log, targets);
-    if (!loaded.delete(log.id)) finishSteps(group.load());
+    if (loaded.delete(log.id)) return group;
+    const reload = broker.retained.reload(log.id, group.load());
+    stepInTurns(context, () => reload.next().done !== true);
     return group;
   };
   const groups = leadership.add(beginLead, 'on-disk');
@@ -79,8 +82,9 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     assert(group !== undefined, 'retained messages are kept in groups on the disk');
     return group;
   };
-  const takeLogged = (batch: Uint8Array, log: GroupLog, source: GroupId, usesReserve = false): boolean => {
+  const takeLogged = (batch: Uint8Array, log: GroupLog, source: GroupId, usesReserve = false): boolean | 'soon' => {
     if (!mayAppend(journal, usesReserve)) return false;
+    if (broker.retained.isReloading) return 'soon';
     groupOf(log).apply(batch, source, true);
     return true;
   };
@@ -95,11 +99,20 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     if (awaitsCommit) leadership.whenCommitted(call.log, send, () => {});
     else send();
   };
-  peers.serve(RETAIN_BATCH_DIRECTLY, (batch, call) => {
+  const serveWhenLoaded = <Request, Answer>(
+    kind: RequestKind<Request, Answer>,
+    take: (request: Request, call: Call<Answer>) => void,
+  ): void =>
+    peers.serve(kind, (request, call) => {
+      if (!broker.retained.isReloading) take(request, call);
+      // A further lost commit closes the call, and the request comes again.
+      else broker.retained.whenLoaded(() => call.isOpen && take(request, call));
+    });
+  serveWhenLoaded(RETAIN_BATCH_DIRECTLY, (batch, call) => {
     const isStored = journal.state === 'writable';
     reply(call, groupOf(call.log).apply(batch, DIRECT - call.from, isStored), isStored);
   });
-  peers.serve(RETAIN_DIRECTLY, (change, call) => {
+  serveWhenLoaded(RETAIN_DIRECTLY, (change, call) => {
     const isStored = journal.state === 'writable';
     if (isStored || change.isBestEffort) {
       const refusals = groupOf(call.log).apply(batchOf(context, change), DIRECT - call.from, isStored);

@@ -1,3 +1,4 @@
+import { finishSteps, type Steps } from '../../../base/steps.js';
 import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
@@ -47,6 +48,9 @@ export class RetainedMessages {
   readonly #stores = new Map<GroupId, OpenStore>();
   readonly #usage: RetainedUsage;
   readonly #nodeUsage: NodeUsage | null;
+  /** The stores that load again after a lost commit. They have outdated messages until then, so nothing may read, change or expire them. */
+  readonly #reloads = new Map<GroupId, Steps>();
+  readonly #awaitingReloads: (() => void)[] = [];
   #limits: RetainedLimits;
   #epochLast = 0;
 
@@ -73,6 +77,31 @@ export class RetainedMessages {
   close(group: GroupId): void {
     this.#stores.get(group)?.store.end();
     this.#stores.delete(group);
+    this.#reloads.get(group)?.return();
+    this.#reloads.delete(group);
+  }
+
+  /** Hides the group's store while it loads. @returns the steps that the caller must take. They end early if the store is closed. */
+  reload(group: GroupId, load: Steps): Steps {
+    const steps = this.#reload(group, load);
+    this.#reloads.set(group, steps);
+    return steps;
+  }
+
+  *#reload(group: GroupId, load: Steps): Steps {
+    yield* load;
+    this.#reloads.delete(group);
+    if (!this.isReloading) for (const done of this.#awaitingReloads.splice(0)) done();
+  }
+
+  get isReloading(): boolean {
+    return this.#reloads.size > 0;
+  }
+
+  /** Calls back when no store is loading, which is usually at once. */
+  whenLoaded(done: () => void): void {
+    if (this.isReloading) this.#awaitingReloads.push(done);
+    else done();
   }
 
   /** Sets the limits from now on. */
@@ -99,7 +128,8 @@ export class RetainedMessages {
 
   /** The first place of each store that has messages. */
   starts(): RetainedPlace[] {
-    return [...this.#stores].filter(([, { store }]) => store.count > 0).map(([group, { epoch }]) => ({ group, epoch, node: 0 }));
+    const inUse = [...this.#stores].filter(([group, { store }]) => store.count > 0 || this.#reloads.has(group));
+    return inUse.map(([group, { epoch }]) => ({ group, epoch, node: 0 }));
   }
 
   /** Reads one page from all stores together. @param defersLarge a store whose page has a large message is left to `more`. */
@@ -109,7 +139,7 @@ export class RetainedMessages {
     const nodes = Math.ceil(PAGE_NODES / this.#stores.size);
     let bytes = 0;
     for (const [group, { store, epoch }] of this.#stores) {
-      if (store.count === 0) continue;
+      if (store.count === 0 && !this.#reloads.has(group)) continue;
       const start: RetainedPlace = { group, epoch, node: 0 };
       const isFull = hasWildcard(filter) && (messages.length >= PAGE_MESSAGES || bytes >= PAGE_BYTES);
       const page = isFull
@@ -138,6 +168,7 @@ export class RetainedMessages {
 
   /** The tenant is gone: the next one of its name begins with nothing. The caller then calls `purgeStep` until that returns false. */
   forgetTenant(tenant: string): void {
+    for (const reload of this.#reloads.values()) finishSteps(reload); // A store can only hide the messages that it has.
     for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
     this.#nodeUsage?.release(tenant);
   }
@@ -156,7 +187,7 @@ export class RetainedMessages {
   /** Expired messages leave the memory and the log. */
   onTick(nowMs: number): void {
     const nodes = Math.ceil(SWEEP_NODES / this.#stores.size);
-    for (const { store, erase } of this.#stores.values()) store.sweep(nowMs, erase, nodes);
+    for (const [group, { store, erase }] of this.#stores) if (!this.#reloads.has(group)) store.sweep(nowMs, erase, nodes);
     this.inFlight.onTick(nowMs);
   }
 
@@ -164,6 +195,7 @@ export class RetainedMessages {
     const messages: StoredMessage[] = [];
     const open = this.#stores.get(group);
     if (open === undefined) return { messages, next: null };
+    if (this.#reloads.has(group)) return { messages, next: { group, epoch: open.epoch, node: 0 } };
     const next = open.store.page(filter, epoch === open.epoch ? node : 0, this.#clock.nowMs(), limits, messages);
     return { messages, next: next === 0 ? null : { group, epoch: open.epoch, node: next } };
   }

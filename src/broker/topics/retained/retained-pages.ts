@@ -40,11 +40,12 @@ export function serveRetainedPages({ peers, broker, clock }: ShardContext): void
     revisions.set(frame, revision);
     return [topic, revision];
   };
-  peers.serve(READ_PAGE, ({ filter, place, takesReferences }, call) => {
+  const answerOf = ({ filter, place, takesReferences }: PageRequest): PageAnswer => {
     const { messages, next } = broker.retained.page(filter, place);
     const large = takesReferences === true ? messages.filter(isLarge).map(referenceOf) : [];
-    call.answer(large.length === 0 ? { messages, next } : { messages: messages.filter((message) => !isLarge(message)), next, large });
-  });
+    return large.length === 0 ? { messages, next } : { messages: messages.filter((message) => !isLarge(message)), next, large };
+  };
+  peers.serve(READ_PAGE, (request, call) => broker.retained.whenLoaded(() => call.answer(answerOf(request))));
 }
 
 function isLarge({ frame }: StoredMessage): boolean {

@@ -1,5 +1,7 @@
 import type { GroupId } from '../../../journal/ports.js';
+import { runInSteps } from '../../core/step-queue.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
+import { eachSession } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { hasUnavailableFlights } from '../cursors/flights.js';
@@ -8,11 +10,14 @@ import { goOnWithRetained } from '../retained/retained-replay.js';
 
 /** Lets the sessions of this shard go on while a lane is down, and catch up when it is back. Called once, before the shard starts. */
 export function followDownLanes(context: ShardContext): void {
-  const { peers, sessions } = context;
+  const { peers } = context;
   const down = new Set<GroupId>();
   peers.onDown((groups) => {
     for (const group of groups) down.add(group);
-    for (const session of sessions.values()) if (needsDownLane(context, session)) session.connection?.end(CAUSE.unavailable, LANE_DOWN);
+    runInSteps(
+      context,
+      eachSession(context, (session) => endIfLaneIsNeeded(context, session)),
+    );
     context.remoteAppends.onLaneDown(groups[0]);
   });
   peers.onNewLeader({
@@ -22,12 +27,21 @@ export function followDownLanes(context: ShardContext): void {
       const { versions } = context.broker.filters;
       context.homes.relocate((filter) => versions.groupsOf(filter).some((group) => returned.includes(group)));
       context.streamChanges.onLaneBack(returned);
-      for (const session of sessions.values()) {
-        resumeReleases(context, session);
-        if (session.retainedReplays !== null) goOnWithRetained(context, session);
-      }
+      runInSteps(
+        context,
+        eachSession(context, (session) => resume(context, session)),
+      );
     },
   });
+}
+
+function endIfLaneIsNeeded(context: ShardContext, session: Session): void {
+  if (needsDownLane(context, session)) session.connection?.end(CAUSE.unavailable, LANE_DOWN);
+}
+
+function resume(context: ShardContext, session: Session): void {
+  resumeReleases(context, session);
+  if (session.retainedReplays !== null) goOnWithRetained(context, session);
 }
 
 /** A clean session without a will stores nothing in its home, so its client can stay. */

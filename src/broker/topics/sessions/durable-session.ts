@@ -1,6 +1,7 @@
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import { GroupCursor } from '../cursors/group-cursor.js';
+import { type PushGap, startOfGaps } from '../cursors/push-gap.js';
 import type { Backlog, QueueRoom } from '../cursors/queue-room.js';
 import type { OpenPull } from '../cursors/requests.js';
 import type { LogPlaces } from '../messages/stored-run.js';
@@ -44,6 +45,9 @@ type SparseMap<Value> = ReadonlyMap<number, Value> & Pick<Map<number, Value>, 'd
 /** An empty Map takes almost 200 bytes, and most maps of most sessions are empty. They share this one. */
 const EMPTY: SparseMap<never> = new Map<number, never>();
 
+/** The last gap of sessions that no shard holds. No gap is ever added behind it. */
+const NO_GAPS = startOfGaps();
+
 /** Sets a key. @returns the map, or a new one in place of `EMPTY`. */
 function withEntry<Value>(map: SparseMap<Value>, key: number, value: Value): SparseMap<Value> {
   return (map === EMPTY ? new Map<number, Value>() : (map as Map<number, Value>)).set(key, value);
@@ -53,11 +57,10 @@ function withEntry<Value>(map: SparseMap<Value>, key: number, value: Value): Spa
 export class DurableSession {
   /** Random, for good: names the session to the owners of logs. */
   readonly uid: number;
-  readonly cursors: Map<GroupId, GroupCursor> = new Map();
-  /** It has caught up in every group: what is committed goes straight to it. Else what comes is merged (merge.ts). */
-  isLive = false;
-  /** Filters that are indexed, and from where on in groups where the session is still before it. */
-  readonly filters: Map<string, SparseMap<Sequence>> = new Map();
+  readonly #cursors = new Map<GroupId, GroupCursor>();
+  #isLive = false;
+  #lastGap: PushGap = NO_GAPS;
+  readonly #filters = new Map<string, SparseMap<Sequence>>();
   /** The filters whose start positions are not known yet, or null if there are none. No waiting message belongs to them. */
   #opening: Set<string> | null = null;
   /** How often filters have left `opening`. A pull that was asked before does not cover them. */
@@ -114,6 +117,45 @@ export class DurableSession {
 
   constructor(uid: number) {
     this.uid = uid;
+  }
+
+  get cursors(): Map<GroupId, GroupCursor> {
+    if (this.#lastGap.next !== null) this.#applyGaps();
+    return this.#cursors;
+  }
+
+  /** The filters that are indexed. Each has its first sequence in the groups where the session has not reached it yet. */
+  get filters(): Map<string, SparseMap<Sequence>> {
+    if (this.#lastGap.next !== null) this.#applyGaps();
+    return this.#filters;
+  }
+
+  /** Whether the session has caught up in every group, so that new records go straight to it. Otherwise they are merged (merge.ts). */
+  get isLive(): boolean {
+    if (this.#lastGap.next !== null) this.#applyGaps();
+    return this.#isLive;
+  }
+
+  set isLive(isLive: boolean) {
+    this.#isLive = isLive;
+  }
+
+  /** A shard holds the session from now on, and the gaps after this one concern it. Later calls change nothing. */
+  followGaps(last: PushGap): void {
+    if (this.#lastGap === NO_GAPS) this.#lastGap = last;
+  }
+
+  #applyGaps(): void {
+    for (let gap = this.#lastGap.next; gap !== null; gap = gap.next) {
+      this.#lastGap = gap;
+      for (const group of gap.groups) {
+        const cursor = this.#cursors.get(group);
+        if (cursor === undefined) continue;
+        this.#isLive = false;
+        cursor.isLive = false;
+        if (gap.restarted.includes(group)) this.forgetGroup(group);
+      }
+    }
   }
 
   /** Something waits for its row: what follows waits with it, or it would overtake. */
@@ -182,8 +224,8 @@ export class DurableSession {
 
   /** Sequences of the group begin anew. */
   forgetGroup(group: GroupId): void {
-    this.cursors.delete(group);
-    for (const since of this.filters.values()) since.delete(group);
+    this.#cursors.delete(group);
+    for (const since of this.#filters.values()) since.delete(group);
   }
 
   forgetSentRetained(): void {

@@ -1,8 +1,10 @@
 import { type Identity, identityIn, type Origin, visitorIn } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
+import type { Steps } from '../../../base/steps.js';
 import type { ConnectionId } from '../../../transport/ports.js';
 import { CAUSE } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
+import { eachConnection } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { storeSessionRow } from './life.js';
@@ -36,12 +38,12 @@ export function endByTenant(context: ShardContext, session: Session): void {
 }
 
 /** A ban was added: whoever it hits goes. */
-export function endBanned(context: ShardContext): void {
-  for (const connection of context.connections) {
-    const identity = connection?.session?.identity ?? connection?.identity ?? null;
-    if (connection === null || identity === null || connection.phase !== 'connected') continue;
+export function endBanned(context: ShardContext): Steps {
+  return eachConnection(context, (connection) => {
+    const identity = connection.session?.identity ?? connection.identity;
+    if (identity === null || connection.phase !== 'connected') return;
     if (context.gate.banOf(identity) !== null) connection.end(CAUSE.administrative, 'banned');
-  }
+  });
 }
 
 /** A connection that names its tenant after the credentials has logged in, or its account has changed. */

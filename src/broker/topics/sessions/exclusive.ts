@@ -1,7 +1,10 @@
+import type { Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { FrontKind, RequestKind } from '../../core/peers/ports.js';
+import { runInSteps } from '../../core/step-queue.js';
+import { eachSession } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
@@ -74,15 +77,15 @@ export function serveExclusive(context: ShardContext): void {
     for (const home of homes.values()) home.sweep();
   });
   // While this front had no link, the home may have given its filters to other sessions.
-  peers.onNewLeader({ after: (groups) => peers.isClustered && claimAgain(context, groups) });
+  peers.onNewLeader({ after: (groups) => peers.isClustered && runInSteps(context, claimAgain(context, groups)) });
 }
 
-function claimAgain(context: ShardContext, homes: readonly GroupId[]): void {
-  for (const session of context.sessions.values()) {
-    if (session.claimedFilters === null) continue;
+function claimAgain(context: ShardContext, homes: readonly GroupId[]): Steps {
+  return eachSession(context, (session) => {
+    if (session.claimedFilters === null) return;
     const requests = context.broker.subscriptionsOf(session).filter(({ filter }) => homes.includes(homeOf(context.journal, filter)));
     restoreExclusive(context, session, requests);
-  }
+  });
 }
 
 /** Claims what is exclusive of these. `done` says which the session may not have, and subscribes to the others within its call. */

@@ -136,6 +136,7 @@ function ask(
   const { key, epoch, home } = holding;
   const { cursors, newestLeadMs } = durable;
   durable.following += 1;
+  context.holder.reports.beforeRequest(holding);
   context.peers.ask(FOLLOW, home, { key, epoch, filters, read: [...cursors.keys()], when, newestLeadMs }, (followed) => {
     durable.following -= 1;
     if (followed === REFUSED) context.holder.fence(holding);

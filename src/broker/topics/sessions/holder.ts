@@ -1,14 +1,13 @@
 import { assert } from '../../../base/assert.js';
-import { groupBy } from '../../../base/group-by.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { pagesOf } from '../filters/watch-round.js';
 import { REFUSED, type Sleep } from '../homes/ports.js';
 import { CLAIM, type Claim, type Grant, type Hold, RELEASE, REPORT } from '../homes/requests.js';
 import { FallingAsleep } from './falling-asleep.js';
+import { HoldReports } from './hold-reports.js';
 import { Holding, type Unsaved } from './holding.js';
 import type { ClaimOutcome, Holder } from './ports.js';
 import { Saves } from './saves.js';
@@ -17,6 +16,7 @@ export class SessionHolder implements Holder {
   onFenced: (session: Session, isTakenBack: boolean) => void = () => {};
   readonly saves: Saves;
   readonly offline: FallingAsleep;
+  readonly reports: HoldReports;
   readonly #context: ShardContext;
   readonly #holdings = new Map<string, Holding<Session>>();
 
@@ -24,10 +24,7 @@ export class SessionHolder implements Holder {
     this.#context = context;
     this.saves = new Saves(context, (hold) => this.fence(hold));
     this.offline = new FallingAsleep(context);
-    context.peers.onNewLeader({
-      before: (groups, hasKeptMemory) => this.#report(groups, hasKeptMemory),
-      after: (groups) => this.endReport(groups),
-    });
+    this.reports = new HoldReports(context, this.#holdings);
   }
 
   claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome | 'unavailable') => void): void {
@@ -43,6 +40,7 @@ export class SessionHolder implements Holder {
       } else if (this.find({ key, epoch: grant.epoch }) !== undefined) done(null);
       else this.claim(claim, isWanted, done); // The session ended here while the grant was on its way.
     };
+    this.reports.beforeRequest(this.#holdings.get(key));
     // A client that has given up may have connected elsewhere since, and a repeated claim would take its session away.
     peers.ask(CLAIM, homeOf(journal, key), claim, onGrant, isWanted);
   }
@@ -50,7 +48,7 @@ export class SessionHolder implements Holder {
   take(hold: Hold, hasRows: boolean): void {
     const earlier = this.#holdings.get(hold.key);
     if (earlier !== undefined) this.fence(earlier);
-    this.#holdings.set(hold.key, new Holding<Session>(hold, homeOf(this.#context.journal, hold.key), hasRows));
+    this.#holdings.set(hold.key, new Holding<Session>(hold, homeOf(this.#context.journal, hold.key), hasRows, this.reports.latest));
   }
 
   bind(session: Session): void {
@@ -104,15 +102,6 @@ export class SessionHolder implements Holder {
   endReport(groups: readonly GroupId[]): void {
     const { peers, broker } = this.#context;
     for (const home of broker.filters.groupsOnDisk) if (groups.includes(home)) peers.tell(REPORT, home, []);
-  }
-
-  #report(groups: readonly GroupId[], hasKeptMemory: boolean): void {
-    for (const [home, holdings] of groupBy(this.#holdings.values(), ({ home }) => home)) {
-      if (!groups.includes(home)) continue;
-      // The same leader may have stored a row whose confirmation was lost with the link.
-      const holds = holdings.map(({ key, epoch, wasStored, hasRows }) => ({ key, epoch, wasStored: hasKeptMemory ? hasRows : wasStored }));
-      for (const page of pagesOf(holds, ({ key }) => key)) this.#context.peers.tell(REPORT, home, page);
-    }
   }
 
   #forget(holding: Holding<Session>): void {

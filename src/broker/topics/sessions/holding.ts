@@ -22,6 +22,8 @@ export class Holding<Session> implements Hold {
   hasRows: boolean;
   /** The home has confirmed a row of this holding. */
   wasStored = false;
+  /** The home has known this holding since the report with this number began (hold-reports.ts). */
+  reportNumber: number;
   serial = 0;
   /** The number of changes that the home has not answered. */
   saving = 0;
@@ -30,11 +32,12 @@ export class Holding<Session> implements Hold {
   /** Null for most sessions most of the time. */
   unsaved: Unsaved | null = null;
 
-  constructor({ key, epoch }: Hold, home: GroupId, hasRows: boolean) {
+  constructor({ key, epoch }: Hold, home: GroupId, hasRows: boolean, reportNumber: number) {
     this.key = key;
     this.epoch = epoch;
     this.home = home;
     this.hasRows = hasRows;
+    this.reportNumber = reportNumber;
   }
 
   openUnsaved(): Unsaved {

@@ -20,6 +20,7 @@ export function openDurable(context: ShardContext, session: Session): void {
     const uid = context.random.nextU32() * TWO_TO_21 + (context.random.nextU32() % TWO_TO_21) + 1;
     session.durable = new DurableSession(uid);
     session.durable.mayHaveReceived = false;
+    session.durable.followGaps(context.lastPushGap);
   }
   storeSessionRow(context, session);
 }

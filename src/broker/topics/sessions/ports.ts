@@ -42,6 +42,8 @@ export interface Holder {
   onFenced: (session: Session, isTakenBack: boolean) => void;
   readonly saves: SessionSaves;
   readonly offline: OfflineSessions;
+  /** See hold-reports.ts. */
+  readonly reports: { beforeRequest(holding: Holding<Session>): void };
   /**
    * Calls `done` when no other connection has the session any more. Unless the claim is refused, this front holds the session then, and the
    * caller binds a session to it or calls `release` before it returns.

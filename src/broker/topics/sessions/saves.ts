@@ -73,6 +73,7 @@ export class Saves implements SessionSaves {
   }
 
   #add(batch: Batch, holding: Holding<Session>, session: Session, last: Change['last'], sleep?: Sleep): void {
+    this.#context.holder.reports.beforeRequest(holding);
     const { key, epoch, unsaved } = holding;
     const durable = last === 'ends' ? null : session.durable;
     const isRecordDirty = durable?.isRecordDirty === true;

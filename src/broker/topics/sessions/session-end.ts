@@ -57,6 +57,7 @@ export function onDeadline(context: ShardContext, session: Session): void {
 export function keepSession(context: ShardContext, session: Session): void {
   if (context.sessions.get(session.key) === undefined) countInTenant(context, session.tenant, 'sessions', 1);
   context.sessions.set(session.key, session);
+  session.durable?.followGaps(context.lastPushGap);
   context.holder.bind(session);
   session.chargeTo(context.overload.backlogs);
 }

@@ -22,6 +22,9 @@ export interface Tenant {
   limits: TenantLimits | null;
   /** By which its connections, sessions and subscriptions are counted; NO_ROW while nothing is limited. */
   quotaRow: number;
+  /** The number of its sessions on this shard, including those that sleep, and of their subscriptions. */
+  sessions: number;
+  subscriptions: number;
   /** What this shard has counted of its storage to the row. */
   storageKiB: number;
   /** It stores as much as it may, or more: see gate/storage.ts. */
@@ -73,6 +76,8 @@ export class Tenants {
       rewrites: this.#publishRewritesOf(name),
       limits: null,
       quotaRow: NO_ROW,
+      sessions: 0,
+      subscriptions: 0,
       storageKiB: 0,
       isStorageFull: false,
     };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishSteps } from '../../../../src/base/steps.js';
+import { finishSteps, type Steps } from '../../../../src/base/steps.js';
 import type { Front, FrontRequests } from '../../../../src/broker/core/peers/ports.js';
 import { Holders } from '../../../../src/broker/topics/homes/holders.js';
 import { REFUSED } from '../../../../src/broker/topics/homes/ports.js';
@@ -27,6 +27,8 @@ class HomeRig {
   readonly linked: Front[] = [0, 20_000];
   /** Set while a will is on its way. */
   behindWill: (() => void)[] | null = null;
+  /** Set while the queue of restores is busy. */
+  queuedRestores: Steps[] | null = null;
   areRowsReadable = true;
   nowMs = 1_000_000;
   readonly #later: (() => void)[] = [];
@@ -47,7 +49,7 @@ class HomeRig {
       },
       fronts: { self: 0, fronts: this.linked, askFront } as unknown as FrontRequests,
       sleep: { has: () => false, mayResume: () => false, wake: () => assert.fail('no session sleeps') },
-      restores: { add: finishSteps },
+      restores: { add: (steps) => void (this.queuedRestores?.push(steps) ?? finishSteps(steps)) },
       nowMs: () => this.nowMs,
       later: (run) => void this.#later.push(run),
       whenWillsArrived: (_key, done) => void (this.behindWill?.push(done) ?? done()),
@@ -244,4 +246,30 @@ test('holders: rows that cannot be read are tried once, and do not keep their cl
   rig.holders.start([[KEY, rig.rows.get(KEY) ?? null]], () => false);
   assert.equal(grantOf(rig.claim(1)).state, null);
   assert.equal(rig.restored.length, 1);
+});
+
+test('holders: a front loses all sessions at once, although they are restored in steps', () => {
+  const rig = new HomeRig();
+  const keys = [KEY, ...Array.from({ length: 100 }, (_, at) => `device-${at}`)];
+  for (const key of keys) rig.rows.set(key, [1, 7, 0]);
+  rig.holders.start(
+    keys.map((key) => [key, [1, 7, 0]]),
+    () => true,
+  );
+  rig.queuedRestores = [];
+  rig.holders.onFrontLost(1);
+  assert.ok(keys.every((key) => !rig.holders.isCurrent(1, { key, epoch: 7 }) && rig.holders.frontOf(key) === undefined));
+
+  // The successor of the dead front has its number, and keeps what it is granted.
+  const successor = rig.claim(1);
+  assert.equal(rig.surrender(STATE), 0);
+  const [steps] = rig.queuedRestores;
+  steps.next();
+  assert.ok(rig.restored.length < 20);
+  finishSteps(steps);
+  assert.deepEqual(
+    rig.restored.map(({ key }) => key),
+    keys,
+  );
+  assert.ok(rig.isCurrent(successor));
 });

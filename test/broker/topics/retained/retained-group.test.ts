@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generate } from 'mqtt-packet';
+import { finishSteps } from '../../../../src/base/steps.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { ChangeBatchWriter, ChangeView } from '../../../../src/broker/topics/retained/change-batch.js';
 import { RetainedGroup } from '../../../../src/broker/topics/retained/retained-group.js';
@@ -36,4 +37,39 @@ test('retained group: a message that has expired still outranks an earlier one t
   assert.equal(retained.count, 0);
   group.apply(batchOf(501, 60), OUTBOX, false);
   assert.equal(retained.count, 1);
+});
+
+test('retained messages: a store that loads again is neither read nor expired until it is complete', () => {
+  const limits = { messagesMax: 100, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 };
+  const retained = new RetainedMessages({ nowMs: () => START_MS }, limits, () => null, 1);
+  const messageOf = (payload: string, expiresAtMs: number) => {
+    const frame = generate({ cmd: 'publish', topic: 't', payload, qos: 0, retain: true, dup: false }, { protocolVersion: 5 });
+    return { topic: 't', frame, version: 5, receivedAtMs: START_MS, expiresAtMs } as const;
+  };
+  const reload = () => {
+    const store = retained.open(0, () => assert.fail('the outdated message must not erase the later one'));
+    function* load() {
+      store.restore(messageOf('old', START_MS + 1));
+      yield;
+      store.restore(messageOf('new', 0));
+    }
+    const steps = retained.reload(0, load());
+    steps.next();
+    return steps;
+  };
+  const abandoned = reload();
+  let wasCalled = false;
+  retained.whenLoaded(() => {
+    wasCalled = true;
+  });
+  retained.close(0);
+  const steps = reload();
+  finishSteps(abandoned);
+  retained.onTick(START_MS + 1000);
+  const { messages, more } = retained.first('t');
+  assert.deepEqual([messages, more.length, wasCalled], [[], 1, false]);
+
+  finishSteps(steps);
+  assert.ok(wasCalled);
+  assert.match(Buffer.from(retained.page('t', more[0]).messages[0].frame).toString(), /new$/);
 });

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { type PushGap, startOfGaps } from '../../../../src/broker/topics/cursors/push-gap.js';
 import type { Delivery } from '../../../../src/broker/topics/messages/stored-run.js';
 import { DurableSession } from '../../../../src/broker/topics/sessions/durable-session.js';
 
@@ -56,4 +57,35 @@ test('a filter keeps its empty map while a request for its positions is open', (
   durable.forgetSince();
   since.set(3, 20);
   assert.deepEqual([durable.isSince('b/#', 3, 19), durable.isSince('b/#', 3, 20)], [false, true]);
+});
+
+function liveSession(lastGap: PushGap): DurableSession {
+  const durable = sessionWithCursor();
+  durable.followGaps(lastGap);
+  durable.cursorAt(3, 10).isLive = true;
+  durable.cursorAt(4, 10).isLive = true;
+  durable.setSince('a/#', 4, 20);
+  durable.isLive = true;
+  return durable;
+}
+
+test('a session is behind in the groups of a push gap as soon as it is used', () => {
+  const start = startOfGaps();
+  const [first, second] = [liveSession(start), liveSession(start)];
+  start.next = { groups: [3, 9], restarted: [], next: null };
+  assert.equal(first.isLive, false);
+  assert.equal(second.cursors.get(3)?.isLive, false);
+  assert.equal(second.cursors.get(4)?.isLive, true);
+  second.isLive = true;
+  assert.equal(second.isLive, true, 'a gap is applied once');
+  assert.equal(liveSession(start.next).isLive, true, 'a later session has missed nothing');
+});
+
+test('a session forgets its positions in a restarted group before it takes new ones', () => {
+  const start = startOfGaps();
+  const durable = liveSession(start);
+  start.next = { groups: [9], restarted: [], next: { groups: [4], restarted: [4], next: null } };
+  assert.deepEqual(durable.positions(), [['a/#', []]]);
+  assert.equal(durable.cursorAt(4, 1).next, 1);
+  assert.equal(durable.cursors.get(4)?.next, 1);
 });
