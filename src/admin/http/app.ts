@@ -1,4 +1,5 @@
 import type { RequestListener, Server } from 'node:http';
+import type { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import fastify, { type FastifyHttpOptions, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { faultOfParsing, parseBoundedJson } from '../../base/bounded-json.js';
@@ -75,26 +76,22 @@ export interface AdminAppOptions {
   readonly sessions: Sessions;
   readonly sso?: SingleSignOn | null;
   readonly log: Logger;
-  /** Who has the port. Null: requests come from `inject`, in tests. */
+  /** The server of the port, which the app neither owns nor closes. It is null in tests that inject their requests. */
   readonly server: Server | null;
-  /** The app calls this with its request handler once all routes are ready. */
-  readonly onRequests: (listener: RequestListener) => void;
-  /** Is given what ends streams of events in order; left out by tests. */
-  readonly onStreams?: (endAll: () => void) => void;
 }
 
-export async function openAdminApp({
-  access,
-  token,
-  metrics,
-  isBehindProxy,
-  sessions,
-  sso = null,
-  log,
-  server,
-  onRequests,
-  onStreams,
-}: AdminAppOptions): Promise<FastifyInstance> {
+export interface AdminApp {
+  readonly onRequest: RequestListener;
+  /** Ends the event streams in an orderly way. */
+  readonly endStreams: () => void;
+  /** Requests that are under way go on, and the server of the port stays open. */
+  readonly close: () => Promise<void>;
+  /** Tests inject their requests here. */
+  readonly fastify: FastifyInstance;
+}
+
+export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
+  const { access, token, metrics, isBehindProxy, sessions, sso = null, log, server } = given;
   const options: FastifyHttpOptions<Server> = {
     logger: false,
     schemaController: NO_SCHEMA_COMPILERS,
@@ -102,7 +99,6 @@ export async function openAdminApp({
     trustProxy: isBehindProxy && ((_address, hop) => hop === 0), // What the proxy itself saw: a browser may write other addresses before it.
     routerOptions: { maxParamLength: PARAMETER_LENGTH_MAX },
   };
-  if (server !== null) options.serverFactory = () => server;
   const app = fastify<Server>(options);
   app.addContentTypeParser('application/json', { parseAs: 'string' }, (_request, body, done) => {
     try {
@@ -172,11 +168,16 @@ export async function openAdminApp({
     });
   }
   const endStreams = addEvents(app, { events: access.events, callers, log });
-  onStreams?.(endStreams);
   app.get('/api/openapi.json', { config: { needs: TO_VIEWERS } }, async () => openApi(routes, access.version));
   await app.ready();
-  onRequests(app.routing);
-  return app;
+  // Fastify answers malformed requests through its own server, which never listens.
+  const onClientError = (error: Error, socket: Duplex): void => void app.server.emit('clientError', error, socket);
+  server?.on('clientError', onClientError);
+  const close = async (): Promise<void> => {
+    server?.off('clientError', onClientError);
+    await app.close();
+  };
+  return { onRequest: app.routing, endStreams, close, fastify: app };
 }
 
 function addHealth(app: FastifyInstance, access: AdminAccess): void {

@@ -1,4 +1,5 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AdminApp } from '../../admin/http/app.js';
 import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
 import type { Sessions } from '../../admin/http/sessions.js';
 import type { AdminAccess } from '../../admin/ports.js';
@@ -32,16 +33,16 @@ export class HttpPort {
   readonly port: number;
   readonly address: string;
   #settings: HttpSettings;
+  #log: Logger = SILENT_LOGGER;
   readonly #server: Server;
-  #listener: RequestListener | null = null;
-  /** Null: the node does not serve yet. */
-  #load: (() => Promise<void>) | null = null;
-  #loaded: Promise<void> | null = null;
+  /** It is null until the app for the current settings has been loaded. */
+  #app: AdminApp | null = null;
+  /** Loads the app for the current settings. It is null before the node serves and after the port is closed. */
+  #load: (() => Promise<AdminApp>) | null = null;
+  /** The load that requests are waiting for. */
+  #loading: Promise<boolean> | null = null;
   /** They outlast a reload of the settings. */
   #sessions: Promise<Sessions> | null = null;
-  #closeApp: () => Promise<void> = async () => {};
-  /** Whoever listens to events connects again. */
-  #endStreams: () => void = () => {};
 
   /** @throws BrokerError RMQ-1003. */
   static async claim(settings: HttpSettings, log: Logger = SILENT_LOGGER): Promise<HttpPort> {
@@ -112,12 +113,11 @@ export class HttpPort {
     const { access, dataPath, log } = served;
     const { metrics, token: given, behind_proxy: isBehindProxy, oidc } = this.#settings;
     const token = given === '' ? keptToken(dataPath, 'http-token') : given;
-    this.#endStreams();
-    this.#listener = null;
-    this.#loaded = null;
+    void this.#closeApp();
+    this.#log = log;
     // The file may have a sign-out that the other nodes have not heard of, which must not wait for a request.
-    if (access.sessions?.hasOtherNodes() === true) void this.#openSessions(served);
-    const load = async (): Promise<void> => {
+    if (access.sessions?.hasOtherNodes() === true) this.#openSessions(served).catch((error) => this.#onLoadFailed(error));
+    this.#load = async (): Promise<AdminApp> => {
       const [{ openAdminApp }, { AccessToken }, sessions, { SingleSignOn }] = await Promise.all([
         import('../../admin/http/app.js'),
         import('../../admin/http/access-token.js'),
@@ -127,14 +127,7 @@ export class HttpPort {
       // A node that has only the role meta has no operators and no audit log.
       const hasSso = oidc.issuer !== '' && access.sessions !== undefined;
       const origin = (): string => browserOriginOf(this.#settings, access.publicHost ?? '', this.port) ?? this.url;
-      // The settings may be reloaded while this app loads. It must not serve with the old token then.
-      const onRequests = (listener: RequestListener): void => {
-        if (this.#load === load) this.#listener = listener;
-      };
-      const onStreams = (endAll: () => void): void => {
-        if (this.#load === load) this.#endStreams = endAll;
-      };
-      const app = await openAdminApp({
+      return await openAdminApp({
         access,
         token: new AccessToken(token),
         metrics,
@@ -143,18 +136,14 @@ export class HttpPort {
         sso: hasSso ? new SingleSignOn(oidc, origin, new SystemClock()) : null,
         log,
         server: this.#server,
-        onRequests,
-        onStreams,
       });
-      if (this.#load === load) this.#closeApp = () => app.close();
     };
-    this.#load = load;
   }
 
   /** Its port is free for another one; requests under way end. */
   stopListening(): Promise<void> {
     return new Promise((resolve) => {
-      this.#endStreams();
+      this.#app?.endStreams();
       this.#server.close(() => resolve());
       this.#server.closeAllConnections();
     });
@@ -166,34 +155,68 @@ export class HttpPort {
 
   /** Requests under way end at once: clients ask another node. */
   async close(): Promise<void> {
-    this.#endStreams();
+    const closed = this.#closeApp();
     this.#server.close();
     this.#server.closeAllConnections();
-    (await this.#sessions)?.close();
-    await this.#closeApp();
+    (await this.#sessions?.catch(() => null))?.close();
+    await closed;
+  }
+
+  /** Takes the app out of service at once, and makes a load that is under way outdated. Clients of event streams connect again. */
+  async #closeApp(): Promise<void> {
+    const app = this.#app;
+    this.#app = null;
+    this.#load = null;
+    this.#loading = null;
+    app?.endStreams();
+    await app?.close();
   }
 
   #openSessions({ access, dataPath, log }: Served): Promise<Sessions> {
-    this.#sessions ??= Promise.all([import('../../admin/http/sessions.js'), import('./session-file.js')]).then(
-      ([{ Sessions: NodeSessions }, { SessionFile }]) =>
-        new NodeSessions(new SystemClock(), new SessionFile(dataPath, log), access.sessions),
-    );
+    this.#sessions ??= Promise.all([import('../../admin/http/sessions.js'), import('./session-file.js')])
+      .then(
+        ([{ Sessions: NodeSessions }, { SessionFile }]) =>
+          new NodeSessions(new SystemClock(), new SessionFile(dataPath, log), access.sessions),
+      )
+      .catch((error: unknown) => {
+        this.#sessions = null; // The next load tries again.
+        throw error;
+      });
     return this.#sessions;
   }
 
-  async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    while (this.#listener === null && this.#load !== null) {
-      this.#loaded ??= this.#load();
-      await this.#loaded;
+  /** @returns false if the app for the current settings could not be loaded. */
+  async #loadApp(load: () => Promise<AdminApp>): Promise<boolean> {
+    const app = await load().catch((error) => this.#onLoadFailed(error));
+    // The settings may have been reloaded in the meantime. The app must not serve with the old token then.
+    if (this.#load !== load) {
+      await app?.close();
+      return true;
     }
-    if (this.#listener !== null) {
-      this.#listener(request, response);
-      return;
-    }
-    const isAlive = request.url === ALIVE;
-    response.writeHead(isAlive ? 200 : 503, { 'content-type': 'application/json', 'retry-after': '1' });
-    response.end(JSON.stringify({ status: isAlive ? 'ok' : 'starting' }));
+    this.#app = app;
+    this.#loading = null;
+    return app !== null;
   }
+
+  #onLoadFailed(error: unknown): null {
+    this.#log.error('http.load-failed', 'the HTTP API could not be loaded; the next request tries again', { error });
+    return null;
+  }
+
+  async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    while (this.#app === null && this.#load !== null) {
+      this.#loading ??= this.#loadApp(this.#load);
+      if (!(await this.#loading)) return answerWithoutApp(response, 503, 'unavailable');
+    }
+    if (this.#app !== null) this.#app.onRequest(request, response);
+    else if (request.url === ALIVE) answerWithoutApp(response, 200, 'ok');
+    else answerWithoutApp(response, 503, 'starting');
+  }
+}
+
+function answerWithoutApp(response: ServerResponse, code: number, status: string): void {
+  response.writeHead(code, { 'content-type': 'application/json', 'retry-after': '1' });
+  response.end(JSON.stringify({ status }));
 }
 
 /** Where it listens, and how. Its certificates are none of that: they change while it listens. */

@@ -96,7 +96,7 @@ async function adminRoutes(): Promise<HttpRoute[]> {
     });
   };
   subscribe('fastify.initialization', onInstance);
-  const app = await openAdminApp({
+  const { fastify: app } = await openAdminApp({
     access: Object.assign(new StubAccess(), { questions: async () => QUESTIONS }),
     token: new AccessToken(NAME),
     metrics: 'nobody',
@@ -104,7 +104,6 @@ async function adminRoutes(): Promise<HttpRoute[]> {
     sessions: memorySessions(),
     log: SILENT_LOGGER,
     server: null,
-    onRequests: () => {},
   });
   unsubscribe('fastify.initialization', onInstance);
   await app.close();

@@ -18,7 +18,7 @@ const apps: FastifyInstance[] = [];
 after(() => Promise.all(apps.map((app) => app.close())));
 
 async function open(access: StubAccess, metrics: AdminAppOptions['metrics'] = 'loopback'): Promise<FastifyInstance> {
-  const app = await openAdminApp({
+  const { fastify: app } = await openAdminApp({
     access,
     token: new AccessToken(TOKEN),
     metrics,
@@ -26,7 +26,6 @@ async function open(access: StubAccess, metrics: AdminAppOptions['metrics'] = 'l
     sessions: memorySessions(),
     log,
     server: null,
-    onRequests: () => {},
   });
   apps.push(app);
   return app;

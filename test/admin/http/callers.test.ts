@@ -8,7 +8,7 @@ import { memorySessions, StubAccess } from './stub-access.js';
 
 const TOKEN = 'a-token-of-sixteen-characters';
 const access = new StubAccess();
-const app = await openAdminApp({
+const { fastify: app } = await openAdminApp({
   access,
   token: new AccessToken(TOKEN),
   metrics: 'nobody',
@@ -16,7 +16,6 @@ const app = await openAdminApp({
   sessions: memorySessions(),
   log: SILENT_LOGGER,
   server: null,
-  onRequests: () => {},
 });
 after(() => app.close());
 

@@ -26,7 +26,7 @@ async function open(context: TestContext) {
     },
   };
   const httpSource = async (tenant: string | null, name: string) => (tenant === null && name === 'in' ? source : null);
-  const app = await openAdminApp({
+  const { fastify: app } = await openAdminApp({
     access: Object.assign(new StubAccess(), { httpSource }),
     token: new AccessToken('of-the-admin'),
     metrics: 'nobody',
@@ -34,7 +34,6 @@ async function open(context: TestContext) {
     sessions: memorySessions(),
     log: SILENT_LOGGER,
     server: null,
-    onRequests: () => {},
   });
   context.after(() => app.close());
   const post = async (payload: string | Buffer, headers: Record<string, string> = {}, url = '/ingest/in'): Promise<string> => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { after, test } from 'node:test';
-import type { FastifyInstance, InjectOptions } from 'fastify';
+import type { InjectOptions } from 'fastify';
 import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import type { Role } from '../../../src/admin/questions/operators.js';
@@ -21,9 +21,9 @@ interface Operation {
 const TOKEN = 'a-token-of-sixteen-characters';
 const OURS = { 'sec-fetch-site': 'same-origin' };
 const access = new StubAccess();
-const app: FastifyInstance = await openAdminApp({
+const { fastify: app } = await openAdminApp({
   ...{ access, token: new AccessToken(TOKEN), metrics: 'nobody', isBehindProxy: false, sessions: memorySessions(), log: SILENT_LOGGER },
-  ...{ server: null, onRequests: () => {} },
+  server: null,
 });
 after(() => app.close());
 

@@ -28,7 +28,7 @@ async function open(
   isBehindProxy = false,
 ): Promise<FastifyInstance> {
   const options = { access, token: new AccessToken(token), metrics: 'nobody' as const, isBehindProxy, sessions, log: SILENT_LOGGER };
-  const app = await openAdminApp({ ...options, server: null, onRequests: () => {} });
+  const { fastify: app } = await openAdminApp({ ...options, server: null });
   apps.push(app);
   return app;
 }
