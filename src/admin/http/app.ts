@@ -28,6 +28,7 @@ import { ADMIN_OF_ALL, askOfCaller, checkNeed } from './roles.js';
 import { isSameOrigin } from './same-origin.js';
 import { addSessionRoutes } from './session-routes.js';
 import type { Sessions } from './sessions.js';
+import { bodyOf } from './state-body.js';
 
 /*
   The HTTP port of a node that serves. Loaded with the first request, so that the start does not wait for it.
@@ -159,11 +160,12 @@ export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
       method: http.method,
       url,
       config: { needs: question },
-      handler: async ({ params, query, body, raw, ip, caller: before }) => {
+      handler: async ({ params, query, body, raw, ip, caller: before }, reply) => {
         const caller = before === null ? null : callers.stillOf(raw, ip, before); // A body may come long after its headers.
         if (caller === null) throw notAuthenticated();
         checkNeed(question, caller);
-        return await access.ask(question.name, askOfCaller(question, askOf(route, params, query, body), caller), caller.by);
+        const answer = await access.ask(question.name, askOfCaller(question, askOf(route, params, query, body), caller), caller.by);
+        return bodyOf(question, answer, reply);
       },
     });
   }

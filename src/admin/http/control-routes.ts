@@ -6,6 +6,7 @@ import type { AnyQuestion, Need } from '../questions/question.js';
 import { parseVerb, SOCKET_VERBS } from '../questions/socket-verbs.js';
 import type { Caller, Callers } from './callers.js';
 import { askOfCaller, checkNeed } from './roles.js';
+import { bodyOf } from './state-body.js';
 import { verbOfCaller } from './verb-rights.js';
 
 /*
@@ -38,13 +39,13 @@ export function addControlRoutes(app: FastifyInstance, access: AdminAccess, call
     return { name, role, tenant, audited };
   });
 
-  app.post(PATH, options, async (request) => {
+  app.post(PATH, options, async (request, reply) => {
     const caller = callerOf(request);
     const asked = ASK.safeParse(request.body).data;
     if (asked !== undefined) {
       const question = servedQuestion(questions, asked.question);
       checkNeed(question, caller);
-      return await access.ask(question.name, askOfCaller(question, asked.ask, caller), caller.by);
+      return bodyOf(question, await access.ask(question.name, askOfCaller(question, asked.ask, caller), caller.by), reply);
     }
     const fields = VERB.safeParse(request.body).data;
     const verb = fields === undefined ? null : parseVerb(fields);

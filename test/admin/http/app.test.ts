@@ -211,3 +211,28 @@ test('http: the description names every question with its fields, and each has a
     'user',
   ]);
 });
+
+test('http: a large state is serialised over several turns, and has the same text as if it were serialised at once', async () => {
+  const access = new StubAccess();
+  const app = await open(access);
+  let inThisTurn = 0;
+  let mostInOneTurn = 0;
+  const entries = Array.from({ length: 3001 }, (_, at) => ({
+    toJSON: (): object => {
+      if (inThisTurn === 0) setImmediate(() => (inThisTurn = 0));
+      inThisTurn += 1;
+      mostInOneTurn = Math.max(mostInOneTurn, inThisTurn);
+      return { kind: 'users', tenant: 'default', name: `"gerät" ${at}`, value: { password: undefined } };
+    },
+  }));
+  const control = { method: 'POST', url: '/api/control', payload: { verb: 'ask', question: 'state-read', ask: {} } } as const;
+  for (const answer of [{ entries }, { entries, nextPage: 'next' }])
+    for (const request of [{ url: '/api/v1/state' }, control]) {
+      access.answer = async () => answer;
+      const expected = JSON.stringify(answer);
+      [inThisTurn, mostInOneTurn] = [0, 0];
+      const { statusCode, headers, body } = await app.inject({ ...request, headers: BEARER });
+      assert.deepEqual([statusCode, headers['content-type'], body], [200, 'application/json; charset=utf-8', expected]);
+      assert.ok(mostInOneTurn <= 1000, `${mostInOneTurn} entries were serialised in one turn`);
+    }
+});

@@ -74,8 +74,8 @@ export function accessRuleEntry(rule: ResourceRecord<'acl-rule'>): StateEntry {
   return { kind: 'access_rules', tenant, name, value: { order, permission, ...clients, actions, filter, qos, retain } };
 }
 
-export function* permissionEntries(reader: CatalogueReader, only: string): Iterable<StateEntry> {
-  for (const { tenant, user, vhostTenant, isGranted, configure, write, read, topics } of recordsOf(reader, 'permission', '')) {
+export function* permissionEntries(permissions: readonly ResourceRecord<'permission'>[], only: string): Iterable<StateEntry> {
+  for (const { tenant, user, vhostTenant, isGranted, configure, write, read, topics } of permissions) {
     if (only !== '' && vhostTenant !== only) continue;
     const value = {
       user,

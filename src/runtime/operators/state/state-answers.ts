@@ -61,7 +61,10 @@ async function readOtherEntries(node: AskedNode, only: string): Promise<StateEnt
   const topology = await readTopology(node, only);
   add(amqpEntries(topology));
   add(await streamEntries(node, only, topology));
-  add(permissionEntries(catalogue, only));
+  for (const permissions of recordPages(catalogue, 'permission', '')) {
+    add(permissionEntries(permissions, only));
+    await nextTurn();
+  }
   add(connectorEntries(catalogue, only));
   const tenants = recordsOf(catalogue, 'tenant', '').filter(({ name }) => only === '' || name === only);
   add(tenants.map((tenant) => tenantEntry(catalogue, tenant)));
