@@ -167,6 +167,11 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     if (edit.keepsChanges) this.#onDelta({ type: 'reset', revision, index });
   }
 
+  /** Whether a command with this request id would only get the remembered outcome, without being applied. */
+  hasAnswered(requestId: Uint8Array): boolean {
+    return this.#requests.find(requestText(requestId)) !== null;
+  }
+
   #applyEnvelope({ command, requestId }: CommandEnvelope): CommandOutcome {
     const id = requestId === null ? null : requestText(requestId);
     const known = id === null ? null : this.#requests.find(id);

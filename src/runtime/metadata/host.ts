@@ -23,6 +23,7 @@ import { OutsideCalls } from './outside-calls.js';
 import { OwnLease } from './own-lease.js';
 import { buildNode, firstPeersOf, type MetadataParts, openMetadata, peerTlsOf } from './parts.js';
 import { adoptionOfToken, foundingCommands } from './start-commands.js';
+import { TenantClears } from './tenant-clears.js';
 import { WitnessedAccess } from './witnessed-access.js';
 
 const STATUS_MS = 1000;
@@ -71,7 +72,7 @@ export class MetadataHost {
         parts.clock,
         isAudited ? (changes) => post({ kind: 'changed', changes }) : null,
         handOver.settings.storage.remote.url,
-        confirmations,
+        new TenantClears(access, confirmations, (requestId) => access.node.catalogue.hasAnswered(requestId)),
       );
       const grpc = await openGrpcPort(handOver, parts.tls, { access: witnessed, peerExchange: access.peerExchange, mqtt: calls }, parts);
       const host = new MetadataHost(handOver, post, parts, access, grpc, calls, confirmations);

@@ -28,6 +28,10 @@ const EVERYBODY: readonly Pick<BanValue, 'kind' | 'value'>[] = [
   { kind: 'user-pattern', value: '*' },
 ];
 
+export function isLargeTenant(catalogue: CatalogueReader, tenant: string): boolean {
+  return catalogue.countIn('user', tenant) + catalogue.countIn('acl-rule', tenant) > AT_ONCE_MAX;
+}
+
 /**
  * Deletes the users and rules of a large tenant in steps, and then calls `clear`, which must propose `clear-tenant`. The steps are left out if
  * that command is going to be refused.
@@ -42,8 +46,7 @@ export async function* clearTenant(
 ): Deletion<Tally> {
   const { catalogue } = node;
   let deleted = deletedBefore;
-  const isLarge = catalogue.countIn('user', tenant) + catalogue.countIn('acl-rule', tenant) > AT_ONCE_MAX;
-  if (isLarge && canClear(catalogue, tenant, expected)) {
+  if (isLargeTenant(catalogue, tenant) && canClear(catalogue, tenant, expected)) {
     const ban = { tenant, untilMs: 0, reason: 'the tenant is being deleted', by: 'tenant delete' };
     const bans = EVERYBODY.map((key): Command => ({ kind: 'put-ban', value: { ...key, ...ban }, expected: null }));
     for (const commands of batchesOf(catalogue, tenant)) {
