@@ -1,5 +1,5 @@
 import type { AccessAction } from '../../../base/access-actions.js';
-import { isClosingRule } from '../../../base/access-actions.js';
+import { isClosingRule, thingOf } from '../../../base/access-actions.js';
 import { type CatalogueCommand, recordPages, type StoredAclRule } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
@@ -17,6 +17,8 @@ import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
 const MATCH = 2;
 /** The bindings of a resource are encoded in slices too if there are more than this. */
 const BINDINGS_AT_ONCE_MAX = 1000;
+/** Every thread of every node takes one change of the catalogue in one turn. */
+const RULES_PER_CHANGE_MAX = 1000;
 const NOT_ALLOWED = 'only superusers can describe and change ACLs';
 
 type KnownRule = StoredAclRule & { readonly revision: number };
@@ -102,66 +104,88 @@ export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, exchange)
   answerInSlices(exchange, deleteAcls(filters, exchange)),
 );
 
-function* deleteAcls(filters: readonly Filter[], { kafka, client }: Exchange<Deleted>): Sliced<Deleted> {
+/** What a request deletes of one rule. */
+interface Removal {
+  readonly rule: KnownRule;
+  readonly actions: Set<AccessAction>;
+  /** Why the rule was not changed; null if it was. */
+  fault: string | null;
+}
+
+function* deleteAcls(filters: readonly Filter[], { kafka, client, version }: Exchange<Deleted>): Sliced<Deleted> {
   if (!isSuperuser(client)) {
     const refusal = { errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, matchingAcls: [] };
     return { throttleTimeMs: 0, filterResults: filters.map(() => refusal) };
   }
-  /** What goes of each rule, by its name. */
-  const gone = new Map<string, { readonly rule: KnownRule; readonly actions: Set<AccessAction> }>();
-  const found = filters.map((): { readonly binding: Binding; readonly name: string }[] => []);
+  const removals: Record<KnownRule['permission'], Removal[]> = { allow: [], deny: [] };
+  const found = filters.map((): { readonly binding: Binding; readonly removal: Removal }[] => []);
   const storedClosing: KnownRule[] = [];
   for (const rule of rulesOf(kafka, client)) {
     if (isClosingRule(rule)) storedClosing.push(rule);
+    const removal: Removal = { rule, actions: new Set(), fault: null };
     for (const { binding, actions } of bindingsOf(rule))
       for (const [at, filter] of filters.entries()) {
         if (!isWanted(filter, binding)) continue;
-        found[at].push({ binding, name: rule.name });
-        const known = gone.get(rule.name) ?? { rule, actions: new Set() };
-        for (const action of actions) known.actions.add(action);
-        gone.set(rule.name, known);
+        found[at].push({ binding, removal });
+        for (const action of actions) removal.actions.add(action);
       }
+    if (removal.actions.size > 0) removals[rule.permission].push(removal);
     yield;
   }
-  const commands = [...gone.values()].map(({ rule, actions }) => without(rule, actions));
-  const deleted = [...gone.values()].filter(({ rule, actions }) => actions.size === rule.actions.length).map(({ rule }) => rule);
-  const change = (done: (faults: Faults) => void): void =>
-    closeAndChange(kafka, client, closingRulesFor(deleted), storedClosing, commands, done);
-  const faults = commands.length === 0 ? [] : yield* awaitResult(change);
-  const byName = new Map([...gone.keys()].map((name, at) => [name, faults[at]]));
-  const filterResults = found.map((each) => ({
-    errorCode: ERROR.none,
-    errorMessage: null,
-    matchingAcls: each.map(({ binding, name }) => {
-      const errorMessage = byName.get(name) ?? null;
-      return { ...binding, errorCode: errorMessage === null ? ERROR.none : ERROR.invalidRequest, errorMessage };
-    }),
-  }));
+  // Rules that allow go first, so that no step allows what is denied both before and after the request.
+  yield* removeInSteps(kafka, client, removals.allow.concat(removals.deny), storedClosing);
+  const filterResults: Deleted['filterResults'][number][] = [];
+  for (const matches of found) {
+    const matchingAcls = encodedList(DELETE_ACLS, DELETE_ACLS.definition.response.filterResults.list.matchingAcls, version);
+    for (const { binding, removal } of matches) {
+      matchingAcls.add({ errorCode: removal.fault === null ? ERROR.none : ERROR.invalidRequest, errorMessage: removal.fault, ...binding });
+      yield;
+    }
+    filterResults.push({ errorCode: ERROR.none, errorMessage: null, matchingAcls });
+  }
   return { throttleTimeMs: 0, filterResults };
 }
 
-/** Writes the closing rules first, and deletes nothing if that fails: there is no moment at which everything is open. */
-function closeAndChange(
-  kafka: KafkaContext,
+/**
+ * Each step writes its closing rules first, and deletes nothing if that fails: there is no moment at which everything is open. After a step
+ * that has failed as a whole, the remaining rules stay and are reported with its fault.
+ */
+function* removeInSteps(
+  { catalogue }: KafkaContext,
   client: Client,
-  closing: readonly StoredAclRule[],
+  removals: readonly Removal[],
   storedClosing: readonly KnownRule[],
-  commands: readonly CatalogueCommand[],
-  done: (faults: readonly (string | null)[]) => void,
-): void {
-  const { catalogue } = kafka;
-  const change = (faults: readonly (string | null)[]): void => {
-    const fault = faults.find((each) => each !== null);
-    if (fault !== undefined) {
-      done(commands.map(() => fault));
-      return;
+): Sliced<void> {
+  function* change(commands: readonly CatalogueCommand[]): Sliced<Faults> {
+    return commands.length === 0 ? [] : yield* awaitResult<Faults>((done) => catalogue.change(commands, nameOf(client), done));
+  }
+  const written = new Set<string>();
+  let hasClosedStreams = false;
+  let failure: string | null = null;
+  for (const step of stepsOf(removals)) {
+    if (failure === null) {
+      const deleted = step.filter(({ rule, actions }) => actions.size === rule.actions.length).map(({ rule }) => rule);
+      const closing = closingRulesFor(deleted).filter(({ name }) => !written.has(name));
+      const faults = yield* change(closing.map((value) => ({ kind: 'put-acl-rule', value, expected: null })));
+      failure = faults.find((fault) => fault !== null) ?? null;
+      for (const { name } of closing) written.add(name);
+      hasClosedStreams ||= closing.some(({ actions }) => thingOf(actions) === 'stream');
     }
-    const streamExists = (name: string): boolean => catalogue.reader.get('stream', { tenant: client.tenantName, name }) !== null;
-    catalogue.change([...commands, ...obsoleteClosingRules(storedClosing, closing, streamExists)], nameOf(client), done);
-  };
-  const puts = closing.map((value): CatalogueCommand => ({ kind: 'put-acl-rule', value, expected: null }));
-  if (puts.length === 0) change([]);
-  else catalogue.change(puts, nameOf(client), change);
+    const faults: Faults = failure === null ? yield* change(step.map(({ rule, actions }) => without(rule, actions))) : [];
+    for (const [at, removal] of step.entries()) removal.fault = failure ?? faults[at];
+    if (!faults.includes(null)) failure ??= faults[0];
+    yield;
+  }
+  if (failure !== null || !hasClosedStreams) return;
+  const streamExists = (name: string): boolean => catalogue.reader.get('stream', { tenant: client.tenantName, name }) !== null;
+  for (const step of stepsOf(storedClosing)) {
+    yield* change(obsoleteClosingRules(step, written, streamExists));
+    yield;
+  }
+}
+
+function* stepsOf<Item>(items: readonly Item[]): Generator<readonly Item[], undefined> {
+  for (let at = 0; at < items.length; at += RULES_PER_CHANGE_MAX) yield items.slice(at, at + RULES_PER_CHANGE_MAX);
 }
 
 function without(rule: KnownRule, gone: ReadonlySet<AccessAction>): CatalogueCommand {

@@ -34,17 +34,15 @@ function closingRuleFor({ tenant, actions, filter }: StoredAclRule): StoredAclRu
 
 /**
  * Deletes older closing rules for single streams that do not exist, so that they do not pile up as topics come and go.
- * @param written the closing rules that were just written: one of them must keep the streams closed.
+ * @param written the names of the closing rules that were just written: one of them must keep the streams closed.
  */
 export function obsoleteClosingRules(
   rules: readonly (StoredAclRule & { readonly revision: number })[],
-  written: readonly StoredAclRule[],
+  written: ReadonlySet<string>,
   streamExists: (name: string) => boolean,
 ): readonly CatalogueCommand[] {
-  if (!written.some(({ actions }) => thingOf(actions) === 'stream')) return [];
-  const kept = new Set(written.map(({ name }) => name));
   return rules
-    .filter((rule) => isClosingRule(rule) && thingOf(rule.actions) === 'stream' && !kept.has(rule.name))
+    .filter((rule) => isClosingRule(rule) && thingOf(rule.actions) === 'stream' && !written.has(rule.name))
     .filter(({ filter }) => !filter.endsWith('*') && !streamExists(filter))
     .map(({ tenant, name, revision }) => ({ kind: 'delete-acl-rule', key: { tenant, name }, expected: revision }));
 }
