@@ -305,6 +305,8 @@ export interface RightsBook {
   permissionOf(identity: Identity): VhostPermission | null;
   /** @returns a `compile` for clients of the tenant, as it would be after the changes. No rule is changed. */
   preview(tenant: string, changes: RuleChanges): (identity: Identity) => Rights;
+  /** Rights that are compiled until the returned function is called allow nothing in the tenant, except to superusers. */
+  close(tenant: string): () => void;
   /** Called after `version` was raised. Set once by the broker. */
   onChanged: () => void;
 }

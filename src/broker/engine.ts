@@ -5,7 +5,7 @@ import type { CommitNumber, GroupId, GroupLog } from '../journal/ports.js';
 import type { PayloadCheckers } from '../schemas/ports.js';
 import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
-import { coalesceRuns, runInSteps, StepQueue } from './core/step-queue.js';
+import { coalesceRuns, StepQueue } from './core/step-queue.js';
 import { ShardWrites } from './core/writes/shard-writes.js';
 import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
@@ -202,9 +202,7 @@ export class BrokerEngine {
   setUnavailable(why: string | null): void {
     this.context.unavailable = why;
     if (why === null) return;
-    const endAll = eachConnection(this.context, (connection) => connection.end(CAUSE.unavailable, why));
-    runInSteps(this.context, endAll);
-    this.writes.abandon();
+    this.writes.abandon(eachConnection(this.context, (connection) => connection.end(CAUSE.unavailable, why)));
   }
 
   /** Takes the current tenants. Deleted tenants lose their sessions, retained messages and delayed messages. */

@@ -51,6 +51,8 @@ export class RulesBook implements RightsBook {
   #version = 1;
   #isDirty = false;
   readonly #tenants = new Map<string, RuleSet>();
+  /** A tenant is listed once for each caller that has closed it. */
+  readonly #closed: string[] = [];
   #streams: StreamIndex = NO_STREAMS;
   #tenantsWithCopies: ReadonlySet<string> = new Set();
   /** Some rights that were compiled since the last change must be compiled again when the streams change. */
@@ -132,7 +134,14 @@ export class RulesBook implements RightsBook {
     this.onChanged();
   }
 
+  close(tenant: string): () => void {
+    this.#closed.push(tenant);
+    return () => void this.#closed.splice(this.#closed.indexOf(tenant), 1);
+  }
+
   compile(identity: Identity): Rights {
+    if (!identity.isSuperuser && this.#closed.includes(identity.tenant))
+      return new ClientRights([], [], new NamedRights([], () => true, identity));
     const rights = this.#permitted(this.#compileWith(this.#rulesOf(identity.tenant), identity), identity);
     if (rights instanceof StreamRights || rights instanceof CopyRights || rights instanceof PermittedRights) this.#dependsOnStreams = true;
     return rights;

@@ -206,11 +206,11 @@ export class HttpPort {
   async #onRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     while (this.#app === null && this.#load !== null) {
       this.#loading ??= this.#loadApp(this.#load);
-      if (!(await this.#loading)) return answerWithoutApp(response, 503, 'unavailable');
+      if (!(await this.#loading)) break;
     }
     if (this.#app !== null) this.#app.onRequest(request, response);
     else if (request.url === ALIVE) answerWithoutApp(response, 200, 'ok');
-    else answerWithoutApp(response, 503, 'starting');
+    else answerWithoutApp(response, 503, this.#load === null ? 'starting' : 'unavailable');
   }
 }
 

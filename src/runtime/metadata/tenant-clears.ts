@@ -64,7 +64,7 @@ export class TenantClears {
       for await (const _ of clearTenant({ catalogue: this.#access.reader, changeCatalogue }, command.key.name, command.expected, 0, clear));
       return answer;
     } catch (error) {
-      if (!(error instanceof BrokerError)) throw error;
+      if (!(error instanceof BrokerError)) throw error; // A bug ends this thread, as it does in any other turn.
       if (error.code !== 'RMQ-1029') return { kind: 'invalid', why: error.message };
       // The other failures tell the caller that nothing was changed.
       return hasChanged ? { kind: 'unknown' } : answer;

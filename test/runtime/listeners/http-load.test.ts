@@ -58,12 +58,16 @@ test('http port: an app whose settings are reloaded while it loads never accepts
 });
 
 test('http port: a failed load is logged and answered with 503, and the next request loads again', async (context) => {
-  const { access, log, statusWith } = await openPort(context);
-  context.mock.method(access, 'questions', () => Promise.reject(new Error('too many open files')), { times: 1 });
+  const { port, access, log, statusWith } = await openPort(context);
+  context.mock.method(access, 'questions', () => Promise.reject(new Error('too many open files')), { times: 2 });
+  assert.equal((await fetch(`${port.url}/health/live`)).status, 200);
   assert.deepEqual([await statusWith(OLD_TOKEN), await statusWith(OLD_TOKEN)], [503, 200]);
   assert.deepEqual(
     log.records.map(({ level, event }) => [level, event]),
-    [['error', 'http.load-failed']],
+    [
+      ['error', 'http.load-failed'],
+      ['error', 'http.load-failed'],
+    ],
   );
 });
 

@@ -32,6 +32,8 @@ interface Line<Body, Outcome> {
 
 /** Numbers the writes of one kind, and keeps each until it has a result. */
 export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extension {
+  /** While this is set, every new write fails. */
+  isRefusing = false;
   readonly #core: Pick<ShardCore, 'peers' | 'buffers'>;
   readonly #random: Random;
   readonly #kind: WriteKind<Body, Outcome>;
@@ -62,7 +64,7 @@ export class FrontWriter<Body, Outcome> implements Writer<Body, Outcome>, Extens
   }
 
   add(group: GroupId, name: string, body: Body, bytes: number, done: (result: WriteResult<Outcome>) => void): void {
-    if (!this.#core.peers.isAvailable(group)) {
+    if (this.isRefusing || !this.#core.peers.isAvailable(group)) {
       this.#report({ body, done }, 'failed');
       return;
     }

@@ -1,6 +1,8 @@
 import type { Random } from '../../../base/random.js';
+import type { Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { ShardCore } from '../shard-core.js';
+import { runInSteps } from '../step-queue.js';
 import { FrontWriter } from './front-writer.js';
 import type { WriteKind, Writer, Writes } from './ports.js';
 import { serveWrites } from './serve-writes.js';
@@ -11,7 +13,8 @@ export class ShardWrites implements Writes {
   readonly #core: ShardCore;
   readonly #random: Random;
   readonly #rows: ReadonlyMap<GroupId, WriteRows>;
-  readonly #writers: Pick<FrontWriter<never, never>, 'isIdle' | 'abandon'>[] = [];
+  readonly #writers: Pick<FrontWriter<never, never>, 'isIdle' | 'isRefusing' | 'abandon'>[] = [];
+  #disconnectsRunning = 0;
 
   constructor(core: ShardCore, random: Random) {
     this.#core = core;
@@ -36,8 +39,20 @@ export class ShardWrites implements Writes {
     return writer;
   }
 
-  /** This front is cut off. Its clients continue on other nodes, so a late repetition would break their order. */
-  abandon(): void {
+  /**
+   * This front is cut off. Its clients continue on other nodes, so a late repetition would break their order.
+   * @param disconnectAll ends the connections. Until it has finished, the clients that are left cannot write.
+   */
+  abandon(disconnectAll: Steps): void {
+    runInSteps(this.#core, this.#refuseDuring(disconnectAll));
     for (const writer of this.#writers) writer.abandon();
+  }
+
+  *#refuseDuring(steps: Steps): Steps {
+    this.#disconnectsRunning += 1;
+    for (const writer of this.#writers) writer.isRefusing = true;
+    yield* steps;
+    this.#disconnectsRunning -= 1;
+    for (const writer of this.#writers) writer.isRefusing = this.#disconnectsRunning > 0;
   }
 }

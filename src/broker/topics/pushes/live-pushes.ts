@@ -21,6 +21,8 @@ const RENEW_CHECK_MS = 500;
 interface CatchUp {
   readonly position: PushPosition;
   isAsking: boolean;
+  /** The subscribers that have missed records are being disconnected. */
+  isPaused: boolean;
   /** When the leader first answered, by the monotonic clock. The start of a new leader does not count. */
   answeredMs: number | null;
 }
@@ -126,14 +128,14 @@ export class LivePushes {
       const position = this.#positions.get(group);
       if (position === undefined || position.isBehind) continue;
       position.fallBehind();
-      this.#behind.set(group, { position, isAsking: false, answeredMs: null });
+      this.#behind.set(group, { position, isAsking: false, isPaused: false, answeredMs: null });
     }
     // A new leader is told this front's filters in the present turn, and needs them to answer.
     this.#context.later(() => this.onTick());
   }
 
   #ask(group: GroupId, catchUp: CatchUp): void {
-    if (catchUp.isAsking) return;
+    if (catchUp.isAsking || catchUp.isPaused) return;
     catchUp.isAsking = true;
     const from = catchUp.position.next;
     this.#context.peers.ask(READ_MISSED, group, from, (page) => {
@@ -153,15 +155,20 @@ export class LivePushes {
     catchUp.answeredMs ??= nowMs;
     const lag = page.end - position.next;
     if (lag > 0 && lag <= BEHIND_RECORDS_MAX && nowMs - catchUp.answeredMs <= BEHIND_MS_MAX) return;
-    position.isBehind = false;
     position.mark(page.end, lag > 0 ? context.nowMs : position.markedAtMs);
+    if (lag > 0) runInSteps(context, this.#giveUp(group, catchUp, lag));
+    if (catchUp.isPaused) return;
+    position.isBehind = false;
     this.#behind.delete(group);
     this.#answerAwaited();
-    if (lag > 0) runInSteps(context, this.#giveUp(group, lag));
   }
 
-  *#giveUp(group: GroupId, records: number): Steps {
+  /** No subscriber may get a message from after the gap. If disconnecting them takes several turns, the front catches up on those afterwards. */
+  *#giveUp(group: GroupId, catchUp: CatchUp, records: number): Steps {
+    catchUp.isPaused = true;
     const connections = yield* endReceiversOf(this.#context, group);
+    catchUp.isPaused = false;
+    catchUp.answeredMs = null;
     const fields = { group, records, connections };
     this.#context.log.warn(
       'delivery.behind',

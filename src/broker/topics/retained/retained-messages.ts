@@ -48,7 +48,7 @@ export class RetainedMessages {
   readonly #stores = new Map<GroupId, OpenStore>();
   readonly #usage: RetainedUsage;
   readonly #nodeUsage: NodeUsage | null;
-  /** The stores that load again after a lost commit. They have outdated messages until then, so nothing may read, change or expire them. */
+  /** The stores that load again after a lost commit. Until they have loaded, nothing may read, change or expire their messages. */
   readonly #reloads = new Map<GroupId, Steps>();
   readonly #awaitingReloads: (() => void)[] = [];
   #limits: RetainedLimits;

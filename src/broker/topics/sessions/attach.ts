@@ -1,5 +1,6 @@
 import type { Identity } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
+import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
@@ -49,6 +50,7 @@ export function claimSession(
       connection.end(CAUSE.unavailable, LANE_DOWN);
       return;
     }
+    if (tenant !== DEFAULT_TENANT && !context.tenants.facts.has(tenant)) connection.end(CAUSE.administrative, 'the tenant was deleted');
     if (connection.phase === 'claiming') {
       if (outcome === REFUSED)
         context.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });

@@ -54,11 +54,14 @@ export class TenantChanges {
   *#delete(deleted: ReadonlySet<string>): Steps {
     const context = this.#context;
     const isGone = (tenant: string): boolean => deleted.has(tenant) || !context.tenants.facts.has(tenant);
+    // The rules of a tenant are deleted with it, and a tenant without rules would allow everything to the clients that are left.
+    const reopenings = [...deleted].map((tenant) => context.rights.close(tenant));
     yield* eachSession(context, (session) => {
       if (isGone(session.tenant)) endByTenant(context, session);
     });
     context.homes.endSleeping(isGone);
     if (deleted.size > 0) yield* endConnectionsOf(context, deleted);
+    for (const reopen of reopenings) reopen();
     this.#deletions.delete(deleted);
     context.consumerGroups?.forgetTenants(isGone);
     for (const tenant of deleted) context.broker.forgetTenant(tenant);
