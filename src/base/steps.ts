@@ -20,6 +20,11 @@ export async function finishInTurns<Result>(steps: Steps<Result>): Promise<Resul
   }
 }
 
+/** Takes the first step of a job at once, and each further step as deferred work of the shard. */
+export function runInSteps(shard: { later(run: () => void): void }, job: Steps): void {
+  if (job.next().done !== true) shard.later(() => runInSteps(shard, job));
+}
+
 /** Visits the items, and yields after every `count` of them. A Map or Set may change between the steps. */
 export function* eachInSteps<Item>(items: Iterable<Item>, count: number, visit: (item: Item) => void): Steps {
   let left = count;

@@ -4,15 +4,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import mqttPacket from 'mqtt-packet';
 import { pack, unpack } from 'msgpackr';
-import { z } from 'zod';
 import { homeOf } from '../../src/broker/core/leadership/ports.js';
+import { sessionRowOf } from '../../src/broker/topics/sessions/rows.js';
 import { formerGroupOfLane } from '../../src/journal/placement.js';
 import type { ShardJournal } from '../../src/journal/shard-journal.js';
 import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { changeJournal } from './offline-journal.js';
 
-const ROW = z.looseObject({ claimedAtMs: z.number() });
 const FIELDS = { clientId: 'twin', clean: false, properties: { sessionExpiryInterval: 3600 } };
 
 function willOnly(payload: string): object {
@@ -24,13 +23,15 @@ function willOnly(payload: string): object {
 function plantLaneRows(journal: ShardJournal): void {
   const put = (lane: number, table: string, key: string, value: unknown): void =>
     journal.group(formerGroupOfLane(lane))?.table(table).put(key, pack(value));
-  const take = (table: string): unknown => {
+  const take = (table: string): Uint8Array => {
     const rows = journal.group(homeOf(journal, 'twin'))?.table(table);
-    const value = unpack(new Uint8Array(rows?.get('twin') ?? assert.fail('the home has the row')));
+    const value = new Uint8Array(rows?.get('twin') ?? assert.fail('the home has the row'));
     rows?.delete('twin');
     return value;
   };
-  const [session, progress] = [ROW.parse(take('session')), take('progress')];
+  const session = sessionRowOf(take('session')) ?? assert.fail('the row is readable');
+  const progress: unknown = unpack(take('progress'));
+  take('holder'); // Format 8 had no holders, and no sleeping sessions.
   put(0, 'session', 'twin', { ...session, claimedAtMs: session.claimedAtMs - 1, subscriptions: [] });
   put(1, 'session', 'twin', session);
   for (const lane of [0, 1]) put(lane, 'progress', 'twin', progress);

@@ -40,11 +40,6 @@ function* calling(done: () => void): Steps {
   yield;
 }
 
-/** Takes the first step of a job at once, and each further step as deferred work of the shard. */
-export function runInSteps(shard: { later(run: () => void): void }, job: Steps): void {
-  if (job.next().done !== true) shard.later(() => runInSteps(shard, job));
-}
-
 /** @returns a function that requests a run of the job. All requests that arrive during one run are served by one further run. */
 export function coalesceRuns(shard: { later(run: () => void): void }, job: () => Steps): () => void {
   const runs = new StepQueue((run) => shard.later(run));

@@ -1,4 +1,4 @@
-import { runInSteps } from '../core/step-queue.js';
+import { runInSteps } from '../../base/steps.js';
 import { eachSession } from './clients/passes.js';
 import type { Session } from './clients/session.js';
 import type { ShardContext } from './context.js';

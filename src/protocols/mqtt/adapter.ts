@@ -1,7 +1,6 @@
 import { assert } from '../../base/assert.js';
-import { eachInSteps } from '../../base/steps.js';
+import { eachInSteps, runInSteps } from '../../base/steps.js';
 import type { Receiver } from '../../broker/core/model.js';
-import { runInSteps } from '../../broker/core/step-queue.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { MS_PER_TICK } from '../../broker/topics/clients/keep-alive.js';
 import type { FanOut, Protocol } from '../../broker/topics/clients/protocol.js';

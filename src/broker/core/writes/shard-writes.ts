@@ -1,8 +1,7 @@
 import type { Random } from '../../../base/random.js';
-import type { Steps } from '../../../base/steps.js';
+import { runInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { ShardCore } from '../shard-core.js';
-import { runInSteps } from '../step-queue.js';
 import { FrontWriter } from './front-writer.js';
 import type { WriteKind, Writer, Writes } from './ports.js';
 import { serveWrites } from './serve-writes.js';

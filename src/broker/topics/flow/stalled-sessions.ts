@@ -1,5 +1,4 @@
-import { eachInSteps, type Steps } from '../../../base/steps.js';
-import { runInSteps } from '../../core/step-queue.js';
+import { eachInSteps, runInSteps, type Steps } from '../../../base/steps.js';
 import { CAUSE } from '../cause.js';
 import { eachConnection, PASS_STEP } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';

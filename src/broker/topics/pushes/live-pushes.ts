@@ -1,8 +1,7 @@
-import type { Steps } from '../../../base/steps.js';
+import { runInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { frameLength, qosOf } from '../../../wire/frame/frame.js';
 import type { ShardId } from '../../core/model.js';
-import { runInSteps } from '../../core/step-queue.js';
 import type { ShardContext } from '../context.js';
 import { longAt, PUSH_LOG_GROUP, PUSH_SEQUENCE, RUN_COUNT, RUN_OFFSET, type RunRows } from '../messages/run-rows.js';
 import { logOfFrame } from '../routes/route.js';

@@ -1,5 +1,5 @@
+import { runInSteps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
-import { runInSteps } from '../../core/step-queue.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
 import { eachSession } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';

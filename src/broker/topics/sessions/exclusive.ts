@@ -1,9 +1,8 @@
-import type { Steps } from '../../../base/steps.js';
+import { runInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { FrontKind, RequestKind } from '../../core/peers/ports.js';
-import { runInSteps } from '../../core/step-queue.js';
 import { eachSession } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';

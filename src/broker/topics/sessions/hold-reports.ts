@@ -1,7 +1,6 @@
 import { groupBy } from '../../../base/group-by.js';
-import type { Steps } from '../../../base/steps.js';
+import { runInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
-import { runInSteps } from '../../core/step-queue.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pagesOf } from '../filters/watch-round.js';

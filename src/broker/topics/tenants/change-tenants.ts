@@ -1,6 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
-import { finishSteps, type Steps } from '../../../base/steps.js';
-import { runInSteps } from '../../core/step-queue.js';
+import { finishSteps, runInSteps, type Steps } from '../../../base/steps.js';
 import { stepInTurns } from '../../core/turn-budget.js';
 import { CAUSE } from '../cause.js';
 import { eachConnection, eachSession } from '../clients/passes.js';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { coalesceRuns, runInSteps } from '../../../../src/broker/core/step-queue.js';
+import { runInSteps } from '../../../../src/base/steps.js';
+import { coalesceRuns } from '../../../../src/broker/core/step-queue.js';
 import type { Connection } from '../../../../src/broker/topics/clients/connection.js';
 import { eachConnection, PASS_STEP } from '../../../../src/broker/topics/clients/passes.js';
 
