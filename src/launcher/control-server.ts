@@ -3,6 +3,7 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { BACKUP_ORDER_BYTES_MAX, BACKUP_SILENCE_MS_MAX } from '../admin/backup-limits.js';
 import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
+import { hasLongList, jsonPieces } from '../base/json-pieces.js';
 import { askControl } from './control-client.js';
 import {
   type ControlAnswer,
@@ -91,7 +92,9 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
           cure: 'Use the robust-ctl that has the same version as the server',
         });
       if (request.verb === 'backup') return streamBackup(socket, verbs.backup?.(request.hasOrder ? await readOrder(socket) : null));
-      answer(socket, { ok: true, body: (await bodyOf(request, verbs)) ?? null });
+      const body = (await bodyOf(request, verbs)) ?? null;
+      if (hasLongList(body)) endWith(socket, longAnswer(body));
+      else answer(socket, { ok: true, body });
     } catch (error) {
       refuse(socket, error);
     }
@@ -118,6 +121,17 @@ function streamBackup(socket: Socket, source: AsyncIterable<Uint8Array> | undefi
   if (source === undefined) throw new BrokerError('RMQ-1043', '(this node is still starting, or has only the role meta)');
   socket.setTimeout(BACKUP_SILENCE_MS_MAX);
   socket.write(`${JSON.stringify({ ok: true, body: null })}\n`);
+  endWith(socket, source);
+}
+
+/** A long answer, such as the whole state, is serialised over several turns. */
+async function* longAnswer(body: object): AsyncGenerator<string, void> {
+  yield '{"ok":true,"body":';
+  yield* jsonPieces(body);
+  yield '}\n';
+}
+
+function endWith(socket: Socket, source: AsyncIterable<Uint8Array | string>): void {
   writeAll(socket, source).then(
     () => socket.end(),
     () => socket.destroy(),
@@ -125,7 +139,7 @@ function streamBackup(socket: Socket, source: AsyncIterable<Uint8Array> | undefi
 }
 
 /** Node's `pipeline` waits without end if the client closes between two writes, and would never end the source. */
-async function writeAll(socket: Socket, source: AsyncIterable<Uint8Array>): Promise<void> {
+async function writeAll(socket: Socket, source: AsyncIterable<Uint8Array | string>): Promise<void> {
   for await (const piece of source)
     await new Promise<void>((resolve, reject) => socket.write(piece, (error) => (error ? reject(error) : resolve())));
 }
