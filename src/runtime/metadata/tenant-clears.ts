@@ -2,7 +2,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { Command, CommandEnvelope, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import type { MetadataAccess } from '../../metadata/grpc/ports.js';
 import type { ProposeAnswer, ReadAnswer } from '../../metadata/requests.js';
-import { clearTenant, isLargeTenant } from '../operators/answers/tenant-clearing.js';
+import { clearTenant, mayBeLargeTenant } from '../operators/answers/tenant-clearing.js';
 
 /** Each step has its own deadline, because a deletion that has begun goes on after the deadline of its call. */
 const STEP_MS_MAX = 10_000;
@@ -28,7 +28,7 @@ export class TenantClears {
 
   propose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void, by: string): void {
     const command = envelopes.length === 1 ? envelopes[0].command : null;
-    if (command?.kind !== 'clear-tenant' || !isLargeTenant(this.#access.reader, command.key.name)) {
+    if (command?.kind !== 'clear-tenant' || !mayBeLargeTenant(this.#access.reader, command.key.name)) {
       this.#proposer.propose(envelopes, deadlineMs, done, by);
       return;
     }

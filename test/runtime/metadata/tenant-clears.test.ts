@@ -73,3 +73,43 @@ test('tenant clears: a deletion that loses the leader does not claim that nothin
   assert.equal((await clear()).kind, 'applied');
   assert.deepEqual([access.reader.get('tenant', { name: 'fleet' }), access.reader.count('ban'), access.reader.count('user')], [null, 0, 0]);
 });
+
+test('tenant clears: Kafka ACLs, bans, quotas and the permissions of visitors go in steps, and no stream is open in between', async () => {
+  const access = new StubAccess();
+  const { reader } = access;
+  const put = (kind: string, recordOf: (name: string) => object): void =>
+    void access.run(...NAMES.map((name) => ({ kind: `put-${kind}`, value: recordOf(name), expected: null }) as Command));
+  const tenant = 'fleet';
+  const rule = { tenant, order: 100, permission: 'allow', qos: [], retain: 'any' };
+  const permission = { tenant: 'default', isGranted: true, configure: '', write: '', read: '', topics: [] };
+  for (const name of ['default', tenant, 'small'])
+    access.run({ kind: 'put-tenant', value: { name, quotas: NO_QUOTAS, comment: '' }, expected: null });
+  put('acl-rule', (name) => ({ ...rule, name, principal: { kind: 'user', value: name }, actions: ['read-stream'], filter: name }));
+  put('ban', (value) => ({ tenant, kind: 'client', value, untilMs: 0, reason: '', by: '' }));
+  put('client-quota', (name) => ({ tenant, user: `=${name}`, client: '', bytesPerSecond: 1, bytesOutPerSecond: 0 }));
+  put('user', (name) => ({ tenant: 'default', name, passwordHash: '', scram: [], isSuperuser: false, comment: '' }));
+  put('permission', (user) => ({ ...permission, user, vhostTenant: tenant }));
+  put('permission', (user) => ({ ...permission, user, vhostTenant: 'default' }));
+  const counts = (): number[] => (['acl-rule', 'ban', 'client-quota', 'permission'] as const).map((kind) => reader.count(kind));
+  assert.deepEqual(counts(), [USERS, USERS, USERS, 2 * USERS]);
+
+  const proposed: string[] = [];
+  let countsAtEnd: number[] = [];
+  const propose: StubAccess['propose'] = (envelopes, ...rest) => {
+    const [first] = reader.list('acl-rule', { limit: 1 });
+    if (reader.count('acl-rule') < USERS) assert.deepEqual([first.permission, first.filter, first.order], ['deny', '*', 0]);
+    proposed.push(envelopes[0].command.kind);
+    countsAtEnd = counts();
+    access.propose(envelopes, ...rest);
+  };
+  const clears = new TenantClears(access, { propose }, () => false);
+  const clear = (name: string): Promise<ProposeAnswer> =>
+    new Promise((resolve) =>
+      clears.propose([{ command: { kind: 'clear-tenant', key: { name }, expected: null }, requestId: null }], 1000, resolve, 'test'),
+    );
+  await clear('small');
+  assert.deepEqual(proposed, ['clear-tenant']);
+  assert.equal((await clear(tenant)).kind, 'applied');
+  assert.deepEqual(countsAtEnd, [1, 4, 0, USERS]);
+  assert.deepEqual(counts(), [0, 0, 0, USERS]);
+});

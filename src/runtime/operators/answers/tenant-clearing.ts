@@ -1,35 +1,42 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { thingOf } from '../../../base/access-actions.js';
 import { BrokerError } from '../../../base/errors.js';
+import { finishInTurns, type Steps } from '../../../base/steps.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { RECORDS_MAX } from '../../../metadata/catalogue/limits.js';
-import type { AclRuleValue, BanValue } from '../../../metadata/catalogue/resources.js';
-import { type CatalogueReader, recordPages } from '../../../metadata/ports.js';
+import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { Deletion, Tally } from '../long-deletions.js';
 import type { AskedNode } from './answerer.js';
+import { batchesOf, EVERYBODY, visitorPermissions } from './tenant-batches.js';
 
 /*
-  The command `clear-tenant` deletes all that a tenant has in one turn, on every thread of every node. So most users and topic rules of a large
-  tenant are deleted before it, a page at a time. Deleting either can lift a restriction, and the deletion may be interrupted. So the tenant
-  is first closed with bans, which `clear-tenant` deletes with the rest.
-
-  Rules that allow go first and users last, because a shard needs a moment to disconnect its banned clients. One of each stays, because a tenant
-  without users or rules is open.
+  The command `clear-tenant` deletes all that a tenant has in one turn, on every thread of every node. So most of what a large tenant has for
+  each of its users is deleted before it, a page at a time (tenant-batches.ts). That can lift a restriction, and the deletion may be interrupted.
+  So the tenant is first closed with bans, which `clear-tenant` deletes with the rest.
 */
 
-/** A tenant with at most this many users and rules is deleted atomically. */
+/** A tenant with at most this many users, rules and similar records is deleted atomically. */
 const AT_ONCE_MAX = 1000;
+const COUNTED_KINDS = ['user', 'acl-rule', 'ban', 'client-quota'] as const;
 
-const EVERYBODY: readonly Pick<BanValue, 'kind' | 'value'>[] = [
-  { kind: 'address', value: '0.0.0.0/0' },
-  { kind: 'address', value: '::/0' },
-  { kind: 'client-pattern', value: '*' },
-  { kind: 'user-pattern', value: '*' },
-];
+/** A quick test. It counts the permissions of all tenants, because those that name this one as their vhost have no index. */
+export function mayBeLargeTenant(catalogue: CatalogueReader, tenant: string): boolean {
+  return ownRecordsOf(catalogue, tenant) + catalogue.count('permission') > AT_ONCE_MAX;
+}
 
-export function isLargeTenant(catalogue: CatalogueReader, tenant: string): boolean {
-  return catalogue.countIn('user', tenant) + catalogue.countIn('acl-rule', tenant) > AT_ONCE_MAX;
+function ownRecordsOf(catalogue: CatalogueReader, tenant: string): number {
+  return COUNTED_KINDS.reduce((sum, kind) => sum + catalogue.countIn(kind, tenant), 0);
+}
+
+function* isLargeTenant(catalogue: CatalogueReader, tenant: string): Steps<boolean> {
+  if (!mayBeLargeTenant(catalogue, tenant)) return false;
+  let count = ownRecordsOf(catalogue, tenant);
+  for (const permissions of visitorPermissions(catalogue, tenant)) {
+    count += permissions.length;
+    if (count > AT_ONCE_MAX) break;
+    yield;
+  }
+  return count > AT_ONCE_MAX;
 }
 
 /**
@@ -46,7 +53,7 @@ export async function* clearTenant(
 ): Deletion<Tally> {
   const { catalogue } = node;
   let deleted = deletedBefore;
-  if (isLargeTenant(catalogue, tenant) && canClear(catalogue, tenant, expected)) {
+  if (canClear(catalogue, tenant, expected) && (await finishInTurns(isLargeTenant(catalogue, tenant)))) {
     const ban = { tenant, untilMs: 0, reason: 'the tenant is being deleted', by: 'tenant delete' };
     const bans = EVERYBODY.map((key): Command => ({ kind: 'put-ban', value: { ...key, ...ban }, expected: null }));
     for (const commands of batchesOf(catalogue, tenant)) {
@@ -62,37 +69,16 @@ export async function* clearTenant(
   return { deleted };
 }
 
-/** @returns the number of commands that have changed something. */
+/** @returns the number of records that were deleted. */
 async function applyAll(node: Pick<AskedNode, 'changeCatalogue'>, tenant: string, commands: readonly Command[]): Promise<number> {
   const outcomes = commands.length === 0 ? [] : await node.changeCatalogue(commands);
   for (const outcome of outcomes)
     if (!outcome.isOk && outcome.code !== 'not-found') throw new BrokerError('RMQ-1031', `(tenant "${tenant}": ${outcome.detail})`);
-  return outcomes.filter(({ isOk }) => isOk).length;
+  return outcomes.filter(({ isOk }, at) => isOk && commands[at].kind.startsWith('delete-')).length;
 }
 
 function canClear(catalogue: CatalogueReader, name: string, expected: number | null): boolean {
   const tenant = catalogue.get('tenant', { name });
   const hasRoom = catalogue.count('deleted-stream') + catalogue.countIn('stream', name) <= RECORDS_MAX['deleted-stream'];
   return tenant !== null && name !== DEFAULT_TENANT && (expected === null || expected === tenant.revision) && hasRoom;
-}
-
-function* batchesOf(catalogue: CatalogueReader, tenant: string): Generator<readonly Command[], undefined> {
-  const deleteRule = (name: string): Command => ({ kind: 'delete-acl-rule', key: { tenant, name }, expected: null });
-  const deleteUser = (name: string): Command => ({ kind: 'delete-user', key: { tenant, name }, expected: null });
-  let keptRule: AclRuleValue | undefined;
-  for (const permission of ['allow', 'deny'])
-    for (const page of recordPages(catalogue, 'acl-rule', tenant)) {
-      const rules = page.filter((rule) => rule.permission === permission && thingOf(rule.actions) === 'topic');
-      // The first rule that denies is kept in place of the first one that allows.
-      if (rules.length > 0 && keptRule?.permission !== permission) {
-        if (keptRule !== undefined) yield [deleteRule(keptRule.name)];
-        keptRule = rules.shift();
-      }
-      yield rules.map(({ name }) => deleteRule(name));
-    }
-  let keptUser: string | undefined;
-  for (const users of recordPages(catalogue, 'user', tenant)) {
-    keptUser ??= users[0].name;
-    yield users.filter(({ name }) => name !== keptUser).map(({ name }) => deleteUser(name));
-  }
 }
