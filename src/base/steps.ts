@@ -3,6 +3,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 /** Long work that yields wherever it may be interrupted. The piece between two yields should take about a millisecond. */
 export type Steps<Result = void> = Generator<void, Result, void>;
 
+/** The number of clients in one step of a pass. It is small enough for the costliest visit, which ends a connection. */
+export const PASS_STEP = 256;
+const SIFT_STEP = 4096;
+
 /** Does all the work at once, for callers that have no event loop to keep running. */
 export function finishSteps<Result>(steps: Steps<Result>): Result {
   for (;;) {
@@ -33,6 +37,17 @@ export function* eachInSteps<Item>(items: Iterable<Item>, count: number, visit: 
     left -= 1;
     if (left > 0) continue;
     left = count;
+    yield;
+  }
+}
+
+/** Like `eachInSteps`, for a pass in which few items need real work. @param visit returns true for those, and a step has at most `busyMax` of them. */
+export function* siftInSteps<Item>(items: Iterable<Item>, busyMax: number, visit: (item: Item) => boolean): Steps {
+  let work = 0;
+  for (const item of items) {
+    work += visit(item) ? 1 / busyMax : 1 / SIFT_STEP;
+    if (work < 1) continue;
+    work = 0;
     yield;
   }
 }

@@ -1,4 +1,5 @@
 import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
+import { eachInSteps, PASS_STEP, runInSteps, type Steps } from '../../base/steps.js';
 import { TimingWheel } from '../../base/timing-wheel.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
@@ -54,6 +55,7 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
   #arena: Buffer = Buffer.alloc(0);
   #arenaSource: Uint8Array | null = null;
   readonly #closeLog: RefusalLog;
+  #isRefusing = false;
 
   constructor(host: ProtocolHost, parts: WireParts) {
     this.host = host;
@@ -109,13 +111,14 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
     this.#timers.advance(tick, (id) => this.#sockets.get(id)?.onDue());
     if (this.#sockets.size > 0 || this.alarm !== null) this.#watchAlarm();
     const refusal = this.#sockets.size > 0 ? this.parts.whyUnavailable() : null;
-    if (refusal !== null) for (const socket of this.#sockets.values()) socket.close(refusal);
+    if (refusal !== null && !this.#isRefusing) runInSteps(this.host, this.#refuseAll(refusal));
     this.parts.onTick();
     this.parts.model.flush();
   }
 
   beginDrain(): void {
-    for (const socket of this.#sockets.values()) socket.end(SHUTDOWN);
+    const endAll = this.#eachSocket((socket) => socket.end(SHUTDOWN));
+    runInSteps(this.host, endAll);
   }
 
   schedule({ connection }: AmqpSocket, atMs: number): void {
@@ -152,6 +155,22 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
     const alarm = shortage === null ? null : `low on ${shortage}`;
     if (alarm === this.alarm) return;
     this.alarm = alarm;
-    for (const socket of this.#sockets.values()) socket.onFlowChanged();
+    const tellAll = this.#eachSocket((socket) => socket.onFlowChanged());
+    runInSteps(this.host, tellAll);
+  }
+
+  *#refuseAll(reason: string): Steps {
+    this.#isRefusing = true;
+    yield* this.#eachSocket((socket) => socket.close(reason));
+    this.#isRefusing = false;
+  }
+
+  /** Visits the sockets, and flushes the model after each step. */
+  *#eachSocket(visit: (socket: AmqpSocket) => void): Steps {
+    for (const _ of eachInSteps(this.#sockets.values(), PASS_STEP, visit)) {
+      this.parts.model.flush();
+      yield;
+    }
+    this.parts.model.flush();
   }
 }

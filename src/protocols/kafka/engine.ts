@@ -1,5 +1,6 @@
 import { LOGIN_BYTES_MAX, LoginDeadlines } from '../../base/before-login.js';
 import { isTlsHandshake, READS_TOO_SLOWLY, RefusalLog, TLS_ON_PLAIN_PORT } from '../../base/refusal-log.js';
+import { eachInSteps, PASS_STEP, runInSteps } from '../../base/steps.js';
 import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Shares } from '../../broker/queues/shares/ports.js';
@@ -123,12 +124,13 @@ export class KafkaEngine implements ProtocolEngine {
     this.#routes.onTick(this.#isUsed);
     // An idle client may know no other broker. Most clients ask for metadata when they reconnect; redirects.ts reaches the busy ones.
     const { isLeaving } = this.#context.node;
-    if (isLeaving && !this.#wasLeaving) for (const connection of this.#connections.values()) connection.close();
+    if (isLeaving && !this.#wasLeaving) this.beginDrain();
     this.#wasLeaving = isLeaving;
   }
 
   beginDrain(): void {
-    for (const connection of this.#connections.values()) connection.close();
+    const closeAll = eachInSteps(this.#connections.values(), PASS_STEP, (connection) => connection.close());
+    runInSteps(this.#context.broker, closeAll);
   }
 
   onRows(from: number, to: number): void {

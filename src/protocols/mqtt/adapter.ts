@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import { eachInSteps, runInSteps } from '../../base/steps.js';
+import { eachInSteps, PASS_STEP, runInSteps } from '../../base/steps.js';
 import type { Receiver } from '../../broker/core/model.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { MS_PER_TICK } from '../../broker/topics/clients/keep-alive.js';
@@ -23,7 +23,6 @@ import { MqttSession } from './session.js';
 import { setTraces } from './trace/set-traces.js';
 import type { TracePart, TraceSpec } from './trace/trace.js';
 
-const DRAIN_STEP = 256;
 const STOPPING = { reasonCode: REASON.serverShuttingDown, sentence: 'the server is shutting down', serverReference: null };
 
 /** When a network fails, thousands of keep-alives expire in one tick. One piece of work closes at most this many connections. */
@@ -123,7 +122,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
     if (context.isDraining) return;
     context.isDraining = true;
     const { reasonCode, sentence, serverReference } = redirectionOf(context.limits.offer, true) ?? STOPPING;
-    const endAll = eachInSteps(context.connections, DRAIN_STEP, (connection) => {
+    const endAll = eachInSteps(context.connections, PASS_STEP, (connection) => {
       if (connection !== null) endConnection(context, connection, reasonCode, sentence, serverReference);
     });
     runInSteps(context.shard, endAll);

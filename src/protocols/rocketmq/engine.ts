@@ -1,6 +1,7 @@
 import type { Origin } from '../../auth/ports.js';
 import { LoginDeadlines } from '../../base/before-login.js';
 import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
+import { eachInSteps, PASS_STEP, runInSteps } from '../../base/steps.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, ConnectionOptions } from '../../transport/ports.js';
 import { CLOSE, EVENT, FRAMING, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_NUMBER, ROW_OFFSET } from '../../transport/ports.js';
@@ -90,16 +91,17 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   }
 
   onTick(): void {
-    const nowMs = this.model.host.clock.monotonicMs();
+    const { clock } = this.model.host;
+    const nowMs = clock.monotonicMs();
     this.model.onTick();
     if (this.#sockets.size > 0) this.loginDeadlines.closeLate(nowMs);
     if (nowMs < this.#sweepAtMs) return;
     this.#sweepAtMs = nowMs + SWEEP_MS;
-    for (const socket of this.#sockets.values()) socket.dropSilent(nowMs);
+    this.#eachSocket((socket) => socket.dropSilent(clock.monotonicMs()));
   }
 
   beginDrain(): void {
-    for (const socket of this.#sockets.values()) socket.close('');
+    this.#eachSocket((socket) => socket.close(''));
   }
 
   openCompanion(socket: RocketMqSocket, origin: Origin): Session | null {
@@ -122,6 +124,10 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
     this.#sockets.delete(connection.id);
     host.leave(connection);
     this.onReleased(connection.id);
+  }
+
+  #eachSocket(visit: (socket: RocketMqSocket) => void): void {
+    runInSteps(this.model.host, eachInSteps(this.#sockets.values(), PASS_STEP, visit));
   }
 
   #releaseCompanion(id: ConnectionId): void {

@@ -1,4 +1,4 @@
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, PASS_STEP, type Steps } from '../../../base/steps.js';
 import type { ShardContext } from '../context.js';
 import type { Connection } from './connection.js';
 import type { Session } from './session.js';
@@ -7,9 +7,6 @@ import type { Session } from './session.js';
   A shard may have hundreds of thousands of clients, so work for all of them is done in steps. A pass visits the clients that existed when it
   began. Its first step is taken at once, so a shard with few clients finishes it within the call.
 */
-
-/** Ending this many connections, which is the costliest visit, takes about ten milliseconds. */
-export const PASS_STEP = 256;
 
 /** Visits the sessions in memory that have not ended before the pass reaches them. */
 export function eachSession({ sessions }: Pick<ShardContext, 'sessions'>, visit: (session: Session) => void): Steps {

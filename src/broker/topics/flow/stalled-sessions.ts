@@ -1,6 +1,6 @@
-import { eachInSteps, runInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, PASS_STEP, runInSteps, type Steps } from '../../../base/steps.js';
 import { CAUSE } from '../cause.js';
-import { eachConnection, PASS_STEP } from '../clients/passes.js';
+import { eachConnection } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 

@@ -104,7 +104,7 @@ export const deleteAclsRoute: Route = route(DELETE_ACLS, ({ filters }, exchange)
   answerInSlices(exchange, deleteAcls(filters, exchange)),
 );
 
-/** What a request deletes of one rule. */
+/** The actions that a request removes from one rule. */
 interface Removal {
   readonly rule: KnownRule;
   readonly actions: Set<AccessAction>;

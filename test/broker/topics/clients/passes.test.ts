@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runInSteps } from '../../../../src/base/steps.js';
+import { PASS_STEP, runInSteps } from '../../../../src/base/steps.js';
 import { coalesceRuns } from '../../../../src/broker/core/step-queue.js';
 import type { Connection } from '../../../../src/broker/topics/clients/connection.js';
-import { eachConnection, PASS_STEP } from '../../../../src/broker/topics/clients/passes.js';
+import { eachConnection } from '../../../../src/broker/topics/clients/passes.js';
 
 function openShard() {
   const spare: (() => void)[] = [];
