@@ -1,5 +1,5 @@
 import type { Identity, Origin } from '../auth/ports.js';
-import { finishSteps, type Steps } from '../base/steps.js';
+import { finishSteps, runInSteps, type Steps } from '../base/steps.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupId, GroupLog } from '../journal/ports.js';
 import type { PayloadCheckers } from '../schemas/ports.js';
@@ -22,7 +22,7 @@ import { eachConnection } from './topics/clients/passes.js';
 import type { Protocol } from './topics/clients/protocol.js';
 import { type BrokerParts, ShardContext } from './topics/context.js';
 import { serveCursors } from './topics/cursors/cursor-server.js';
-import { pullAfterGaps } from './topics/cursors/push-gaps.js';
+import { pullAfterGaps } from './topics/cursors/pull-after-gaps.js';
 import { serveReleases } from './topics/cursors/received-ids.js';
 import { serveRepeated } from './topics/cursors/repeated-ids.js';
 import { publishDue } from './topics/delayed/publish-due.js';
@@ -195,7 +195,7 @@ export class BrokerEngine {
   /** Applies changed settings, within a turn. @param letsStay checks connected clients again; null if the rules for login are the same. */
   takeRules(rules: BrokerRules, letsStay: ((origin: Origin, identity: Identity) => boolean) | null): void {
     takeRules(this.context, rules);
-    if (letsStay !== null) endUnwelcome(this.context, letsStay);
+    if (letsStay !== null) runInSteps(this.context, endUnwelcome(this.context, letsStay));
   }
 
   /** Within a turn. With a reason, all clients are disconnected and new ones are refused. Null lets them in again. */
@@ -281,6 +281,7 @@ export class BrokerEngine {
 
   /** The engine is thrown away while its thread lives on. What it has counted leaves the node's quotas. */
   close(): void {
+    this.#tenantChanges.close();
     releaseTenants(this.context);
     this.context.gate.close();
   }

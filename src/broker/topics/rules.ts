@@ -1,5 +1,5 @@
-import { runInSteps } from '../../base/steps.js';
-import { eachSession } from './clients/passes.js';
+import { runInSteps, type Steps } from '../../base/steps.js';
+import { eachConnection, eachSession } from './clients/passes.js';
 import type { Session } from './clients/session.js';
 import type { ShardContext } from './context.js';
 import type { OverloadLimits } from './flow/overload.js';
@@ -21,9 +21,6 @@ export interface BrokerRules {
   /** Null: it is not measured how long deliveries take. */
   readonly slow: SlowSettings | null;
 }
-
-/** Connections that are counted anew in one piece of work. */
-const COUNTED_AT_ONCE = 500;
 
 /** Within a turn: other rules from now on. Nobody is ended for them. */
 export function takeRules(context: ShardContext, { limits, quotas, overload, slow }: BrokerRules): void {
@@ -54,7 +51,7 @@ export function takeClientQuotas(context: ShardContext, quotas: readonly ClientQ
 /** Limits have changed: connected clients count by the new ones. */
 export function countAnew(context: ShardContext): void {
   resumeByMeter(context, Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
-  countFrom(context, 0);
+  runInSteps(context, countConnections(context));
 }
 
 function takeSlow(context: ShardContext, slow: SlowSettings | null): void {
@@ -62,20 +59,15 @@ function takeSlow(context: ShardContext, slow: SlowSettings | null): void {
   else context.slow = slow === null ? null : new SlowSubscriptions(slow);
 }
 
-/** Many connections are counted in many pieces: others come to their right in between. */
-function countFrom(context: ShardContext, first: number): void {
-  const { connections } = context;
-  const end = Math.min(first + COUNTED_AT_ONCE, connections.length);
-  for (let id = first; id < end; id += 1) {
-    const connection = connections[id];
-    if (connection === null || connection.phase !== 'connected') continue;
+function countConnections(context: ShardContext): Steps {
+  return eachConnection(context, (connection) => {
+    if (connection.phase !== 'connected') return;
     countAgain(context, connection);
     const { session, meter } = connection;
-    if (session === null || session.isSpecial || meter?.limitsOutput !== true) continue;
+    if (session === null || session.isSpecial || meter?.limitsOutput !== true) return;
     session.isSpecial = true; // Only messages that are delivered one by one are metered.
     context.plans.onSessionChanged(session);
-  }
-  if (end < connections.length) context.later(() => countFrom(context, end));
+  });
 }
 
 function isSame(known: NodeQuotas, given: NodeQuotas): boolean {

@@ -73,7 +73,7 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
   });
 }
 
-/** The lane of these cursors is down. They keep their positions, and count as caught up until it is back (push-gaps.ts). */
+/** The lane of these cursors is down. They keep their positions, and count as caught up until it is back (pull-after-gaps.ts). */
 function goOnWithout(context: ShardContext, session: Session, durable: DurableSession, cursors: readonly GroupCursor[]): void {
   for (const cursor of cursors) cursor.isLive = true;
   mergeArrivals(context, session, durable);

@@ -1,5 +1,5 @@
 import { isClusterFront } from '../../../base/shard-numbers.js';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Steps, siftInSteps } from '../../../base/steps.js';
 import type { Call, Front, FrontRequests } from '../../core/peers/ports.js';
 import type { StepQueue } from '../../core/step-queue.js';
 import { FrontTenures, INHERITED } from './front-tenures.js';
@@ -26,7 +26,6 @@ const UNLINKED_MS_MAX = 2000;
 const EPOCHS_PER_MS = 1000;
 
 const RESTORE_STEP = 16;
-const LOOK_STEP = 4096;
 
 /** The sleeping sessions of the home. They have no holder, and are not restored until they are needed. */
 export interface HomeSleep {
@@ -48,8 +47,6 @@ export interface HoldersParts {
   /** Calls back when no will of the session is on its way to its log, which may be at once. */
   whenWillsArrived(key: string, done: () => void): void;
 }
-
-export type AwakeSession = readonly [key: string, holder: HolderRow | null];
 
 interface Holder {
   readonly front: Front;
@@ -77,6 +74,9 @@ export class Holders {
   /** Holders whose tenure is over stay here until `#restoreLost` reaches them, so lookups go through `#holderOf`. */
   readonly #holders = new Map<string, Holder>();
   readonly #tenures = new FrontTenures();
+  /** The fronts that the stored rows name, and the sessions whose rows name none. */
+  readonly #inheritedFronts = new Set<Front>();
+  readonly #unheld: string[] = [];
   /** The first claim of each list is being served. */
   readonly #claims = new Map<string, WaitingClaim[]>();
   /** Their rows stay on the disk until their client opens a new persistent session. */
@@ -91,20 +91,28 @@ export class Holders {
     this.#parts = parts;
   }
 
+  /** Notes a stored session that does not sleep, with its last holder. All of them come before `start`. */
+  inherit(key: string, holder: HolderRow | null): void {
+    if (holder === null) {
+      this.#unheld.push(key);
+      return;
+    }
+    const [front, epoch] = holder;
+    this.#epoch = Math.max(this.#epoch, epoch);
+    this.#inheritedFronts.add(front);
+    this.#holders.set(key, { front, epoch, tenure: INHERITED });
+  }
+
   /**
    * The lead begins. Sessions whose holder cannot be alive are restored.
-   * @param awake the stored sessions that do not sleep, with their last holders.
    * @param mayBeAlive whether a front may have outlived the previous leader.
    */
-  start(awake: Iterable<AwakeSession>, mayBeAlive: (front: Front) => boolean): void {
-    const orphans: string[] = [];
-    for (const [key, holder] of awake) {
-      const [front, epoch] = holder ?? [null, 0];
-      this.#epoch = Math.max(this.#epoch, epoch);
-      if (front !== null && (mayBeAlive(front) || this.#maybeAwait(front))) this.#holders.set(key, { front, epoch, tenure: INHERITED });
-      else orphans.push(key);
-    }
-    if (orphans.length > 0) this.#parts.restores.add(eachInSteps(orphans, RESTORE_STEP, (key) => this.#restore(key)));
+  start(mayBeAlive: (front: Front) => boolean): void {
+    const { restores } = this.#parts;
+    const dead = [...this.#inheritedFronts].filter((front) => !mayBeAlive(front) && !this.#maybeAwait(front));
+    for (const front of dead) this.#tenures.endEarlier(front);
+    if (dead.length > 0) restores.add(this.#restoreLost());
+    if (this.#unheld.length > 0) restores.add(eachInSteps(this.#unheld.splice(0), RESTORE_STEP, (key) => this.#restore(key)));
   }
 
   /** Restores a stored session that has no holder, even if it sleeps. */
@@ -211,19 +219,13 @@ export class Holders {
     if (this.#tenures.endEarlier(front) && this.#holders.size > 0) this.#parts.restores.add(this.#restoreLost());
   }
 
-  *#restoreLost(): Steps {
-    let work = 0;
-    for (const [key, holder] of this.#holders) {
-      const isLost = this.#tenures.isOver(holder);
-      if (isLost) {
-        this.#holders.delete(key);
-        this.#restore(key);
-      }
-      work += isLost ? 1 / RESTORE_STEP : 1 / LOOK_STEP;
-      if (work < 1) continue;
-      work = 0;
-      yield;
-    }
+  #restoreLost(): Steps {
+    return siftInSteps(this.#holders, RESTORE_STEP, ([key, holder]) => {
+      if (!this.#tenures.isOver(holder)) return false;
+      this.#holders.delete(key);
+      this.#restore(key);
+      return true;
+    });
   }
 
   #serve(waiting: WaitingClaim): void {

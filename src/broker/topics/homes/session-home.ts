@@ -6,7 +6,7 @@ import type { Call, Front } from '../../core/peers/ports.js';
 import type { StepQueue } from '../../core/step-queue.js';
 import type { ShardContext } from '../context.js';
 import { sessionRowOf } from '../sessions/rows.js';
-import { type AwakeSession, Holders, type HomeSleep } from './holders.js';
+import { Holders, type HomeSleep } from './holders.js';
 import { HomeFilters } from './home-filters.js';
 import { HomeRows, type StoredSleep } from './home-rows.js';
 import { HomeWills } from './home-wills.js';
@@ -32,8 +32,6 @@ export class SessionHome {
   readonly #verdicts = new WeakMap<readonly Change[], readonly number[]>();
 
   readonly #shared: SharedByHomes;
-  /** The sessions that `load` has found awake, until `start`. */
-  #awake: AwakeSession[] = [];
 
   constructor(context: ShardContext, log: GroupLog, shared: SharedByHomes) {
     const { peers: fronts, leadership: leads, watches } = context;
@@ -72,7 +70,7 @@ export class SessionHome {
     yield* eachInSteps(this.rows.keys(), LOAD_STEP, (key) => {
       const sleep = this.rows.sleepOf(key);
       if (sleep === null) {
-        this.#awake.push([key, this.rows.holderOf(key)]);
+        this.holders.inherit(key, this.rows.holderOf(key));
         this.filters.load(key);
       } else {
         this.filters.loadSleeping(sleep);
@@ -84,7 +82,7 @@ export class SessionHome {
   /** @param mayBeAlive whether a front may have outlived the previous leader. */
   start(mayBeAlive: (front: Front) => boolean): void {
     this.#wills.start();
-    this.holders.start(this.#awake.splice(0), mayBeAlive);
+    this.holders.start(mayBeAlive);
   }
 
   save(changes: readonly Change[], call: Call<readonly number[]>): void {

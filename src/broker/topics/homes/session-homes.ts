@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.js';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Steps, siftInSteps } from '../../../base/steps.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { Front } from '../../core/peers/ports.js';
@@ -13,7 +13,6 @@ import { SessionHome, type SharedByHomes } from './session-home.js';
 import { Sleepers } from './sleepers.js';
 
 const WAKE_STEP = 16;
-const LOOK_STEP = 4096;
 
 /** The homes that this shard leads: one for each of its log groups on disk. */
 export class SessionHomes implements Homes {
@@ -106,16 +105,12 @@ export class SessionHomes implements Homes {
   }
 
   /** Restores the sleeping sessions of deleted tenants, which then end. */
-  *#wakeEnded(): Steps {
-    let work = 0;
-    for (const key of this.sleeping.keys()) {
+  #wakeEnded(): Steps {
+    return siftInSteps(this.sleeping.keys(), WAKE_STEP, (key) => {
       const isOver = this.sleeping.isOver(key);
       if (isOver) this.#homeOf(key)?.holders.wake(key);
-      work += isOver ? 1 / WAKE_STEP : 1 / LOOK_STEP;
-      if (work < 1) continue;
-      work = 0;
-      yield;
-    }
+      return isOver;
+    });
   }
 
   #homeOf(key: string): SessionHome | undefined {

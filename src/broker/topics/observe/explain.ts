@@ -192,7 +192,10 @@ function rewrittenOf(context: ShardContext, tenant: string, session: Session | n
 }
 
 function wakeAndExplain(context: ShardContext, ask: ExplainAsk): Promise<Explanation> {
-  return withSession(context, sessionKey(ask.tenant, ask.clientId), () => explainInCluster(context, ask));
+  const key = sessionKey(ask.tenant, ask.clientId);
+  return new Promise((resolve) =>
+    context.broker.retained.whenLoaded(() => resolve(withSession(context, key, () => explainInCluster(context, ask)))),
+  );
 }
 
 export const EXPLAIN_QUERIES = [{ name: 'explain', on: 'all', isRepeatable: true, run: wakeAndExplain }] as const;

@@ -104,7 +104,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     take: (request: Request, call: Call<Answer>) => void,
   ): void =>
     peers.serve(kind, (request, call) => {
-      if (!broker.retained.isReloading) take(request, call);
+      if (broker.retained.isReady) take(request, call);
       // A further lost commit closes the call, and the request comes again.
       else broker.retained.whenLoaded(() => call.isOpen && take(request, call));
     });

@@ -50,6 +50,7 @@ export class RetainedMessages {
   readonly #nodeUsage: NodeUsage | null;
   /** The stores that load again after a lost commit. Until they have loaded, nothing may read, change or expire their messages. */
   readonly #reloads = new Map<GroupId, Steps>();
+  /** Requests wait here in order. Their senders limit how many they have open, and could only send a refused one again. */
   readonly #awaitingReloads: (() => void)[] = [];
   #limits: RetainedLimits;
   #epochLast = 0;
@@ -91,17 +92,31 @@ export class RetainedMessages {
   *#reload(group: GroupId, load: Steps): Steps {
     yield* load;
     this.#reloads.delete(group);
-    if (!this.isReloading) for (const done of this.#awaitingReloads.splice(0)) done();
+    // Each waiting request may read a page.
+    while (!this.isReloading && this.#awaitingReloads.length > 0) {
+      this.#awaitingReloads.shift()?.();
+      yield;
+    }
+  }
+
+  /** Takes the remaining steps of the stores that are loading. */
+  *finishReloads(): Steps {
+    for (const [group, reload] of this.#reloads) while (this.#reloads.get(group) === reload && reload.next().done !== true) yield;
   }
 
   get isReloading(): boolean {
     return this.#reloads.size > 0;
   }
 
-  /** Calls back when no store is loading, which is usually at once. */
+  /** No store is loading, and all requests that waited for one have been served. */
+  get isReady(): boolean {
+    return !this.isReloading && this.#awaitingReloads.length === 0;
+  }
+
+  /** Calls back when the stores are ready, which is usually at once. */
   whenLoaded(done: () => void): void {
-    if (this.isReloading) this.#awaitingReloads.push(done);
-    else done();
+    if (this.isReady) done();
+    else this.#awaitingReloads.push(done);
   }
 
   /** Sets the limits from now on. */
@@ -168,7 +183,7 @@ export class RetainedMessages {
 
   /** The tenant is gone: the next one of its name begins with nothing. The caller then calls `purgeStep` until that returns false. */
   forgetTenant(tenant: string): void {
-    for (const reload of this.#reloads.values()) finishSteps(reload); // A store can only hide the messages that it has.
+    finishSteps(this.finishReloads()); // A store can only hide the messages that it has.
     for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
     this.#nodeUsage?.release(tenant);
   }

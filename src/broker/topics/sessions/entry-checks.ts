@@ -15,8 +15,6 @@ import { endSession } from './session-end.js';
 
 /** Each connection is looked at once a second: so many ticks of 100 ms. */
 const ROUND_TICKS = 10;
-/** Connections of one piece of work. */
-const LOOKED_AT_ONCE = 500;
 
 /** Ends connections whose credentials have ended. Bounded: a tenth of all on each tick. */
 export function endExpired(context: ShardContext): void {
@@ -59,19 +57,15 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
   deferred.onChanged();
 }
 
-/** Others may come in now, or by other ways: whoever could not come in as it did goes. Many are looked at in many pieces of work. */
-export function endUnwelcome(context: ShardContext, letsStay: (origin: Origin, identity: Identity) => boolean, first = 0): void {
-  const { connections } = context;
-  const end = Math.min(first + LOOKED_AT_ONCE, connections.length);
-  for (let id = first; id < end; id += 1) {
-    const connection = connections[id];
-    const identity = connection?.session?.identity ?? connection?.identity ?? null;
-    if (connection === null || identity === null || connection.phase !== 'connected') continue;
-    const origin = context.originOf(id);
+/** Disconnects the clients whose way of logging in the changed settings no longer allow. */
+export function endUnwelcome(context: ShardContext, letsStay: (origin: Origin, identity: Identity) => boolean): Steps {
+  return eachConnection(context, (connection) => {
+    const identity = connection.session?.identity ?? connection.identity;
+    if (identity === null || connection.phase !== 'connected') return;
+    const origin = context.originOf(connection.id);
     if (origin.internal === undefined && !letsStay(origin, identity))
       connection.end(CAUSE.notAuthorized, 'this way of logging in is no longer allowed');
-  }
-  if (end < connections.length) context.later(() => endUnwelcome(context, letsStay, end));
+  });
 }
 
 /** The source of a client says otherwise than when it came. null: it does not let it in any more. */

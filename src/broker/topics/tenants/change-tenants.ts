@@ -45,6 +45,11 @@ export class TenantChanges {
     if (haveLimitsChanged) countAnew(context);
   }
 
+  /** Abandons the running deletions, because the rules that they have closed may outlive this shard's engine. */
+  close(): void {
+    for (const deletion of this.#deletions.values()) deletion.return();
+  }
+
   /** No client of a deleted tenant may see a new tenant of that name, so in this rare case its deletion is finished at once. */
   #finishReused(tenants: ReadonlyMap<string, TenantFacts>): void {
     for (const [names, deletion] of this.#deletions) if ([...names].some((name) => tenants.has(name))) finishSteps(deletion);
@@ -55,13 +60,19 @@ export class TenantChanges {
     const isGone = (tenant: string): boolean => deleted.has(tenant) || !context.tenants.facts.has(tenant);
     // The rules of a tenant are deleted with it, and a tenant without rules would allow everything to the clients that are left.
     const reopenings = [...deleted].map((tenant) => context.rights.close(tenant));
-    yield* eachSession(context, (session) => {
-      if (isGone(session.tenant)) endByTenant(context, session);
-    });
-    context.homes.endSleeping(isGone);
-    if (deleted.size > 0) yield* endConnectionsOf(context, deleted);
-    for (const reopen of reopenings) reopen();
-    this.#deletions.delete(deleted);
+    try {
+      yield* eachSession(context, (session) => {
+        if (isGone(session.tenant)) endByTenant(context, session);
+      });
+      context.homes.endSleeping(isGone);
+      if (deleted.size > 0) {
+        yield* endConnectionsOf(context, deleted);
+        yield* context.broker.retained.finishReloads();
+      }
+    } finally {
+      for (const reopen of reopenings) reopen();
+      this.#deletions.delete(deleted);
+    }
     context.consumerGroups?.forgetTenants(isGone);
     for (const tenant of deleted) context.broker.forgetTenant(tenant);
     if (deleted.size > 0) stepInTurns(context, () => context.broker.retained.purgeStep());

@@ -56,6 +56,11 @@ class HomeRig {
     });
   }
 
+  start(awake: Iterable<readonly [string, readonly [Front, number, number] | null]>, mayBeAlive: (front: Front) => boolean): void {
+    for (const [key, holder] of awake) this.holders.inherit(key, holder);
+    this.holders.start(mayBeAlive);
+  }
+
   claim(from: Front): Claimant {
     const call: Claimant = {
       from,
@@ -166,7 +171,7 @@ test('holders: a grant waits for the will of the earlier connection, and notices
 test('holders: a new leader waits only for the front that a row names, and restores what that front does not report', () => {
   const rig = new HomeRig();
   rig.rows.set('held', [1, 5, 0]).set('given up', [1, 6, 0]).set('of the dead', [0, 7, 0]).set('old', null);
-  rig.holders.start(rig.rows, (front) => front !== 0);
+  rig.start(rig.rows, (front) => front !== 0);
   const restored = (): string[] => rig.restored.map(({ key }) => key);
   assert.deepEqual(restored(), ['of the dead', 'old']);
   assert.ok(rig.isCurrent(rig.claim(2)), 'a new session waits for no report');
@@ -178,7 +183,7 @@ test('holders: a new leader waits only for the front that a row names, and resto
 test('holders: a report is believed for a session without rows, unless a later CONNECT has it; against the rows it never is', () => {
   const rig = new HomeRig();
   rig.rows.set('moved', [1, 5, 0]);
-  rig.holders.start([['moved', rig.rows.get('moved') ?? null]], () => true);
+  rig.start([['moved', rig.rows.get('moved') ?? null]], () => true);
   const later = rig.claim(1);
   const reported = ['clean', KEY, 'moved'].map((key, at) => ({ key, epoch: 10 + at, wasStored: false }));
   rig.holders.onReport(2, reported);
@@ -192,7 +197,7 @@ test('holders: a report is believed for a session without rows, unless a later C
 test('holders: after a long break of its link a front keeps only the sessions that had no rows, so no will is sent twice', () => {
   const rig = new HomeRig();
   rig.rows.set('persistent', [10_000, 5, 0]).set('with a will', [10_000, 6, 0]);
-  rig.holders.start(rig.rows, () => true);
+  rig.start(rig.rows, () => true);
   rig.holders.onFrontLost(10_000);
   rig.holders.onTick(rig.nowMs + 1999);
   assert.equal(rig.restored.length, 0);
@@ -219,7 +224,7 @@ test('holders: a front that links again in time keeps the sessions that it repor
     const rig = new HomeRig();
     const reported = { key: 'reported', epoch: 5, wasStored: true };
     rig.rows.set('reported', [10_000, 5, 0]).set('dropped', [10_000, 6, 0]);
-    rig.holders.start(rig.rows, () => !isNewLeader);
+    rig.start(rig.rows, () => !isNewLeader);
     if (!isNewLeader) rig.holders.onFrontLost(10_000);
     rig.linked.push(10_000);
     rig.holders.onFrontLost(10_000);
@@ -235,7 +240,7 @@ test('holders: epochs rise above the stored ones when the clock was set back', (
   const rig = new HomeRig();
   const stored = (rig.nowMs + 60_000) * 1000;
   rig.rows.set('other', [1, stored, 0]);
-  rig.holders.start([['other', rig.rows.get('other') ?? null]], () => false);
+  rig.start([['other', rig.rows.get('other') ?? null]], () => false);
   assert.ok(grantOf(rig.claim(1)).epoch > stored);
 });
 
@@ -243,7 +248,7 @@ test('holders: rows that cannot be read are tried once, and do not keep their cl
   const rig = new HomeRig();
   rig.areRowsReadable = false;
   rig.rows.set(KEY, null);
-  rig.holders.start([[KEY, rig.rows.get(KEY) ?? null]], () => false);
+  rig.start([[KEY, rig.rows.get(KEY) ?? null]], () => false);
   assert.equal(grantOf(rig.claim(1)).state, null);
   assert.equal(rig.restored.length, 1);
 });
@@ -252,7 +257,7 @@ test('holders: a front loses all sessions at once, although they are restored in
   const rig = new HomeRig();
   const keys = [KEY, ...Array.from({ length: 100 }, (_, at) => `device-${at}`)];
   for (const key of keys) rig.rows.set(key, [1, 7, 0]);
-  rig.holders.start(
+  rig.start(
     keys.map((key) => [key, [1, 7, 0]]),
     () => true,
   );

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RulesBook } from '../../../../src/auth/acl/rules-book.js';
-import { PASS_STEP } from '../../../../src/broker/topics/clients/passes.js';
+import { PASS_STEP } from '../../../../src/base/steps.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { TenantChanges } from '../../../../src/broker/topics/tenants/change-tenants.js';
 import type { TenantFacts } from '../../../../src/broker/topics/tenants/tenants.js';
@@ -28,7 +28,7 @@ function openShard() {
     connections: Array.from({ length: CLIENTS }, (_, id) => ({ id, phase: 'connected', identity: DEVICE, end: () => ended.add(id) })),
     plans: { clear: () => {} },
     homes: { endSleeping: () => {} },
-    broker: { forgetTenant: () => {}, retained: { purgeStep: () => false } },
+    broker: { forgetTenant: () => {}, retained: { purgeStep: () => false, finishReloads: () => [] } },
     later: (run: () => void) => spare.push(run),
   };
   const changes = new TenantChanges(context as unknown as ShardContext, (tenant) => void purged.push(tenant));
@@ -59,4 +59,13 @@ test('no client of a deleted tenant is left when a new tenant takes its name', (
     finish();
     assert.deepEqual(purged, ['plant']);
   }
+});
+
+test('an engine that is closed during a deletion leaves the name of the tenant usable', () => {
+  const { changes, rights, ended, purged, finish } = openShard();
+  changes.take(tenantsWith(null));
+  changes.close();
+  finish();
+  assert.ok(rights.compile(DEVICE).isUnlimited);
+  assert.deepEqual([ended.size, purged], [PASS_STEP, []]);
 });
