@@ -146,7 +146,7 @@ export interface ReadableSegment {
   /** All entries in order of (group, index) from the given one on; `bytes` is valid during the call. Ends when `visit` returns false. */
   scan(visit: (group: number, index: number, bytes: Uint8Array) => boolean, fromGroup?: number, fromIndex?: number): void;
   /** Visits the same entries as `scan` without reading their bytes. A store has it if that is cheaper. */
-  scanIndexes?(visit: (group: number, index: number) => boolean): void;
+  scanIndexes?(visit: (group: number, index: number) => boolean, fromGroup?: number, fromIndex?: number): void;
   /** Index of the last entry of a group; 0 if the segment has none of it. */
   lastIndexOf(group: number): number;
   /** The footer with exactly this key; null if there is none. Keys are at most 64 bytes, in byte order. */

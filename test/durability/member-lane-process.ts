@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { writeSync } from 'node:fs';
+import { finishSteps } from '../../src/base/steps.js';
 import { foundLane } from '../../src/journal/replication/founding.js';
 import { LaneReplica } from '../../src/journal/replication/lane-replica.js';
 import { REPLICA_LIMITS } from '../../src/journal/replication/limits.js';
 import type { ReplicaHost } from '../../src/journal/replication/ports.js';
+import { readReplicaFiles } from '../../src/journal/replication/replica-files.js';
 import type { SegmentEntry, SegmentStore } from '../../src/storage/ports.js';
 import { disksAt, HOST, SELF } from '../journal/replication/member-files.js';
 import { entryOf } from '../journal/replication/stores.js';
@@ -66,6 +68,6 @@ const host: ReplicaHost = {
     return HOST.serve(store, () => {});
   },
 };
-const replica = new LaneReplica(host, copyStore, logStore, version);
+const replica = new LaneReplica(host, finishSteps(readReplicaFiles(copyStore, logStore, version, host.limits)));
 assert.ok(!replica.hasLostLog && !replica.damage.isFound, 'a crash is not taken for damage');
 setInterval(() => replica.onTick(), 10);

@@ -1,7 +1,7 @@
 import { type SegmentId, StoreError } from '../../storage/ports.js';
 import { isGivenUp } from '../log/rewrite.js';
 import { isInGap } from './gaps.js';
-import { type Extents, extentsOf, hasSealed, type Inventory } from './inventory.js';
+import { countAfter, type Extents, hasSealed, type Inventory } from './inventory.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { ReplicaLog } from './replica-log.js';
 
@@ -71,6 +71,9 @@ function changesSince(inventory: Inventory, copy: LaneCopy, lost: ReadonlySet<Se
 }
 
 function hasExtents(copy: LaneCopy, id: SegmentId, expected: Extents): boolean {
-  const found = extentsOf(copy.reader(id), expected);
-  return [...expected].every(([group, { count }]) => (found.get(group)?.count ?? 0) >= count);
+  const extents = copy.extentsOf(id);
+  return [...expected].every(([group, { last, count }]) => {
+    const found = extents.get(group) ?? { last: 0, count: 0 };
+    return found.count - (found.last > last ? countAfter(copy.reader(id), group, last) : 0) >= count;
+  });
 }

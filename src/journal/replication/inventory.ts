@@ -1,8 +1,12 @@
+import type { Steps } from '../../base/steps.js';
 import { readWhole, WIDE_BYTES, writeWide } from '../../raft/wide-number.js';
 import type { ReadableSegment, SegmentId } from '../../storage/ports.js';
 import type { WireReader } from '../../wire/reader.js';
 import type { WireWriter } from '../../wire/writer.js';
 import type { GroupId } from '../ports.js';
+import { scanInSteps } from './scan-in-steps.js';
+
+const COUNT_STEP = 1024;
 
 /** The entries of one log group in one segment. Compaction leaves gaps, so only the count shows that an entry is missing. */
 export interface Extent {
@@ -58,16 +62,29 @@ export function countEntry(extents: Map<GroupId, Extent>, group: GroupId, index:
   extents.set(group, { last: index, count: (extents.get(group)?.count ?? 0) + 1 });
 }
 
-/** Counts the entries of a segment. @param within excludes the entries after these extents. @throws StoreError. */
-export function extentsOf(segment: ReadableSegment, within?: Extents): Map<GroupId, Extent> {
+/** Counts the entries of a segment. @throws StoreError. */
+export function* extentsOf(segment: ReadableSegment): Steps<Map<GroupId, Extent>> {
   const extents = new Map<GroupId, Extent>();
-  const visit = (group: GroupId, index: number): boolean => {
-    if (within === undefined || index <= (within.get(group)?.last ?? 0)) countEntry(extents, group, index);
+  yield* scanInSteps<[]>(indexScanOf(segment), COUNT_STEP, (group, index) => {
+    countEntry(extents, group, index);
     return true;
-  };
-  if (segment.scanIndexes === undefined) segment.scan(visit);
-  else segment.scanIndexes(visit);
+  });
   return extents;
+}
+
+/** Counts the entries of a log group that follow an index. @throws StoreError. */
+export function countAfter(segment: ReadableSegment, group: GroupId, index: number): number {
+  let count = 0;
+  const visit = (found: GroupId): boolean => {
+    if (found === group) count += 1;
+    return found === group;
+  };
+  indexScanOf(segment)(visit, group, index + 1);
+  return count;
+}
+
+function indexScanOf(segment: ReadableSegment): NonNullable<ReadableSegment['scanIndexes']> {
+  return segment.scanIndexes?.bind(segment) ?? segment.scan.bind(segment);
 }
 
 export function inventoryBytes({ sealed, unsealed, lost }: Inventory): number {

@@ -1,3 +1,4 @@
+import { finishSteps, type Steps } from '../../base/steps.js';
 import {
   type LentFile,
   type ReadableSegment,
@@ -10,7 +11,7 @@ import {
   type WritableSegment,
 } from '../../storage/ports.js';
 import type { GroupId } from '../ports.js';
-import { countEntry, type Extent, extentsOf, type Inventory, rangesOf, type SegmentRange } from './inventory.js';
+import { countEntry, type Extent, type Extents, extentsOf, type Inventory, rangesOf, type SegmentRange } from './inventory.js';
 import type { Operation } from './operation.js';
 
 interface Unsealed {
@@ -56,6 +57,22 @@ export class LaneCopy {
     this.#sealedRanges ??= rangesOf([...this.#isSealed.keys()].filter((id) => this.isSealed(id)));
     const unsealed = new Map([...this.#unsealed].map(([id, { extents }]) => [id, new Map(extents)]));
     return { sealed: this.#sealedRanges, unsealed, lost, tableVersion: this.store.table.version ?? 0 };
+  }
+
+  /** Opens the unsealed segments ahead of their first use. One that cannot be read stays closed, and that use reports it. */
+  *openUnsealed(): Steps {
+    for (const [id, isSealed] of this.#isSealed) {
+      try {
+        if (!isSealed && !this.#unsealed.has(id)) yield* this.#openInSteps(id);
+      } catch (error) {
+        if (!(error instanceof StoreError)) throw error;
+      }
+    }
+  }
+
+  /** A sealed segment is scanned for this. @throws StoreError. */
+  extentsOf(id: SegmentId): Extents {
+    return this.isSealed(id) ? finishSteps(extentsOf(this.reader(id))) : this.#open(id).extents;
   }
 
   has(id: SegmentId): boolean {
@@ -173,10 +190,12 @@ export class LaneCopy {
   }
 
   #open(id: SegmentId): Unsealed {
-    const known = this.#unsealed.get(id);
-    if (known !== undefined) return known;
+    return this.#unsealed.get(id) ?? finishSteps(this.#openInSteps(id));
+  }
+
+  *#openInSteps(id: SegmentId): Steps<Unsealed> {
     const segment = this.store.reopen(id);
-    const unsealed = { segment, extents: extentsOf(segment) };
+    const unsealed = { segment, extents: yield* extentsOf(segment) };
     this.#unsealed.set(id, unsealed);
     return unsealed;
   }

@@ -5,7 +5,7 @@ import { decodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import type { ConfigurationState, Message, NodeId } from '../../raft/messages.js';
 import { RaftNode } from '../../raft/raft-node.js';
 import type { Ready } from '../../raft/ready.js';
-import { type SegmentId, type SegmentStore, type StoredVersion, StoreError } from '../../storage/ports.js';
+import { type SegmentId, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { Applier } from './applier.js';
 import { CopyGuard } from './copy-guard.js';
@@ -14,13 +14,14 @@ import { Elections } from './elections.js';
 import { FillEnded, type FillResult } from './fill.js';
 import { Filler } from './filler.js';
 import { GapError, GapWatch } from './gaps.js';
-import { LaneCopy } from './lane-copy.js';
+import type { LaneCopy } from './lane-copy.js';
 import { Lead } from './lead.js';
 import type { LogMark } from './log-record.js';
 import { MessageOutbox } from './message-outbox.js';
 import type { ReplicaHost, ReplicaNote } from './ports.js';
 import { raftOptions } from './raft-options.js';
-import { ReplicaLog } from './replica-log.js';
+import type { ReplicaFiles } from './replica-files.js';
+import type { ReplicaLog } from './replica-log.js';
 import { RestWatch } from './rest-watch.js';
 import { isSplitData } from './split-row.js';
 import { Splitter } from './splitter.js';
@@ -66,11 +67,11 @@ export class LaneReplica {
   #isStopped = false;
 
   /** @throws StoreError if the Raft log cannot be read, or has lost its end. */
-  constructor(host: ReplicaHost, store: SegmentStore, logStore: SegmentStore, logVersion: StoredVersion | null) {
+  constructor(host: ReplicaHost, { copy, log }: ReplicaFiles) {
     const { limits, loop, network, clock } = host;
     this.#host = host;
-    this.copy = new LaneCopy(store);
-    this.#log = new ReplicaLog(logStore, limits, logVersion, this.copy);
+    this.copy = copy;
+    this.#log = log;
     this.#log.onFault = (error) => this.#fail(error, 'log');
     this.#configuration = this.#log.configuration;
     this.#node = new RaftNode(raftOptions(host, this.#log));

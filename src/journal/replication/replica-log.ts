@@ -1,3 +1,4 @@
+import { finishSteps, type Steps } from '../../base/steps.js';
 import { snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import { NO_BYTES } from '../../raft/make-message.js';
 import {
@@ -25,6 +26,7 @@ import type { ReplicaLimits } from './limits.js';
 import { type EntrySlot, LogEntries } from './log-entries.js';
 import { encodeLogRecord, type LogMark, type LogRecord, NO_MARK, type RecordedEntry, readLogRecord } from './log-record.js';
 import { decodeOperation, isIntactOperation, type Operation, segmentOf } from './operation.js';
+import { scanInSteps } from './scan-in-steps.js';
 import { decodeWritten, fileFor, type Lender, largeLendersOf } from './write-once.js';
 
 /*
@@ -43,6 +45,7 @@ const RECORD_BYTES_MIN = 1024;
 /** A further write begins while others are in flight only if so much waits. */
 const OVERLAP_BYTES = 256 * 1024;
 const FLIGHTS_MAX = 4;
+const READ_STEP = 256;
 
 interface Write {
   readonly hardState: HardState;
@@ -67,7 +70,7 @@ export class ReplicaLog implements LogReader {
   /** The latest that was given, whether it is durable or not. */
   hardState: HardState = EMPTY_HARD_STATE;
   /** When the log was opened, it lacked records that had been durable. */
-  readonly hasLostRecords: boolean;
+  hasLostRecords = false;
   readonly #store: SegmentStore;
   readonly #version: StoredVersion | null;
   readonly #limits: ReplicaLimits;
@@ -93,18 +96,32 @@ export class ReplicaLog implements LogReader {
   /** While the log is read: the number of the last operation that a record has named. */
   #operationRead = 0;
 
-  /** Reads what the store has. @param version keeps the number of the last durable record. @throws StoreError. */
-  constructor(store: SegmentStore, limits: ReplicaLimits, version: StoredVersion | null = null, lender: Lender | null = null) {
+  /**
+   * Reads what the store has.
+   * @param version keeps the number of the last durable record. @param isReadLater the caller takes the steps of `read`. @throws StoreError.
+   */
+  constructor(
+    store: SegmentStore,
+    limits: ReplicaLimits,
+    version: StoredVersion | null = null,
+    lender: Lender | null = null,
+    isReadLater = false,
+  ) {
     this.#lender = lender;
     this.#version = version;
     this.#store = store;
     this.#limits = limits;
-    for (const { id, isSealed } of store.list()) {
+    if (!isReadLater) finishSteps(this.read());
+  }
+
+  /** Reads the store once, before anything else uses the log. @throws StoreError. */
+  *read(): Steps {
+    for (const { id, isSealed } of this.#store.list()) {
       if (isSealed) throw new StoreError('corrupt', `segment ${id} of the Raft log cannot be read`);
-      this.#load(store.reopen(id));
+      yield* this.#load(this.#store.reopen(id));
     }
     this.#anchor();
-    const expected = version?.version ?? 0;
+    const expected = this.#version?.version ?? 0;
     this.hasLostRecords = this.#recordLast < expected;
     // A log that replaces a lost one continues its numbers, so that an earlier copy of the lost one cannot pass for the latest.
     if (this.hasLostRecords && this.isEmpty) this.#recordLast = expected;
@@ -350,44 +367,46 @@ export class ReplicaLog implements LogReader {
     this.onFault(error);
   }
 
-  #load(segment: WritableSegment): void {
-    const entries = this.#entries;
+  *#load(segment: WritableSegment): Steps {
     this.#segments.push(segment);
     this.#activeBytes = segment.bytes;
     this.#operationLast = Math.max(this.#operationLast, segment.lastIndexOf(OPERATIONS));
-    segment.scan((group, number, bytes) => {
-      if (group !== RECORDS) return false;
-      const record = readLogRecord(bytes);
-      if (record === null) {
-        // Damage to a data file of the lane's store must not cost the log, if it only hits records that are no longer needed.
-        if ((segment.borrowed?.length ?? 0) === 0) throw new StoreError('corrupt', DAMAGED_RECORD);
-        this.#isStateUnknown = true;
-        return true;
-      }
-      // A truncated data file that has grown again can show a later record in the place of a lost one.
-      const operation = record.entries.findLast(({ stored }) => stored > 0)?.stored;
-      const isOutOfOrder = operation !== undefined && operation <= this.#operationRead;
-      this.#operationRead = operation ?? this.#operationRead;
-      // Earlier records were removed or lost, so what came before this record is not known.
-      if (number !== this.#recordLast + 1 || isOutOfOrder) {
-        entries.reset(0, UNKNOWN_TERM);
-        this.#isEndUnknown = true;
-      }
-      if (record.isReset || record.entries.length > 0) this.#isEndUnknown = false;
-      const { first } = record;
-      if (record.entries.length > 0 && (first <= entries.baseIndex || first > entries.lastIndex + 1))
-        entries.reset(first - 1, UNKNOWN_TERM);
-      this.#recordLast = number;
-      this.#take(record, segment, null, () => null);
-      this.hardState = record.hardState;
-      this.votesFrom = record.votesFrom;
-      this.applied = record.applied;
-      if (record.inventory !== 'unchanged') {
-        this.inventory = record.inventory;
-        this.#isStateUnknown = false;
-      }
-      return true;
+    yield* scanInSteps(segment.scan.bind(segment), READ_STEP, (group, number, bytes) => {
+      if (group === RECORDS) this.#loadRecord(segment, number, bytes);
+      return group === RECORDS;
     });
+  }
+
+  #loadRecord(segment: WritableSegment, number: number, bytes: Uint8Array): void {
+    const entries = this.#entries;
+    const record = readLogRecord(bytes);
+    if (record === null) {
+      // Damage to a data file of the lane's store must not cost the log, if it only hits records that are no longer needed.
+      if ((segment.borrowed?.length ?? 0) === 0) throw new StoreError('corrupt', DAMAGED_RECORD);
+      this.#isStateUnknown = true;
+      return;
+    }
+    // A truncated data file that has grown again can show a later record in the place of a lost one.
+    const operation = record.entries.findLast(({ stored }) => stored > 0)?.stored;
+    const isOutOfOrder = operation !== undefined && operation <= this.#operationRead;
+    this.#operationRead = operation ?? this.#operationRead;
+    // Earlier records were removed or lost, so what came before this record is not known.
+    if (number !== this.#recordLast + 1 || isOutOfOrder) {
+      entries.reset(0, UNKNOWN_TERM);
+      this.#isEndUnknown = true;
+    }
+    if (record.isReset || record.entries.length > 0) this.#isEndUnknown = false;
+    const { first } = record;
+    if (record.entries.length > 0 && (first <= entries.baseIndex || first > entries.lastIndex + 1)) entries.reset(first - 1, UNKNOWN_TERM);
+    this.#recordLast = number;
+    this.#take(record, segment, null, () => null);
+    this.hardState = record.hardState;
+    this.votesFrom = record.votesFrom;
+    this.applied = record.applied;
+    if (record.inventory !== 'unchanged') {
+      this.inventory = record.inventory;
+      this.#isStateUnknown = false;
+    }
   }
 
   /** Finds the entry before the first, after all records were read. */

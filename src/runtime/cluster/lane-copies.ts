@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
-import type { Steps } from '../../base/steps.js';
+import { finishSteps, type Steps } from '../../base/steps.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
 import { type CopyFacts, factsOf, isOutdated, recoverCopy } from '../../journal/replication/forced-recovery.js';
 import { LaneReplica } from '../../journal/replication/lane-replica.js';
@@ -14,13 +14,14 @@ import type { WritePace } from '../../journal/replication/write-watch.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';
 import { decodeMessages } from '../../raft/codec/message-codec.js';
 import type { NodeId } from '../../raft/messages.js';
-import { type SegmentStore, type StoredVersion, StoreError } from '../../storage/ports.js';
+import { type SegmentStore, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { readNote } from './forms.js';
 import { FRAME, type Frame } from './frames.js';
 import { GenerationFence } from './generation-fence.js';
 import type { LaneDisks } from './lane-disks.js';
 import { NewCopy } from './new-copy.js';
+import { type OpenedCopy, openCopy } from './open-copy.js';
 import { type NetworkParts, networkOf } from './replica-network.js';
 
 /** A copy that could not be opened or written is opened again after so long. */
@@ -54,6 +55,8 @@ export interface LaneCopiesParts extends NetworkParts {
 interface Slot {
   readonly lane: number;
   readonly log: Logger;
+  /** What `load` has read, until a replica takes it. */
+  opened: OpenedCopy | null;
   replica: LaneReplica | null;
   /** The store of the replica's Raft log. */
   logStore: SegmentStore | null;
@@ -86,10 +89,14 @@ export class LaneCopies {
     this.followPlan();
   }
 
-  /** Checks the files of the stored copies. It must end before the first tick, which opens them. */
-  *checkFiles(): Steps {
-    const { disks } = this.#parts;
-    for (const { lane, isStored } of this.#slots.values()) if (isStored && disks.checkFiles !== undefined) yield* disks.checkFiles(lane);
+  /** Checks and reads the stored copies. It must end before the first tick, which starts their replicas. */
+  *load(): Steps {
+    const { disks, limits } = this.#parts;
+    for (const slot of this.#slots.values()) {
+      if (!slot.isStored) continue;
+      if (disks.checkFiles !== undefined) yield* disks.checkFiles(slot.lane);
+      slot.opened = yield* openCopy(disks, slot.lane, limits);
+    }
   }
 
   /** Gives each lane of this thread a slot. A split adds lanes. */
@@ -104,6 +111,7 @@ export class LaneCopies {
       this.#slots.set(lane, {
         lane,
         log,
+        opened: null,
         replica: null,
         logStore: null,
         closing: null,
@@ -221,27 +229,30 @@ export class LaneCopies {
   }
 
   #maybeOpen(slot: Slot): void {
-    const { disks, clock } = this.#parts;
+    const { disks, clock, limits } = this.#parts;
     if (slot.replica !== null || slot.closing !== null || slot.unreadable !== null || this.#isClosed) return;
     if (clock.monotonicMs() < slot.notBeforeMs) return;
     if (slot.outdated !== undefined && !(slot.outdated.lastIndex > 0 && this.#fence.isChosen(slot.lane))) return;
-    const stores: SegmentStore[] = [];
-    let logVersion: StoredVersion | null = null;
+    const opened = slot.opened ?? finishSteps(openCopy(disks, slot.lane, limits));
+    slot.opened = null;
     slot.isStored = true;
+    const fail = (error: StoreError, part: 'log' | 'copy'): void => {
+      this.#whenClosed(slot, opened.close(), () => {});
+      this.#onFault(slot, error, part);
+    };
+    if ('error' in opened) {
+      fail(opened.error, opened.part);
+      return;
+    }
     try {
-      stores.push(disks.openCopy(slot.lane));
-      stores.push(disks.openLog(slot.lane));
-      logVersion = disks.openLogVersion(slot.lane);
-      slot.replica = new LaneReplica(this.#hostOf(slot), stores[0], stores[1], logVersion);
-      slot.logStore = stores[1];
+      slot.replica = new LaneReplica(this.#hostOf(slot), opened.files);
+      slot.logStore = opened.logStore;
       if (slot.replica.hasLostLog) this.#reportLostLog(slot);
       if (slot.outdated === undefined) this.#closeIfOutdated(slot);
       else this.#recover(slot, slot.replica);
     } catch (error) {
-      logVersion?.close();
       if (!(error instanceof StoreError)) throw error;
-      this.#whenClosed(slot, Promise.all(stores.map((store) => store.close())), () => {});
-      this.#onFault(slot, error, stores.length === 0 || error instanceof TableBehind ? 'copy' : 'log');
+      fail(error, error instanceof TableBehind ? 'copy' : 'log');
     }
   }
 
@@ -370,9 +381,10 @@ export class LaneCopies {
 
   /** @param then runs when the stores are closed. */
   #close(slot: Slot, then: () => void): void {
-    const { replica } = slot;
+    const { replica, opened } = slot;
     slot.replica = null;
-    if (slot.closing === null) this.#whenClosed(slot, replica?.close() ?? Promise.resolve(), then);
+    slot.opened = null;
+    if (slot.closing === null) this.#whenClosed(slot, (replica ?? opened)?.close() ?? Promise.resolve(), then);
   }
 
   #whenClosed(slot: Slot, closed: Promise<unknown>, then: () => void): void {

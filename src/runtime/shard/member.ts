@@ -151,9 +151,9 @@ export class Member implements ClusterDirectory {
     return [...this.#copies.replicas()].every(([, { lead }]) => lead === null || !lead.mayHandOver);
   }
 
-  /** Checks the files of this thread's copies. It must end before `start`. */
-  checkFiles(): Steps {
-    return this.#copies.checkFiles();
+  /** Checks and reads this thread's copies of lanes. It must end before `start`. */
+  load(): Steps {
+    return this.#copies.load();
   }
 
   /** The front has started, and its listeners are known. */

@@ -149,7 +149,7 @@ export class Shard {
   /** Reads the stored data in slices. Messages from other shards wait in the rings until that is done. */
   async #load(site: StepSite): Promise<void> {
     this.#turns.holdsRings = true;
-    if (this.#member !== null) await new SlicedWork(site, 'files of lanes', this.#member.checkFiles()).finish();
+    if (this.#member !== null) await new SlicedWork(site, 'files of lanes', this.#member.load()).finish();
     await new SlicedWork(site, 'sessions and retained messages', this.#parts.engine.load()).finish((run) => this.#turns.run(run));
   }
 

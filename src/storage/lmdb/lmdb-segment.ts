@@ -202,8 +202,8 @@ export class LmdbSegment implements WritableSegment {
     this.#scanStored((group, index, stored) => visitEntry(group, index, this.#fileOf(stored).entryOf(stored)), fromGroup, fromIndex);
   }
 
-  scanIndexes(visit: (group: number, index: number) => boolean): void {
-    this.#scanStored(visit, 0, 0);
+  scanIndexes(visit: (group: number, index: number) => boolean, fromGroup = 0, fromIndex = 0): void {
+    this.#scanStored(visit, fromGroup, fromIndex);
   }
 
   /** Visits each entry, or its place in the data file. */

@@ -4,9 +4,11 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { SYSTEM_LOOP } from '../../../src/base/event-loop.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { SeededRandom } from '../../../src/base/random.js';
+import { finishSteps } from '../../../src/base/steps.js';
 import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
 import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
 import { NO_MARK } from '../../../src/journal/replication/log-record.js';
+import { readReplicaFiles } from '../../../src/journal/replication/replica-files.js';
 import { ReplicaLog } from '../../../src/journal/replication/replica-log.js';
 import { snapshotOf } from '../../../src/raft/driver/snapshot-mark.js';
 import { makeMessage } from '../../../src/raft/make-message.js';
@@ -56,9 +58,7 @@ function openReplica(logDisk: MemoryDisk, sent: Message[], told: number[] = []):
       serve: () => assert.fail('this copy does not lead'),
       onFault: (error) => assert.fail(error),
     },
-    openMemoryStore(),
-    openMemoryStore(logDisk),
-    null,
+    finishSteps(readReplicaFiles(openMemoryStore(), openMemoryStore(logDisk), null, REPLICA_LIMITS)),
   );
 }
 

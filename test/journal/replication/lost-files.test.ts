@@ -3,6 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { finishSteps } from '../../../src/base/steps.js';
 import { foundLane, releaseLane } from '../../../src/journal/replication/founding.js';
 import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
 import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
@@ -10,6 +11,7 @@ import type { Lead } from '../../../src/journal/replication/lead.js';
 import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
 import { encodeOperation, type Operation } from '../../../src/journal/replication/operation.js';
 import type { ReplicaHost } from '../../../src/journal/replication/ports.js';
+import { readReplicaFiles } from '../../../src/journal/replication/replica-files.js';
 import { ReplicaLog } from '../../../src/journal/replication/replica-log.js';
 import { TableBehind } from '../../../src/journal/replication/table-check.js';
 import { openLmdbStore } from '../../../src/storage/lmdb/lmdb-store.js';
@@ -59,7 +61,10 @@ class LaneFiles {
   }
 
   openReplica(host: ReplicaHost = HOST): LaneReplica {
-    const replica = new LaneReplica(host, this.openStore(''), this.openStore('raft'), this.openVersion());
+    const replica = new LaneReplica(
+      host,
+      finishSteps(readReplicaFiles(this.openStore(''), this.openStore('raft'), this.openVersion(), host.limits)),
+    );
     this.#open.push(replica);
     return replica;
   }
