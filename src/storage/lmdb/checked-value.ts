@@ -17,14 +17,22 @@ export function storedValue(key: Uint8Array, value: Uint8Array): Buffer {
 
 export function isWhole(key: Uint8Array, stored: Uint8Array): boolean {
   const length = stored.length - CRC_BYTES;
-  if (length < 0) return false;
-  const sum = ((stored[length] << 24) | (stored[length + 1] << 16) | (stored[length + 2] << 8) | stored[length + 3]) >>> 0;
-  return sum === sumOf(key, stored, length);
+  return length >= 0 && storedSum(stored, length) === sumOf(key, stored, length);
+}
+
+/** Like `isWhole`, for a stored value that directly follows its key in a page. */
+export function isWholeRow(page: Uint8Array, keyAt: number, keyEnd: number, storedLength: number): boolean {
+  const sumAt = keyEnd + storedLength - CRC_BYTES;
+  return sumAt >= keyEnd && storedSum(page, sumAt) === checksum(page, keyAt, sumAt);
 }
 
 /** Of one that is whole. */
 export function contentOf(stored: Uint8Array): Uint8Array {
   return stored.subarray(0, stored.length - CRC_BYTES);
+}
+
+function storedSum(bytes: Uint8Array, at: number): number {
+  return ((bytes[at] << 24) | (bytes[at + 1] << 16) | (bytes[at + 2] << 8) | bytes[at + 3]) >>> 0;
 }
 
 function sumOf(key: Uint8Array, value: Uint8Array, length: number): number {

@@ -1,10 +1,11 @@
 import { closeSync } from 'node:fs';
 import { finishSteps, type Steps } from '../../base/steps.js';
-import { isWhole } from './checked-value.js';
+import { isWhole, isWholeRow } from './checked-value.js';
 import { corrupt, type FileMeta, readMeta } from './file-meta.js';
 import { isThere, openFile } from './files.js';
 import { isEntryKey, isFooterKey, isRemovedMark, SEALED_MARK } from './keys.js';
-import { BYTE_ORDER, type LeafNode, NUMBER_ORDER, PageTrees } from './page-tree.js';
+import { PageTrees } from './page-tree.js';
+import { BYTE_ORDER, type LeafNode, NUMBER_ORDER } from './tree-walk.js';
 
 /*
   Looks at an LMDB file before it is mapped. LMDB believes what it finds on a page: one wrong bit in it, or a file that was cut short, and it
@@ -80,12 +81,15 @@ export class LmdbFile {
   }
 
   #checkRow(node: LeafNode): void {
-    const { key } = node;
+    const { page, keyAt, keyEnd } = node;
     if (this.role === 'segment') {
-      if (isEntryKey(key) || isRemovedMark(key) || Buffer.compare(key, SEALED_MARK) === 0) return;
+      if (isEntryKey(page, keyAt, keyEnd)) return;
+      const { key } = node;
+      if (isRemovedMark(key) || Buffer.compare(key, SEALED_MARK) === 0) return;
       if (!isFooterKey(key)) throw corrupt(this.path, 'has a key of an unknown kind');
     }
-    if (!isWhole(key, node.value())) throw corrupt(this.path, `a ${this.role === 'segment' ? 'footer' : 'row'} fails its checksum`);
+    const isIntact = node.hasOwnPages ? isWhole(node.key, node.value()) : isWholeRow(page, keyAt, keyEnd, node.valueLength);
+    if (!isIntact) throw corrupt(this.path, `a ${this.role === 'segment' ? 'footer' : 'row'} fails its checksum`);
   }
 
   /** A list: count u64, then page numbers, each u64. 0 is an unused place; a negative one says how many pages the next one begins. */

@@ -48,8 +48,8 @@ export function entryKey(group: number, index: number): Buffer {
   return writeEntryKey(Buffer.allocUnsafe(ENTRY_KEY_BYTES), group, index);
 }
 
-export function isEntryKey(key: Uint8Array): boolean {
-  return key[0] === KIND_ENTRY && key.length === ENTRY_KEY_BYTES;
+export function isEntryKey(bytes: Uint8Array, from = 0, to: number = bytes.length): boolean {
+  return bytes[from] === KIND_ENTRY && to - from === ENTRY_KEY_BYTES;
 }
 
 export function groupOf(key: Uint8Array): number {

@@ -1,6 +1,7 @@
 import { readSync } from 'node:fs';
 import { finishSteps, type Steps } from '../../base/steps.js';
 import { corrupt, type FileMeta, type TreeRoot } from './file-meta.js';
+import { type KeyOrder, type LeafNode, TreeWalk } from './tree-walk.js';
 
 /*
   A B-tree of an LMDB file, read page by page with read(2) and checked before it is believed: no page number leads out of the file, no node out
@@ -22,26 +23,6 @@ const PAGE_FLAG_OVERFLOW = 0x04;
 const NODE_FLAG_OVERFLOW = 0x01;
 /** A walk in steps pauses at the end of a leaf page once it has seen this many pages. */
 const STEP_PAGES = 64;
-
-/** Whether `left` comes before `right`. */
-type KeyOrder = (left: Uint8Array, right: Uint8Array) => boolean;
-
-export const BYTE_ORDER: KeyOrder = (left, right) => Buffer.compare(left, right) < 0;
-export const NUMBER_ORDER: KeyOrder = (left, right) => numberOf(left) < numberOf(right);
-
-function numberOf(key: Uint8Array): bigint {
-  let value = 0n;
-  for (let at = key.length - 1; at >= 0; at -= 1) value = value * 256n + BigInt(key[at]);
-  return value;
-}
-
-/** What `visit` sees of a node; valid during the call. */
-export interface LeafNode {
-  readonly key: Uint8Array;
-  readonly valueLength: number;
-  /** A copy. @throws StoreError corrupt. */
-  value(): Uint8Array;
-}
 
 /** Walks over trees of one file, and knows afterwards which pages they have. */
 export class PageTrees {
@@ -69,7 +50,7 @@ export class PageTrees {
   /** Like `walk`. Nothing may write the file between the steps. */
   *walkInSteps(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Steps {
     if (root.depth === 0) return;
-    const walk = new Walk(this, order, visit, after);
+    const walk = new TreeWalk((page, length) => this.readOverflow(page, length), order, visit, after);
     if ((yield* this.#descend(root.page, root.depth, walk)) && after === null && walk.entries !== root.entries)
       throw corrupt(this.#path, `has ${walk.entries} entries of ${root.entries}`);
   }
@@ -81,7 +62,7 @@ export class PageTrees {
       const page = this.#read(number, depth);
       const count = this.#checkHead(page, number, depth === 1 ? PAGE_FLAG_LEAF : PAGE_FLAG_BRANCH);
       const at = this.#nodeAt(page, number, count - 1);
-      const keyEnd = at + NODE_BYTES + page.readUInt16LE(at + 6);
+      const keyEnd = keyEndOf(page, at);
       if (keyEnd > page.length) throw this.#bad(number, 'a key extends beyond the page');
       if (depth === 1) return new Uint8Array(page.subarray(at + NODE_BYTES, keyEnd));
       number = childOf(page, at);
@@ -112,18 +93,18 @@ export class PageTrees {
   }
 
   /** @returns false if the visitor ended it. */
-  *#descend(number: number, depth: number, walk: Walk): Steps<boolean> {
+  *#descend(number: number, depth: number, walk: TreeWalk): Steps<boolean> {
     const page = this.#read(number, depth);
     const count = this.#checkHead(page, number, depth === 1 ? PAGE_FLAG_LEAF : PAGE_FLAG_BRANCH);
     if (depth === 1) return this.#leafPage(page, number, count, walk);
     for (let i = 0; i < count; i += 1) {
       const at = this.#nodeAt(page, number, i);
-      const keyLength = page.readUInt16LE(at + 6);
-      if (at + NODE_BYTES + keyLength > page.length) throw this.#bad(number, 'a key extends beyond the page');
-      if (i > 0 && !walk.enter(page.subarray(at + NODE_BYTES, at + NODE_BYTES + keyLength)))
-        throw this.#bad(number, 'keys are out of order');
+      const keyEnd = keyEndOf(page, at);
+      if (keyEnd > page.length) throw this.#bad(number, 'a key extends beyond the page');
+      if (i > 0 && !walk.enter(page, at + NODE_BYTES, keyEnd)) throw this.#bad(number, 'keys are out of order');
       // All keys of a child are below the key of the next one.
-      if (i + 1 < count && walk.skips(page, this.#nodeAt(page, number, i + 1))) continue;
+      const next = i + 1 < count ? this.#nodeAt(page, number, i + 1) : -1;
+      if (next >= 0 && walk.skips(page, next + NODE_BYTES, Math.min(page.length, keyEndOf(page, next)))) continue;
       if (!(yield* this.#descend(childOf(page, at), depth - 1, walk))) return false;
       if (this.#stepPages < STEP_PAGES) continue;
       this.#stepPages = 0;
@@ -132,16 +113,16 @@ export class PageTrees {
     return true;
   }
 
-  #leafPage(page: Buffer, number: number, count: number, walk: Walk): boolean {
+  #leafPage(page: Buffer, number: number, count: number, walk: TreeWalk): boolean {
     for (let i = 0; i < count; i += 1) if (!this.#leafNode(page, number, this.#nodeAt(page, number, i), walk)) return false;
     walk.leave();
     return true;
   }
 
-  #leafNode(page: Buffer, number: number, at: number, walk: Walk): boolean {
-    const flags = page.readUInt16LE(at + 4);
-    const length = page.readUInt32LE(at);
-    const keyEnd = at + NODE_BYTES + page.readUInt16LE(at + 6);
+  #leafNode(page: Buffer, number: number, at: number, walk: TreeWalk): boolean {
+    const flags = wordAt(page, at + 4);
+    const length = wordAt(page, at) + wordAt(page, at + 2) * 2 ** 16;
+    const keyEnd = keyEndOf(page, at);
     if (flags !== 0 && flags !== NODE_FLAG_OVERFLOW) throw this.#bad(number, 'a node is of an unknown kind');
     if (keyEnd + (flags === 0 ? length : OVERFLOW_BYTES) > page.length) throw this.#bad(number, 'a node extends beyond the page');
     let overflow = 0;
@@ -153,8 +134,8 @@ export class PageTrees {
       this.#checkOverflow(page, keyEnd, overflow);
       for (let i = 0; i < pages; i += 1) this.#use(overflow + i);
     }
-    if (!walk.take(page.subarray(at + NODE_BYTES, keyEnd))) throw this.#bad(number, 'keys are out of order');
-    return walk.skips(page, at) || walk.visit(page, keyEnd, length, overflow);
+    if (!walk.take(page, at + NODE_BYTES, keyEnd)) throw this.#bad(number, 'keys are out of order');
+    return walk.skips(page, at + NODE_BYTES, keyEnd) || walk.visit(length, overflow);
   }
 
   #read(number: number, depth: number): Buffer {
@@ -194,8 +175,8 @@ export class PageTrees {
   }
 
   #nodeAt(page: Buffer, number: number, i: number): number {
-    const at = page.readUInt16LE(HEADER_BYTES + i * 2) + HEADER_BYTES;
-    if (at < page.readUInt16LE(22) + HEADER_BYTES || at + NODE_BYTES > page.length) throw this.#bad(number, 'a node is out of place');
+    const at = wordAt(page, HEADER_BYTES + i * 2) + HEADER_BYTES;
+    if (at < wordAt(page, 22) + HEADER_BYTES || at + NODE_BYTES > page.length) throw this.#bad(number, 'a node is out of place');
     return at;
   }
 
@@ -215,72 +196,15 @@ export class PageTrees {
   }
 }
 
-function childOf(page: Buffer, at: number): number {
-  return page.readUInt32LE(at) + page.readUInt16LE(at + 4) * 2 ** 32;
+/** Unlike `readUInt16LE`, it checks no bounds. The caller has checked them. */
+function wordAt(page: Buffer, at: number): number {
+  return page[at] | (page[at + 1] << 8);
 }
 
-/** Where a walk is: the key before, the bounds of the branches above. */
-class Walk implements LeafNode {
-  entries = 0;
-  valueLength = 0;
-  readonly #trees: PageTrees;
-  readonly #order: KeyOrder;
-  readonly #visit: (node: LeafNode) => boolean;
-  readonly #after: Uint8Array | null;
-  #key: Uint8Array | null = null;
-  #from: Uint8Array | null = null;
-  #page: Buffer = Buffer.alloc(0);
-  #valueAt = 0;
-  #overflow = 0;
+function keyEndOf(page: Buffer, nodeAt: number): number {
+  return nodeAt + NODE_BYTES + wordAt(page, nodeAt + 6);
+}
 
-  constructor(trees: PageTrees, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null) {
-    this.#trees = trees;
-    this.#order = order;
-    this.#visit = visit;
-    this.#after = after;
-  }
-
-  get key(): Uint8Array {
-    return this.#key ?? this.#page.subarray(0, 0);
-  }
-
-  value(): Uint8Array {
-    if (this.#overflow !== 0) return this.#trees.readOverflow(this.#overflow, this.valueLength);
-    return new Uint8Array(this.#page.subarray(this.#valueAt, this.#valueAt + this.valueLength));
-  }
-
-  /** Whether the walk begins after the key of this node. */
-  skips(page: Buffer, at: number): boolean {
-    if (this.#after === null) return false;
-    return !this.#order(this.#after, page.subarray(at + NODE_BYTES, at + NODE_BYTES + page.readUInt16LE(at + 6)));
-  }
-
-  /** The next keys are `from` or behind it. */
-  enter(from: Uint8Array): boolean {
-    if (this.#key !== null && !this.#order(this.#key, from)) return false;
-    this.#from = new Uint8Array(from);
-    return true;
-  }
-
-  take(key: Uint8Array): boolean {
-    if (this.#key !== null && !this.#order(this.#key, key)) return false;
-    if (this.#from !== null && this.#order(key, this.#from)) return false;
-    this.#from = null;
-    this.#key = key;
-    this.entries += 1;
-    return true;
-  }
-
-  /** The page is read over: the last key is copied. */
-  leave(): void {
-    if (this.#key !== null) this.#key = new Uint8Array(this.#key);
-  }
-
-  visit(page: Buffer, valueAt: number, length: number, overflow: number): boolean {
-    this.#page = page;
-    this.#valueAt = valueAt;
-    this.valueLength = length;
-    this.#overflow = overflow;
-    return this.#visit(this);
-  }
+function childOf(page: Buffer, at: number): number {
+  return page.readUInt32LE(at) + page.readUInt16LE(at + 4) * 2 ** 32;
 }
