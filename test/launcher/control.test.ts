@@ -34,6 +34,13 @@ test('control: an answer of several packets arrives whole, and only the owner ma
   server.close();
 });
 
+test('control: an answer with a long list arrives whole', async () => {
+  const body = { entries: Array.from({ length: 25_000 }, (_, at) => ({ name: `grüß\n${at}` })), nextPage: 'last' };
+  const server = await openControlServer(directory, { ...verbs, status: () => body });
+  assert.deepEqual(await askControl(directory, { verb: 'status' }, 5000), { body });
+  server.close();
+});
+
 test('control: an error of the server arrives as its line', async () => {
   const server = await openControlServer(directory, verbs);
   await assert.rejects(askControl(directory, { verb: 'reload' }, 5000), (error: unknown) => {

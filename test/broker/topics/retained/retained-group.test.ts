@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generate } from 'mqtt-packet';
-import { finishSteps } from '../../../../src/base/steps.js';
+import { eachInSteps, finishSteps } from '../../../../src/base/steps.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { ChangeBatchWriter, ChangeView } from '../../../../src/broker/topics/retained/change-batch.js';
 import { RetainedGroup } from '../../../../src/broker/topics/retained/retained-group.js';
@@ -72,4 +72,27 @@ test('retained messages: a store that loads again is neither read nor expired un
   finishSteps(steps);
   assert.ok(wasCalled);
   assert.match(Buffer.from(retained.page('t', more[0]).messages[0].frame).toString(), /new$/);
+});
+
+test('retained messages: requests that waited for a store are served one in each step, and no later one overtakes them', () => {
+  const retained = new RetainedMessages(
+    { nowMs: () => START_MS },
+    { messagesMax: 0, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 },
+    () => null,
+    1,
+  );
+  const served: number[] = [];
+  const request = (number: number): void => retained.whenLoaded(() => served.push(number));
+  retained.open(0, () => {});
+  const steps = retained.reload(
+    0,
+    eachInSteps([], 1, () => {}),
+  );
+  for (const number of [1, 2, 3]) request(number);
+  steps.next();
+  request(4);
+  assert.deepEqual(served, [1]);
+  finishSteps(steps);
+  request(5);
+  assert.deepEqual(served, [1, 2, 3, 4, 5]);
 });
