@@ -41,6 +41,13 @@ export function* eachInSteps<Item>(items: Iterable<Item>, count: number, visit: 
   }
 }
 
+/** Visits the clients that a map has now, unless they have left it when their step comes. */
+export function eachClientIn<Key, Client>(clients: ReadonlyMap<Key, Client>, visit: (client: Client) => void): Steps {
+  return eachInSteps([...clients], PASS_STEP, ([key, client]) => {
+    if (clients.get(key) === client) visit(client);
+  });
+}
+
 /** Like `eachInSteps`, for a pass in which few items need real work. @param visit returns true for those, and a step has at most `busyMax` of them. */
 export function* siftInSteps<Item>(items: Iterable<Item>, busyMax: number, visit: (item: Item) => boolean): Steps {
   let work = 0;

@@ -66,7 +66,7 @@ export class LaneReplica {
   #isScheduled = false;
   #isStopped = false;
 
-  /** @throws StoreError if the Raft log cannot be read, or has lost its end. */
+  /** @throws StoreError if the copy does not fit its Raft log, or an operation in the log cannot be read. */
   constructor(host: ReplicaHost, { copy, log }: ReplicaFiles) {
     const { limits, loop, network, clock } = host;
     this.#host = host;

@@ -10,7 +10,7 @@ export interface ReplicaFiles {
   readonly log: ReplicaLog;
 }
 
-/** Reads what a replica keeps in memory of its two stores. It writes nothing. @throws StoreError. */
+/** Reads what a replica keeps in memory of its two stores. @throws StoreError. */
 export function* readReplicaFiles(
   store: SegmentStore,
   logStore: SegmentStore,

@@ -1,5 +1,5 @@
 import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
-import { eachInSteps, PASS_STEP, runInSteps, type Steps } from '../../base/steps.js';
+import { eachClientIn, runInSteps, type Steps } from '../../base/steps.js';
 import { TimingWheel } from '../../base/timing-wheel.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
@@ -167,7 +167,7 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
 
   /** Visits the sockets, and flushes the model after each step. */
   *#eachSocket(visit: (socket: AmqpSocket) => void): Steps {
-    for (const _ of eachInSteps(this.#sockets.values(), PASS_STEP, visit)) {
+    for (const _ of eachClientIn(this.#sockets, visit)) {
       this.parts.model.flush();
       yield;
     }

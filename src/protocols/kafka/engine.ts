@@ -1,6 +1,6 @@
 import { LOGIN_BYTES_MAX, LoginDeadlines } from '../../base/before-login.js';
 import { isTlsHandshake, READS_TOO_SLOWLY, RefusalLog, TLS_ON_PLAIN_PORT } from '../../base/refusal-log.js';
-import { eachInSteps, PASS_STEP, runInSteps } from '../../base/steps.js';
+import { eachClientIn, runInSteps } from '../../base/steps.js';
 import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Shares } from '../../broker/queues/shares/ports.js';
@@ -129,7 +129,7 @@ export class KafkaEngine implements ProtocolEngine {
   }
 
   beginDrain(): void {
-    const closeAll = eachInSteps(this.#connections.values(), PASS_STEP, (connection) => connection.close());
+    const closeAll = eachClientIn(this.#connections, (connection) => connection.close());
     runInSteps(this.#context.broker, closeAll);
   }
 

@@ -74,7 +74,7 @@ test('tenant clears: a deletion that loses the leader does not claim that nothin
   assert.deepEqual([access.reader.get('tenant', { name: 'fleet' }), access.reader.count('ban'), access.reader.count('user')], [null, 0, 0]);
 });
 
-test('tenant clears: Kafka ACLs, bans, quotas and the permissions of visitors go in steps, and no stream is open in between', async () => {
+test('tenant clears: Kafka ACLs, bans and the permissions of visitors go in steps, and no stream is open in between', async () => {
   const access = new StubAccess();
   const { reader } = access;
   const put = (kind: string, recordOf: (name: string) => object): void =>
@@ -86,12 +86,11 @@ test('tenant clears: Kafka ACLs, bans, quotas and the permissions of visitors go
     access.run({ kind: 'put-tenant', value: { name, quotas: NO_QUOTAS, comment: '' }, expected: null });
   put('acl-rule', (name) => ({ ...rule, name, principal: { kind: 'user', value: name }, actions: ['read-stream'], filter: name }));
   put('ban', (value) => ({ tenant, kind: 'client', value, untilMs: 0, reason: '', by: '' }));
-  put('client-quota', (name) => ({ tenant, user: `=${name}`, client: '', bytesPerSecond: 1, bytesOutPerSecond: 0 }));
   put('user', (name) => ({ tenant: 'default', name, passwordHash: '', scram: [], isSuperuser: false, comment: '' }));
   put('permission', (user) => ({ ...permission, user, vhostTenant: tenant }));
   put('permission', (user) => ({ ...permission, user, vhostTenant: 'default' }));
-  const counts = (): number[] => (['acl-rule', 'ban', 'client-quota', 'permission'] as const).map((kind) => reader.count(kind));
-  assert.deepEqual(counts(), [USERS, USERS, USERS, 2 * USERS]);
+  const counts = (): number[] => (['acl-rule', 'ban', 'permission'] as const).map((kind) => reader.count(kind));
+  assert.deepEqual(counts(), [USERS, USERS, 2 * USERS]);
 
   const proposed: string[] = [];
   let countsAtEnd: number[] = [];
@@ -110,6 +109,6 @@ test('tenant clears: Kafka ACLs, bans, quotas and the permissions of visitors go
   await clear('small');
   assert.deepEqual(proposed, ['clear-tenant']);
   assert.equal((await clear(tenant)).kind, 'applied');
-  assert.deepEqual(countsAtEnd, [1, 4, 0, USERS]);
-  assert.deepEqual(counts(), [0, 0, 0, USERS]);
+  assert.deepEqual(countsAtEnd, [1, 4, USERS]);
+  assert.deepEqual(counts(), [0, 0, USERS]);
 });

@@ -92,16 +92,21 @@ export class RetainedMessages {
   *#reload(group: GroupId, load: Steps): Steps {
     yield* load;
     this.#reloads.delete(group);
-    // Each waiting request may read a page.
+    yield* this.#serveWaiting();
+  }
+
+  /** Each request is a step, because it may read a page. */
+  *#serveWaiting(): Steps {
     while (!this.isReloading && this.#awaitingReloads.length > 0) {
       this.#awaitingReloads.shift()?.();
       yield;
     }
   }
 
-  /** Takes the remaining steps of the stores that are loading. */
+  /** Takes the remaining steps of the stores that are loading, and serves the requests that have waited for them. */
   *finishReloads(): Steps {
     for (const [group, reload] of this.#reloads) while (this.#reloads.get(group) === reload && reload.next().done !== true) yield;
+    yield* this.#serveWaiting();
   }
 
   get isReloading(): boolean {

@@ -7,6 +7,7 @@ import { type CatalogueReader, recordPages } from '../../../metadata/ports.js';
 /*
   The order in which the records of a large tenant are deleted. A shard needs a moment to disconnect the clients that are banned, so rules that
   allow go first and users go after the rules. One rule of each kind and one user stay, because a tenant without them is open.
+  Client quotas stay too, because every shard reads all of them again after each change.
 */
 
 type Batches = Generator<readonly Command[], undefined>;
@@ -30,8 +31,6 @@ export function* batchesOf(catalogue: CatalogueReader, tenant: string): Batches 
       key: { tenant: key.tenant, user: key.user, vhostTenant: tenant },
       expected: null,
     }));
-  for (const page of recordPages(catalogue, 'client-quota', tenant))
-    yield page.map(({ user, client }) => ({ kind: 'delete-client-quota', key: { tenant, user, client }, expected: null }));
   for (const page of recordPages(catalogue, 'ban', tenant)) {
     const bans = page.filter((ban) => !EVERYBODY.some(({ kind, value }) => ban.kind === kind && ban.value === value));
     yield bans.map(({ kind, value }) => ({ kind: 'delete-ban', key: { tenant, kind, value }, expected: null }));

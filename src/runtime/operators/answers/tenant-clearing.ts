@@ -17,7 +17,7 @@ import { batchesOf, EVERYBODY, visitorPermissions } from './tenant-batches.js';
 
 /** A tenant with at most this many users, rules and similar records is deleted atomically. */
 const AT_ONCE_MAX = 1000;
-const COUNTED_KINDS = ['user', 'acl-rule', 'ban', 'client-quota'] as const;
+const COUNTED_KINDS = ['user', 'acl-rule', 'ban'] as const;
 
 /** A quick test. It counts the permissions of all tenants, because those that name this one as their vhost have no index. */
 export function mayBeLargeTenant(catalogue: CatalogueReader, tenant: string): boolean {
@@ -40,8 +40,8 @@ function* isLargeTenant(catalogue: CatalogueReader, tenant: string): Steps<boole
 }
 
 /**
- * Deletes the users and rules of a large tenant in steps, and then calls `clear`, which must propose `clear-tenant`. The steps are left out if
- * that command is going to be refused.
+ * Deletes most records of a large tenant in steps, and then calls `clear`, which must propose `clear-tenant`. The steps are left out if that
+ * command is going to be refused, or if the tenant cannot be closed.
  * @throws BrokerError RMQ-1031 if a step is refused.
  */
 export async function* clearTenant(
@@ -53,7 +53,8 @@ export async function* clearTenant(
 ): Deletion<Tally> {
   const { catalogue } = node;
   let deleted = deletedBefore;
-  if (canClear(catalogue, tenant, expected) && (await finishInTurns(isLargeTenant(catalogue, tenant)))) {
+  const hasRoomForBans = catalogue.count('ban') + EVERYBODY.length <= RECORDS_MAX.ban;
+  if (hasRoomForBans && canClear(catalogue, tenant, expected) && (await finishInTurns(isLargeTenant(catalogue, tenant)))) {
     const ban = { tenant, untilMs: 0, reason: 'the tenant is being deleted', by: 'tenant delete' };
     const bans = EVERYBODY.map((key): Command => ({ kind: 'put-ban', value: { ...key, ...ban }, expected: null }));
     for (const commands of batchesOf(catalogue, tenant)) {

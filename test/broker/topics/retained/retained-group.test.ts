@@ -92,7 +92,9 @@ test('retained messages: requests that waited for a store are served one in each
   steps.next();
   request(4);
   assert.deepEqual(served, [1]);
-  finishSteps(steps);
+  retained.forgetTenant('plant');
+  assert.deepEqual(served, [1, 2, 3, 4], 'no waiting write may bring back a message of the deleted tenant');
   request(5);
+  finishSteps(steps);
   assert.deepEqual(served, [1, 2, 3, 4, 5]);
 });
