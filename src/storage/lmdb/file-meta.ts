@@ -22,6 +22,8 @@ const META_BYTES = 168;
 const PAGE_BYTES_MIN = 512;
 export const PAGE_BYTES_MAX = 65_536;
 const TREE_DEPTH_MAX = 32;
+/** Pages beyond the end of a file were all in the memory of one transaction, and none of ours comes near this size. */
+const UNWRITTEN_BYTES_MAX = 2 ** 32;
 const FREE_LIST_AT = 48;
 const MAIN_TABLE_AT = 96;
 /** Keys of the free list are numbers (MDB_INTEGERKEY); keys of the main table are bytes. */
@@ -113,5 +115,6 @@ export function readMeta(path: string, file: number, isGrowing: boolean): FileMe
   // A transaction number that is wrong by two would make the last commit look like the one before it.
   if (older.lastPage > latest.lastPage) throw corrupt(path, 'shrank, which an LMDB file never does');
   if (isGrowing && older.main.entries > latest.main.entries) throw corrupt(path, 'has fewer entries than it had');
+  if (latest.lastPage * latest.pageBytes > size + UNWRITTEN_BYTES_MAX) throw corrupt(path, 'has a last page far beyond its end');
   return { ...latest, filePages: Math.floor(size / latest.pageBytes) };
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -12,6 +12,7 @@ import type { SegmentEntry, TableChange } from '../../../src/storage/ports.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
 import { TEST_SEED } from '../../seed.js';
 import { append, bytesOf, seal, textOf } from '../conformance/under-test.js';
+import { flipBit } from './lane-directory.js';
 
 /** Its file is 3 pages short for a while. */
 const SEED_OF_SHORT_FILE = 181_865;
@@ -93,4 +94,19 @@ test(`page tree: finds nothing wrong with a segment at any time of its life (see
   checkLmdbFile(path, 'segment');
   await store.close();
   checkLmdbFile(path, 'segment');
+});
+
+test('page tree: a high bit that flips in the number of the last page is reported as damage', async (context) => {
+  const path = join(directoryOf(context), 'table.mdb');
+  const environment = openEnvironment(path, 2 ** 24);
+  await writeBatch(environment, (put) => put(Buffer.from('key'), storedValue(Buffer.from('key'), new Uint8Array(1))));
+  await environment.close();
+  const pageBytes = readFileSync(path).readUInt32LE(48);
+  for (const lastPageAt of [144, pageBytes + 144])
+    for (let bit = 21; bit < 64; bit += 1) {
+      flipBit(path, 8 * lastPageAt + bit);
+      assert.throws(() => checkLmdbFile(path, 'table'), { fault: 'corrupt' }, `bit ${bit}`);
+      flipBit(path, 8 * lastPageAt + bit);
+    }
+  checkLmdbFile(path, 'table');
 });
