@@ -26,6 +26,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 11], firstBuild: 2, format: 17 },
   { firstVersion: [0, 11], firstBuild: 3, format: 18 },
   { firstVersion: [0, 11], firstBuild: 4, format: 19 },
+  { firstVersion: [0, 11], firstBuild: 5, format: 20 },
 ];
 
 /** The highest level that this build supports. */
@@ -120,6 +121,8 @@ const RULES = {
   'retained-clear-rounds': { level: 10 },
   /** A user may keep its old password for a while. */
   'old-passwords': { level: 10 },
+  /** Log groups keep the records that sessions wait for beyond a size limit, and note those that are lost. */
+  'kept-records': { level: 11 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

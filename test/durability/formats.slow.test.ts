@@ -54,7 +54,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   assert.deepEqual(broker.alarms(), []);
   const shape = JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8'));
   if (shape.member === undefined) assert.ok(shape.groupLanes > 1, 'the one lane was split');
-  assert.equal(shape.format, 19, 'older versions keep their hands off');
+  assert.equal(shape.format, 20, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -64,7 +64,7 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
   await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', '--kafka', '--fleet', MAIN, archive]);
-  await expectWhole(context, archive, 19);
+  await expectWhole(context, archive, 20);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {
