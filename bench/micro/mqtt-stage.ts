@@ -52,6 +52,8 @@ const LIMITS: MqttLimits = {
   queueMessagesMax: 100_000,
   queueBytesMax: 1 << 26,
   sleepAfterMs: 10_000,
+  keptBytesMax: 0,
+  keptTenantBytesMax: 0,
   filterShapesFrom: 16,
   filterIndexesMax: 32_768,
   queueDropsOldest: true,

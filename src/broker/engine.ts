@@ -37,6 +37,7 @@ import { ClusterStorage } from './topics/gate/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './topics/gate/connections.js';
 import { measureStorage } from './topics/gate/storage.js';
 import { intakeOn } from './topics/intake/ports.js';
+import { WaitingReaders } from './topics/kept/waiting-readers.js';
 import { onAppends } from './topics/links/serve-append.js';
 import type { RunRows } from './topics/messages/run-rows.js';
 import { currentValues } from './topics/observe/current-values.js';
@@ -114,6 +115,7 @@ export class BrokerEngine {
   readonly #relocations = new StepQueue((run) => this.context.later(run));
   readonly #tenantChanges: TenantChanges;
   readonly #replays: ReplayServer;
+  readonly #readers: WaitingReaders;
   readonly #pushes: LivePushes;
   readonly #forwarded: ForwardedRuns;
   readonly #marks: PushMarker;
@@ -145,6 +147,8 @@ export class BrokerEngine {
     serveHomes(context);
     followDownLanes(context);
     serveCursors(context);
+    this.#readers = new WaitingReaders(context);
+    parts.journal.keepFor(this.#readers);
     this.#tenantChanges = new TenantChanges(context, (tenant) => void clearDelayed(context, { tenant, filter: '#' }));
     this.#replays = new ReplayServer(context, parts.replayLogs);
     this.#pushes = new LivePushes(context);
@@ -284,6 +288,7 @@ export class BrokerEngine {
     this.#tenantChanges.close();
     releaseTenants(this.context);
     this.context.gate.close();
+    this.#readers.close();
   }
 
   /** Whether an orderly stop should wait for sessions, consumers or publishes. Without a majority or disk space nothing is committed. */
@@ -292,6 +297,10 @@ export class BrokerEngine {
     const isDeleting = !this.#tenantChanges.isIdle || broker.retained.isPurging;
     const isBusy = !holder.saves.isIdle || !holder.offline.isIdle || isDeleting || this.queues.isClosingConsumers || !this.writes.isIdle;
     return isBusy && unavailable === null && journal.state === 'writable';
+  }
+
+  get keptBytes(): number {
+    return this.#readers.bytes;
   }
 
   get sessionCount(): number {
@@ -417,6 +426,7 @@ export class BrokerEngine {
     context.lateProgress.onTick(context.holder.saves);
     context.routes.onTick();
     context.endedSessions.onTick();
+    this.#readers.onTick();
     this.#pushes.onTick();
     this.#marks.onTick();
     context.outbox.onTick();

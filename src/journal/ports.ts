@@ -3,6 +3,7 @@ import type { BatchPlace } from '../wire/batch-places.js';
 import type { BatchView } from './batch/batch-view.js';
 import type { BatchWriter } from './batch/batch-writer.js';
 import type { DirectUploads, UploadedBatch } from './direct/ports.js';
+import type { IndexReaders, KeptUse } from './kept/ports.js';
 
 /*
   What the broker, the protocols and the runtime see of the journal. One journal per shard, called on its shard's thread only.
@@ -200,6 +201,8 @@ export interface SequenceIndex {
   readonly count: number;
   /** How many of them are `from` or later: exact but for the sealed segment that `from` falls into, where they count as if they lay evenly. @throws StoreError busy. */
   countFrom(from: Sequence): number;
+  /** Counts the entries from `from` to before `to` that were removed with their segments, and not kept (kept/README.md). */
+  countLost(from: Sequence, to: Sequence): number;
   /** Last committed sequence; 0 if there was none. */
   readonly last: Sequence;
   /** It has no entries, and no commit that is open or under way adds any. */
@@ -256,6 +259,7 @@ export interface GroupLog {
   dropIndex(key: string): void;
   indexKeys(): IterableIterator<string>;
   readonly indexCount: number;
+  readonly kept: KeptUse;
   table(name: string): StateTable;
   /**
    * Makes the group's next commit prove that this node still leads it, so that an answer which waits for that commit is not that of a deposed
@@ -359,6 +363,8 @@ export interface Journal {
   onReopened: (groups: readonly GroupLog[], why: 'full' | 'failed') => void;
   /** Set once. */
   onStateChanged: (state: JournalState) => void;
+  /** From now on, a size limit keeps the records that these readers wait for. */
+  keepFor(readers: IndexReaders): void;
   /** Every 100 ms: interval flushes, rotation, retention, compaction, free space. Bounded work. */
   onTick(nowMs: number): void;
   close(): Promise<void>;

@@ -6,6 +6,8 @@ import type { StoreError, WritableSegment } from '../storage/ports.js';
 import { CommitGathering } from './commit-gathering.js';
 import type { DirectUploads } from './direct/ports.js';
 import type { JournalLimits, ShardJournalOptions } from './journal-options.js';
+import type { IndexReaders } from './kept/ports.js';
+import { RecordKeeper } from './kept/record-keeper.js';
 import { Compaction } from './log/compaction.js';
 import { DeletedStreams } from './log/deleted-streams.js';
 import { EarlyClosing } from './log/early-closing.js';
@@ -72,6 +74,7 @@ export class ShardJournal implements Journal {
   readonly #byId = new Map<GroupId, Group>();
   #earlyClosing!: EarlyClosing;
   #retention!: Retention;
+  #keeper!: RecordKeeper;
   #compaction!: Compaction;
   #deleted!: DeletedStreams;
   #commits: Commit[] = [];
@@ -133,7 +136,9 @@ export class ShardJournal implements Journal {
     this.groups = this.#lanes.flatMap((lane) => lane.groups).sort((a, b) => a.id - b.id);
     for (const group of this.groups) this.#byId.set(group.id, group);
     this.#earlyClosing = new EarlyClosing(this.#lanes);
-    this.#retention = new Retention(this.#lanes, log);
+    const whenReadable = (done: () => void): void => this.whenReadable(done);
+    this.#keeper = new RecordKeeper({ lanes: this.#lanes, clock, whenReadable, onReady: () => this.#retention.hurry() });
+    this.#retention = new Retention(this.#lanes, log, this.#keeper);
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
     this.tiering = new JournalTiering(
       {
@@ -245,7 +250,13 @@ export class ShardJournal implements Journal {
 
   truncate(key: PartitionKey, below: Offset): void {
     const partition = this.find(key);
-    if (partition !== undefined) this.#retention.truncate(partition, Math.max(below, partition.logStart));
+    if (partition === undefined) return;
+    partition.group.kept.deleteBelow(key, below);
+    this.#retention.truncate(partition, below);
+  }
+
+  keepFor(readers: IndexReaders): void {
+    this.#keeper.readers = readers;
   }
 
   trim(key: PartitionKey, below: Offset): void {
@@ -324,7 +335,8 @@ export class ShardJournal implements Journal {
     for (const lane of this.#lanes) lane.onTick(nowMs);
     this.#deleted.onTick();
     const areSettingsConfirmed = this.#options.areSettingsConfirmed?.() ?? true;
-    this.#retention.onTick(nowMs, areSettingsConfirmed);
+    this.#retention.onTick(nowMs, areSettingsConfirmed, !this.hasReserve);
+    this.#keeper.onTick();
     this.remoteReader.onTick();
     this.tiering.onTick();
     if (!areSettingsConfirmed) return;
@@ -346,6 +358,7 @@ export class ShardJournal implements Journal {
     }
     this.isClosed = true;
     this.#intervalTimer?.cancel();
+    this.#keeper.close();
     this.remoteReader.close();
     await this.#compaction.close();
     const { clock, loop = SYSTEM_LOOP } = this.#options;

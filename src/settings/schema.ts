@@ -59,6 +59,13 @@ const mqtt = z.strictObject({
     .enum(['drop-oldest', 'drop-newest'])
     .default('drop-oldest')
     .describe('Which messages are dropped when the queue of an offline session is full'),
+  kept_bytes_max: size(
+    256 * MIB,
+    0,
+    2 ** 40,
+    'Memory of the node for messages that sessions wait for when the size limit of a stream removes them',
+  ),
+  kept_tenant_bytes_max: size(0, 0, 2 ** 40, 'Part of mqtt.kept_bytes_max that one tenant may use; 0: all of it'),
   sleep_after: duration(10 * SECOND, 0, DAY, 'Time after which an offline session is kept only as stored rows; sooner if many go offline'),
   filter_shapes_from: count(
     16,

@@ -7,6 +7,9 @@ export interface ShardLimits {
   readonly queueBytesMax: number;
   /** Of more than that the oldest are dropped, else the newest. */
   readonly queueDropsOldest: boolean;
+  /** The budget of the node for kept records (kept/README.md), and of each tenant. 0 lets a tenant use that of the node. */
+  readonly keptBytesMax: number;
+  readonly keptTenantBytesMax: number;
   /** An offline session leaves the memory after this time, or sooner if many do. */
   readonly sleepAfterMs: number;
   /** The homes of a shard use a shape once they watch this many of its filters with wildcards (filters/README.md). */

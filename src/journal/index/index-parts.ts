@@ -60,6 +60,21 @@ export class IndexParts {
     return sum;
   }
 
+  /** The range of its entries in a sealed segment; null if it has none there. */
+  spanIn(segment: SegmentId): { readonly first: Sequence; readonly end: Sequence } | null {
+    const locators = this.#locators;
+    const place = locators.find(segment);
+    return place === locators.length ? null : { first: locators.firstAt(place), end: locators.lastAt(place) + 1 };
+  }
+
+  /** False if it certainly has no entry from `from` to before `to`. It reads nothing from the disk. */
+  mayHave(from: Sequence, to: Sequence): boolean {
+    const locators = this.#locators;
+    const place = locators.placeOf(from);
+    if (place < locators.length) return locators.firstAt(place) < to;
+    return this.last >= from && this.#unsealed.some(({ pages }) => pages.length > 0 && pages[0].first < to);
+  }
+
   append(segment: SegmentId, first: Sequence, count: number): void {
     assert(first > this.last, 'sequences of an index rise');
     this.last = first + count - 1;

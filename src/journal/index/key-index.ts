@@ -1,6 +1,7 @@
 import type { CommitNumber, OpenBatch, Sequence, SequenceIndex } from '../ports.js';
 import type { IndexParts } from './index-parts.js';
 import { NO_RUN, type PendingList, type PendingRuns } from './pending-runs.js';
+import { countKeptFrom, countLost, mergeKept } from './remains.js';
 
 /** Where an index says that the open commit adds to it. */
 export interface PendingIndexes {
@@ -8,6 +9,8 @@ export interface PendingIndexes {
   /** The oldest commit with index entries that is under way; infinite if there is none. */
   readonly oldestFlight: CommitNumber;
   noteAdded(index: KeyIndex): void;
+  /** The row of remains.ts, if the index has one. */
+  remainsOf(key: string): Uint8Array | undefined;
 }
 
 /** An index as others see it. It ends with `dropIndex`; whoever holds it then sees nothing more come. */
@@ -28,11 +31,17 @@ export class KeyIndex implements SequenceIndex, PendingList {
   }
 
   get count(): number {
-    return this.parts.count;
+    return this.countFrom(0);
   }
 
   countFrom(from: Sequence): number {
-    return this.parts.countFrom(from);
+    const remains = this.#remains;
+    return this.parts.countFrom(from) + (remains === undefined ? 0 : countKeptFrom(remains, from));
+  }
+
+  countLost(from: Sequence, to: Sequence): number {
+    const remains = this.#remains;
+    return remains === undefined ? 0 : countLost(remains, from, to);
   }
 
   get last(): Sequence {
@@ -40,7 +49,8 @@ export class KeyIndex implements SequenceIndex, PendingList {
   }
 
   get isEmpty(): boolean {
-    return this.head === NO_RUN && this.lastCommit < this.#owner.oldestFlight && this.parts.firstWanted === Number.POSITIVE_INFINITY;
+    if (this.head !== NO_RUN || this.lastCommit >= this.#owner.oldestFlight) return false;
+    return this.parts.firstWanted === Number.POSITIVE_INFINITY && this.#remains === undefined;
   }
 
   add(batch: OpenBatch, from: number, count: number): void {
@@ -49,10 +59,16 @@ export class KeyIndex implements SequenceIndex, PendingList {
   }
 
   read(from: Sequence, into: Float64Array): number {
-    return this.parts.read(from, into);
+    const count = this.parts.read(from, into);
+    const remains = this.#remains;
+    return remains === undefined ? count : mergeKept(remains, from, into, count);
   }
 
   trim(below: Sequence): void {
     this.parts.trim(below);
+  }
+
+  get #remains(): Uint8Array | undefined {
+    return this.isDropped ? undefined : this.#owner.remainsOf(this.key);
   }
 }

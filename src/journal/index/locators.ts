@@ -74,7 +74,7 @@ export class Locators {
   }
 
   remove(segment: SegmentId): void {
-    const place = this.#find(segment);
+    const place = this.find(segment);
     if (place === this.length) return;
     this.#cells.copyWithin(place * WIDTH, (place + 1) * WIDTH, this.length * WIDTH);
     this.length -= 1;
@@ -83,11 +83,12 @@ export class Locators {
 
   /** The segment has another number now; what the index has of it stays. */
   renumber(segment: SegmentId, fresh: SegmentId): void {
-    const place = this.#find(segment);
+    const place = this.find(segment);
     if (place < this.length) this.#cells[place * WIDTH + SEGMENT] = fresh;
   }
 
-  #find(segment: SegmentId): number {
+  /** @returns `length` if the index has nothing in the segment. */
+  find(segment: SegmentId): number {
     let place = 0;
     while (place < this.length && this.segmentAt(place) !== segment) place += 1;
     return place;

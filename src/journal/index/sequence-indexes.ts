@@ -2,13 +2,14 @@ import { assert } from '../../base/assert.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import { BLOCK, type BlockKeeper, type BlockSink, type EntryPlace, type FooterRow } from '../keeper.js';
-import type { CommitNumber, GroupId, Sequence, SequenceIndex } from '../ports.js';
+import type { CommitNumber, GroupId, Sequence, StateTable } from '../ports.js';
 import type { StateTables } from '../state/state-tables.js';
 import { Definitions } from './definitions.js';
 import { type OpenFooters, scanIndexes } from './footer-rows.js';
 import { IndexParts, type SealedRows } from './index-parts.js';
 import { KeyIndex, type PendingIndexes } from './key-index.js';
 import { NO_RUN, PendingRuns } from './pending-runs.js';
+import { REMAINS_TABLE } from './remains.js';
 import { RowCache } from './row-cache.js';
 import { RUN_BYTES_MAX, RunReader, writeInteger, writeRun } from './run-codec.js';
 
@@ -38,6 +39,7 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
   readonly pending: PendingRuns = new PendingRuns();
   readonly #sealedRows: SealedRows;
   readonly #definitions: Definitions;
+  readonly #tables: StateTables;
   readonly #byKey = new Map<string, KeyIndex>();
   readonly #parts = new Map<number, IndexParts>();
   readonly #sealed = new Set<SegmentId>();
@@ -52,6 +54,7 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
   constructor(group: GroupId, tables: StateTables, open: OpenFooters) {
     this.#sealedRows = { group, open, cache: new RowCache() };
     this.#definitions = new Definitions(tables);
+    this.#tables = tables;
   }
 
   get isDirty(): boolean {
@@ -80,13 +83,25 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
     return last;
   }
 
-  find(key: string): SequenceIndex | undefined {
+  /** The sequence behind the last entry that any index has in a sealed segment; 0 if there is none. */
+  endOf(segment: SegmentId): Sequence {
+    let end = 0;
+    for (const parts of this.#parts.values()) end = Math.max(end, parts.spanIn(segment)?.end ?? 0);
+    return end;
+  }
+
+  remainsOf(key: string): Uint8Array | undefined {
+    const remains = this.#remains;
+    return remains.size === 0 ? undefined : remains.get(key);
+  }
+
+  find(key: string): KeyIndex | undefined {
     assert(this.#isBound, 'indexes have keys when all is replayed');
     return this.#byKey.get(key);
   }
 
   /** Existing or new; new with the open commit. */
-  open(key: string): SequenceIndex {
+  open(key: string): KeyIndex {
     const known = this.find(key);
     if (known !== undefined) return known;
     const parts = new IndexParts(this.#definitions.takeNumber(), this.#sealedRows);
@@ -104,6 +119,7 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
     this.#byKey.delete(key);
     this.#parts.delete(index.parts.number);
     this.#definitions.delete(key);
+    this.#remains.delete(key);
   }
 
   /** Whether the index with this number in a footer still exists. */
@@ -203,6 +219,11 @@ export class SequenceIndexes implements BlockKeeper, PendingIndexes {
     this.#sealed.delete(segment);
     this.#sealed.add(fresh);
     for (const parts of this.#parts.values()) parts.renumber(segment, fresh);
+  }
+
+  /** A table gets its number at its first use, so this one must not be used before the replay has named the others. */
+  get #remains(): StateTable {
+    return this.#tables.table(REMAINS_TABLE);
   }
 
   #encode(flight: Flight): void {

@@ -5,6 +5,7 @@ import type { BatchWriter } from '../batch/batch-writer.js';
 import type { DirectUploads } from '../direct/ports.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
+import { KeptRecords } from '../kept/kept-records.js';
 import { partitionKeyOf } from '../partition-key.js';
 import { durableSiblingOf, MEMORY_STREAMS_FROM, memorySiblingOf } from '../placement.js';
 import type {
@@ -80,6 +81,7 @@ export class Group implements GroupLog, RecordsOwner {
   readonly indexes: SequenceIndexes;
   readonly tables: StateTables;
   readonly manifest: Manifest;
+  readonly kept: KeptRecords = new KeptRecords(this);
   /** In the order of their blocks in an entry. */
   readonly keepers: readonly BlockKeeper[];
   /** Of the entry that the next commit will write. */

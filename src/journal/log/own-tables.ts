@@ -1,4 +1,6 @@
 import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
+import { REMAINS_TABLE } from '../index/remains.js';
+import { KEPT_TABLE } from '../kept/kept-records.js';
 import { MANIFEST_TABLE } from '../remote/manifest.js';
 import { WHOLE_TABLE } from './partition.js';
 import { STARTS_TABLE } from './retention.js';
@@ -18,6 +20,8 @@ export const HOUSEKEEPING_TABLES: ReadonlySet<string> = new Set([
   DIRECT_OWN_TABLE,
   INDEX_TABLE,
   INDEX_NUMBERS_TABLE,
+  REMAINS_TABLE,
+  ...Object.values(KEPT_TABLE),
   ...Object.values(MANIFEST_TABLE),
 ]);
 

@@ -112,7 +112,12 @@ export class Records implements BlockKeeper {
 
   /** The first sequence after those in a sealed segment; 0 if it has none. */
   endOf(segment: SegmentId): Sequence {
-    return this.#sealed.find((it) => it.segment === segment)?.end ?? 0;
+    return this.spanOf(segment).end;
+  }
+
+  /** The range of the sequences in a sealed segment, which is empty if it has none. */
+  spanOf(segment: SegmentId): { readonly first: Sequence; readonly end: Sequence } {
+    return this.#sealed.find((it) => it.segment === segment) ?? { first: Number.POSITIVE_INFINITY, end: 0 };
   }
 
   collect(sink: BlockSink, commit: CommitNumber): void {

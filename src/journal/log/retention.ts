@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy } from '../../storage/ports.js';
-import type { Offset, PartitionKey, StateTable } from '../ports.js';
+import type { RecordKeeper } from '../kept/record-keeper.js';
+import type { Offset, PartitionKey, RetentionLimits, StateTable } from '../ports.js';
 import type { BatchRows, SealedPart } from './batch-rows.js';
 import { readU48, writeU48 } from './entry.js';
 import type { Lane } from './lane.js';
@@ -24,6 +25,7 @@ export const STARTS_TABLE = 'log-start';
 export class Retention {
   readonly #lanes: readonly Lane[];
   readonly #log: Logger;
+  readonly #keeper: RecordKeeper;
   #queue: Partition[] = [];
   /** Those whose new starts may not be on the disk yet: until then all that they have stays there. */
   readonly #started = new Set<Partition>();
@@ -34,8 +36,9 @@ export class Retention {
   /** This round is one of those. */
   #seesOpen = false;
 
-  constructor(lanes: readonly Lane[], log: Logger) {
+  constructor(lanes: readonly Lane[], log: Logger, keeper: RecordKeeper) {
     this.#lanes = lanes;
+    this.#keeper = keeper;
     this.#log = log;
     for (const lane of lanes)
       for (const group of lane.groups)
@@ -47,7 +50,7 @@ export class Retention {
   }
 
   /** @param appliesLimits false only frees the space of records that are deleted already. */
-  onTick(nowMs: number, appliesLimits: boolean): void {
+  onTick(nowMs: number, appliesLimits: boolean, isDiskFull: boolean): void {
     this.#holds.clear();
     for (const partition of this.#started) {
       if (!partition.group.isSaved(STARTS_TABLE, String(partition.key))) continue;
@@ -56,7 +59,7 @@ export class Retention {
     }
     if (this.#queue.length === 0 && (nowMs >= this.#nextRoundMs || nowMs < this.#nextRoundMs - ROUND_MS)) {
       this.#nextRoundMs = nowMs + ROUND_MS;
-      this.#maybeRemoveSegments();
+      this.#maybeRemoveSegments(isDiskFull);
       if (nowMs < this.#nextOpenRoundMs - OPEN_ROUND_MS) this.#nextOpenRoundMs = 0; // The clock was set back.
       this.#seesOpen = this.#nextOpenRoundMs > 0 && nowMs >= this.#nextOpenRoundMs;
       if (this.#seesOpen || this.#nextOpenRoundMs === 0) this.#nextOpenRoundMs = nowMs + OPEN_ROUND_MS;
@@ -73,9 +76,21 @@ export class Retention {
         partition.forgetDiscarded();
       }
       if (!appliesLimits) continue;
-      const start = startOf(partition, nowMs, this.#seesOpen);
-      if (start > partition.logStart) this.truncate(partition, this.#withinHold(partition, start));
+      const start = startOf(partition, nowMs, this.#seesOpen, partition.settings.retention);
+      if (start > partition.logStart) this.#cut(partition, this.#withinHold(partition, start), nowMs);
     }
+  }
+
+  /** Lets the next tick begin a round. */
+  hurry(): void {
+    this.#nextRoundMs = 0;
+  }
+
+  /** Records that are too old go at once. Those beyond a size limit go when the keeper has copied what readers wait for. */
+  #cut(partition: Partition, start: Offset, nowMs: number): void {
+    const ageLimit = { timeMs: partition.settings.retention.timeMs, bytes: 0, records: 0 };
+    this.truncate(partition, Math.min(start, startOf(partition, nowMs, this.#seesOpen, ageLimit)));
+    if (start > partition.logStart) this.truncate(partition, this.#keeper.allowedStart(partition, start));
   }
 
   /** Nobody finds records before `offset` any more: for good, when the open commit is durable. */
@@ -103,15 +118,15 @@ export class Retention {
     );
   }
 
-  #maybeRemoveSegments(): void {
+  #maybeRemoveSegments(isDiskFull: boolean): void {
     try {
-      this.#removeSegments();
+      this.#removeSegments(isDiskFull);
     } catch (error) {
       if (!isBusy(error)) throw error; // The next round sees to it.
     }
   }
 
-  #removeSegments(): void {
+  #removeSegments(isDiskFull: boolean): void {
     for (const lane of this.#lanes) {
       const segments = lane.store.list();
       const idLast = segments.at(-1)?.id;
@@ -119,6 +134,8 @@ export class Retention {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
         if (id === lane.rewriting || lane.pins.segments.has(id) || lane.isNeeded(id) || !lane.isCheckpointed(id)) continue;
+        if (!this.#keeper.mayRemove(lane, id, isDiskFull)) continue;
+        this.#keeper.onRemoved(lane, id);
         for (const { keepers } of lane.groups) for (const keeper of keepers) keeper.onRemoved(id);
         lane.segments.remove(id);
         lane.segmentsRemoved += 1;
@@ -138,8 +155,8 @@ function firstOfRows({ baseOffsets, bytes, records }: BatchRows): Pick<SealedPar
 }
 
 /** Where the partition begins by its limits: behind whole remote parts and segments. @param seesOpen those that are not sealed count too, if all there has expired. */
-function startOf(partition: Partition, nowMs: number, seesOpen: boolean): Offset {
-  const { timeMs, bytes: bytesMax, records: recordsMax } = partition.settings.retention;
+function startOf(partition: Partition, nowMs: number, seesOpen: boolean, limits: RetentionLimits): Offset {
+  const { timeMs, bytes: bytesMax, records: recordsMax } = limits;
   const { remote, sealed, unsealed, uploadedEnd } = partition;
   let start = partition.logStart;
   // A segment that is partly uploaded is not counted twice. Its rest is left out, which errs towards keeping records.

@@ -14,7 +14,7 @@ import { BlockFinder, type EntryLocation } from './records.js';
 /** A reader that waits for an evicted record also has this many of its next ones loaded. */
 const LOADED_AHEAD = 16;
 
-/** Reads the records of one group by their sequences: from its entries, or from the remote store if they were evicted. */
+/** Reads the records of one group by their sequences: from its entries, its kept records, or the remote store. */
 export class SequenceReader {
   readonly #group: Group;
   readonly #inflated: InflatedBatches;
@@ -39,10 +39,18 @@ export class SequenceReader {
     let key: PartitionKey = 0;
     let firstSequence = 0;
     let blockEnd = 0;
+    const hasKept = group.kept.count > 0;
     let rest = bytesMax;
     let inflatedBytes = 0; // They end the call before the next batch: what is inflated is worth reading.
     for (let i = from; i < to; i += 1) {
       const sequence = sequences[i];
+      const kept = hasKept ? group.kept.read(sequence) : null;
+      if (kept !== null) {
+        if (rest <= 0) return i - from;
+        rest -= kept.batch.byteLength;
+        if (!visit(sequence, kept.partition, kept.batch)) return i - from + 1;
+        continue;
+      }
       if (sequence >= blockEnd) {
         if (sequence >= entryEnd) {
           if (rest <= 0) return i - from;

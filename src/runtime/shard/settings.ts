@@ -122,6 +122,8 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
     queueMessagesMax: mqtt.queue_messages_max,
     queueBytesMax: mqtt.queue_bytes_max,
     queueDropsOldest: mqtt.queue_overflow === 'drop-oldest',
+    keptBytesMax: mqtt.kept_bytes_max,
+    keptTenantBytesMax: mqtt.kept_tenant_bytes_max,
     sleepAfterMs: mqtt.sleep_after,
     filterShapesFrom: mqtt.filter_shapes_from,
     filterIndexesMax: mqtt.filter_indexes_max,

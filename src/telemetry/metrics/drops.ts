@@ -31,6 +31,7 @@ export const DROP = {
   notRelayed: 45,
   schemaInvalid: 46,
   eventNotStored: 47,
+  retention: 48,
 } as const;
 
 /* Slots of the row COUNT.protocolDrops. */
@@ -84,6 +85,13 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     of: 'delivery',
     sentence: 'the queue of the session was full, because its client was offline or slower than the publishers',
     settings: ['mqtt.queue_messages_max', 'mqtt.queue_bytes_max', 'mqtt.queue_overflow', 'mqtt.overload.memory_max'],
+  },
+  retention: {
+    reason: 'retention',
+    of: 'delivery',
+    sentence:
+      'it left its stream before it was delivered: by a limit of age, a deletion or compaction, or by a size limit when it could not be kept',
+    settings: ['mqtt.kept_bytes_max', 'mqtt.kept_tenant_bytes_max'],
   },
   congested: {
     reason: 'congested',

@@ -192,6 +192,18 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
   ),
   single('robustmq_sessions', 'gauge', 'Sessions of connected and offline clients', COUNT.sessions),
   single('robustmq_subscriptions', 'gauge', 'Subscriptions', COUNT.subscriptions),
+  single(
+    'robustmq_kept_bytes',
+    'gauge',
+    'Memory of the messages that are kept for sessions beyond the size limits of their streams',
+    COUNT.keptBytes,
+  ),
+  single(
+    'robustmq_kept_refused_total',
+    'counter',
+    'Messages that sessions waited for, and for which mqtt.kept_bytes_max or its tenant limit had no room',
+    COUNT.keptRefused,
+  ),
   single('robustmq_retained_messages', 'gauge', 'Retained messages', COUNT.retained),
 ];
 

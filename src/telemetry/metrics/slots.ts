@@ -108,6 +108,8 @@ export const COUNT = {
   kafkaFileBytes: 1513,
   /** Row, by drops.ts: the drops of the other protocols. */
   protocolDrops: 1514,
+  /** Records that sessions waited for, and for which the budget of kept records had no room. */
+  keptRefused: 1545,
 
   /** Gauges from here on. */
   sessions: 1546,
@@ -121,10 +123,11 @@ export const COUNT = {
   connections: 1552,
   /** Row, by the listener's tag: TLS handshakes under way or in line. */
   handshakesWaiting: 1624,
+  keptBytes: 1696,
 } as const;
 
 export const GAUGES_FIRST: number = COUNT.sessions;
-export const COUNTS_COUNT: number = COUNT.handshakesWaiting + LISTENERS_MAX;
+export const COUNTS_COUNT: number = COUNT.keptBytes + 1;
 
 /** Of a closed list. */
 export function keysOf<K extends string>(list: Readonly<Record<K, unknown>>): readonly K[] {

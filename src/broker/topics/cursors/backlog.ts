@@ -13,7 +13,8 @@ import { mergeArrivals } from './merge.js';
 import { pull } from './pull.js';
 import { type Backlog, QueueRoom } from './queue-room.js';
 import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
-import { firstIn, wantedOf } from './serve-pull.js';
+import { firstIn, lostOf, wantedOf } from './serve-pull.js';
+import { sampleBuckets } from './serve-survey.js';
 import { noteProgress } from './turn.js';
 
 /*
@@ -29,6 +30,7 @@ import { noteProgress } from './turn.js';
 /** Records that are looked at to know how long the others are. */
 const SAMPLE_RECORDS = 32;
 const SAMPLE_BYTES_MAX = 256 * 1024;
+const DISTINCT_RECORDS_MAX = 16_384;
 /** From this share of the limit on an estimate is not good enough. */
 const DOUBTFUL_SHARE = 0.25;
 
@@ -48,12 +50,12 @@ export function countBacklog(context: ShardContext, session: Session): void {
     weighed: null,
     requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const), listsEmpty: true }),
     take: (backlog, groups) => {
-      for (const [id, count, bytes, end] of groups) {
+      for (const [id, count, bytes, end, lost = 0] of groups) {
         backlog.messages += count;
         backlog.bytes += bytes;
         const cursor = durable.cursors.get(id);
         if (cursor === undefined) continue;
-        if (count > 0) cursor.waitedBelow = end;
+        if (count + lost > 0) cursor.waitedBelow = end;
         // An answer for fewer filters would move the cursor past the messages of a new subscription.
         else if (durable.openedCount === openedCount) cursor.catchUp(end);
       }
@@ -111,7 +113,11 @@ function askLeaders<Request, Answer>(
 }
 
 /** On the shard that leads the groups. @throws StoreError busy. */
-export function countWaiting(call: Call<unknown>, { filters, from: positions }: CountRequest, listsEmpty: boolean): CountedGroup[] {
+export function countWaiting(
+  call: Call<unknown>,
+  { filters, from: positions, isExact }: CountRequest,
+  listsEmpty: boolean,
+): CountedGroup[] {
   const groups: CountedGroup[] = [];
   for (const [id, start] of positions) {
     const log = call.logOf(id);
@@ -123,10 +129,19 @@ export function countWaiting(call: Call<unknown>, { filters, from: positions }: 
         if (index.last >= first) count += index.countFrom(first);
       }
     }
-    if (count > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence]);
+    const lost = lostOf(log, filters, start, log.nextSequence);
+    if (count > 0 && isExact === true) groups.push([id, distinctOf(log, filters, start, count), 0, log.nextSequence, lost]);
+    else if (count + lost > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence, lost]);
     else if (listsEmpty) groups.push([id, 0, 0, log.nextSequence]);
   }
   return groups;
+}
+
+/** @param count the entries of all their indexes, which is also the answer if they are too many to be read. */
+function distinctOf(log: GroupLog, filters: FilterPositions, start: number, count: number): number {
+  const limit = Math.min(DISTINCT_RECORDS_MAX, 2 * count + SAMPLE_RECORDS);
+  const wanted = wantedOf(log, filters, start, limit);
+  return Math.round((wanted.isCut ? Math.max(count, limit) : wanted.count) * (sampleBuckets(log, filters, start)?.share ?? 1));
 }
 
 /** Of a record that the filters have. */
@@ -188,7 +203,7 @@ function begin(context: ShardContext, session: Session, durable: DurableSession,
     bytes += weight * (1 - taken / Math.max(1, count - older));
     // Resumed deliveries are among the older messages, and are not dropped.
     dropped += Math.max(0, older - (cursor.countFrom(cursor.next) - taken));
-    if (older > 0) cursor.passTo(start);
+    if (older > 0) cursor.skipTo(start);
   }
   durable.room = new QueueRoom(true, messages - queueMessagesMax, bytes - queueBytesMax);
   if (dropped === 0) return;

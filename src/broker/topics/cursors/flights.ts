@@ -163,8 +163,11 @@ function restore(context: ShardContext, session: Session, durable: DurableSessio
   durable.restored = null;
   const { flights, nextPacketId } = restored;
   const inFlight: InFlight[] = [];
-  for (const { packetId, state, group: logGroup, sequence, shared } of flights) {
+  for (const { packetId, state, group: logGroup, sequence, shared, message } of flights) {
     const delivery = found.get(packetId) ?? null;
+    // The next pull counts what the session's own cursors have lost, and a retained message that was replaced has a successor.
+    if (delivery === null && state !== AWAITS_PUBCOMP && (shared !== undefined || message === null))
+      dropFor(context, session, DROP.retention, 1);
     const group = shared === undefined ? logGroup : pastPlace(context, session, shared, logGroup);
     if (group === NOT_LOGGED && delivery?.retain === 1) session.retainedDelivery?.onQueued(delivery.run);
     // A QoS 2 delivery whose message is gone ends with PUBREL. Otherwise the client would ignore the next message with this packet id.

@@ -21,6 +21,10 @@ export class GroupCursor {
   isLive = false;
   /** What waited when the client came back is below: the limits of the queue are about that. */
   waitedBelow: Sequence = 0;
+  /** The losses before this sequence are counted, also if its records are read again. */
+  #countedBelow: Sequence = 0;
+  /** The cursor has skipped from here without learning what the log has lost. It is -1 otherwise. */
+  #skippedFrom: Sequence = -1;
   #arrivals: Arrivals = NO_ARRIVALS;
   #fetched: Sequence;
   #next: Sequence;
@@ -44,6 +48,22 @@ export class GroupCursor {
   /** Everything below was read: what is for the session is in `arrivals`, or was taken. */
   fetchedTo(next: Sequence): void {
     this.#fetched = Math.max(this.#fetched, next);
+  }
+
+  /** Where the next pull begins to count the records that the log has lost. */
+  get lossesFrom(): Sequence {
+    return Math.max(this.#countedBelow, this.#skippedFrom < 0 ? this.fetched : this.#skippedFrom);
+  }
+
+  onLossesCounted(below: Sequence): void {
+    this.#countedBelow = Math.max(this.#countedBelow, below);
+    this.#skippedFrom = -1;
+  }
+
+  /** Passes over records without reading them. */
+  skipTo(next: Sequence): void {
+    if (this.#skippedFrom < 0) this.#skippedFrom = this.#next;
+    this.passTo(next);
   }
 
   /** The group has nothing more for the session below `end`, and pushes the records that follow. */

@@ -27,6 +27,8 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
   const { durable } = session;
   if (durable === null || session.slot < 0) return;
   dropFor(context, session, DROP.expired, message.expired);
+  dropFor(context, session, DROP.retention, message.lost ?? 0);
+  durable.gap += message.lost ?? 0;
   const reader = new PulledRuns(context, session, durable, message, loadedAtMs);
   for (const [group, count, next, isCaughtUp] of message.groups) {
     const cursor = durable.cursors.get(group);
@@ -36,6 +38,7 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
     }
     reader.take(cursor, count);
     cursor.fetchedTo(next);
+    cursor.onLossesCounted(next);
     if (isCaughtUp) cursor.isLive = true;
     if (cursor.arrivals.length === 0) cursor.passTo(next);
   }

@@ -15,6 +15,8 @@ export class PullAnswer {
   #count = 0;
   /** Records that expired before the session came for them. */
   expired = 0;
+  /** Records that left the log before the session came for them. */
+  lost = 0;
   readonly frames: FrameSink = new FrameSink();
 
   get count(): number {
@@ -42,12 +44,13 @@ export class PullAnswer {
     this.#own = [];
     this.#count = 0;
     this.expired = 0;
+    this.lost = 0;
     this.frames.length = 0;
   }
 
   /** Returns what was collected, and starts afresh. */
   take(): Pulled {
-    const { groups, expired, large } = this;
+    const { groups, expired, lost, large } = this;
     const own = this.#own;
     const sequences = this.#column(0);
     const orders = this.#column(1);
@@ -56,9 +59,10 @@ export class PullAnswer {
     this.#own = [];
     this.#count = 0;
     this.expired = 0;
-    if (large.length === 0) return { groups, sequences, orders, own, expired, frames };
+    this.lost = 0;
+    if (large.length === 0) return { groups, sequences, orders, own, expired, lost, frames };
     this.large = [];
-    return { groups, sequences, orders, own, expired, frames, large };
+    return { groups, sequences, orders, own, expired, lost, frames, large };
   }
 
   #column(which: 0 | 1): Uint8Array {

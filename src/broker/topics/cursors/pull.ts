@@ -58,6 +58,7 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
     messagesMax: session.isRestricted ? RESTRICTED_MESSAGES : Math.max(GROUP_MESSAGES, Math.ceil(PULL_MESSAGES / groups)),
     bytesMax: session.isRestricted ? RESTRICTED_BYTES : Math.max(GROUP_BYTES, Math.ceil(PULL_BYTES / groups)),
     takesReferences: true,
+    lossesFrom: cursors.filter(({ lossesFrom, fetched }) => lossesFrom !== fetched).map(({ group, lossesFrom }) => [group, lossesFrom]),
   };
   const asked = cursors.map(({ group }) => group);
   const { openedCount } = durable;

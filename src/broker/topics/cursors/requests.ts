@@ -26,6 +26,8 @@ export interface PullRequest {
   readonly bytesMax: number;
   /** Asks for large records as references. Earlier releases ignore this, and send the frames. */
   readonly takesReferences?: boolean;
+  /** Where the count of lost records begins, for the groups in which that is not the position in `from`. */
+  readonly lossesFrom?: GroupPositions;
 }
 
 /** A reference to a large record. `order` and `isOwn` are as `orders` and `own` of `Pulled`. */
@@ -41,6 +43,8 @@ export interface Pulled {
   readonly own: readonly number[];
   /** How many records are left out because they had expired. */
   readonly expired: number;
+  /** How many records of the filters have left the log, up to the new positions. Earlier releases omit this. */
+  readonly lost?: number;
   /** PUBLISH packets of MQTT 5, one behind the other. */
   readonly frames: Uint8Array;
   /** The large records that were left out. In a pull each is the next record of its group, which is then not caught up. */
@@ -55,10 +59,12 @@ export interface InFlightRequest {
 export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   /** Asks to list the groups without a waiting record too, which saves pulling from them. Earlier releases ignore this. */
   readonly listsEmpty?: boolean;
+  /** Asks to count a record once however many filters match it, as far as that is cheap, and not to estimate the bytes. */
+  readonly isExact?: boolean;
 }
 
 /** A record that several filters match counts several times, and bytes are estimated. The next record gets at least the sequence `end`. */
-export type CountedGroup = readonly [group: GroupId, count: number, bytes: number, end: Sequence];
+export type CountedGroup = readonly [group: GroupId, count: number, bytes: number, end: Sequence, lost?: number];
 
 export interface WeighRequest extends Omit<PullRequest, 'from'> {
   /** Each ends where the count ended. Later messages did not wait, because the client is there. */

@@ -23,7 +23,10 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
     const before = answer.count;
     const wanted = wantedOf(log, message.filters, start, message.messagesMax);
     const isMatch = wanted.count === 0 ? null : recordTestOf(log, message.filters);
+    const lossesFrom = message.lossesFrom?.find(([group]) => group === id)?.[1] ?? start;
+    let found = 0;
     const visit: RecordVisitor = (sequence, partition, batch) => {
+      if (sequence >= lossesFrom) found += 1;
       if (isMatch !== null && !isMatch(batch)) return true;
       const large = message.takesReferences === true ? referenceOf(id, sequence, batch, message.session, context.nowMs) : null;
       if (large === null) return add(sequence, partition, batch);
@@ -31,14 +34,19 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
       return false;
     };
     const taken = unlessNotLoaded(() => log.readRecords(wanted.sequences, 0, wanted.count, message.bytesMax, visit), 0);
+    let counted = 0;
+    while (counted < taken && wanted.sequences[counted] < lossesFrom) counted += 1;
+    answer.lost += taken - counted - found;
     const large = answer.large.at(-1);
     if (large?.[0] === id) {
       hasProgress = true;
+      answer.lost += lostOf(log, message.filters, lossesFrom, large[1]);
       answer.groups.push([id, answer.count - before, large[1], false]);
       continue;
     }
     const isCaughtUp = taken === wanted.count && !wanted.isCut;
     const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
+    answer.lost += lostOf(log, message.filters, lossesFrom, next);
     isWaiting ||= taken === 0 && wanted.count > 0;
     hasProgress ||= taken > 0 || isCaughtUp;
     answer.groups.push([id, answer.count - before, next, isCaughtUp]);
@@ -119,6 +127,13 @@ export function firstIn(log: GroupLog, since: FilterPositions[number][1], start:
   let first = start;
   for (const [group, later] of since) if (group === log.id) first = Math.max(first, later);
   return first;
+}
+
+/** Counts the records of the filters that were removed with their segments. One that several filters match counts several times. */
+export function lostOf(log: GroupLog, filters: FilterPositions, from: Sequence, to: Sequence): number {
+  let lost = 0;
+  for (const [filter, since] of filters) for (const index of indexesOf(log, filter)) lost += index.countLost(firstIn(log, since, from), to);
+  return lost;
 }
 
 /** What the indexes of the filters have from `start` on, each record once, at most `limit`. */

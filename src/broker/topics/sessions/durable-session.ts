@@ -1,3 +1,4 @@
+import type { QueueLimits } from '../../../auth/ports.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import { GroupCursor } from '../cursors/group-cursor.js';
@@ -91,6 +92,8 @@ export class DurableSession {
   backlog: Backlog | null = null;
   /** What the limits of the queue leave of what waited; null: all of it. */
   room: QueueRoom | null = null;
+  /** The limits of a bridge, which its row must keep while it is offline. Null for other sessions. */
+  queueLimits: QueueLimits | null = null;
   /** Rows that the next turn writes. At first both: a session without its progress would begin anew. */
   isRecordDirty = true;
   isProgressDirty = true;

@@ -13,6 +13,7 @@ export function sessionOfRows(context: ShardContext, key: string, row: SessionRo
   const session = context.makeSession(key, row.protocol);
   const durable = new DurableSession(row.uid);
   session.durable = durable;
+  durable.queueLimits = row.queueLimits ?? null;
   session.claimedAtMs = row.claimedAtMs;
   session.version = row.version;
   takeOwner(session, row);

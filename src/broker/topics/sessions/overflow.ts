@@ -100,7 +100,7 @@ class LogOverflow implements Overflow {
         session.openQueue(context.limits).admit({ run: describeRun(frame, 1, 5, context.nowMs), ...form, log: null });
     }
     dropFor(context, session, DROP.expired, expired);
-    dropFor(context, session, DROP.queueFull, missing - expired);
+    dropFor(context, session, DROP.retention, missing - expired);
     this.#isReading = false;
     this.#count(-page.forms.length);
     if (this.length === 0) this.end();

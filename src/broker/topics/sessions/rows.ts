@@ -1,4 +1,5 @@
 import { pack, unpack } from 'msgpackr';
+import type { QueueLimits } from '../../../auth/ports.js';
 import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { SubscribeRequest } from '../../core/model.js';
@@ -45,6 +46,8 @@ export interface SessionRow {
   readonly willAtMs: number;
   /** The filters whose retained messages the client may not have completely. Since format 9, and only if there are some. */
   readonly unfinishedRetained?: readonly string[];
+  /** Since format 20, and only for a bridge. */
+  readonly queueLimits?: QueueLimits;
 }
 
 export interface ProgressRow {
@@ -88,6 +91,8 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
     willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
     ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
+  durable.queueLimits = session.identity?.queueLimits ?? durable.queueLimits;
+  if (durable.queueLimits !== null && context.features.has('kept-records')) return pack({ ...row, queueLimits: durable.queueLimits });
   return pack((context.features.has('sleeping-sessions') ? shortRowOf(row) : null) ?? row);
 }
 

@@ -126,8 +126,8 @@ export interface SharedQueueHost {
   whenHomesServe(done: () => void): void;
   takeTicket(): number;
   nowMs(): number;
-  /** Messages that no member gets: the queue had more than it may, rules keep them from everybody, or nobody is left. */
-  onDropped(count: number, why: 'full' | 'forbidden' | 'ended'): void;
+  /** Messages that no member gets: the queue had more than it may, rules keep them from everybody, nobody is left, or the log has lost them. */
+  onDropped(count: number, why: 'full' | 'forbidden' | 'ended' | 'removed'): void;
 }
 
 /** A shared subscription whose messages are kept, as far as this shard has the logs. */
@@ -160,6 +160,13 @@ export interface QueueView {
   readonly oldestAtMs: number;
 }
 
+/** A queue has settled everything before `floor` in one group. */
+export interface QueuePosition {
+  readonly log: GroupLog;
+  readonly filter: string;
+  readonly floor: Sequence;
+}
+
 /** The queues that this shard owns. */
 export interface SharedQueueOwner {
   /** Set once by the engine, before the first message. */
@@ -185,6 +192,7 @@ export interface SharedQueueOwner {
   /** A session has committed that it has taken these offered messages. */
   onTaken(key: string, group: GroupId, uid: number, sequences: readonly Sequence[]): void;
   onRecalled(ticket: number, uid: number): void;
+  positions(): Iterable<QueuePosition>;
   /** Of all shared subscriptions, whether their messages are kept or not. */
   keys(): Iterable<string>;
   view(key: string): QueueView | null;

@@ -121,10 +121,11 @@ export class SessionQueueHost implements SharedQueueHost {
     return this.#context.nowMs;
   }
 
-  onDropped(count: number, why: 'full' | 'forbidden' | 'ended'): void {
+  onDropped(count: number, why: 'full' | 'forbidden' | 'ended' | 'removed'): void {
     const { counts } = this.#context;
     if (why === 'forbidden') counts[DROP.receiverDenied] += count;
     else if (why === 'ended') counts[DROP.sessionEnded] += count;
+    else if (why === 'removed') counts[DROP.retention] += count;
     else counts[DROP.queueFull] += count;
   }
 }

@@ -52,6 +52,8 @@ export class QueuePart {
   /** Members that may not have a record, by consumer number. */
   readonly refusals: Map<Sequence, Set<number>> = new Map();
   readonly offers: Offers;
+  /** The records that the log has lost before the queue reached them. The queue reports and resets this count. */
+  lost = 0;
   /** Made when the first frames are committed. */
   committed: CommittedFrames | null = null;
   readonly #table: StateTable;
@@ -138,6 +140,12 @@ export class QueuePart {
     return parts;
   }
 
+  /** Passes the losses at the end of the index. No waiting record would make the queue read that far. */
+  passLosses(): void {
+    const index = this.log.index(this.filter);
+    if (index !== undefined && index.countLost(this.#tail, Number.POSITIVE_INFINITY) > 0) this.#readOn();
+  }
+
   /** What nobody has yet. */
   get waiting(): number {
     const { ready, delayed } = this.#cursor.stats();
@@ -146,6 +154,12 @@ export class QueuePart {
 
   get held(): number {
     return this.#cursor.stats().unacked + this.#ranges.count;
+  }
+
+  /** Everything before it is settled. */
+  get floor(): Sequence {
+    const found = new Float64Array(1);
+    return this.#cursor.unsettledBelow(this.#tail, found) > 0 ? found[0] : this.#tail;
   }
 
   /** The oldest record that is not settled; 0 if there is none. */
@@ -329,19 +343,24 @@ export class QueuePart {
 
   /** A page of the index more; what lies between is not of this queue. @returns false if there is none. */
   #readOn(): boolean {
-    if ((this.log.index(this.filter)?.last ?? -1) < this.#tail) return false;
+    const index = this.log.index(this.filter);
+    if (index === undefined || index.last < this.#tail) return false;
     const page = indexPage;
-    const count = this.#read(this.#tail, page);
-    if (count === 0) return false;
+    const count = unlessBusy(() => index.read(this.#tail, page), -1);
+    const tail = count > 0 ? page[count - 1] + 1 : index.last + 1;
+    const lost = count < 0 ? 0 : index.countLost(this.#tail, tail);
+    if (count <= 0 && lost === 0) return false;
     const cursor = this.#cursor;
     const before = this.#tail;
-    this.#tail = page[count - 1] + 1;
+    this.#tail = tail;
+    this.lost += lost;
     cursor.append(this.#tail);
     let next = before;
     for (let i = 0; i < count; i += 1) {
       if (page[i] > next) cursor.settleRange(next, page[i]);
       next = page[i] + 1;
     }
+    if (next < tail) cursor.settleRange(next, tail);
     this.#isDirty = true;
     return true;
   }

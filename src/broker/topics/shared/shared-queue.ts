@@ -127,7 +127,11 @@ export class SharedQueue implements QueuedGroup {
 
   /** Rows of the open commit. */
   write(): void {
-    for (const part of this.parts.values()) if (part.isDirty) part.write();
+    for (const part of this.parts.values()) {
+      if (part.isDirty) part.write();
+      if (part.lost > 0) this.#desk.host.onDropped(part.lost, 'removed');
+      part.lost = 0;
+    }
   }
 
   /** The member has acknowledged these messages. Those that another member has by now are not settled. */
@@ -168,7 +172,8 @@ export class SharedQueue implements QueuedGroup {
   onTick(nowMs: number): void {
     let waiting = 0;
     for (const part of this.parts.values()) {
-      if (part.wake(nowMs)) this.#desk.noteDirty(this);
+      part.passLosses();
+      if (part.wake(nowMs) || part.lost > 0) this.#desk.noteDirty(this);
       waiting += part.waiting;
     }
     const limit = this.#messagesMax(waiting);
@@ -221,7 +226,10 @@ export class SharedQueue implements QueuedGroup {
     let at = first;
     // Those that do not come are gone from the log.
     const settleBefore = (sequence: Sequence): void => {
-      for (; at < count && batch[at] < sequence; at += 1) part.settle(batch[at]);
+      for (; at < count && batch[at] < sequence; at += 1) {
+        part.settle(batch[at]);
+        part.lost += 1;
+      }
     };
     let dealt = first;
     try {

@@ -5,6 +5,7 @@ import { Given } from './given.js';
 import type {
   MissingPart,
   QueuedGroup,
+  QueuePosition,
   QueueView,
   SharedDone,
   SharedPolicies,
@@ -129,6 +130,10 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
 
   keys(): Iterable<string> {
     return this.#byKey.keys();
+  }
+
+  *positions(): Iterable<QueuePosition> {
+    for (const { parts } of this.#byKey.values()) yield* parts.values();
   }
 
   view(key: string): QueueView | null {

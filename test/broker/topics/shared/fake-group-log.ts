@@ -57,6 +57,10 @@ class FakeIndex implements SequenceIndex {
     return this.sequences.filter((sequence) => sequence >= from).length;
   }
 
+  countLost(): number {
+    return 0;
+  }
+
   add(_batch: OpenBatch, _from: number, _count: number): void {
     throw new Error('records of the fake log come by `append`');
   }
@@ -73,6 +77,7 @@ class FakeIndex implements SequenceIndex {
 /** A group of the journal in memory: records are numbers, one index has some of them. Survives `crash` as far as it was committed. */
 export class FakeGroupLog implements GroupLog {
   readonly generation = 0;
+  readonly kept = { bytesByStream: () => [] };
   readonly passSkipped = (sequence: number): number => sequence;
   readonly writtenCommit = 0;
   readonly durableCommit = 0;

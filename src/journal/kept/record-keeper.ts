@@ -1,0 +1,165 @@
+import type { Clock } from '../../base/clock.js';
+import type { SegmentId } from '../../storage/ports.js';
+import { REMAINS_TABLE } from '../index/remains.js';
+import type { Group } from '../log/group.js';
+import type { Lane } from '../log/lane.js';
+import type { Partition } from '../log/partition.js';
+import type { GroupId, Offset, Sequence } from '../ports.js';
+import type { GroupClaims, IndexReaders } from './ports.js';
+import { type Cut, rescue } from './rescue.js';
+import { retire, sweep } from './upkeep.js';
+import type { Work } from './work.js';
+
+/** A survey is repeated when it is older than both limits: a time, and a multiple of the time that it took. */
+const FRESH = { forCut: { ms: 1000, times: 20 }, forSweep: { ms: 10_000, times: 100 } } as const;
+
+export interface KeeperParts {
+  readonly lanes: readonly Lane[];
+  readonly clock: Clock;
+  whenReadable(done: () => void): void;
+  /** Retention can go on with something that had to wait. */
+  onReady(): void;
+}
+
+/** Makes retention wait until the readers of the indexes are provided for (README.md). It does one job at a time. */
+export class RecordKeeper {
+  /** Null: nobody reads the indexes. */
+  readers: IndexReaders | null = null;
+  readonly #parts: KeeperParts;
+  #claims: ReadonlyMap<GroupId, GroupClaims> = new Map();
+  #surveyedMs = Number.NEGATIVE_INFINITY;
+  #surveyTookMs = 0;
+  /** The jobs for the next pass. Retention asks for them again in each of its rounds. */
+  readonly #cuts = new Map<Partition, Cut>();
+  readonly #removals = new Map<Lane, Set<SegmentId>>();
+  /** The offset up to which each partition may be cut. */
+  readonly #rescued = new WeakMap<Partition, Offset>();
+  /** The segments of each lane that may go when these rows of remains are saved. */
+  readonly #retired = new Map<Lane, Map<SegmentId, readonly (readonly [Group, string])[]>>();
+  #isWorking = false;
+  #isClosed = false;
+
+  constructor(parts: KeeperParts) {
+    this.#parts = parts;
+    for (const lane of parts.lanes) {
+      this.#removals.set(lane, new Set());
+      this.#retired.set(lane, new Map());
+    }
+  }
+
+  /** A size limit asks for a new start. @returns the start that the partition may have now, which can be its present one. */
+  allowedStart(partition: Partition, start: Offset): Offset {
+    if (this.readers?.mayKeep !== true || partition.group.indexCount === 0) return start;
+    const rescued = this.#rescued.get(partition) ?? 0;
+    if (rescued < start) this.#cuts.set(partition, cutOf(partition, Math.max(rescued, partition.logStart), start));
+    return Math.min(start, rescued);
+  }
+
+  /** Whether a segment without live records may be removed now. @param isDiskFull rows may not be committed before it has gone. */
+  mayRemove(lane: Lane, segment: SegmentId, isDiskFull: boolean): boolean {
+    if (this.readers?.mayKeep !== true || lane.groups.every(({ indexCount }) => indexCount === 0)) return true;
+    const rows = this.#retired.get(lane)?.get(segment);
+    if (rows === undefined) this.#removals.get(lane)?.add(segment);
+    return rows !== undefined && (isDiskFull || rows.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)));
+  }
+
+  onRemoved(lane: Lane, segment: SegmentId): void {
+    this.#retired.get(lane)?.delete(segment);
+  }
+
+  onTick(): void {
+    const { readers } = this;
+    if (readers === null || this.#isWorking || !readers.mayKeep) return;
+    const cuts = [...this.#cuts].filter(([partition, { below }]) => below > (this.#rescued.get(partition) ?? 0));
+    const removals = [...this.#removals].flatMap(([lane, segments]) => [...segments].map((segment) => [lane, segment] as const));
+    this.#cuts.clear();
+    for (const segments of this.#removals.values()) segments.clear();
+    const needsSurvey =
+      cuts.some(([{ group }, { end }]) => this.#isStale(FRESH.forCut) || !this.#covers(group, end)) ||
+      removals.some(([{ groups }, segment]) => groups.some((group) => !this.#covers(group, group.indexes.endOf(segment)))) ||
+      (this.#isStale(FRESH.forSweep) && this.#groups.some(hasLeftovers));
+    if (!needsSurvey && cuts.length + removals.length === 0) return;
+    this.#isWorking = true;
+    const jobs = this.#jobs(readers, cuts, removals);
+    if (!needsSurvey) {
+      this.#run(readers, jobs);
+      return;
+    }
+    const beganMs = this.#parts.clock.monotonicMs();
+    readers.survey((claims) => {
+      this.#claims = claims;
+      this.#run(readers, this.#sweepBefore(jobs, beganMs));
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  get #groups(): Group[] {
+    return this.#parts.lanes.flatMap(({ groups }) => groups);
+  }
+
+  #isStale({ ms, times }: { readonly ms: number; readonly times: number }): boolean {
+    return this.#parts.clock.monotonicMs() - this.#surveyedMs > Math.max(ms, times * this.#surveyTookMs);
+  }
+
+  #covers(group: Group, end: Sequence): boolean {
+    return end <= (this.#claims.get(group.id)?.end ?? 0);
+  }
+
+  #claimsOf(group: Group): GroupClaims {
+    return this.#claims.get(group.id) ?? { end: 0, byIndex: null };
+  }
+
+  *#sweepBefore(jobs: Work, beganMs: number): Work {
+    for (const group of this.#groups) if (hasLeftovers(group)) yield* sweep(group, this.#claimsOf(group));
+    this.#surveyedMs = this.#parts.clock.monotonicMs();
+    this.#surveyTookMs = this.#surveyedMs - beganMs;
+    yield* jobs;
+  }
+
+  *#jobs(readers: IndexReaders, cuts: readonly (readonly [Partition, Cut])[], removals: readonly (readonly [Lane, SegmentId])[]): Work {
+    for (const [lane, segment] of removals) {
+      const retired = this.#retired.get(lane);
+      if (retired === undefined || retired.has(segment)) continue;
+      const rows: (readonly [Group, string])[] = [];
+      for (const group of lane.groups) {
+        const key = yield* retire(group, segment, this.#claimsOf(group));
+        if (key !== null) rows.push([group, key]);
+      }
+      if (lane.isSealed(segment)) retired.set(segment, rows);
+      this.#parts.onReady();
+    }
+    for (const [partition, cut] of cuts) {
+      yield* rescue(partition, cut, this.#claimsOf(partition.group), readers);
+      this.#rescued.set(partition, cut.below);
+      this.#parts.onReady();
+    }
+  }
+
+  #run(readers: IndexReaders, work: Work): void {
+    readers.later(() => {
+      if (this.#isClosed) return;
+      const step = work.next();
+      if (step.done === true) this.#isWorking = false;
+      else if (step.value === 'busy') this.#parts.whenReadable(() => this.#run(readers, work));
+      else this.#run(readers, work);
+    });
+  }
+}
+
+function hasLeftovers(group: Group): boolean {
+  return group.kept.count > 0 || group.table(REMAINS_TABLE).size > 0;
+}
+
+function cutOf({ group, sealed, remote }: Partition, from: Offset, below: Offset): Cut {
+  const isCut = ({ first, end }: { readonly first: Offset; readonly end: Offset }): boolean => end > from && first < below;
+  const spans = [
+    ...(remote?.parts ?? []).filter(isCut).map(({ firstSequence, endSequence }) => ({ first: firstSequence, end: endSequence })),
+    ...sealed.filter(isCut).map(({ segment }) => group.records.spanOf(segment)),
+  ];
+  // Records of a segment that is not sealed are cut only for their age, or as remote parts.
+  const first = spans.reduce((least, span) => Math.min(least, span.first), Number.POSITIVE_INFINITY);
+  return { below, first, end: spans.reduce((most, span) => Math.max(most, span.end), 0) };
+}
