@@ -52,6 +52,8 @@ const LIMITS: MqttLimits = {
   queueMessagesMax: 100_000,
   queueBytesMax: 1 << 26,
   sleepAfterMs: 10_000,
+  activeMessagesMax: Number.POSITIVE_INFINITY,
+  activeBytesMax: Number.POSITIVE_INFINITY,
   keptBytesMax: 0,
   keptTenantBytesMax: 0,
   filterShapesFrom: 16,

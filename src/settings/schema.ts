@@ -21,6 +21,7 @@ import { GRPC_SCHEMA, METADATA_SCHEMA } from './metadata-schema.js';
 import { MQTT_KEPT } from './mqtt-kept-schema.js';
 import { MQTT_OFFER } from './mqtt-offer-schema.js';
 import { DATA_PATH_DEFAULT } from './places.js';
+import { LIMIT_ACTIVE_READERS_SCHEMA, QUEUE_BYTES_DEFAULT, QUEUE_MESSAGES_DEFAULT } from './queue-limits.js';
 import { ROCKETMQ_SCHEMA } from './rocketmq-schema.js';
 import { SHARDS_MAX, shardsFor } from './shards-default.js';
 import { SHARED_GROUPS_SCHEMA, SHARED_STRATEGY_SCHEMA } from './shared-schema.js';
@@ -53,12 +54,13 @@ const mqtt = z.strictObject({
   session_expiry_max: duration(7 * DAY, 0, 0xffff_fffe * SECOND, 'Longest time that a session is kept after its client disconnects'),
   client_id_bytes_max: count(U16_MAX, 1, U16_MAX, 'Longest client identifier, in bytes'),
   inflight_max: count(8192, 1, U16_MAX, 'Unacknowledged QoS 1 and 2 messages that the broker sends to one client'),
-  queue_messages_max: count(100_000, 0, 2 ** 30, 'Messages that may wait for one session'),
-  queue_bytes_max: size(64 * MIB, 0, 2 ** 40, 'Bytes that may wait for one session'),
+  queue_messages_max: count(QUEUE_MESSAGES_DEFAULT, 0, 2 ** 30, 'Messages that may wait for one session'),
+  queue_bytes_max: size(QUEUE_BYTES_DEFAULT, 0, 2 ** 40, 'Bytes that may wait for one session'),
   queue_overflow: z
     .enum(['drop-oldest', 'drop-newest'])
     .default('drop-oldest')
     .describe('Which messages are dropped when the queue of an offline session is full'),
+  limit_active_readers: LIMIT_ACTIVE_READERS_SCHEMA,
   kept_bytes_max: size(
     256 * MIB,
     0,

@@ -32,6 +32,8 @@ export interface SessionPosition {
 export interface Backlog {
   readonly count: number;
   readonly isMore: boolean;
+  /** The messages that have left the logs, and that the session will count as dropped when it reads on. Earlier releases omit this. */
+  readonly lost?: number;
 }
 
 export interface SessionSummary {
@@ -203,13 +205,15 @@ function countBacklogs(
   return positions.map(({ filters, groups }) => {
     let count = 0;
     let isMore = false;
+    let lost = 0;
     for (const [group, next, taken] of groups) {
       const wanted = context.led.get(group)?.partitions.countIndexed(filters, next, countMax + taken);
       if (wanted === undefined) continue;
       count += Math.max(0, wanted.count - taken);
       isMore ||= wanted.isCut;
+      lost += context.led.get(group)?.partitions.countLost(filters, next) ?? 0;
     }
-    return { count, isMore };
+    return { count, isMore, lost };
   });
 }
 

@@ -7,6 +7,9 @@ export interface ShardLimits {
   readonly queueBytesMax: number;
   /** Of more than that the oldest are dropped, else the newest. */
   readonly queueDropsOldest: boolean;
+  /** Take the place of those two limits for a reader that is active (ACTIVE_MS). They may be infinite. */
+  readonly activeMessagesMax: number;
+  readonly activeBytesMax: number;
   /** The budget of the node for kept records (kept/README.md), and of each tenant. 0 lets a tenant use that of the node. */
   readonly keptBytesMax: number;
   readonly keptTenantBytesMax: number;
@@ -30,6 +33,9 @@ export interface ShardLimits {
   /** A test's proof that it can fail: nothing waits for its commit. */
   readonly acknowledgesBeforeFlush: boolean;
 }
+
+/** A reader is active for this long after its last acknowledgement, and a session for this long after its client has left. */
+export const ACTIVE_MS = 60_000;
 
 /**
  * Bytes in flight that a session keeps for a resend. A resend puts all of them into the output at once, and what follows them needs

@@ -280,7 +280,11 @@ export class NodeAnswers {
       const waiting = await this.#waitingOf([session], BACKLOG_MAX);
       const { position: _, ...shown } = session;
       const cursors = shown.cursors.map(({ group, ...rest }) => ({ group, owner: this.#asked.shardOfGroup(group), ...rest }));
-      return { session: { shard, ...this.#shards.nodeField(shard), ...shown, cursors, ...waiting.counts[0] }, silent: waiting.silent };
+      const counters = { ...shown.counters, gap: shown.counters.gap + waiting.counts[0].drops - shown.drops };
+      return {
+        session: { shard, ...this.#shards.nodeField(shard), ...shown, cursors, counters, ...waiting.counts[0] },
+        silent: waiting.silent,
+      };
     }
     throw this.#noSession(clientId, silent);
   }
@@ -296,18 +300,22 @@ export class NodeAnswers {
     return { clientId };
   }
 
-  /** Messages that wait for each of the sessions, in memory and in the logs of all shards. */
-  async #waitingOf(sessions: readonly SessionSummary[], countMax: number): Promise<Silent & { readonly counts: readonly Waiting[] }> {
+  /** Messages that wait for each of the sessions, in memory and in the logs of all shards. The drops include what those logs have lost. */
+  async #waitingOf(
+    sessions: readonly SessionSummary[],
+    countMax: number,
+  ): Promise<Silent & { readonly counts: readonly (Waiting & { readonly drops: number })[] }> {
     const behind = sessions.flatMap(({ position }, index) => (position === null ? [] : [{ position, index }]));
     const positions = behind.map(({ position }): SessionPosition => position);
     const owners = new Set(positions.flatMap(({ groups }) => groups.map(([group]) => this.#asked.shardOfGroup(group))));
     const { bodies, silent } = await this.#poll.some([...owners], () => ({ kind: 'backlogs', positions, countMax }));
-    const counts = sessions.map(({ queued }) => ({ waiting: queued, waitsMore: false }));
+    const counts = sessions.map(({ queued, drops }) => ({ waiting: queued, waitsMore: false, drops }));
     for (const [, backlogs] of bodies)
-      for (const [at, { count, isMore }] of backlogs.entries()) {
+      for (const [at, { count, isMore, lost = 0 }] of backlogs.entries()) {
         const of = counts[behind[at].index];
         of.waiting += count;
         of.waitsMore ||= isMore;
+        of.drops += lost;
       }
     return { counts, silent };
   }

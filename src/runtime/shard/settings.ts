@@ -5,6 +5,7 @@ import { CATCH_ALL } from '../../broker/topics/streams/definition.js';
 import type { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import type { MqttLimits } from '../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../protocols/mqtt/rules.js';
+import { activeLimitsOf } from '../../settings/queue-limits.js';
 import type { Settings } from '../../settings/schema.js';
 import { journalLimits } from './journal-parts.js';
 import { journalBudgets, shardBudgets } from './memory-budgets.js';
@@ -122,6 +123,7 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
     queueMessagesMax: mqtt.queue_messages_max,
     queueBytesMax: mqtt.queue_bytes_max,
     queueDropsOldest: mqtt.queue_overflow === 'drop-oldest',
+    ...activeLimitsOf(mqtt),
     keptBytesMax: mqtt.kept_bytes_max,
     keptTenantBytesMax: mqtt.kept_tenant_bytes_max,
     sleepAfterMs: mqtt.sleep_after,

@@ -1,5 +1,6 @@
 import { plainFilter } from '../../base/tenant-names.js';
 import type { SharedPolicies } from '../../broker/topics/shared/ports.js';
+import { activeLimitsOf } from '../../settings/queue-limits.js';
 import type { MqttSettings } from '../../settings/schema.js';
 
 /**
@@ -9,6 +10,7 @@ import type { MqttSettings } from '../../settings/schema.js';
 export function sharedPolicies(settings: () => MqttSettings): SharedPolicies {
   return (group, filter) => {
     const { shared_groups, shared_subscription_strategy, queue_messages_max, queue_bytes_max } = settings();
+    const { activeMessagesMax, activeBytesMax } = activeLimitsOf(settings());
     const plain = plainFilter(filter);
     const found = shared_groups.find((entry) => entry.group === group && (entry.filter === '' || entry.filter === plain));
     const isOwn = found !== undefined && found.strategy !== 'default';
@@ -18,6 +20,8 @@ export function sharedPolicies(settings: () => MqttSettings): SharedPolicies {
       keepMs: found?.keep ?? 0,
       messagesMax: found?.queue_messages_max || queue_messages_max,
       bytesMax: found?.queue_bytes_max || queue_bytes_max,
+      activeMessagesMax: found?.queue_messages_max || activeMessagesMax,
+      activeBytesMax: found?.queue_bytes_max || activeBytesMax,
     };
   };
 }

@@ -5,6 +5,7 @@ import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { indexesOf } from '../filters/filter-indexes.js';
+import { ACTIVE_MS } from '../limits.js';
 import { dropFor } from '../observe/drop-for.js';
 import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
@@ -22,7 +23,7 @@ import { noteProgress } from './turn.js';
 
     count-waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped. A group without
                       waiting records has caught up, so a device usually pulls from one leader only
-    weigh-waiting     else, if the oldest go: exactly, so that the session begins where the limits allow
+    weigh-waiting     else exactly, so that the session begins where the limits allow
 
   What is too much is then passed over one by one, in the order of publishing (queue-room.ts, merge.ts).
 */
@@ -34,9 +35,23 @@ const DISTINCT_RECORDS_MAX = 16_384;
 /** From this share of the limit on an estimate is not good enough. */
 const DOUBTFUL_SHARE = 0.25;
 
-/** A bridge has its own. */
-function limitsOf({ limits }: ShardContext, { identity }: Session): QueueLimits {
-  return identity?.queueLimits ?? limits;
+/** A bridge has its own limits, and a client that was away only briefly has those of an active reader. */
+function limitsOf({ limits }: ShardContext, { identity, durable, claimedAtMs }: Session): QueueLimits {
+  if (identity?.queueLimits !== undefined) return identity.queueLimits;
+  if (claimedAtMs - (durable?.leftAtMs ?? 0) >= ACTIVE_MS) return limits;
+  return { queueMessagesMax: limits.activeMessagesMax, queueBytesMax: limits.activeBytesMax };
+}
+
+/** Whether the limits have room for all that was published since the client left. The backlog that it had by then does not count. */
+function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queueBytesMax }: QueueLimits): boolean {
+  let messages = 0;
+  let bytes = 0;
+  for (const { sinceLeft } of groups) {
+    if (sinceLeft === undefined) return false;
+    messages += sinceLeft[0];
+    bytes += sinceLeft[1];
+  }
+  return messages <= queueMessagesMax && bytes <= queueBytesMax;
 }
 
 /** Asks; `pull` follows the last answer. */
@@ -73,7 +88,7 @@ function weighBacklog(context: ShardContext, session: Session, durable: DurableS
     weighed,
     requestOf: (cursors) => {
       const stretches = cursors.map(({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
-      return { session: durable.uid, filters, stretches, messagesMax, bytesMax };
+      return { session: durable.uid, filters, stretches, messagesMax, bytesMax, leftUs: durable.leftAtMs * 1000 };
     },
     take: (_backlog, groups) => weighed.push(...groups),
   });
@@ -159,14 +174,17 @@ function meanBytes(log: GroupLog, filters: FilterPositions, start: number): numb
 
 function onAllAnswered(context: ShardContext, session: Session, durable: DurableSession, backlog: Backlog): void {
   durable.backlog = null;
-  const { queueMessagesMax, queueBytesMax } = limitsOf(context, session);
-  const { queueDropsOldest } = context.limits;
+  const limits = limitsOf(context, session);
+  const { queueMessagesMax, queueBytesMax } = limits;
   const mayBeTooMuch = backlog.messages > queueMessagesMax || backlog.bytes > queueBytesMax * DOUBTFUL_SHARE;
-  if (backlog.weighed !== null) begin(context, session, durable, backlog.weighed);
-  else if (mayBeTooMuch && queueDropsOldest) {
+  if (backlog.weighed === null && mayBeTooMuch) {
     weighBacklog(context, session, durable);
     return;
-  } else if (mayBeTooMuch) durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+  }
+  if (backlog.weighed !== null && !fitsSinceLeft(backlog.weighed, limits)) {
+    if (context.limits.queueDropsOldest) begin(context, session, durable, backlog.weighed);
+    else durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+  }
   // If every group is empty, no pull follows, so the session must become live here.
   mergeArrivals(context, session, durable);
   // A backlog this short was just read for its sample. It leaves in the same write as CONNACK.

@@ -5,7 +5,8 @@ import type { ShardContext } from '../context.js';
 import { countWaiting } from './backlog.js';
 import { PullAnswer } from './pull-answer.js';
 import { RecordTimes } from './record-times.js';
-import { COUNT_WAITING, FETCH_IN_FLIGHT, FETCH_RECORDS, PULL, SURVEY, WEIGH_WAITING } from './requests.js';
+import { COUNT_WAITING, FETCH_DELIVERED, FETCH_IN_FLIGHT, FETCH_RECORDS, PULL, SURVEY, WEIGH_WAITING } from './requests.js';
+import { topicFinderOf } from './serve-delivered.js';
 import { exactReader, readPulled } from './serve-pull.js';
 import { surveyLogs } from './serve-survey.js';
 import { onWeighWaiting } from './weigh.js';
@@ -30,7 +31,10 @@ export function serveCursors(context: ShardContext): void {
   );
   peers.serve(FETCH_RECORDS, (sequences, call) => answer(call, exactReader(context, call.log, sequences)));
   peers.serve(FETCH_IN_FLIGHT, ({ sequences, takesReferences }, call) =>
-    answer(call, exactReader(context, call.log, sequences, true, takesReferences)),
+    answer(call, exactReader(context, call.log, sequences, { includesExpired: true, takesReferences })),
+  );
+  peers.serve(FETCH_DELIVERED, (request, call) =>
+    answer(call, exactReader(context, call.log, request.sequences, { findTopic: topicFinderOf(context, request) })),
   );
   // The session relies on pushes from a group that is listed as empty, and a full link may drop them.
   peers.serve(COUNT_WAITING, (request, call) =>

@@ -56,6 +56,13 @@ export interface InFlightRequest {
   readonly takesReferences: boolean;
 }
 
+export interface DeliveredRequest {
+  /** They must rise. */
+  readonly sequences: readonly Sequence[];
+  /** For each sequence the hash of the topic under which it was pushed, as a signed 32-bit integer. */
+  readonly topicHashes: readonly number[];
+}
+
 export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   /** Asks to list the groups without a waiting record too, which saves pulling from them. Earlier releases ignore this. */
   readonly listsEmpty?: boolean;
@@ -69,6 +76,8 @@ export type CountedGroup = readonly [group: GroupId, count: number, bytes: numbe
 export interface WeighRequest extends Omit<PullRequest, 'from'> {
   /** Each ends where the count ended. Later messages did not wait, because the client is there. */
   readonly stretches: readonly (readonly [group: GroupId, from: Sequence, end: Sequence])[];
+  /** When the client left, in microseconds since the epoch. Earlier releases omit this. */
+  readonly leftUs?: number;
 }
 
 /** The messages of a group that wait for a session: their number, and stretches of the newest, from the newest back. */
@@ -76,6 +85,8 @@ export interface WeighedGroup {
   readonly group: GroupId;
   readonly count: number;
   readonly stretches: readonly WeighedStretch[];
+  /** The part of these stretches that was published after the client had left. Earlier releases omit this. */
+  readonly sinceLeft?: readonly [messages: number, bytes: number];
 }
 
 export interface WeighedStretch {
@@ -105,6 +116,13 @@ export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = {
 export const FETCH_IN_FLIGHT: RequestKind<InFlightRequest, Pulled> = {
   name: 'fetch-in-flight',
   feature: 'stored-flights',
+  whenLeadEnds: 'ask-again',
+};
+
+/** Like `FETCH_RECORDS`, for records that were pushed before and may not name their topics. */
+export const FETCH_DELIVERED: RequestKind<DeliveredRequest, Pulled> = {
+  name: 'fetch-delivered',
+  feature: 'delivered-topics',
   whenLeadEnds: 'ask-again',
 };
 

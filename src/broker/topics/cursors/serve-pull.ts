@@ -8,6 +8,7 @@ import { addMessage, addPlainRecord, isPlainRecord, orderOf, readMessage } from 
 import type { FilterPositions } from '../ports.js';
 import { PullAnswer } from './pull-answer.js';
 import type { LargeRecord, Pulled, PullRequest } from './requests.js';
+import type { TopicFinder } from './serve-delivered.js';
 
 /** No session has this number. */
 const NOBODY = 0;
@@ -63,17 +64,22 @@ function referenceOf(group: GroupId, sequence: Sequence, batch: RecordBatch, ses
   return [group, sequence, orderOf(batch), message.own > 0 && message.own === session];
 }
 
+interface ExactOptions {
+  readonly includesExpired?: boolean;
+  readonly takesReferences?: boolean;
+  readonly findTopic?: TopicFinder;
+}
+
 /** Reads exactly these records, as far as they are there. The function that it returns goes on where it was stopped by StoreError busy. */
 export function exactReader(
   context: ShardContext,
   log: GroupLog,
   wanted: readonly Sequence[],
-  includesExpired = false,
-  takesReferences = false,
+  { includesExpired = false, takesReferences = false, findTopic }: ExactOptions = {},
 ): () => Pulled {
   const sequences = Float64Array.from(wanted);
   const answer = new PullAnswer();
-  const add = collect(context, answer, NOBODY, includesExpired);
+  const add = collect(context, answer, NOBODY, includesExpired, findTopic);
   let at = 0;
   const visit: RecordVisitor = (sequence, partition, batch) => {
     while (sequences[at] <= sequence) at += 1;
@@ -97,19 +103,21 @@ function collect(
   answer: PullAnswer,
   session: number,
   includesExpired = false,
+  findTopic?: TopicFinder,
 ): (sequence: Sequence, partition: number, batch: RecordBatch) => boolean {
-  return (sequence, _partition, batch) => {
-    if (isPlainRecord(batch)) {
+  return (sequence, partition, batch) => {
+    const named = findTopic?.(sequence, partition, batch) ?? null;
+    if (named === null && isPlainRecord(batch)) {
       if (addPlainRecord(answer.frames, batch)) answer.added(sequence, orderOf(batch), false);
       return true;
     }
-    const message = readMessage(batch);
+    const message = readMessage(batch, named);
     if (message === null || (message.notFor > 0 && message.notFor === session)) return true;
     if (!includesExpired && message.isExpired(context.nowMs)) {
       answer.expired += 1;
       return true;
     }
-    addMessage(answer.frames, batch, message, context.nowMs);
+    addMessage(answer.frames, batch, message, context.nowMs, named);
     answer.added(sequence, orderOf(batch), message.own > 0 && message.own === session);
     return true;
   };

@@ -63,6 +63,7 @@ class Weighing {
   #open: OpenStretch | null = null;
   #messages = 0;
   #bytes = 0;
+  readonly #sinceLeft: [messages: number, bytes: number] = [0, 0];
 
   constructor(context: ShardContext, log: GroupLog, question: WeighRequest, start: Sequence, end: Sequence) {
     this.#context = context;
@@ -73,7 +74,7 @@ class Weighing {
   }
 
   get result(): WeighedGroup {
-    return { group: this.#log.id, count: this.#count, stretches: this.#stretches };
+    return { group: this.#log.id, count: this.#count, stretches: this.#stretches, sinceLeft: this.#sinceLeft };
   }
 
   /** Does a piece of the work. @throws StoreError busy: the same piece again, later. */
@@ -133,6 +134,10 @@ class Weighing {
         }
         stretch.messages += 1;
         stretch.bytes += weight;
+      }
+      if (weight > 0 && orderOf(batch) >= (this.#question.leftUs ?? 0)) {
+        this.#sinceLeft[0] += 1;
+        this.#sinceLeft[1] += weight;
       }
       return true;
     };

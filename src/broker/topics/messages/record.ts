@@ -112,8 +112,14 @@ export function readMessage(batch: RecordBatch, named: Uint8Array | null = null)
 }
 
 /** Writes the frame of `messageOf` straight into a sink. @param headers the result of `readMessage` for this record. */
-export function addMessage(frames: FrameSink, batch: RecordBatch, headers: FoundHeaders, nowMs: number): void {
-  writeFrame(frames, batch, headers, nowMs, NOTHING, null);
+export function addMessage(
+  frames: FrameSink,
+  batch: RecordBatch,
+  headers: FoundHeaders,
+  nowMs: number,
+  named: Uint8Array | null = null,
+): void {
+  writeFrame(frames, batch, headers, nowMs, NOTHING, named);
 }
 
 /** Writes a PUBLISH into the sink, or into memory of its own if there is no sink. @returns the memory that was written to. */

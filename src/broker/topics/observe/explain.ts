@@ -5,6 +5,7 @@ import type { SubscriptionOptions } from '../../core/model.js';
 import { keepAliveMsOf, MS_PER_TICK } from '../clients/keep-alive.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { countLeftovers } from '../cursors/leftovers.js';
 import { filterToMatch, parseShared } from '../names/topic-syntax.js';
 import { namesOf } from '../rewrite/rewrite-names.js';
 import { targetFor } from '../rewrite/rewrite-rule.js';
@@ -191,10 +192,21 @@ function rewrittenOf(context: ShardContext, tenant: string, session: Session | n
   return session === null ? whole : (targetFor(rewritten.parts, namesOf(session)) ?? whole);
 }
 
+/** A session counts what the logs have lost only when it reads on, so the logs are asked about one whose client is away. */
+async function explainWithLosses(context: ShardContext, ask: ExplainAsk, session: Session | undefined): Promise<Explanation> {
+  const durable = session?.connection === null ? session.durable : null;
+  const losses = new Promise<number>((resolve) =>
+    durable === null ? resolve(0) : countLeftovers(context, durable, ({ lost }) => resolve(lost)),
+  );
+  const [explanation, lost] = await Promise.all([explainInCluster(context, ask), losses]);
+  if (lost === 0 || explanation.session === null) return explanation;
+  return { ...explanation, session: { ...explanation.session, gap: explanation.session.gap + lost } };
+}
+
 function wakeAndExplain(context: ShardContext, ask: ExplainAsk): Promise<Explanation> {
   const key = sessionKey(ask.tenant, ask.clientId);
   return new Promise((resolve) =>
-    context.broker.retained.whenLoaded(() => resolve(withSession(context, key, () => explainInCluster(context, ask)))),
+    context.broker.retained.whenLoaded(() => resolve(withSession(context, key, (session) => explainWithLosses(context, ask, session)))),
   );
 }
 

@@ -127,7 +127,9 @@ export class HandOut {
     const taken = this.#take(view);
     if (taken === null) return 0;
     const { route, frame } = taken;
-    if (route.log !== null && needsCopy(this.#context, route, this.#knowsAllTopics)) this.#copies.add(route.log, frame);
+    // Only a copy has a place from which a slow subscriber can read the message later.
+    const needsPlace = !route.isUnheard && qosOf(frame[0]) > 0;
+    if (route.log !== null && (needsPlace || needsCopy(this.#context, route, this.#knowsAllTopics))) this.#copies.add(route.log, frame);
     else if (isWanted(this.#context, route)) this.#unindexed.push(frame);
     return frame.length;
   }

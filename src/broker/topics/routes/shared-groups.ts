@@ -6,13 +6,15 @@ import { SharedGroup } from './shared-group.js';
 import type { Subscription } from './subscription.js';
 import { TopicTrie } from './topic-trie.js';
 
-/** By turns, and kept only for members that outlive their connection. */
+/** Round robin without limits. */
 export const BY_TURNS: SharedPolicies = () => ({
   strategy: 'round-robin',
   isDurable: false,
   keepMs: 0,
   messagesMax: Number.MAX_SAFE_INTEGER,
   bytesMax: Number.MAX_SAFE_INTEGER,
+  activeMessagesMax: Number.MAX_SAFE_INTEGER,
+  activeBytesMax: Number.MAX_SAFE_INTEGER,
 });
 
 /** Groups whose load is counted in one tick. */

@@ -92,6 +92,8 @@ export class DurableSession {
   backlog: Backlog | null = null;
   /** What the limits of the queue leave of what waited; null: all of it. */
   room: QueueRoom | null = null;
+  /** When its client last left, in milliseconds since the epoch; 0 if that is unknown. */
+  leftAtMs = 0;
   /** The limits of a bridge, which its row must keep while it is offline. Null for other sessions. */
   queueLimits: QueueLimits | null = null;
   /** Rows that the next turn writes. At first both: a session without its progress would begin anew. */

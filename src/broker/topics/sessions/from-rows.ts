@@ -13,6 +13,8 @@ export function sessionOfRows(context: ShardContext, key: string, row: SessionRo
   const session = context.makeSession(key, row.protocol);
   const durable = new DurableSession(row.uid);
   session.durable = durable;
+  // A session that was online when its holder died has lost its client just now.
+  if (Number.isFinite(row.endsAtMs)) durable.leftAtMs = row.endsAtMs === 0 ? context.nowMs : row.endsAtMs - row.expirySeconds * 1000;
   durable.queueLimits = row.queueLimits ?? null;
   session.claimedAtMs = row.claimedAtMs;
   session.version = row.version;

@@ -96,6 +96,7 @@ export function dropFilter(durable: DurableSession, filter: string): void {
 export function onOffline(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null) return;
+  durable.leftAtMs = context.nowMs;
   forgetPulls(context, durable);
   dropDowngraded(context, session, durable);
   session.queue?.dropLogged(

@@ -1,34 +1,21 @@
+import { groupBy } from '../../../base/group-by.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength, topicHashOf } from '../../../wire/frame/frame.js';
 import type { Overflow, Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { FETCH_RECORDS, type Pulled } from '../cursors/requests.js';
+import { FETCH_DELIVERED, FETCH_RECORDS, type Pulled } from '../cursors/requests.js';
+import { ACTIVE_MS } from '../limits.js';
 import { describeRun } from '../messages/run-view.js';
 import type { Delivery, LogPlaces } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
+import { OverflowPage, PAGE_BYTES, PAGE_MESSAGES } from './overflow-page.js';
 import { mayReceiveFrame } from './rights.js';
 
-/** A client counts as reading if it has acknowledged a message within this time. */
-const READING_MS = 5000;
-/** The limits of one page, which is read with one request to each log group. */
-const PAGE_MESSAGES = 512;
-const PAGE_BYTES = 512 * 1024;
 /** The memory of one position, as the backlog budget counts it. */
-const POSITION_BYTES = 64;
-/** A session may have this many positions for each message that its queue takes. */
+const POSITION_BYTES = 32;
+/** A session may have this many positions for each message that the limits of an active reader allow. */
 const POSITIONS_PER_QUEUED = 10;
-
-/** Consecutive messages for one session, in columns. */
-interface Page {
-  readonly groups: GroupId[];
-  readonly sequences: Sequence[];
-  readonly topicHashes: number[];
-  readonly forms: Form[];
-  bytes: number;
-}
-
-type Form = Pick<Delivery, 'qos' | 'retain' | 'identifiers'>;
 
 /**
  * The messages that do not fit into the queue of a clean session whose client is still reading. Only their positions are kept, in the
@@ -38,7 +25,7 @@ class LogOverflow implements Overflow {
   length = 0;
   readonly #context: ShardContext;
   readonly #session: Session;
-  readonly #pages: Page[] = [];
+  readonly #pages: OverflowPage[] = [];
   #isReading = false;
 
   constructor(context: ShardContext, session: Session) {
@@ -52,12 +39,7 @@ class LogOverflow implements Overflow {
     const form = last?.qos === qos && last.retain === retain && last.identifiers === identifiers ? last : { qos, retain, identifiers };
     const topicHash = topicHashOf(run.bytes, 0);
     for (let at = first; at < run.count; at += 1) {
-      const page = this.#openPage();
-      page.groups.push(group);
-      page.sequences.push(sequences[at]);
-      page.topicHashes.push(topicHash);
-      page.forms.push(form);
-      page.bytes += run.bytes.length / run.count;
+      this.#openPage().add(group, sequences[at], topicHash, form, run.bytes.length / run.count);
     }
     this.#count(run.count - first);
   }
@@ -68,34 +50,40 @@ class LogOverflow implements Overflow {
     const page = this.#pages.shift();
     if (page === undefined) return;
     this.#isReading = true;
-    const groups = new Set(page.groups);
+    const { peers, features } = this.#context;
+    const groups = groupBy(page.forms.keys(), (at) => page.groupAt(at));
     const found = new Map<GroupId, Map<Sequence, Uint8Array>>();
     let expired = 0;
-    for (const group of groups) {
-      const sequences = page.sequences.filter((_, at) => page.groups[at] === group).sort((left, right) => left - right);
-      this.#context.peers.ask(FETCH_RECORDS, group, [...new Set(sequences)], (answer) => {
-        found.set(group, answer === null ? new Map() : framesOf(answer));
+    for (const [group, places] of groups) {
+      const hashes = new Map(places.map((at) => [page.sequenceAt(at), page.topicHashAt(at)]));
+      const sequences = [...hashes.keys()].sort((left, right) => left - right);
+      const onAnswer = (answer: Pulled | null): void => {
+        found.set(group, answer === null || page.hasRestarted(group) ? new Map() : framesOf(answer));
         expired += answer?.expired ?? 0;
         // A leader on this shard answers within the call, in the middle of another delivery.
         if (found.size === groups.size) this.#context.later(() => this.#onPage(page, found, expired));
-      });
+      };
+      const topicHashes = sequences.map((sequence) => hashes.get(sequence) ?? 0);
+      if (features.has('delivered-topics')) peers.ask(FETCH_DELIVERED, group, { sequences, topicHashes }, onAnswer);
+      else peers.ask(FETCH_RECORDS, group, sequences, onAnswer);
     }
   }
 
   end(): void {
+    this.#context.counts[DROP.sessionEnded] += this.length;
     this.#count(-this.length);
     this.#session.overflow = null;
   }
 
-  #onPage(page: Page, found: ReadonlyMap<GroupId, ReadonlyMap<Sequence, Uint8Array>>, expired: number): void {
+  #onPage(page: OverflowPage, found: ReadonlyMap<GroupId, ReadonlyMap<Sequence, Uint8Array>>, expired: number): void {
     const context = this.#context;
     const session = this.#session;
     if (session.overflow !== this) return;
     let missing = 0;
     for (const [at, form] of page.forms.entries()) {
-      const frame = found.get(page.groups[at])?.get(page.sequences[at]);
-      // Retention may have removed the record. That of a Kafka producer may not name the topic under which it was delivered.
-      if (frame === undefined || topicHashOf(frame, 0) !== page.topicHashes[at]) missing += 1;
+      const frame = found.get(page.groupAt(at))?.get(page.sequenceAt(at));
+      // Retention may have removed the record. Before feature level 11, one that does not name its topic cannot be read again.
+      if (frame === undefined || (topicHashOf(frame, 0) | 0) !== page.topicHashAt(at)) missing += 1;
       else if (mayReceiveFrame(context, session, frame, 0))
         session.openQueue(context.limits).admit({ run: describeRun(frame, 1, 5, context.nowMs), ...form, log: null });
     }
@@ -107,10 +95,11 @@ class LogOverflow implements Overflow {
     session.drain();
   }
 
-  #openPage(): Page {
+  #openPage(): OverflowPage {
+    const { lastPushGap } = this.#context;
     const last = this.#pages.at(-1);
-    if (last !== undefined && last.forms.length < PAGE_MESSAGES && last.bytes < PAGE_BYTES) return last;
-    const page: Page = { groups: [], sequences: [], topicHashes: [], forms: [], bytes: 0 };
+    if (last !== undefined && !last.isFull && last.gap === lastPushGap) return last;
+    const page = new OverflowPage(lastPushGap);
     this.#pages.push(page);
     return page;
   }
@@ -124,11 +113,10 @@ class LogOverflow implements Overflow {
 /** Leaves the messages of a delivery from number `first` on to the log. @returns false if they have to be dropped instead. */
 export function maybeOverflow(context: ShardContext, session: Session, delivery: Delivery, first: number): boolean {
   const { log, qos } = delivery;
-  const isReading = session.slot >= 0 && session.acknowledged > 0 && context.nowMs - session.silentSinceMs < READING_MS;
-  // The sequences of a log group in memory begin again with each leader.
-  if (!isReading || qos === 0 || log === null || context.journal.isVolatile(log.group)) return false;
+  const isReading = session.slot >= 0 && session.acknowledged > 0 && context.nowMs - session.silentSinceMs < ACTIVE_MS;
+  if (!isReading || qos === 0 || log === null) return false;
   const overflow = session.overflow instanceof LogOverflow ? session.overflow : new LogOverflow(context, session);
-  if (overflow.length >= context.limits.queueMessagesMax * POSITIONS_PER_QUEUED) return false;
+  if (overflow.length >= context.limits.activeMessagesMax * POSITIONS_PER_QUEUED) return false;
   session.overflow = overflow;
   overflow.add(delivery, log, first);
   return true;

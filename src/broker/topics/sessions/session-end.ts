@@ -7,6 +7,7 @@ import { countInTenant } from '../gate/connections.js';
 import { endShared } from '../shared/membership.js';
 import { leaveExclusive } from './exclusive.js';
 import { endDurable } from './life.js';
+import { AWAITS_PUBCOMP } from './outbound.js';
 import { publishWill } from './publish-will.js';
 import type { Will } from './will.js';
 
@@ -62,6 +63,16 @@ export function keepSession(context: ShardContext, session: Session): void {
   session.chargeTo(context.overload.backlogs);
 }
 
+/** The deliveries in flight of which the client has not said that they have arrived. */
+function unreceivedOf({ outbound, durable }: Session): number {
+  const restored = durable?.restored?.flights.filter(({ state }) => state !== AWAITS_PUBCOMP).length ?? 0;
+  let sent = 0;
+  outbound?.forEach((_packetId, state) => {
+    if (state !== AWAITS_PUBCOMP) sent += 1;
+  });
+  return restored + sent;
+}
+
 /** The session and all it holds are gone. A will that still waited is due now. */
 export function endSession(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
@@ -70,9 +81,9 @@ export function endSession(context: ShardContext, session: Session): void {
   context.deadlines.delete(session);
   releaseWaiters(context, session);
   session.overflow?.end();
-  // What moves to another shard is not lost, and what is durable was counted when it was passed over.
-  if (!session.isMoving) context.counts[DROP.sessionEnded] += session.queue?.length ?? 0;
   endShared(context, session);
+  // What moves to another shard is not lost, and what came from a shared queue has just gone back to it.
+  if (!session.isMoving) context.counts[DROP.sessionEnded] += (session.queue?.length ?? 0) + unreceivedOf(session);
   leaveExclusive(context, session);
   context.broker.forget(session);
   endDurable(context, session);

@@ -60,6 +60,8 @@ interface DurableState {
   readonly newestLeadMs: number;
   /** Earlier versions neither send nor read it. */
   readonly mayHaveReceived?: boolean;
+  /** Earlier versions neither send nor read it. */
+  readonly leftAtMs?: number;
   /** Versions before 0.10 neither write nor read it. */
   readonly sentRetained?: readonly [entries: readonly number[], skips: readonly number[]] | null;
 }
@@ -116,6 +118,7 @@ function encodeDurable(durable: DurableSession, referred: DurableState['restored
     receivedGroups: [...durable.receivedGroups],
     newestLeadMs: durable.newestLeadMs,
     mayHaveReceived: durable.mayHaveReceived,
+    leftAtMs: durable.leftAtMs,
     sentRetained: durable.sentRetained && [durable.sentRetained.entries(true), durable.sentRetained.skips],
   };
 }
@@ -128,6 +131,7 @@ function decodeDurable(state: DurableState): DurableSession {
     cursor.restoreStretches(stretches);
   }
   durable.coming = state.since;
+  durable.leftAtMs = state.leftAtMs ?? 0;
   durable.restored = state.restored;
   durable.newestLeadMs = state.newestLeadMs;
   if (state.sentRetained) durable.sentRetained = new SentRetained(...state.sentRetained);

@@ -26,6 +26,9 @@ export interface SharedPolicy {
   /** Of messages that wait; beyond, the oldest go. Of the shard's share of the queue. */
   readonly messagesMax: number;
   readonly bytesMax: number;
+  /** Take the place of those limits while a member acknowledges messages. They may be infinite. */
+  readonly activeMessagesMax: number;
+  readonly activeBytesMax: number;
 }
 
 /** By the group's name and the filter inside. */
@@ -45,7 +48,7 @@ export interface SharedChoice<S> {
 }
 
 /*
-  Queues of shared subscriptions. Where a member outlives its connection, or the settings say so, what is published with QoS 1 or 2 is kept
+  Queues of shared subscriptions. Where a member has QoS 1 or 2, or the settings say so, what is published with QoS 1 or 2 is kept
   while nobody can take it. Nothing is copied: a queue is a cursor over the index of the inner filter, in each group of the journal, and its owner
   is the shard that has the group.
 

@@ -102,10 +102,6 @@ export class QueueMembers {
     this.#random = new SeededRandom(seed);
   }
 
-  get hasDurable(): boolean {
-    return this.all.some(({ isDurable, isGone }) => isDurable && !isGone);
-  }
-
   get isEmpty(): boolean {
     return this.all.every(({ isGone }) => isGone);
   }

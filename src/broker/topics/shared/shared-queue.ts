@@ -1,5 +1,6 @@
 import type { GroupId, GroupLog, RecordBatch, Sequence } from '../../../journal/ports.js';
 import { isBusy } from '../../../storage/ports.js';
+import { ACTIVE_MS } from '../limits.js';
 import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
 import type { QueuedGroup, QueueView, SharedPolicy, SharedQueueHost } from './ports.js';
@@ -42,6 +43,10 @@ export class SharedQueue implements QueuedGroup {
   readonly parts: Map<GroupId, QueuePart> = new Map();
   /** Since when nobody is left for whom it would be kept. 0: somebody is. Infinity: the homes are being asked. */
   unwantedSinceMs = 0;
+  /** Only members with clean sessions have wanted it since it began, so it ends with the last of them. */
+  isTransient = false;
+  /** When a member last acknowledged a message, or nothing waited. It is null until the first tick. */
+  activeAtMs: number | null = null;
   isDirty = false;
   /** Who waits for its rows to be durable; null: they are. */
   beginning: (() => void)[] | null = null;
@@ -176,7 +181,8 @@ export class SharedQueue implements QueuedGroup {
       if (part.wake(nowMs) || part.lost > 0) this.#desk.noteDirty(this);
       waiting += part.waiting;
     }
-    const limit = this.#messagesMax(waiting);
+    if (waiting === 0 || this.activeAtMs === null) this.activeAtMs = nowMs;
+    const limit = this.#messagesMax(waiting, nowMs - this.activeAtMs < ACTIVE_MS);
     if (waiting > limit) this.#dropOldest(Math.min(waiting - limit, DROPPED_PER_TICK), nowMs);
     if (waiting > 0 && this.members.room > 0) this.#desk.noteDirty(this);
   }
@@ -309,9 +315,10 @@ export class SharedQueue implements QueuedGroup {
     }
   }
 
-  #messagesMax(waiting: number): number {
-    const { messagesMax, bytesMax } = this.policy;
-    if (this.#leavesAtOnce(waiting)) return messagesMax;
+  #messagesMax(waiting: number, isActive: boolean): number {
+    const messagesMax = isActive ? this.policy.activeMessagesMax : this.policy.messagesMax;
+    const bytesMax = isActive ? this.policy.activeBytesMax : this.policy.bytesMax;
+    if (bytesMax === Number.POSITIVE_INFINITY || this.#leavesAtOnce(waiting)) return messagesMax;
     const mean = this.#meanBytes();
     return mean === 0 ? messagesMax : Math.min(messagesMax, Math.floor(bytesMax / mean));
   }

@@ -115,6 +115,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       const { group, filter } = partsOfShared(queue.key);
       queue.policy = this.#parts.policies(group, filter);
       if (queue.policy.isDurable && !queue.members.isEmpty) this.#begin(queue);
+      if (queue.policy.isDurable) queue.isTransient = false;
       this.noteDirty(queue);
     }
   }
@@ -257,10 +258,11 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       queue.members.all.push(member);
       members.set(number, { queue, member });
       if (needsQueue(queue, member)) this.#begin(queue);
+      if (needsDurableQueue(queue, member)) queue.isTransient = false;
       this.noteDirty(queue);
     }
-    // What is promised by the answer outlives this process.
-    if (queue.beginning === null) onJoined();
+    // What is promised to a persistent session outlives this process. A clean one need not wait for the disk.
+    if (queue.beginning === null || queue.isTransient) onJoined();
     else queue.beginning.push(onJoined);
   }
 
@@ -294,6 +296,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (let i = 0; i < released.length; i += 2) queue.release(member, released[i], released[i + 1]);
     for (let i = 0; i < refused.length; i += 2) queue.refuse(member, refused[i], refused[i + 1]);
     member.onAcknowledged(acknowledged, this.host.nowMs());
+    if (acknowledged > 0) queue.activeAtMs = this.host.nowMs();
     member.inHand = Math.max(0, member.inHand - acknowledged - (released.length + refused.length) / 2);
     this.noteDirty(queue);
     if (member.isGone) this.#maybeForget(queue, member);
@@ -311,6 +314,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     queue.releaseAll(member);
     if (member.isDurable) for (const part of queue.parts.values()) this.#recalls.add(this.host, queue, part, member.consumer);
     this.noteDirty(queue);
+    if (queue.isTransient && queue.isQueued && queue.members.all.length === 0) this.#placement.remove(queue);
     if (!queue.isQueued && queue.members.all.length === 0) this.#byKey.delete(queue.key);
   }
 
@@ -327,6 +331,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     if (queue.isQueued) return;
     this.#placement.place(queue);
     if (!queue.isQueued) return;
+    queue.isTransient = !queue.members.all.some((member) => needsDurableQueue(queue, member));
     const waiting: (() => void)[] = [];
     queue.beginning = waiting;
     const onCommitted = (lost: readonly GroupId[]): void => {
@@ -369,11 +374,15 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   }
 }
 
-function isWanted({ members, policy }: SharedQueue): boolean {
-  return members.hasDurable || (policy.isDurable && !members.isEmpty);
+function isWanted(queue: SharedQueue): boolean {
+  return queue.members.all.some((member) => !member.isGone && (member.isDurable || needsQueue(queue, member)));
 }
 
-function needsQueue({ policy }: SharedQueue, { isDurable, qos }: QueueMember): boolean {
+function needsQueue({ policy }: SharedQueue, { qos }: QueueMember): boolean {
+  return qos > 0 || policy.isDurable;
+}
+
+function needsDurableQueue({ policy }: SharedQueue, { isDurable, qos }: QueueMember): boolean {
   return (isDurable && qos > 0) || policy.isDurable;
 }
 

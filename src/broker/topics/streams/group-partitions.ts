@@ -2,7 +2,7 @@ import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { GroupLog, Offset, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { LogTarget } from '../../core/model.js';
-import { wantedOf } from '../cursors/serve-pull.js';
+import { lostOf, wantedOf } from '../cursors/serve-pull.js';
 import { sampleBuckets } from '../cursors/serve-survey.js';
 import type { FilterPositions } from '../ports.js';
 import type { KnownProducer } from '../publish/ports.js';
@@ -35,6 +35,10 @@ export class GroupPartitions implements Partitions {
   countIndexed(filters: FilterPositions, from: Sequence, countMax: number): { readonly count: number; readonly isCut: boolean } {
     const { count, isCut } = wantedOf(this.#log, filters, from, countMax);
     return { count: Math.round(count * (sampleBuckets(this.#log, filters, from)?.share ?? 1)), isCut };
+  }
+
+  countLost(filters: FilterPositions, from: Sequence): number {
+    return lostOf(this.#log, filters, from, this.#log.nextSequence);
   }
 
   deleteBelow({ stream, partition }: LogTarget, offset: Offset): void {

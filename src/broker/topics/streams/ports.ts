@@ -159,6 +159,8 @@ export interface Partitions {
   producersOf(target: LogTarget): readonly KnownProducer[];
   /** Counts the records that the indexes of the filters have. `isCut` means that there are more than `countMax`. */
   countIndexed(filters: FilterPositions, from: Sequence, countMax: number): { readonly count: number; readonly isCut: boolean };
+  /** Counts the records of the filters that have left the log. */
+  countLost(filters: FilterPositions, from: Sequence): number;
   /** The records before the offset are gone for all readers. */
   deleteBelow(target: LogTarget, offset: Offset): void;
   /** Calls back when the deletions so far are committed. */

@@ -84,7 +84,15 @@ export class QueueWorld {
       interest: { add: () => {}, remove: () => {} },
       versions: { groupsOf: () => this.logs.map(({ id }) => id), isEverywhere: () => true },
     };
-    const policy = { strategy: this.#strategy, isDurable: true, keepMs: 1e9, messagesMax: 1e9, bytesMax: 1e12 };
+    const policy = {
+      strategy: this.#strategy,
+      isDurable: true,
+      keepMs: 1e9,
+      messagesMax: 1e9,
+      bytesMax: 1e12,
+      activeMessagesMax: 1e9,
+      activeBytesMax: 1e12,
+    };
     this.#owner = new SharedQueues({ policies: () => policy, seed: 7, filters, log: SILENT_LOGGER });
     this.#waiting = [];
     this.#owner.host = this.#host();

@@ -24,7 +24,15 @@ function openQueue() {
     frameLength: 4,
     onDropped: (count, why) => dropped.push([count, why]),
   };
-  const policy = { strategy: 'round-robin', isDurable: true, keepMs: 1e9, messagesMax: 1e9, bytesMax: 400 } as const;
+  const policy = {
+    strategy: 'round-robin',
+    isDurable: true,
+    keepMs: 1e9,
+    messagesMax: 1e9,
+    bytesMax: 400,
+    activeMessagesMax: 1e9,
+    activeBytesMax: 400,
+  } as const;
   const desk = { host: host as SharedQueueHost, takeGiven: () => new Given(), give: () => {}, noteDirty: () => {} };
   const queue = new SharedQueue(`$share/workers/${FILTER}`, FILTER, policy, 1, desk);
   queue.begin([log]);
