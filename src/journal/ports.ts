@@ -3,7 +3,7 @@ import type { BatchPlace } from '../wire/batch-places.js';
 import type { BatchView } from './batch/batch-view.js';
 import type { BatchWriter } from './batch/batch-writer.js';
 import type { DirectUploads, UploadedBatch } from './direct/ports.js';
-import type { IndexReaders, KeptUse } from './kept/ports.js';
+import type { IndexReaders, KeptUse } from './index-readers.js';
 
 /*
   What the broker, the protocols and the runtime see of the journal. One journal per shard, called on its shard's thread only.
@@ -201,7 +201,7 @@ export interface SequenceIndex {
   readonly count: number;
   /** How many of them are `from` or later: exact but for the sealed segment that `from` falls into, where they count as if they lay evenly. @throws StoreError busy. */
   countFrom(from: Sequence): number;
-  /** Counts the entries from `from` to before `to` that were removed with their segments, and not kept (kept/README.md). */
+  /** Counts the entries from `from` to before `to` that were removed with their segments, and not kept (index/remains.ts). */
   countLost(from: Sequence, to: Sequence): number;
   /** Last committed sequence; 0 if there was none. */
   readonly last: Sequence;

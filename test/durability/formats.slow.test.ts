@@ -17,6 +17,7 @@ import { expectConnectors } from './formats/connector-content.js';
 import { expectAccounts, expectContent } from './formats/content.js';
 import { expectFleet } from './formats/fleet-content.js';
 import { expectKafka } from './formats/kafka-content.js';
+import { expectKept } from './formats/kept-content.js';
 import { expectRocketMq } from './formats/rocketmq-content.js';
 import { NEEDS_ROOT } from './full-lane.js';
 import { mountSmall } from './mounts.js';
@@ -51,6 +52,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   if (format >= 14) await expectConnectors(context, dataPath, format);
   if (format >= 18) await expectKafka(broker.portOf('kafka.tcp'));
   if (format >= 19) await expectFleet(broker.url);
+  if (format >= 20) await expectKept(broker.url, dataPath);
   assert.deepEqual(broker.alarms(), []);
   const shape = JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8'));
   if (shape.member === undefined) assert.ok(shape.groupLanes > 1, 'the one lane was split');
@@ -63,7 +65,17 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
   const archive = join(newFolder(context), 'this.gz');
-  await promisify(execFile)(process.execPath, [MAKE, '--amqp', '--rocketmq', '--connectors', '--kafka', '--fleet', MAIN, archive]);
+  await promisify(execFile)(process.execPath, [
+    MAKE,
+    '--amqp',
+    '--rocketmq',
+    '--connectors',
+    '--kafka',
+    '--fleet',
+    '--kept',
+    MAIN,
+    archive,
+  ]);
   await expectWhole(context, archive, 20);
 });
 

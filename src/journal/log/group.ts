@@ -5,7 +5,6 @@ import type { BatchWriter } from '../batch/batch-writer.js';
 import type { DirectUploads } from '../direct/ports.js';
 import { SequenceIndexes } from '../index/sequence-indexes.js';
 import type { BlockKeeper, EntryPlace } from '../keeper.js';
-import { KeptRecords } from '../kept/kept-records.js';
 import { partitionKeyOf } from '../partition-key.js';
 import { durableSiblingOf, MEMORY_STREAMS_FROM, memorySiblingOf } from '../placement.js';
 import type {
@@ -28,6 +27,7 @@ import { StateTables } from '../state/state-tables.js';
 import { ENTRY_HEAD_BYTES, forEachBlock } from './entry.js';
 import { storedGeneration } from './generation.js';
 import type { InflatedBatches } from './inflated-batches.js';
+import { KeptRecords } from './kept-records.js';
 import { HOUSEKEEPING_TABLES, LEAD_TABLE } from './own-tables.js';
 import { Partition, type RowVisitor, WHOLE_TABLE } from './partition.js';
 import type { PendingBatch, PendingBytes, Writers } from './pending-batch.js';

@@ -1,7 +1,7 @@
 import { INDEX_NUMBERS_TABLE, INDEX_TABLE } from '../index/definitions.js';
 import { REMAINS_TABLE } from '../index/remains.js';
-import { KEPT_TABLE } from '../kept/kept-records.js';
 import { MANIFEST_TABLE } from '../remote/manifest.js';
+import { KEPT_TABLE } from './kept-records.js';
 import { WHOLE_TABLE } from './partition.js';
 import { STARTS_TABLE } from './retention.js';
 import { SEQUENCE_TABLE } from './sequence-mark.js';

@@ -1,11 +1,11 @@
 import type { Logger } from '../../base/logger.js';
 import { isBusy } from '../../storage/ports.js';
-import type { RecordKeeper } from '../kept/record-keeper.js';
 import type { Offset, PartitionKey, RetentionLimits, StateTable } from '../ports.js';
 import type { BatchRows, SealedPart } from './batch-rows.js';
 import { readU48, writeU48 } from './entry.js';
 import type { Lane } from './lane.js';
 import type { Partition } from './partition.js';
+import type { RecordKeeper } from './record-keeper.js';
 import type { PartitionHold } from './retention-holds.js';
 import { HOLDS_TABLE, heldStart, holdsIn } from './retention-holds.js';
 

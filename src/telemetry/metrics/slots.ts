@@ -109,7 +109,7 @@ export const COUNT = {
   /** Row, by drops.ts: the drops of the other protocols. */
   protocolDrops: 1514,
   /** Records that sessions waited for, and for which the budget of kept records had no room. */
-  keptRefused: 1545,
+  keptRefused: 1512,
 
   /** Gauges from here on. */
   sessions: 1546,

@@ -11,17 +11,18 @@ import { fillConnectors } from './connector-content.js';
 import { fill, fillAccounts } from './content.js';
 import { FLEET_SETTINGS, fillFleet } from './fleet-content.js';
 import { fillKafka } from './kafka-content.js';
+import { fillKept, KEPT_SETTINGS } from './kept-content.js';
 import { fillRocketMq } from './rocketmq-content.js';
 
 /*
   Makes the archive of a format: what a version has on the disk when it is killed.
 
-    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] [--kafka] [--fleet] OTHER/dist/src/main.js format-N.gz
+    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] [--kafka] [--fleet] [--kept] OTHER/dist/src/main.js format-N.gz
 
   With --member the node is a member of a cluster. It is the last member, so that the archive opens without other nodes.
   With --amqp it also gets queues, which needs version 0.6 or later. With --rocketmq it gets consumer groups and held messages (0.7).
   With --connectors it gets a sink, a rule, a schema and a secret (0.9). With --kafka it gets a topic with blocks of partitions (0.11).
-  With --fleet it gets sleeping sessions (0.11).
+  With --fleet it gets sleeping sessions, and with --kept a kept record and a stream with a priority (0.11).
 */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -31,6 +32,7 @@ const { values, positionals } = parseArgs({
     rocketmq: { type: 'boolean', default: false },
     connectors: { type: 'boolean', default: false },
     kafka: { type: 'boolean', default: false },
+    kept: { type: 'boolean', default: false },
     fleet: { type: 'boolean', default: false },
   },
 });
@@ -64,6 +66,7 @@ if (values.rocketmq) settings.push('rocketmq.broker.enabled=true', `rocketmq.bro
 const kafkaPort = await freePort();
 if (values.kafka) settings.push('kafka.tcp.enabled=true', `kafka.tcp.port=${kafkaPort}`);
 if (values.fleet) settings.push(...FLEET_SETTINGS);
+if (values.kept) settings.push(...KEPT_SETTINGS);
 // One shard: the archive stays small.
 const node = await NodeProcess.startFrom(main, dataPath, 'runtime.shards=1', ...settings);
 try {
@@ -74,6 +77,7 @@ try {
   if (values.connectors) await fillConnectors(dataPath);
   if (values.kafka) await fillKafka(kafkaPort);
   if (values.fleet) await fillFleet(`mqtt://127.0.0.1:${node.port}`);
+  if (values.kept) await fillKept(`mqtt://127.0.0.1:${node.port}`, dataPath);
   await fillAccounts(dataPath);
 } finally {
   await node.end('SIGKILL');

@@ -1,4 +1,4 @@
-import type { Claim, GroupClaims } from '../../../journal/kept/ports.js';
+import type { Claim, GroupClaims } from '../../../journal/index-readers.js';
 import type { GroupId, GroupLog, Sequence, SequenceIndex } from '../../../journal/ports.js';
 
 const NEVER = Number.POSITIVE_INFINITY;

@@ -1,6 +1,6 @@
 import { askAll } from '../../../base/ask-all.js';
 import { eachInSteps, runInSteps, type Steps } from '../../../base/steps.js';
-import type { GroupClaims } from '../../../journal/kept/ports.js';
+import type { GroupClaims } from '../../../journal/index-readers.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';

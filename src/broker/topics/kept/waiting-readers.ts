@@ -1,4 +1,4 @@
-import type { GroupClaims, IndexReaders } from '../../../journal/kept/ports.js';
+import type { GroupClaims, IndexReaders } from '../../../journal/index-readers.js';
 import type { GroupId, GroupLog, StreamId } from '../../../journal/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { ShardContext } from '../context.js';

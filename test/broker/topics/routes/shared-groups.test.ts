@@ -100,7 +100,15 @@ test('shared groups: new options of a member are what a route shows', () => {
 });
 
 function policyOf(strategy: SharedStrategy): SharedPolicies {
-  return () => ({ strategy, isDurable: false, keepMs: 0, messagesMax: 1000, bytesMax: 1000 });
+  return () => ({
+    strategy,
+    isDurable: false,
+    keepMs: 0,
+    messagesMax: 1000,
+    bytesMax: 1000,
+    activeMessagesMax: 1000,
+    activeBytesMax: 1000,
+  });
 }
 
 function groupOf(strategy: SharedStrategy, names: readonly string[]): { groups: SharedGroups<string>; choice: EasyChoice<string> } {

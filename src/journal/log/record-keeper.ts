@@ -1,14 +1,14 @@
 import type { Clock } from '../../base/clock.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { REMAINS_TABLE } from '../index/remains.js';
-import type { Group } from '../log/group.js';
-import type { Lane } from '../log/lane.js';
-import type { Partition } from '../log/partition.js';
+import type { GroupClaims, IndexReaders } from '../index-readers.js';
 import type { GroupId, Offset, Sequence } from '../ports.js';
-import type { GroupClaims, IndexReaders } from './ports.js';
-import { type Cut, rescue } from './rescue.js';
-import { retire, sweep } from './upkeep.js';
-import type { Work } from './work.js';
+import type { Group } from './group.js';
+import { type Cut, rescue } from './kept-rescue.js';
+import { retire, sweep } from './kept-upkeep.js';
+import type { Work } from './kept-work.js';
+import type { Lane } from './lane.js';
+import type { Partition } from './partition.js';
 
 /** A survey is repeated when it is older than both limits: a time, and a multiple of the time that it took. */
 const FRESH = { forCut: { ms: 1000, times: 20 }, forSweep: { ms: 10_000, times: 100 } } as const;
@@ -21,7 +21,7 @@ export interface KeeperParts {
   onReady(): void;
 }
 
-/** Makes retention wait until the readers of the indexes are provided for (README.md). It does one job at a time. */
+/** Makes retention wait until the readers of the indexes are provided for (broker/topics/kept/README.md). It does one job at a time. */
 export class RecordKeeper {
   /** Null: nobody reads the indexes. */
   readers: IndexReaders | null = null;

@@ -1,4 +1,4 @@
-import type { GroupId, RecordBatch, Sequence, StreamId } from '../ports.js';
+import type { GroupId, RecordBatch, Sequence, StreamId } from './ports.js';
 
 /** What the readers of one index still wait for. A record is kept if it lies in one of the two ranges. */
 export interface Claim {

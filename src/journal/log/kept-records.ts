@@ -1,9 +1,9 @@
 import { BatchView } from '../batch/batch-view.js';
 import { BatchWriter } from '../batch/batch-writer.js';
-import { readU32, readU48, writeU32, writeU48 } from '../log/entry.js';
+import type { KeptRecord, KeptUse } from '../index-readers.js';
 import { partitionKeyOf, partitionOf, streamOf } from '../partition-key.js';
 import type { Offset, PartitionKey, PartitionLog, RecordBatch, Sequence, StateTable, StreamId } from '../ports.js';
-import type { KeptRecord, KeptUse } from './ports.js';
+import { readU32, readU48, writeU32, writeU48 } from './entry.js';
 
 /*
   Copies of the records that a size limit has removed while a reader was waiting for them (format 20). Only reads by sequence find them.

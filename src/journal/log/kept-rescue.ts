@@ -1,8 +1,8 @@
-import type { Partition } from '../log/partition.js';
+import type { Claim, GroupClaims, IndexReaders } from '../index-readers.js';
 import { streamOf } from '../partition-key.js';
 import type { Offset, RecordVisitor, Sequence } from '../ports.js';
-import type { Claim, GroupClaims, IndexReaders } from './ports.js';
-import { COST, eachEntry, Pace, type Work, whenRead } from './work.js';
+import { COST, eachEntry, Pace, type Work, whenRead } from './kept-work.js';
+import type { Partition } from './partition.js';
 
 /** The records of a partition that a size limit is about to remove. */
 export interface Cut {

@@ -1,9 +1,9 @@
 import type { SegmentId } from '../../storage/ports.js';
 import { REMAINS_TABLE, Remains } from '../index/remains.js';
-import type { Group } from '../log/group.js';
+import type { Claim, GroupClaims } from '../index-readers.js';
 import type { Sequence } from '../ports.js';
-import type { Claim, GroupClaims } from './ports.js';
-import { COST, eachEntry, Pace, type Work } from './work.js';
+import type { Group } from './group.js';
+import { COST, eachEntry, Pace, type Work } from './kept-work.js';
 
 /**
  * Moves the claimed entries of a segment that is about to be removed into the remains of their indexes.
