@@ -41,14 +41,14 @@ function isWanted(key: string, { group, filter, tenant }: Omit<SharedGroupsAsk, 
 function factsOf(view: QueueView | null): SharedGroupFacts[] {
   const shared = view === null ? null : parseShared(plainFilter(view.key));
   if (view === null || shared === null) return [];
-  const { key, strategy, isQueued, members, waiting, inHand } = view;
+  const { key, strategy, isDurable: isKept, members, waiting, inHand } = view;
   return [
     {
       key,
       ...shared,
       tenant: tenantOfFilter(key),
       strategy,
-      isKept: isQueued,
+      isKept,
       members: members.length,
       durableMembers: members.filter(({ isDurable }) => isDurable).length,
       onlineMembers: members.filter(({ window }) => window > 0).length,

@@ -148,7 +148,8 @@ export interface QueuedGroup {
 export interface QueueView {
   readonly key: string;
   readonly strategy: SharedStrategy;
-  readonly isQueued: boolean;
+  /** It keeps its messages while no member is connected. */
+  readonly isDurable: boolean;
   readonly members: readonly {
     readonly front: Front;
     readonly member: number;

@@ -43,7 +43,7 @@ export class SharedQueue implements QueuedGroup {
   readonly parts: Map<GroupId, QueuePart> = new Map();
   /** Since when nobody is left for whom it would be kept. 0: somebody is. Infinity: the homes are being asked. */
   unwantedSinceMs = 0;
-  /** Only members with clean sessions have wanted it since it began, so it ends with the last of them. */
+  /** Only members with clean sessions want it, so it ends with the last of them. */
   isTransient = false;
   /** When a member last acknowledged a message, or nothing waited. It is null until the first tick. */
   activeAtMs: number | null = null;
@@ -217,7 +217,7 @@ export class SharedQueue implements QueuedGroup {
     return {
       key: this.key,
       strategy: this.policy.strategy,
-      isQueued: this.isQueued,
+      isDurable: this.isQueued && !this.isTransient,
       members,
       waiting,
       inHand,

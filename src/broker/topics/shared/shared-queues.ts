@@ -220,7 +220,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   onStreamsChanged(): void {
     for (const queue of this.#byKey.values()) {
       if (queue.isQueued) this.#placement.place(queue);
-      else if (queue.members.all.some((member) => !member.isGone && needsQueue(queue, member))) this.#begin(queue); // Its topic may have come here.
+      else if (isNeeded(queue)) this.#begin(queue); // Its topic may have come here.
       this.noteDirty(queue);
     }
   }
@@ -355,11 +355,15 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     });
   }
 
-  /** A queue that nobody wants ends after its time: at once if nothing waits or nobody is there, else when its members have had all of it. */
+  /**
+   * A queue that nobody wants ends after its time: at once if nothing waits or nobody is there, else when its members have had all of it.
+   * If clean sessions still need it, it becomes theirs.
+   */
   #maybeEnd(queue: SharedQueue, nowMs: number): void {
     const { members, policy } = queue;
     if (nowMs - queue.unwantedSinceMs < (policy.isDurable ? policy.keepMs : UNWANTED_MS)) return;
-    if (!members.isEmpty && !queue.isEmpty) return;
+    if (isNeeded(queue)) queue.isTransient = true;
+    if (isNeeded(queue) || (!members.isEmpty && !queue.isEmpty)) return;
     this.#placement.remove(queue);
     queue.unwantedSinceMs = 0;
     if (members.all.length === 0) this.#byKey.delete(queue.key);
@@ -375,7 +379,12 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
 }
 
 function isWanted(queue: SharedQueue): boolean {
-  return queue.members.all.some((member) => !member.isGone && (member.isDurable || needsQueue(queue, member)));
+  const { members, policy, isTransient } = queue;
+  return isTransient ? isNeeded(queue) : members.all.some(({ isGone, isDurable }) => !isGone && (isDurable || policy.isDurable));
+}
+
+function isNeeded(queue: SharedQueue): boolean {
+  return queue.members.all.some((member) => !member.isGone && needsQueue(queue, member));
 }
 
 function needsQueue({ policy }: SharedQueue, { qos }: QueueMember): boolean {
