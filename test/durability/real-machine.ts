@@ -70,7 +70,8 @@ export class RealMachine {
       const refusal = client.after(REFUSAL_MS, () => endpoint.onClose());
       return { send: () => {}, close: () => refusal.cancel() };
     }
-    const socket = connect({ host: '127.0.0.1', port: this.broker.portOf(`${protocol}.tcp`), noDelay: true });
+    const listener = protocol === 'rocketmq' ? 'rocketmq.broker' : `${protocol}.tcp`;
+    const socket = connect({ host: '127.0.0.1', port: this.broker.portOf(listener), noDelay: true });
     let isClosed = false;
     const tell = (run: () => void): void => void client.after(0, () => isClosed || run());
     this.#sockets.add(socket);

@@ -25,7 +25,7 @@ export class ClusterMachine {
   }
 
   dial(protocol: Protocol, endpoint: Endpoint): Link {
-    assert.ok(protocol !== 'rocketmq', 'these clusters serve MQTT and Kafka');
+    assert.ok(protocol === 'mqtt' || protocol === 'kafka', 'these clusters serve MQTT and Kafka');
     const { client } = endpoint;
     const nodes = this.#cluster.members.filter(({ state }) => state === 'running');
     if (nodes.length === 0) {

@@ -1,3 +1,4 @@
+import type { ShardCounters } from '../../../src/runtime/threads/shard-counters.js';
 import type { Fault, Qos } from './plan.js';
 import { QueueHistory } from './queues/queue-history.js';
 import { StoreHistory } from './store/store-history.js';
@@ -178,6 +179,10 @@ export class History {
   shares: History['rocketMq'] = { messages: 0, faults: [] };
   /** The number of RocketMQ's messages, and the promises to its clients that were broken. */
   rocketMq: { readonly messages: number; readonly faults: readonly { kind: string; text: string }[] } = { messages: 0, faults: [] };
+  /** The number of messages in the ledger, and its findings. */
+  ledger: History['rocketMq'] = { messages: 0, faults: [] };
+  /** The counters of every process of the run. Those of a killed process keep their last values. */
+  readonly counters: ShardCounters[] = [];
   /** When a subscriber last got a message. */
   lastDeliveryMs = 0;
 }

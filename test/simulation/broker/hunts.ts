@@ -3,6 +3,7 @@ import { SPLIT_MUTANTS } from './cluster/split-mutants.js';
 import { CONNECTOR_MUTANTS } from './connectors/mutants.js';
 import { CROSSING_MUTANTS } from './crossing/mutants.js';
 import { DAMAGE_MUTANTS } from './damage/mutants.js';
+import { LEDGER_MUTANTS } from './ledger/mutants.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
 import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
@@ -29,4 +30,5 @@ export const HUNTS: Readonly<Record<string, Hunt>> = {
   crossing: { mutants: CROSSING_MUTANTS, flags: ['--crossing'] },
   shares: { mutants: SHARE_MUTANTS, flags: ['--shares'] },
   rocketmq: { mutants: ROCKETMQ_MUTANTS, flags: ['--rocketmq'] },
+  ledger: { mutants: LEDGER_MUTANTS, flags: ['--ledger'] },
 };

@@ -113,6 +113,8 @@ export interface Setup {
   readonly hasRocketMq?: boolean;
   /** The members of a Kafka share group work beside the other clients. */
   readonly hasShares?: boolean;
+  /** The value of `mqtt.queue_messages_max` in a run of the ledger; absent in other runs. */
+  readonly ledgerQueueMax?: number;
 }
 
 export interface MqttProfile {
@@ -159,6 +161,8 @@ export type Action =
   | { readonly kind: 'consume'; readonly client: string }
   /** A new connection asks for the offsets that the consumer has committed, and reads from there. */
   | { readonly kind: 'read-offsets' }
+  /** A key of SCENES in test/durability/deliveries. All scenes begin before the first step. */
+  | { readonly kind: 'ledger-scene'; readonly scene: string }
   | { readonly kind: 'pause-shard'; readonly shard: number; readonly forMs: number }
   /** The links from the shard to all others drop runs, as they do at their limit. */
   | { readonly kind: 'full-link'; readonly shard: number; readonly forMs: number }

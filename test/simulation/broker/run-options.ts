@@ -3,6 +3,7 @@ import { withLaneOutage } from './cluster/lane-outage.js';
 import { withSplits } from './cluster/splits.js';
 import { type FileDamage, withOnlyDamage } from './damage/draw-damage.js';
 import { type Choices, drawPlan } from './draw-plan.js';
+import { drawLedgerPlan } from './ledger/draw-ledger.js';
 import {
   CLUSTER_FAULTS,
   DAMAGE_RUN_FAULTS,
@@ -38,6 +39,7 @@ export const HELP = `${PROGRAM} [options]
   --connectors     the fronts compete for one source; not with the three above
   --shares         members of a Kafka share group accept, release and reject records
   --rocketmq       RocketMQ clients send, delay, transact and pop
+  --ledger         only the scenes of the ledger, with tiny limits: every loss must be allowed and counted. Also with --nodes
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -63,6 +65,7 @@ const OPTIONS = {
   crossing: { type: 'boolean', default: false },
   shares: { type: 'boolean', default: false },
   rocketmq: { type: 'boolean', default: false },
+  ledger: { type: 'boolean', default: false },
   topology: { type: 'boolean', default: false },
   shards: { type: 'string' },
   shrink: { type: 'string', default: '80' },
@@ -80,6 +83,7 @@ export function readOptions(args: readonly string[]) {
 }
 
 export function planOf(seed: number, values: RunOptions): Plan {
+  if (values.ledger) return drawLedgerPlan(seed, readChoices(values));
   const usual = drawPlan(seed, readChoices(values));
   const plain = values.outage ? withLaneOutage(usual) : usual;
   if (values.splits && plain.setup.nodes === undefined) throw new Error('--splits needs --nodes or --damage');

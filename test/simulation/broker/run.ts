@@ -20,7 +20,7 @@ function commandOf(seed: number, values: RunOptions): string {
   const flags = (['nodes', 'tiers', 'faults', 'file', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  const switches = (['damage', 'splits', 'outage', 'queues', 'topology', 'crossing', 'rocketmq', 'shares', 'connectors'] as const)
+  const switches = (['damage', 'splits', 'outage', 'queues', 'topology', 'crossing', 'rocketmq', 'shares', 'connectors', 'ledger'] as const)
     .filter((flag) => values[flag])
     .map((flag) => `--${flag}`);
   return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');
@@ -73,6 +73,7 @@ async function playSeeds(values: RunOptions): Promise<boolean> {
       outcome.history.queues.messages.size +
       outcome.history.topology.changes +
       outcome.history.shares.messages +
+      outcome.history.ledger.messages +
       outcome.history.rocketMq.messages;
     totals.faults += outcome.history.faults.length;
     totals.events += outcome.events;

@@ -6,6 +6,8 @@ import { Cluster, FAIL_OVER_MS } from './cluster/cluster.js';
 import { ConnectorCrowd } from './connectors/connector-clients.js';
 import { CrossingCrowd } from './crossing/crossing-clients.js';
 import { History } from './history.js';
+import { CRASHES } from './ledger/draw-ledger.js';
+import { beginLedger } from './ledger/ledger-clients.js';
 import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
@@ -61,8 +63,9 @@ export class World implements Stage {
     const rocketMq = this.#plan.setup.hasRocketMq === true ? simulatedLoad(this) : null;
     if (rocketMq !== null) await rocketMq.start();
     const shares = this.#plan.setup.hasShares === true ? await startShareLoad(this, machine, this.#plan) : null;
-    // A cluster takes a while to form, and connectors take a while to start.
-    const startMs = machine instanceof Cluster || connectors !== null ? director.nowMs : 0;
+    const ledger = await beginLedger(this, machine, this.#plan);
+    // A cluster takes a while to form, and connectors and the ledger take a while to start.
+    const startMs = machine instanceof Cluster || connectors !== null || ledger !== null ? director.nowMs : 0;
     const aftermathMs = machine instanceof Cluster ? FAIL_OVER_MS : 0;
     for (const step of this.#plan.steps) {
       await director.sleep(Math.max(0, startMs + step.atMs - director.nowMs));
@@ -70,6 +73,7 @@ export class World implements Stage {
       const { kind } = step;
       const forMs = ('forMs' in step ? step.forMs : 0) + (['hop', 'vanish', 'change-stream'].includes(kind) ? 0 : aftermathMs);
       if (isFault(kind)) this.history.faults.push({ kind, fromMs: director.nowMs, toMs: director.nowMs + forMs });
+      if (ledger !== null && CRASHES.some((crash) => crash === kind)) ledger.hasCrashed = true;
       if (tiered?.take(step, machine) === true) continue;
       if (step.kind === 'change-stream') void machine.changeStreams((streams) => changeStream(streams, step, tiered?.newStream ?? {}));
       else if (machine instanceof Machine) this.#take(machine, step);
@@ -78,6 +82,8 @@ export class World implements Stage {
     this.history.queues.isEnding = true;
     rocketMq?.stopProducing();
     shares?.stopProducing();
+    if (ledger !== null)
+      this.history.ledger = { faults: await ledger.finish(), messages: ledger.accounts.flatMap(({ entries }) => entries).length };
     await this.#crowd.settle();
     if (shares !== null && this.history.unfinished.length === 0)
       this.history.shares = { faults: await shares.finish(), messages: shares.ledger.settledCount };

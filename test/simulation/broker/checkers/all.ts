@@ -9,6 +9,7 @@ import { checkDelivery } from './delivery.js';
 import { checkDiverted } from './diverted.js';
 import { checkExactlyOnce } from './exactly-once.js';
 import type { Checker } from './finding.js';
+import { checkLedger } from './ledger.js';
 import { checkLive } from './live.js';
 import { checkLog } from './log.js';
 import { checkOffsets } from './offsets.js';
@@ -49,6 +50,7 @@ export const CHECKERS: readonly Checker[] = [
   checkCrossing,
   checkRocketMq,
   checkShares,
+  checkLedger,
   checkConnectors,
   checkDiverted,
   checkTopology,

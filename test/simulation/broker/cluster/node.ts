@@ -141,6 +141,7 @@ export class ClusterNode {
         else this.#actor.fail(error);
       },
     });
+    history.counters.push(process.shards.counters);
     return process;
   }
 

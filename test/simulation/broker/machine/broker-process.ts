@@ -17,7 +17,7 @@ const TICK_MS = 100;
 /** Longer than in the product, so that a shard can lose its sessions by silence and live to act on them. */
 const SILENCE_MS_MAX = 60_000;
 
-export type Protocol = Exclude<ListenerDefinition['protocol'], 'amqp'>;
+export type Protocol = ListenerDefinition['protocol'];
 
 export interface ProcessOptions extends Pick<Surroundings, 'disk' | 'lanes' | 'tiered' | 'logSegmentBytes' | 'voteWaitMs'> {
   readonly scheduler: Scheduler;

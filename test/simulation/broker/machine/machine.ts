@@ -121,7 +121,7 @@ export class Machine {
     this.#shape = { ...this.#shape, lanes: Math.max(this.#shape.lanes, shards) };
     this.#history.shardsMax = Math.max(this.#history.shardsMax, shards);
     const startedMs = this.#actor.nowMs;
-    return new BrokerProcess({
+    const process = new BrokerProcess({
       scheduler,
       settings: settingsOf(this.#setup, shards),
       shape: this.#shape,
@@ -139,5 +139,7 @@ export class Machine {
         else this.#actor.fail(error);
       },
     });
+    this.#history.counters.push(process.shards.counters);
+    return process;
   }
 }

@@ -1,5 +1,6 @@
 import { loadSettings } from '../../../../src/settings/parse.js';
 import type { Settings } from '../../../../src/settings/schema.js';
+import { ledgerSettings } from '../../../durability/deliveries/limits.js';
 import { LOAD_SETTINGS } from '../../../durability/rocketmq/load.js';
 import type { Setup } from '../plan.js';
 
@@ -16,22 +17,23 @@ export const DELETE_GRACE_MS = 500;
 export const ORPHAN_GRACE_MS = 1000;
 
 /** The defaults, with smaller tables, and without what depends on the real machine. */
-const BASE: Settings = loadSettings({
-  configPath: null,
-  environment: {},
-  assignments: [
-    'kafka.tcp.enabled=true',
-    'amqp.tcp.enabled=false',
-    'rocketmq.name_server.enabled=false',
-    ...LOAD_SETTINGS,
-    'rocketmq.grpc.enabled=false',
-    'kafka.request_bytes_max=1MiB',
-    'mqtt.packet_bytes_max=64KiB',
-    'mqtt.topics_max=1024',
-    'mqtt.overload.enabled=false',
-    'mqtt.overload.memory_max=256MiB',
-  ],
-}).settings;
+const ASSIGNMENTS = [
+  'kafka.tcp.enabled=true',
+  'amqp.tcp.enabled=false',
+  'rocketmq.name_server.enabled=false',
+  ...LOAD_SETTINGS,
+  'rocketmq.grpc.enabled=false',
+  'kafka.request_bytes_max=1MiB',
+  'mqtt.packet_bytes_max=64KiB',
+  'mqtt.topics_max=1024',
+  'mqtt.overload.enabled=false',
+  'mqtt.overload.memory_max=256MiB',
+];
+const BASE = settingsWith([]);
+
+function settingsWith(more: readonly string[]): Settings {
+  return loadSettings({ configPath: null, environment: {}, assignments: [...ASSIGNMENTS, ...more] }).settings;
+}
 
 const FLEET_SETTINGS = {
   sleep: { sleep_after: 0 },
@@ -39,19 +41,23 @@ const FLEET_SETTINGS = {
   buckets: { sleep_after: 0, filter_shapes_from: 0, filter_indexes_max: 1 },
 };
 
-export function settingsOf({ segmentBytes, cacheBytes, tiering, collectsRetained, fleet }: Setup, shards: number): Settings {
+export function settingsOf(
+  { segmentBytes, cacheBytes, tiering, collectsRetained, fleet, ledgerQueueMax }: Setup,
+  shards: number,
+): Settings {
+  const base = ledgerQueueMax === undefined ? BASE : settingsWith(ledgerSettings(ledgerQueueMax));
   const settings = {
-    ...BASE,
-    runtime: { ...BASE.runtime, shards },
-    mqtt: { ...BASE.mqtt, retained_collect_rate: collectsRetained ? 1 : 0, ...(fleet && FLEET_SETTINGS[fleet]) },
+    ...base,
+    runtime: { ...base.runtime, shards },
+    mqtt: { ...base.mqtt, retained_collect_rate: collectsRetained ? 1 : 0, ...(fleet && FLEET_SETTINGS[fleet]) },
     // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
-    journal: { ...BASE.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
+    journal: { ...base.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
   };
   if (tiering === undefined) return settings;
   const remote = {
-    ...{ ...BASE.storage.remote, url: 'file:///simulated', object_bytes: tiering.objectBytes, upload_interval: tiering.uploadIntervalMs },
+    ...{ ...base.storage.remote, url: 'file:///simulated', object_bytes: tiering.objectBytes, upload_interval: tiering.uploadIntervalMs },
     ...{ direct_interval: tiering.directIntervalMs, checkpoint_interval: tiering.checkpointIntervalMs },
     ...{ delete_grace: DELETE_GRACE_MS, orphan_grace: ORPHAN_GRACE_MS },
   };
-  return { ...settings, journal: { ...settings.journal, segment_age: tiering.segmentAgeMs }, storage: { ...BASE.storage, remote } };
+  return { ...settings, journal: { ...settings.journal, segment_age: tiering.segmentAgeMs }, storage: { ...base.storage, remote } };
 }

@@ -1,0 +1,67 @@
+/* The ledger's record of what publishers have sent and what each receiver has got. Times are milliseconds of the clients' clock. */
+
+export const NEVER: number = Number.POSITIVE_INFINITY;
+
+export interface Entry {
+  /** The start of the payload, which is unique in a run. */
+  readonly id: string;
+  /** The position among the messages of its publisher. */
+  readonly index: number;
+  readonly sentMs: number;
+  /** No message is sent twice. One without an acknowledgement may or may not be stored, and no receiver is owed it. */
+  acknowledgedMs: number;
+  /** The offset that Kafka or RocketMQ has acknowledged, or -1. */
+  offset: number;
+}
+
+/**
+ * Why a receiver may miss a message: the labels of `robustmq_messages_dropped_total`, as `PROTOCOL REASON`, of which one must count it.
+ * An empty list means that the message must arrive. `uncounted` is a loss that the protocol itself reports, or that ends with a crash.
+ */
+export type Excuse = readonly string[] | 'uncounted';
+
+/** One receiver and the messages of the one publisher that it reads. All members of a shared subscription are one receiver. */
+export class Account {
+  /** The situation of the receiver, which findings name. */
+  readonly kind: string;
+  readonly name: string;
+  readonly entries: Entry[] = [];
+  /** When the receiver first took each message, by its id. An MQTT client takes a message by acknowledging it. */
+  readonly takenMs: Map<string, number> = new Map();
+  excuseOf: (entry: Entry) => Excuse = () => [];
+
+  constructor(kind: string, name: string) {
+    this.kind = kind;
+    this.name = name;
+  }
+
+  get untaken(): Entry[] {
+    return this.entries.filter(({ id }) => !this.takenMs.has(id));
+  }
+
+  /** The acknowledged messages that have not arrived although they must. */
+  get overdue(): Entry[] {
+    return this.untaken.filter((entry) => entry.acknowledgedMs !== NEVER && this.excuseOf(entry).length === 0);
+  }
+
+  add(nowMs: number): Entry {
+    const index = this.entries.length;
+    this.entries.push({ id: `${this.name}.${index}`, index, sentMs: nowMs, acknowledgedMs: NEVER, offset: -1 });
+    return this.entries[index];
+  }
+
+  take(payload: Buffer | string, nowMs: number): void {
+    const [id] = payload.toString().split(' ', 1);
+    if (!this.takenMs.has(id)) this.takenMs.set(id, nowMs);
+  }
+
+  /** The age of a message when its receiver took the next one, which is the oldest that it can have been when it was dropped; else 0. */
+  ageWhenPassed({ index, sentMs }: Entry): number {
+    const next = this.entries.find((later) => later.index > index && this.takenMs.has(later.id));
+    return (this.takenMs.get(next?.id ?? '') ?? sentMs) - sentMs;
+  }
+}
+
+export function payloadOf({ id }: Entry, bytes = 0): Buffer {
+  return Buffer.from(`${id} `.padEnd(bytes, '.'));
+}

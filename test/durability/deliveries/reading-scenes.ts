@@ -1,0 +1,116 @@
+import type { Account, Entry, Excuse } from './book.js';
+import { kafkaProducer } from './log-scenes.js';
+import { MqttReader, mqttPublisher } from './mqtt-clients.js';
+import { flood, HOUR_SECONDS, QUEUE_FULL, RETENTION, SESSION_ENDED } from './offline-scenes.js';
+import type { Part, Send } from './round.js';
+
+/* Scenes in which connected MQTT clients keep acknowledging, but more slowly than their messages are published. */
+
+/** The slow readers of a scene need this time for its messages. */
+const READING_MS = 2500;
+
+/**
+ * A crash ends clean sessions with all that they hold. It also takes persistent sessions offline, so that their queue limits apply.
+ * @returns an empty list unless a crash has disconnected one of the readers before it got the message.
+ */
+function excuseOfCrash(part: Part, readers: readonly MqttReader[], isDurable: boolean, count: number, entry: Entry): Excuse {
+  if (!part.round.hasCrashed || readers.every(({ recoveredMs }) => recoveredMs < entry.sentMs)) return [];
+  if (!isDurable) return 'uncounted';
+  return count - entry.index > part.limits.queueMax ? [QUEUE_FULL] : [];
+}
+
+/** Publishes in one burst, after a first message that lets the readers acknowledge something in half of the scenes. */
+async function burst(part: Part, account: Account, send: Send, count: number): Promise<void> {
+  await part.publish(account, send, 1, 1, part.pick([0, 200]));
+  await part.publish(account, send, count - 1, part.pick([10, 50]), part.pick([0, 20]));
+}
+
+/** One subscriber reads a burst of MQTT messages or of Kafka records whose keys are no topics. It may reconnect after short pauses. */
+export async function slowReader(part: Part, session: 'clean' | 'persistent' | 'reconnecting', source: 'MQTT' | 'Kafka'): Promise<void> {
+  const { name, actor, limits } = part;
+  const isDurable = session !== 'clean';
+  const isTrimmed = source === 'MQTT' && part.pick([false, false, true]);
+  const topic = source === 'Kafka' ? 'sales' : `${isTrimmed ? 'fleet' : 'work'}/${name}/values`;
+  const count = limits.queueMax * part.pick(isTrimmed ? [1, 4] : [4, 4, 12]);
+  const account = part.open(`slow ${session} reader of ${source}${isTrimmed ? ' under a size limit' : ''}`);
+  const expirySeconds = isDurable ? HOUR_SECONDS : 0;
+  const reader = new MqttReader(part, account, { clientId: name, filter: topic, expirySeconds, workMs: READING_MS / count });
+  account.excuseOf = (entry) => {
+    const excuse = excuseOfCrash(part, [reader], isDurable, count, entry);
+    // Retention keeps nothing for a clean session, and for a persistent one only what fits in its queue.
+    const mayBeRemoved = isTrimmed && (!isDurable || count > limits.queueMax);
+    return excuse !== 'uncounted' && mayBeRemoved ? [...excuse, RETENTION] : excuse;
+  };
+  const { send, close } =
+    source === 'Kafka' ? kafkaProducer(part, 'sales', 0) : mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic });
+  const reconnect = async (): Promise<void> => {
+    for (let left = 3; left > 0; left -= 1) {
+      await actor.sleep(part.pick([300, 600]));
+      reader.leave();
+      await actor.sleep(part.pick([0, 20, 300]));
+      await reader.connect();
+    }
+  };
+  await reader.connect();
+  await part.ready();
+  await Promise.all([burst(part, account, send, count), isTrimmed && flood(part, 'fleet'), session === 'reconnecting' && reconnect()]);
+  await part.calm();
+  await reader.connect();
+  await part.drain(account, send);
+  reader.end();
+  close();
+}
+
+/** Slow members of a shared subscription read a burst. One more member with a clean session may die with unacknowledged jobs. */
+export async function workers(part: Part, sessions: 'clean' | 'persistent', hasDeath: boolean): Promise<void> {
+  const { name, actor, limits } = part;
+  const topic = `work/${name}/jobs`;
+  const isDurable = sessions === 'persistent';
+  const count = limits.queueMax * part.pick(hasDeath ? [1, 1, 4] : [4, 12]);
+  const account = part.open(`slow ${sessions} workers${hasDeath ? ' of which one dies' : ''}`);
+  const member = (number: number, expirySeconds: number, workMs: number): MqttReader =>
+    new MqttReader(part, account, { clientId: `${name}-${number}`, filter: `$share/${name}/${topic}`, expirySeconds, workMs });
+  const workMs = READING_MS / count;
+  const steady = [member(0, isDurable ? HOUR_SECONDS : 0, workMs), member(1, isDurable ? part.pick([0, HOUR_SECONDS]) : 0, 3 * workMs)];
+  const dying = hasDeath ? [member(2, 0, workMs)] : [];
+  const members = [...steady, ...dying];
+  account.excuseOf = (entry) => excuseOfCrash(part, members, isDurable, count, entry);
+  const { send, close } = mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic });
+  const die = async (reader: MqttReader): Promise<void> => {
+    await actor.sleep(part.pick([0, 250]));
+    reader.isStalled = true;
+    await actor.sleep(part.pick([100, 600]));
+    reader.leave();
+  };
+  for (const reader of members) await reader.connect();
+  await part.ready();
+  await Promise.all([burst(part, account, send, count), ...dying.map(die)]);
+  await part.calm();
+  for (const reader of steady) await reader.connect();
+  await part.drain(account, send);
+  for (const reader of steady) reader.end();
+  close();
+}
+
+/** All members of a shared subscription have clean sessions, and die one after the other with unacknowledged and queued jobs. */
+export async function lastWorkersDie(part: Part): Promise<void> {
+  const { name, actor, limits } = part;
+  const topic = `work/${name}/jobs`;
+  const account = part.open('workers that all die');
+  const members = [0, 1].map(
+    (number) =>
+      new MqttReader(part, account, { clientId: `${name}-${number}`, filter: `$share/${name}/${topic}`, expirySeconds: 0, workMs: 0 }),
+  );
+  // A crash can also strike a shard while it passes on the jobs of a member that has left.
+  account.excuseOf = () => (part.round.hasCrashed ? 'uncounted' : [SESSION_ENDED, 'mqtt group-empty']);
+  const { send, close } = mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic });
+  for (const reader of members) await reader.connect();
+  await part.ready();
+  for (const reader of members) reader.isStalled = true;
+  await part.publish(account, send, limits.queueMax, 10, 0);
+  close();
+  for (const reader of members) {
+    await actor.sleep(part.pick([0, 2, 300]));
+    reader.leave();
+  }
+}

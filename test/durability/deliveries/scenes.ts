@@ -1,0 +1,37 @@
+import type { Random } from '../../../src/base/random.js';
+import { amqpQueue } from './amqp-scene.js';
+import { kafkaConsumer, rocketMqConsumer } from './log-scenes.js';
+import { cappedQueue, endingSession, sleeper } from './offline-scenes.js';
+import { lastWorkersDie, slowReader, workers } from './reading-scenes.js';
+import type { Scene } from './round.js';
+
+/** Each scene has one publisher and one receiver, and states which of its messages may be lost for which reasons. */
+export const SCENES: Readonly<Record<string, Scene>> = {
+  sleeper: (part) => sleeper(part, 'fleet', false),
+  'shared-sleeper': (part) => sleeper(part, 'fleet', true),
+  'aged-sleeper': (part) => sleeper(part, 'brief', false),
+  'aged-shared-sleeper': (part) => sleeper(part, 'brief', true),
+  'capped-queue': cappedQueue,
+  'expiring-session': (part) => endingSession(part, 'expires'),
+  'replaced-session': (part) => endingSession(part, 'is replaced'),
+  'clean-reader': (part) => slowReader(part, 'clean', 'MQTT'),
+  'persistent-reader': (part) => slowReader(part, 'persistent', 'MQTT'),
+  'reconnecting-reader': (part) => slowReader(part, 'reconnecting', 'MQTT'),
+  'reader-of-records': (part) => slowReader(part, part.pick(['clean', 'clean', 'persistent', 'reconnecting']), 'Kafka'),
+  'clean-workers': (part) => workers(part, 'clean', false),
+  'durable-workers': (part) => workers(part, 'persistent', false),
+  'clean-worker-dies': (part) => workers(part, 'clean', true),
+  'durable-worker-dies': (part) => workers(part, 'persistent', true),
+  'last-workers-die': lastWorkersDie,
+  'kafka-consumer': kafkaConsumer,
+  'rocketmq-consumer': rocketMqConsumer,
+  'amqp-queue': (part) => amqpQueue(part, 'no limit'),
+  'short-amqp-queue': (part) => amqpQueue(part, 'a maximum length'),
+  'expiring-amqp-queue': (part) => amqpQueue(part, 'a time to live'),
+};
+
+/** Draws the names of different scenes. With few of them, the surplus of one scene's count seldom hides the shortfall of another's. */
+export function drawScenes(random: Random, count: number): string[] {
+  const names = Object.keys(SCENES);
+  return Array.from({ length: count }, () => names.splice(random.below(names.length), 1)[0]);
+}

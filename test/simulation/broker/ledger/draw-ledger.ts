@@ -1,0 +1,27 @@
+import { SeededRandom } from '../../../../src/base/random.js';
+import { drawScenes } from '../../../durability/deliveries/scenes.js';
+import { type Choices, drawPlan } from '../draw-plan.js';
+import type { Fault, Plan, Step } from '../plan.js';
+
+/** The faults that end a shard or a process, and with it the clean sessions that it has. */
+export const CRASHES: readonly Fault[] = ['kill-shard', 'kill-process', 'restart', 'reshard', 'kill-node', 'restart-node'];
+/** The other faults of a run with `--ledger` excuse no loss. */
+const LEDGER_FAULTS: readonly Fault[] = [...CRASHES, 'end-lead', 'move-leads'];
+/** Scenes publish and read for about this time. */
+const FAULTS_MS = 4500;
+
+/** A few scenes of the ledger, and up to three faults of the seed's usual plan. Half of the seeds have none, so their counts are exact. */
+export function drawLedgerPlan(seed: number, choices: Choices): Plan {
+  const random = new SeededRandom(seed ^ 0x1ed6e4);
+  const usual = drawPlan(seed, { ...choices, faults: choices.faults.filter((fault) => LEDGER_FAULTS.includes(fault)) });
+  const scenes = drawScenes(random, 2 + random.below(4)).map((scene): Step => ({ kind: 'ledger-scene', scene, atMs: 0 }));
+  const faults = usual.steps
+    .filter(({ kind }) => LEDGER_FAULTS.some((fault) => fault === kind))
+    .slice(0, random.below(2) * (1 + random.below(3)))
+    .map((step) => ({ ...step, atMs: random.below(random.below(2) === 0 ? FAULTS_MS : FAULTS_MS / 10) }))
+    .sort((left, right) => left.atMs - right.atMs);
+  const shards = choices.shards ?? (choices.nodes === undefined ? 2 + random.below(3) : usual.setup.shards);
+  const lanes = Math.max(shards, Math.min(usual.setup.lanes, 5));
+  const setup = { ...usual.setup, shards, lanes, segmentBytes: 2 ** 14, ledgerQueueMax: 10 + random.below(21) };
+  return { seed, setup, profiles: {}, steps: [...scenes, ...faults] };
+}
