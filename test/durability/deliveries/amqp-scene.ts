@@ -21,7 +21,9 @@ export async function amqpQueue(part: Part, limit: keyof typeof ARGUMENTS): Prom
   const account = part.open(`AMQP queue with ${limit}`);
   account.excuseOf = (entry) => {
     if (limit === 'a maximum length' && account.entries.length - entry.index > LENGTH_MAX) return ['amqp queue-limit'];
-    return limit === 'a time to live' && account.ageWhenPassed(entry) >= AGE_MS ? ['amqp expired'] : [];
+    // A message that was held for a consumer of a dead node returns after later ones have been delivered.
+    const isOld = part.round.hasCrashed || account.ageWhenPassed(entry) >= AGE_MS;
+    return limit === 'a time to live' && isOld ? ['amqp expired'] : [];
   };
   const publisher = new AmqpChannel(part, [
     request(1, 'queue.declare', { queue, durable: true, arguments: ARGUMENTS[limit] }),
