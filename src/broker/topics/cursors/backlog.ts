@@ -5,6 +5,7 @@ import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { indexesOf } from '../filters/filter-indexes.js';
+import { ACTIVE_MS } from '../limits.js';
 import { dropFor } from '../observe/drop-for.js';
 import type { FilterPositions } from '../ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
@@ -13,7 +14,8 @@ import { mergeArrivals } from './merge.js';
 import { pull } from './pull.js';
 import { type Backlog, QueueRoom } from './queue-room.js';
 import { COUNT_WAITING, type CountedGroup, type CountRequest, WEIGH_WAITING, type WeighedGroup } from './requests.js';
-import { firstIn, wantedOf } from './serve-pull.js';
+import { firstIn, lostOf, wantedOf } from './serve-pull.js';
+import { sampleBuckets } from './serve-survey.js';
 import { noteProgress } from './turn.js';
 
 /*
@@ -21,7 +23,7 @@ import { noteProgress } from './turn.js';
 
     count-waiting     at most so much, quickly. That is below the limits nearly always, and nothing is dropped. A group without
                       waiting records has caught up, so a device usually pulls from one leader only
-    weigh-waiting     else, if the oldest go: exactly, so that the session begins where the limits allow
+    weigh-waiting     else exactly, so that the session begins where the limits allow
 
   What is too much is then passed over one by one, in the order of publishing (queue-room.ts, merge.ts).
 */
@@ -29,12 +31,27 @@ import { noteProgress } from './turn.js';
 /** Records that are looked at to know how long the others are. */
 const SAMPLE_RECORDS = 32;
 const SAMPLE_BYTES_MAX = 256 * 1024;
+const DISTINCT_RECORDS_MAX = 16_384;
 /** From this share of the limit on an estimate is not good enough. */
 const DOUBTFUL_SHARE = 0.25;
 
-/** A bridge has its own. */
-function limitsOf({ limits }: ShardContext, { identity }: Session): QueueLimits {
-  return identity?.queueLimits ?? limits;
+/** A bridge has its own limits, and a client that was away only briefly has those of an active reader. */
+function limitsOf({ limits }: ShardContext, { identity, durable, claimedAtMs }: Session): QueueLimits {
+  if (identity?.queueLimits !== undefined) return identity.queueLimits;
+  if (claimedAtMs - (durable?.leftAtMs ?? 0) >= ACTIVE_MS) return limits;
+  return { queueMessagesMax: limits.activeMessagesMax, queueBytesMax: limits.activeBytesMax };
+}
+
+/** Whether the limits have room for all that was published since the client left. The backlog that it had by then does not count. */
+function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queueBytesMax }: QueueLimits): boolean {
+  let messages = 0;
+  let bytes = 0;
+  for (const { sinceLeft } of groups) {
+    if (sinceLeft === undefined) return false;
+    messages += sinceLeft[0];
+    bytes += sinceLeft[1];
+  }
+  return messages <= queueMessagesMax && bytes <= queueBytesMax;
 }
 
 /** Asks; `pull` follows the last answer. */
@@ -48,12 +65,12 @@ export function countBacklog(context: ShardContext, session: Session): void {
     weighed: null,
     requestOf: (cursors) => ({ filters, from: cursors.map(({ group, next }) => [group, next] as const), listsEmpty: true }),
     take: (backlog, groups) => {
-      for (const [id, count, bytes, end] of groups) {
+      for (const [id, count, bytes, end, lost = 0] of groups) {
         backlog.messages += count;
         backlog.bytes += bytes;
         const cursor = durable.cursors.get(id);
         if (cursor === undefined) continue;
-        if (count > 0) cursor.waitedBelow = end;
+        if (count + lost > 0) cursor.waitedBelow = end;
         // An answer for fewer filters would move the cursor past the messages of a new subscription.
         else if (durable.openedCount === openedCount) cursor.catchUp(end);
       }
@@ -71,7 +88,7 @@ function weighBacklog(context: ShardContext, session: Session, durable: DurableS
     weighed,
     requestOf: (cursors) => {
       const stretches = cursors.map(({ group, next, waitedBelow }) => [group, next, waitedBelow] as const);
-      return { session: durable.uid, filters, stretches, messagesMax, bytesMax };
+      return { session: durable.uid, filters, stretches, messagesMax, bytesMax, leftUs: durable.leftAtMs * 1000 };
     },
     take: (_backlog, groups) => weighed.push(...groups),
   });
@@ -111,7 +128,11 @@ function askLeaders<Request, Answer>(
 }
 
 /** On the shard that leads the groups. @throws StoreError busy. */
-export function countWaiting(call: Call<unknown>, { filters, from: positions }: CountRequest, listsEmpty: boolean): CountedGroup[] {
+export function countWaiting(
+  call: Call<unknown>,
+  { filters, from: positions, isExact }: CountRequest,
+  listsEmpty: boolean,
+): CountedGroup[] {
   const groups: CountedGroup[] = [];
   for (const [id, start] of positions) {
     const log = call.logOf(id);
@@ -123,10 +144,19 @@ export function countWaiting(call: Call<unknown>, { filters, from: positions }: 
         if (index.last >= first) count += index.countFrom(first);
       }
     }
-    if (count > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence]);
+    const lost = lostOf(log, filters, start, log.nextSequence);
+    if (count > 0 && isExact === true) groups.push([id, distinctOf(log, filters, start, count), 0, log.nextSequence, lost]);
+    else if (count + lost > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence, lost]);
     else if (listsEmpty) groups.push([id, 0, 0, log.nextSequence]);
   }
   return groups;
+}
+
+/** @param count the entries of all their indexes, which is also the answer if they are too many to be read. */
+function distinctOf(log: GroupLog, filters: FilterPositions, start: number, count: number): number {
+  const limit = Math.min(DISTINCT_RECORDS_MAX, 2 * count + SAMPLE_RECORDS);
+  const wanted = wantedOf(log, filters, start, limit);
+  return Math.round((wanted.isCut ? Math.max(count, limit) : wanted.count) * (sampleBuckets(log, filters, start)?.share ?? 1));
 }
 
 /** Of a record that the filters have. */
@@ -144,14 +174,17 @@ function meanBytes(log: GroupLog, filters: FilterPositions, start: number): numb
 
 function onAllAnswered(context: ShardContext, session: Session, durable: DurableSession, backlog: Backlog): void {
   durable.backlog = null;
-  const { queueMessagesMax, queueBytesMax } = limitsOf(context, session);
-  const { queueDropsOldest } = context.limits;
+  const limits = limitsOf(context, session);
+  const { queueMessagesMax, queueBytesMax } = limits;
   const mayBeTooMuch = backlog.messages > queueMessagesMax || backlog.bytes > queueBytesMax * DOUBTFUL_SHARE;
-  if (backlog.weighed !== null) begin(context, session, durable, backlog.weighed);
-  else if (mayBeTooMuch && queueDropsOldest) {
+  if (backlog.weighed === null && mayBeTooMuch) {
     weighBacklog(context, session, durable);
     return;
-  } else if (mayBeTooMuch) durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+  }
+  if (backlog.weighed !== null && !fitsSinceLeft(backlog.weighed, limits)) {
+    if (context.limits.queueDropsOldest) begin(context, session, durable, backlog.weighed);
+    else durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+  }
   // If every group is empty, no pull follows, so the session must become live here.
   mergeArrivals(context, session, durable);
   // A backlog this short was just read for its sample. It leaves in the same write as CONNACK.
@@ -188,7 +221,7 @@ function begin(context: ShardContext, session: Session, durable: DurableSession,
     bytes += weight * (1 - taken / Math.max(1, count - older));
     // Resumed deliveries are among the older messages, and are not dropped.
     dropped += Math.max(0, older - (cursor.countFrom(cursor.next) - taken));
-    if (older > 0) cursor.passTo(start);
+    if (older > 0) cursor.skipTo(start);
   }
   durable.room = new QueueRoom(true, messages - queueMessagesMax, bytes - queueBytesMax);
   if (dropped === 0) return;

@@ -8,6 +8,7 @@ import { addMessage, addPlainRecord, isPlainRecord, orderOf, readMessage } from 
 import type { FilterPositions } from '../ports.js';
 import { PullAnswer } from './pull-answer.js';
 import type { LargeRecord, Pulled, PullRequest } from './requests.js';
+import type { TopicFinder } from './serve-delivered.js';
 
 /** No session has this number. */
 const NOBODY = 0;
@@ -23,7 +24,10 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
     const before = answer.count;
     const wanted = wantedOf(log, message.filters, start, message.messagesMax);
     const isMatch = wanted.count === 0 ? null : recordTestOf(log, message.filters);
+    const lossesFrom = message.lossesFrom?.find(([group]) => group === id)?.[1] ?? start;
+    let found = 0;
     const visit: RecordVisitor = (sequence, partition, batch) => {
+      if (sequence >= lossesFrom) found += 1;
       if (isMatch !== null && !isMatch(batch)) return true;
       const large = message.takesReferences === true ? referenceOf(id, sequence, batch, message.session, context.nowMs) : null;
       if (large === null) return add(sequence, partition, batch);
@@ -31,14 +35,19 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
       return false;
     };
     const taken = unlessNotLoaded(() => log.readRecords(wanted.sequences, 0, wanted.count, message.bytesMax, visit), 0);
+    let counted = 0;
+    while (counted < taken && wanted.sequences[counted] < lossesFrom) counted += 1;
+    answer.lost += taken - counted - found;
     const large = answer.large.at(-1);
     if (large?.[0] === id) {
       hasProgress = true;
+      answer.lost += lostOf(log, message.filters, lossesFrom, large[1]);
       answer.groups.push([id, answer.count - before, large[1], false]);
       continue;
     }
     const isCaughtUp = taken === wanted.count && !wanted.isCut;
     const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
+    answer.lost += lostOf(log, message.filters, lossesFrom, next);
     isWaiting ||= taken === 0 && wanted.count > 0;
     hasProgress ||= taken > 0 || isCaughtUp;
     answer.groups.push([id, answer.count - before, next, isCaughtUp]);
@@ -55,17 +64,22 @@ function referenceOf(group: GroupId, sequence: Sequence, batch: RecordBatch, ses
   return [group, sequence, orderOf(batch), message.own > 0 && message.own === session];
 }
 
+interface ExactOptions {
+  readonly includesExpired?: boolean;
+  readonly takesReferences?: boolean;
+  readonly findTopic?: TopicFinder;
+}
+
 /** Reads exactly these records, as far as they are there. The function that it returns goes on where it was stopped by StoreError busy. */
 export function exactReader(
   context: ShardContext,
   log: GroupLog,
   wanted: readonly Sequence[],
-  includesExpired = false,
-  takesReferences = false,
+  { includesExpired = false, takesReferences = false, findTopic }: ExactOptions = {},
 ): () => Pulled {
   const sequences = Float64Array.from(wanted);
   const answer = new PullAnswer();
-  const add = collect(context, answer, NOBODY, includesExpired);
+  const add = collect(context, answer, NOBODY, includesExpired, findTopic);
   let at = 0;
   const visit: RecordVisitor = (sequence, partition, batch) => {
     while (sequences[at] <= sequence) at += 1;
@@ -89,19 +103,21 @@ function collect(
   answer: PullAnswer,
   session: number,
   includesExpired = false,
+  findTopic?: TopicFinder,
 ): (sequence: Sequence, partition: number, batch: RecordBatch) => boolean {
-  return (sequence, _partition, batch) => {
-    if (isPlainRecord(batch)) {
+  return (sequence, partition, batch) => {
+    const named = findTopic?.(sequence, partition, batch) ?? null;
+    if (named === null && isPlainRecord(batch)) {
       if (addPlainRecord(answer.frames, batch)) answer.added(sequence, orderOf(batch), false);
       return true;
     }
-    const message = readMessage(batch);
+    const message = readMessage(batch, named);
     if (message === null || (message.notFor > 0 && message.notFor === session)) return true;
     if (!includesExpired && message.isExpired(context.nowMs)) {
       answer.expired += 1;
       return true;
     }
-    addMessage(answer.frames, batch, message, context.nowMs);
+    addMessage(answer.frames, batch, message, context.nowMs, named);
     answer.added(sequence, orderOf(batch), message.own > 0 && message.own === session);
     return true;
   };
@@ -119,6 +135,13 @@ export function firstIn(log: GroupLog, since: FilterPositions[number][1], start:
   let first = start;
   for (const [group, later] of since) if (group === log.id) first = Math.max(first, later);
   return first;
+}
+
+/** Counts the records of the filters that were removed with their segments. One that several filters match counts several times. */
+export function lostOf(log: GroupLog, filters: FilterPositions, from: Sequence, to: Sequence): number {
+  let lost = 0;
+  for (const [filter, since] of filters) for (const index of indexesOf(log, filter)) lost += index.countLost(firstIn(log, since, from), to);
+  return lost;
 }
 
 /** What the indexes of the filters have from `start` on, each record once, at most `limit`. */

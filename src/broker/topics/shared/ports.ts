@@ -26,6 +26,9 @@ export interface SharedPolicy {
   /** Of messages that wait; beyond, the oldest go. Of the shard's share of the queue. */
   readonly messagesMax: number;
   readonly bytesMax: number;
+  /** Take the place of those limits while a member acknowledges messages. They may be infinite. */
+  readonly activeMessagesMax: number;
+  readonly activeBytesMax: number;
 }
 
 /** By the group's name and the filter inside. */
@@ -45,7 +48,7 @@ export interface SharedChoice<S> {
 }
 
 /*
-  Queues of shared subscriptions. Where a member outlives its connection, or the settings say so, what is published with QoS 1 or 2 is kept
+  Queues of shared subscriptions. Where a member has QoS 1 or 2, or the settings say so, what is published with QoS 1 or 2 is kept
   while nobody can take it. Nothing is copied: a queue is a cursor over the index of the inner filter, in each group of the journal, and its owner
   is the shard that has the group.
 
@@ -126,8 +129,8 @@ export interface SharedQueueHost {
   whenHomesServe(done: () => void): void;
   takeTicket(): number;
   nowMs(): number;
-  /** Messages that no member gets: the queue had more than it may, rules keep them from everybody, or nobody is left. */
-  onDropped(count: number, why: 'full' | 'forbidden' | 'ended'): void;
+  /** Messages that no member gets: the queue had more than it may, rules keep them from everybody, nobody is left, or the log has lost them. */
+  onDropped(count: number, why: 'full' | 'forbidden' | 'ended' | 'removed'): void;
 }
 
 /** A shared subscription whose messages are kept, as far as this shard has the logs. */
@@ -160,6 +163,13 @@ export interface QueueView {
   readonly oldestAtMs: number;
 }
 
+/** A queue has settled everything before `floor` in one group. */
+export interface QueuePosition {
+  readonly log: GroupLog;
+  readonly filter: string;
+  readonly floor: Sequence;
+}
+
 /** The queues that this shard owns. */
 export interface SharedQueueOwner {
   /** Set once by the engine, before the first message. */
@@ -185,6 +195,7 @@ export interface SharedQueueOwner {
   /** A session has committed that it has taken these offered messages. */
   onTaken(key: string, group: GroupId, uid: number, sequences: readonly Sequence[]): void;
   onRecalled(ticket: number, uid: number): void;
+  positions(): Iterable<QueuePosition>;
   /** Of all shared subscriptions, whether their messages are kept or not. */
   keys(): Iterable<string>;
   view(key: string): QueueView | null;
