@@ -13,7 +13,7 @@ import { SCENES } from './scenes.js';
 /** Rounds begin until this time has passed. There are at least two, and every second one has a kill. */
 const SECONDS = countOf('LEDGER_SECONDS', 15);
 const SHARDS = 3;
-const LIMITS = { segmentBytes: 2 ** 20, queueMax: 30 };
+const LIMITS = { segmentBytes: 2 ** 20, queueMax: 30, limitsActiveReaders: false };
 const PATIENCE_MS = 20_000;
 const KILL_MS_MAX = 4500;
 
@@ -48,12 +48,7 @@ test('ledger: on three shards with kills, every acknowledged message arrives or 
 }, async (context) => {
   const random = seededRandom();
   const listeners = ['http.enabled=true', 'http.port=0', 'amqp.tcp.port=0', 'rocketmq.broker.port=0'];
-  const settings = [
-    ...ledgerSettings(LIMITS.queueMax),
-    ...listeners,
-    `journal.segment_bytes=${LIMITS.segmentBytes}`,
-    'mqtt.sleep_after=1s',
-  ];
+  const settings = [...ledgerSettings(LIMITS), ...listeners, `journal.segment_bytes=${LIMITS.segmentBytes}`, 'mqtt.sleep_after=1s'];
   const machine = new RealMachine(null, settings);
   context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(() => machine.dispose());

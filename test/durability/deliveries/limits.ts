@@ -12,6 +12,8 @@ export interface Limits {
   readonly segmentBytes: number;
   /** The value of `mqtt.queue_messages_max`. */
   readonly queueMax: number;
+  /** Whether that limit also applies to readers that were active lately. If not, it stands for the default limit, which spares them. */
+  readonly limitsActiveReaders: boolean;
 }
 
 /** `work` and `sales` keep everything, `brief` has an age limit, and the others have a size limit. */
@@ -28,12 +30,13 @@ export function ledgerStreams({ segmentBytes }: Limits): StreamSettings[] {
   ].map((stream) => STREAM_SCHEMA.parse(stream));
 }
 
-export function ledgerSettings(queueMax: number): string[] {
+export function ledgerSettings({ queueMax, limitsActiveReaders }: Limits): string[] {
   return [
     'amqp.tcp.enabled=true',
     'amqp.guest=anywhere',
     'rocketmq.broker.enabled=true',
     `mqtt.queue_messages_max=${queueMax}`,
+    `mqtt.limit_active_readers=${limitsActiveReaders ? 'always' : 'never'}`,
     `mqtt.shared_groups=${JSON.stringify([{ group: CAPPED.group, queue_messages_max: CAPPED.messagesMax }])}`,
   ];
 }

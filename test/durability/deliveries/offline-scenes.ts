@@ -1,4 +1,4 @@
-import { Account, type Entry } from './book.js';
+import { Account } from './book.js';
 import { AGE_MS, CAPPED } from './limits.js';
 import { MqttReader, mqttPublisher } from './mqtt-clients.js';
 import type { Part } from './round.js';
@@ -6,7 +6,9 @@ import type { Part } from './round.js';
 /* Scenes in which messages wait for MQTT sessions that are offline. */
 
 export const HOUR_SECONDS = 3600;
-export const [QUEUE_FULL, RETENTION, SESSION_ENDED] = ['mqtt queue-full', 'mqtt retention', 'mqtt session-ended'];
+export const RETENTION = 'mqtt retention';
+export const SESSION_ENDED = 'mqtt session-ended';
+const QUEUE_FULL = 'mqtt queue-full';
 /** The broker applies retention and the limits of shared subscriptions within this time. */
 const LIMITS_MS = 1200;
 const SHORT_EXPIRY_SECONDS = 2;
@@ -34,7 +36,8 @@ export async function sleeper(part: Part, stream: 'fleet' | 'brief', isShared: b
   const account = part.open(`sleeping ${isShared ? 'shared subscription' : 'session'} under ${limit}`);
   account.excuseOf = (entry) => {
     const isOld = account.ageWhenPassed(entry) >= AGE_MS;
-    const reasons = count - entry.index > limits.queueMax ? [QUEUE_FULL] : [];
+    // The limit of a shared subscription also applies while its member reads, so the last message of `drain` may displace one more.
+    const reasons = (isShared ? account.entries.length : count) - entry.index > limits.queueMax ? [QUEUE_FULL] : [];
     if (isOld && expirySecondsOf(entry.index) > 0) reasons.push('mqtt expired');
     // Retention need not keep a message that the session would not get anyway.
     return reasons.length > 0 || (isOld && stream === 'brief') ? [...reasons, RETENTION] : [];
@@ -91,7 +94,7 @@ export async function endingSession(part: Part, how: 'expires' | 'is replaced'):
   const endsMs = actor.nowMs + 1000 * expirySeconds;
   const reasons = stream === 'brief' ? [SESSION_ENDED, RETENTION] : [SESSION_ENDED];
   // A message that was stored after the session had expired was never owed to it.
-  account.excuseOf = ({ acknowledgedMs }: Entry) => (acknowledgedMs < endsMs ? reasons : 'uncounted');
+  account.excuseOf = ({ acknowledgedMs }) => (acknowledgedMs < endsMs ? reasons : 'uncounted');
   await part.publish(account, send, part.pick([3, limits.queueMax]), 5, 10);
   close();
   await (stream === 'work' ? actor.sleep(part.pick([0, 1000])) : flood(part, stream));

@@ -1,7 +1,7 @@
-import type { Account, Entry, Excuse } from './book.js';
+import type { Account, Entry } from './book.js';
 import { kafkaProducer } from './log-scenes.js';
 import { MqttReader, mqttPublisher } from './mqtt-clients.js';
-import { flood, HOUR_SECONDS, QUEUE_FULL, RETENTION, SESSION_ENDED } from './offline-scenes.js';
+import { flood, HOUR_SECONDS, RETENTION, SESSION_ENDED } from './offline-scenes.js';
 import type { Part, Send } from './round.js';
 
 /* Scenes in which connected MQTT clients keep acknowledging, but more slowly than their messages are published. */
@@ -9,14 +9,9 @@ import type { Part, Send } from './round.js';
 /** The slow readers of a scene need this time for its messages. */
 const READING_MS = 2500;
 
-/**
- * A crash ends clean sessions with all that they hold. It also takes persistent sessions offline, so that their queue limits apply.
- * @returns an empty list unless a crash has disconnected one of the readers before it got the message.
- */
-function excuseOfCrash(part: Part, readers: readonly MqttReader[], isDurable: boolean, count: number, entry: Entry): Excuse {
-  if (!part.round.hasCrashed || readers.every(({ recoveredMs }) => recoveredMs < entry.sentMs)) return [];
-  if (!isDurable) return 'uncounted';
-  return count - entry.index > part.limits.queueMax ? [QUEUE_FULL] : [];
+/** Whether a crash has ended the session of one of these readers after the message was sent. A clean session loses all that it holds. */
+function wasCutOff(part: Part, readers: readonly MqttReader[], { sentMs }: Entry): boolean {
+  return part.round.hasCrashed && readers.some(({ recoveredMs }) => recoveredMs >= sentMs);
 }
 
 /** Publishes in one burst, after a first message that lets the readers acknowledge something in half of the scenes. */
@@ -36,10 +31,9 @@ export async function slowReader(part: Part, session: 'clean' | 'persistent' | '
   const expirySeconds = isDurable ? HOUR_SECONDS : 0;
   const reader = new MqttReader(part, account, { clientId: name, filter: topic, expirySeconds, workMs: READING_MS / count });
   account.excuseOf = (entry) => {
-    const excuse = excuseOfCrash(part, [reader], isDurable, count, entry);
+    if (!isDurable && wasCutOff(part, [reader], entry)) return 'uncounted';
     // Retention keeps nothing for a clean session, and for a persistent one only what fits in its queue.
-    const mayBeRemoved = isTrimmed && (!isDurable || count > limits.queueMax);
-    return excuse !== 'uncounted' && mayBeRemoved ? [...excuse, RETENTION] : excuse;
+    return isTrimmed && (!isDurable || count > limits.queueMax) ? [RETENTION] : [];
   };
   const { send, close } =
     source === 'Kafka' ? kafkaProducer(part, 'sales', 0) : mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic });
@@ -74,7 +68,7 @@ export async function workers(part: Part, sessions: 'clean' | 'persistent', hasD
   const steady = [member(0, isDurable ? HOUR_SECONDS : 0, workMs), member(1, isDurable ? part.pick([0, HOUR_SECONDS]) : 0, 3 * workMs)];
   const dying = hasDeath ? [member(2, 0, workMs)] : [];
   const members = [...steady, ...dying];
-  account.excuseOf = (entry) => excuseOfCrash(part, members, isDurable, count, entry);
+  account.excuseOf = (entry) => (!isDurable && wasCutOff(part, members, entry) ? 'uncounted' : []);
   const { send, close } = mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic });
   const die = async (reader: MqttReader): Promise<void> => {
     await actor.sleep(part.pick([0, 250]));

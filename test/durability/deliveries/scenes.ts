@@ -5,6 +5,18 @@ import { cappedQueue, endingSession, sleeper } from './offline-scenes.js';
 import { lastWorkersDie, slowReader, workers } from './reading-scenes.js';
 import type { Scene } from './round.js';
 
+/** The bursts of these scenes exceed the queue limit, so it must not apply to active readers. */
+export const BURST_SCENES: Readonly<Record<string, Scene>> = {
+  'clean-reader': (part) => slowReader(part, 'clean', 'MQTT'),
+  'persistent-reader': (part) => slowReader(part, 'persistent', 'MQTT'),
+  'reconnecting-reader': (part) => slowReader(part, 'reconnecting', 'MQTT'),
+  'reader-of-records': (part) => slowReader(part, part.pick(['clean', 'clean', 'persistent', 'reconnecting']), 'Kafka'),
+  'clean-workers': (part) => workers(part, 'clean', false),
+  'durable-workers': (part) => workers(part, 'persistent', false),
+  'clean-worker-dies': (part) => workers(part, 'clean', true),
+  'durable-worker-dies': (part) => workers(part, 'persistent', true),
+};
+
 /** Each scene has one publisher and one receiver, and states which of its messages may be lost for which reasons. */
 export const SCENES: Readonly<Record<string, Scene>> = {
   sleeper: (part) => sleeper(part, 'fleet', false),
@@ -14,14 +26,7 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   'capped-queue': cappedQueue,
   'expiring-session': (part) => endingSession(part, 'expires'),
   'replaced-session': (part) => endingSession(part, 'is replaced'),
-  'clean-reader': (part) => slowReader(part, 'clean', 'MQTT'),
-  'persistent-reader': (part) => slowReader(part, 'persistent', 'MQTT'),
-  'reconnecting-reader': (part) => slowReader(part, 'reconnecting', 'MQTT'),
-  'reader-of-records': (part) => slowReader(part, part.pick(['clean', 'clean', 'persistent', 'reconnecting']), 'Kafka'),
-  'clean-workers': (part) => workers(part, 'clean', false),
-  'durable-workers': (part) => workers(part, 'persistent', false),
-  'clean-worker-dies': (part) => workers(part, 'clean', true),
-  'durable-worker-dies': (part) => workers(part, 'persistent', true),
+  ...BURST_SCENES,
   'last-workers-die': lastWorkersDie,
   'kafka-consumer': kafkaConsumer,
   'rocketmq-consumer': rocketMqConsumer,

@@ -1,3 +1,4 @@
+import type { Limits } from '../../durability/deliveries/limits.js';
 import type { DiskState } from './machine/lane-store.js';
 
 /* What happens in a run, as plain data: the run of a plan without some of its steps is still a valid run. */
@@ -113,8 +114,8 @@ export interface Setup {
   readonly hasRocketMq?: boolean;
   /** The members of a Kafka share group work beside the other clients. */
   readonly hasShares?: boolean;
-  /** The value of `mqtt.queue_messages_max` in a run of the ledger; absent in other runs. */
-  readonly ledgerQueueMax?: number;
+  /** The limits of a run of the ledger; absent in other runs. */
+  readonly ledger?: Limits;
 }
 
 export interface MqttProfile {

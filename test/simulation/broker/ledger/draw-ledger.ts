@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../../src/base/random.js';
-import { drawScenes } from '../../../durability/deliveries/scenes.js';
+import { BURST_SCENES, drawScenes } from '../../../durability/deliveries/scenes.js';
 import { type Choices, drawPlan } from '../draw-plan.js';
 import type { Fault, Plan, Step } from '../plan.js';
 
@@ -14,7 +14,8 @@ const FAULTS_MS = 4500;
 export function drawLedgerPlan(seed: number, choices: Choices): Plan {
   const random = new SeededRandom(seed ^ 0x1ed6e4);
   const usual = drawPlan(seed, { ...choices, faults: choices.faults.filter((fault) => LEDGER_FAULTS.includes(fault)) });
-  const scenes = drawScenes(random, 2 + random.below(4)).map((scene): Step => ({ kind: 'ledger-scene', scene, atMs: 0 }));
+  const names = drawScenes(random, 2 + random.below(4));
+  const scenes = names.map((scene): Step => ({ kind: 'ledger-scene', scene, atMs: 0 }));
   const faults = usual.steps
     .filter(({ kind }) => LEDGER_FAULTS.some((fault) => fault === kind))
     .slice(0, random.below(2) * (1 + random.below(3)))
@@ -22,6 +23,8 @@ export function drawLedgerPlan(seed: number, choices: Choices): Plan {
     .sort((left, right) => left.atMs - right.atMs);
   const shards = choices.shards ?? (choices.nodes === undefined ? 2 + random.below(3) : usual.setup.shards);
   const lanes = Math.max(shards, Math.min(usual.setup.lanes, 5));
-  const setup = { ...usual.setup, shards, lanes, segmentBytes: 2 ** 14, ledgerQueueMax: 10 + random.below(21) };
+  const limitsActiveReaders = !names.some((name) => name in BURST_SCENES);
+  const ledger = { segmentBytes: 2 ** 14, queueMax: 10 + random.below(21), limitsActiveReaders };
+  const setup = { ...usual.setup, shards, lanes, segmentBytes: ledger.segmentBytes, ledger };
   return { seed, setup, profiles: {}, steps: [...scenes, ...faults] };
 }

@@ -14,8 +14,8 @@ const PATIENCE_MS = 12_000;
 
 /** Starts the scenes of a plan, and returns when their receivers have subscribed. @returns null if the plan has no ledger. */
 export async function beginLedger(stage: Stage, machine: Pick<Machine, 'changeStreams'>, { setup, steps }: Plan): Promise<Round | null> {
-  if (setup.ledgerQueueMax === undefined) return null;
-  const limits = { segmentBytes: setup.segmentBytes, queueMax: setup.ledgerQueueMax };
+  const limits = setup.ledger;
+  if (limits === undefined) return null;
   for (const stream of ledgerStreams(limits)) await machine.changeStreams((streams) => streams.create(stream));
   const readDrops = async (): Promise<Drops> => dropsOf(stage.history);
   const round = new Round({ stage, limits, number: 1, patienceMs: PATIENCE_MS, readDrops, readsKilledCounters: true });

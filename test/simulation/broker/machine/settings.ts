@@ -41,11 +41,8 @@ const FLEET_SETTINGS = {
   buckets: { sleep_after: 0, filter_shapes_from: 0, filter_indexes_max: 1 },
 };
 
-export function settingsOf(
-  { segmentBytes, cacheBytes, tiering, collectsRetained, fleet, ledgerQueueMax }: Setup,
-  shards: number,
-): Settings {
-  const base = ledgerQueueMax === undefined ? BASE : settingsWith(ledgerSettings(ledgerQueueMax));
+export function settingsOf({ segmentBytes, cacheBytes, tiering, collectsRetained, fleet, ledger }: Setup, shards: number): Settings {
+  const base = ledger === undefined ? BASE : settingsWith(ledgerSettings(ledger));
   const settings = {
     ...base,
     runtime: { ...base.runtime, shards },
