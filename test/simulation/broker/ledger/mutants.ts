@@ -21,6 +21,6 @@ export const LEDGER_MUTANTS: readonly BrokerMutant[] = [
     find: '.queueFull] += count',
     replace: '.queueFull] += 0',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 17,
   },
 ];
