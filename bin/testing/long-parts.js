@@ -9,7 +9,20 @@ const { jobOfTest } = require('./plan.js');
 /** @typedef {import('./pool.js').Job} Job */
 
 /** The keys of HUNTS in test/simulation/broker/hunts.ts. A plan is made before the build, and cannot import them. */
-const HUNTS = ['broker', 'cluster', 'damage', 'splits', 'tiering', 'queues', 'topology', 'connectors', 'crossing', 'shares', 'rocketmq'];
+const HUNTS = [
+  'broker',
+  'cluster',
+  'damage',
+  'splits',
+  'tiering',
+  'queues',
+  'topology',
+  'connectors',
+  'crossing',
+  'shares',
+  'rocketmq',
+  'ledger',
+];
 const SEEDS_FACTOR = 4;
 
 /** @param {Record<string, Record<string, string | number>>} sizes the variables of each test, by its path below `test`. @returns {Job[]} */

@@ -199,8 +199,11 @@ export interface SequenceIndex {
   readonly key: string;
   /** Committed entries that can still be read. */
   readonly count: number;
-  /** How many of them are `from` or later: exact but for the sealed segment that `from` falls into, where they count as if they lay evenly. @throws StoreError busy. */
-  countFrom(from: Sequence): number;
+  /**
+   * How many of them are `from` or later. Those of the sealed segment that `from` falls into count as if they lay evenly, unless `isExact`
+   * has its footers read. @throws StoreError busy.
+   */
+  countFrom(from: Sequence, isExact?: boolean): number;
   /** Counts the entries from `from` to before `to` that were removed with their segments, and not kept (index/remains.ts). */
   countLost(from: Sequence, to: Sequence): number;
   /** Last committed sequence; 0 if there was none. */

@@ -5,7 +5,7 @@ import type { GroupId, Sequence } from '../ports.js';
 import { findRow, footerRows, type OpenFooters, type SealedRow } from './footer-rows.js';
 import { Locators } from './locators.js';
 import type { RowCache } from './row-cache.js';
-import { RunPages, readRuns } from './run-pages.js';
+import { countRuns, RunPages, readRuns } from './run-pages.js';
 
 /** Where the rows of sealed segments come from. */
 export interface SealedRows {
@@ -45,7 +45,7 @@ export class IndexParts {
     return this.countFrom(this.trimmed);
   }
 
-  countFrom(from: Sequence): number {
+  countFrom(from: Sequence, isExact = false): number {
     const start = Math.max(from, this.trimmed);
     const locators = this.#locators;
     let sum = 0;
@@ -54,7 +54,7 @@ export class IndexParts {
       const last = locators.lastAt(place);
       if (last < start) continue;
       const share = first >= start ? 1 : (last - start + 1) / (last - first + 1);
-      sum += Math.ceil(locators.countAt(place) * share);
+      sum += isExact && first < start ? this.#countSealed(locators.segmentAt(place), start) : Math.ceil(locators.countAt(place) * share);
     }
     for (const pages of this.#unsealed) sum += pages.countFrom(start);
     return sum;
@@ -148,6 +148,17 @@ export class IndexParts {
       wanted = row.next;
     }
     return next;
+  }
+
+  #countSealed(segment: SegmentId, from: Sequence): number {
+    let row = this.#rowAt(segment, from);
+    if (row === null) return 0;
+    let count = countRuns(row.bytes, row.runsAt, row.first, from);
+    while (row !== null && row.next !== Number.POSITIVE_INFINITY) {
+      row = this.#rowAt(segment, row.next);
+      count += row?.count ?? 0;
+    }
+    return count;
   }
 
   #rowAt(segment: SegmentId, sequence: Sequence): SealedRow | null {

@@ -34,9 +34,9 @@ export class KeyIndex implements SequenceIndex, PendingList {
     return this.countFrom(0);
   }
 
-  countFrom(from: Sequence): number {
+  countFrom(from: Sequence, isExact = false): number {
     const remains = this.#remains;
-    return this.parts.countFrom(from) + (remains === undefined ? 0 : countKeptFrom(remains, from));
+    return this.parts.countFrom(from, isExact) + (remains === undefined ? 0 : countKeptFrom(remains, from));
   }
 
   countLost(from: Sequence, to: Sequence): number {

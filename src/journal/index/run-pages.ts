@@ -79,6 +79,15 @@ export function readRuns(
   return next;
 }
 
+/** Counts the sequences from `from` on in the runs that fill `bytes` from `start` on. */
+export function countRuns(bytes: Uint8Array, start: number, first: Sequence, from: Sequence): number {
+  const reader = READER;
+  let sum = 0;
+  reader.reset(bytes, start, bytes.length, first - 1);
+  while (reader.next()) sum += Math.max(0, Math.min(reader.count, reader.first + reader.count - from));
+  return sum;
+}
+
 /** How many sequences of encoded runs are below `below`. */
 function countRunsBelow(page: RunPage, below: Sequence): number {
   const reader = READER;

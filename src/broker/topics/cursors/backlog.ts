@@ -141,12 +141,12 @@ export function countWaiting(
     for (const [filter, since] of filters) {
       for (const index of indexesOf(log, filter)) {
         const first = firstIn(log, since, start);
-        if (index.last >= first) count += index.countFrom(first);
+        if (index.last >= first) count += index.countFrom(first, isExact);
       }
     }
     const lost = lostOf(log, filters, start, log.nextSequence);
-    if (count > 0 && isExact === true) groups.push([id, distinctOf(log, filters, start, count), 0, log.nextSequence, lost]);
-    else if (count + lost > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence, lost]);
+    if (count > 0 && isExact === true) count = distinctOf(log, filters, start, count);
+    if (count + lost > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence, lost]);
     else if (listsEmpty) groups.push([id, 0, 0, log.nextSequence]);
   }
   return groups;
@@ -154,9 +154,8 @@ export function countWaiting(
 
 /** @param count the entries of all their indexes, which is also the answer if they are too many to be read. */
 function distinctOf(log: GroupLog, filters: FilterPositions, start: number, count: number): number {
-  const limit = Math.min(DISTINCT_RECORDS_MAX, 2 * count + SAMPLE_RECORDS);
-  const wanted = wantedOf(log, filters, start, limit);
-  return Math.round((wanted.isCut ? Math.max(count, limit) : wanted.count) * (sampleBuckets(log, filters, start)?.share ?? 1));
+  const distinct = filters.length === 1 || count > DISTINCT_RECORDS_MAX ? count : wantedOf(log, filters, start, count).count;
+  return Math.round(distinct * (sampleBuckets(log, filters, start)?.share ?? 1));
 }
 
 /** Of a record that the filters have. */

@@ -3,7 +3,7 @@ import type { ShardContext } from '../context.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { COUNT_WAITING } from './requests.js';
 
-/** What the logs have, and what they have lost, beyond the position of a session. A leader that fails adds nothing. */
+/** What the logs have, and what they have lost, beyond the position of a session. A lane that is down adds nothing. */
 export interface Leftovers {
   readonly waiting: number;
   readonly lost: number;
@@ -21,13 +21,19 @@ export function countLeftovers({ peers }: ShardContext, durable: DurableSession,
   askAll(
     peers.byLeader(from, ([group]) => group),
     (ofLeader, settle) =>
-      peers.ask(COUNT_WAITING, ofLeader[0][0], { filters, from: ofLeader, isExact: true }, (groups) => {
-        for (const [, count, , , gone = 0] of groups ?? []) {
-          waiting += count;
-          lost += gone;
-        }
-        settle();
-      }),
+      peers.ask(
+        COUNT_WAITING,
+        ofLeader[0][0],
+        { filters, from: ofLeader, isExact: true },
+        (groups) => {
+          for (const [, count, , , gone = 0] of groups ?? []) {
+            waiting += count;
+            lost += gone;
+          }
+          settle();
+        },
+        () => true,
+      ),
     () => done({ waiting: Math.max(0, waiting - taken), lost }),
   );
 }

@@ -66,7 +66,7 @@ export interface DeliveredRequest {
 export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   /** Asks to list the groups without a waiting record too, which saves pulling from them. Earlier releases ignore this. */
   readonly listsEmpty?: boolean;
-  /** Asks to count a record once however many filters match it, as far as that is cheap, and not to estimate the bytes. */
+  /** Asks for an exact count. A record that several filters match then counts once, unless the backlog is very long. */
   readonly isExact?: boolean;
 }
 

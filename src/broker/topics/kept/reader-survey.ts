@@ -125,7 +125,7 @@ export class ReaderSurvey {
     askAll(
       this.#context.peers.byLeader(floors, ([group]) => group),
       (from, settle) =>
-        this.#ask(COUNT_WAITING, from[0][0], { filters, from }, (groups) => {
+        this.#ask(COUNT_WAITING, from[0][0], { filters, from, isExact: true }, (groups) => {
           for (const [, count, size] of groups ?? []) {
             messages += count;
             bytes += size;

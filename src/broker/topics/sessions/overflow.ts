@@ -113,7 +113,9 @@ class LogOverflow implements Overflow {
 /** Leaves the messages of a delivery from number `first` on to the log. @returns false if they have to be dropped instead. */
 export function maybeOverflow(context: ShardContext, session: Session, delivery: Delivery, first: number): boolean {
   const { log, qos } = delivery;
-  const isReading = session.slot >= 0 && session.acknowledged > 0 && context.nowMs - session.silentSinceMs < ACTIVE_MS;
+  // A burst may fill the queue before the first acknowledgement can arrive. A limit that an operator has set applies until then.
+  const mayBeReading = session.acknowledged > 0 || context.limits.activeMessagesMax === Number.POSITIVE_INFINITY;
+  const isReading = session.slot >= 0 && mayBeReading && context.nowMs - session.silentSinceMs < ACTIVE_MS;
   if (!isReading || qos === 0 || log === null) return false;
   const overflow = session.overflow instanceof LogOverflow ? session.overflow : new LogOverflow(context, session);
   if (overflow.length >= context.limits.activeMessagesMax * POSITIONS_PER_QUEUED) return false;

@@ -142,8 +142,18 @@ export class QueuePart {
 
   /** Passes the losses at the end of the index. No waiting record would make the queue read that far. */
   passLosses(): void {
-    const index = this.log.index(this.filter);
-    if (index !== undefined && index.countLost(this.#tail, Number.POSITIVE_INFINITY) > 0) this.#readOn();
+    if (this.lostAhead > 0) this.#readOn();
+  }
+
+  /** The records that the log has lost, and that the queue has not reached yet. */
+  get lostAhead(): number {
+    return this.log.index(this.filter)?.countLost(this.#tail, Number.POSITIVE_INFINITY) ?? 0;
+  }
+
+  /** Like `waiting`, which is an estimate. @throws StoreError busy. */
+  countWaiting(): number {
+    const { ready, delayed } = this.#cursor.stats();
+    return ready - this.#ranges.count + delayed + (this.log.index(this.filter)?.countFrom(this.#tail, true) ?? 0);
   }
 
   /** What nobody has yet. */

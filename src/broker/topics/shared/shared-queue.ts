@@ -1,5 +1,5 @@
 import type { GroupId, GroupLog, RecordBatch, Sequence } from '../../../journal/ports.js';
-import { isBusy } from '../../../storage/ports.js';
+import { isBusy, unlessBusy } from '../../../storage/ports.js';
 import { ACTIVE_MS } from '../limits.js';
 import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
@@ -183,19 +183,22 @@ export class SharedQueue implements QueuedGroup {
     }
     if (waiting === 0 || this.activeAtMs === null) this.activeAtMs = nowMs;
     const limit = this.#messagesMax(waiting, nowMs - this.activeAtMs < ACTIVE_MS);
-    if (waiting > limit) this.#dropOldest(Math.min(waiting - limit, DROPPED_PER_TICK), nowMs);
+    if (waiting > limit) unlessBusy(() => this.#dropOldest(limit, nowMs), undefined);
     if (waiting > 0 && this.members.room > 0) this.#desk.noteDirty(this);
   }
 
   /** Nobody wants it any more: what waits is gone. */
   end(): void {
     let waiting = 0;
+    let lost = 0;
     for (const part of this.parts.values()) {
-      waiting += part.waiting + part.held;
+      waiting += unlessBusy(() => part.countWaiting(), part.waiting) + part.held;
       part.remove();
+      lost += part.lost + part.lostAhead;
     }
     this.parts.clear();
     if (waiting > 0) this.#desk.host.onDropped(waiting, 'ended');
+    if (lost > 0) this.#desk.host.onDropped(lost, 'removed');
   }
 
   /** Nothing waits and nobody has anything. */
@@ -250,7 +253,8 @@ export class SharedQueue implements QueuedGroup {
     }
     if (dealt > 0) settleBefore(batch[dealt - 1] + 1);
     for (let i = Math.max(at, dealt); i < count; i += 1) part.release(batch[i], NOBODY, nowMs);
-    if (dealt < count && dealt > 0) this.#desk.noteDirty(this);
+    // Records that were gone have used no member's room, so no acknowledgement will ask for the next ones.
+    if ((dealt < count && dealt > 0) || part.lost > 0) this.#desk.noteDirty(this);
     return dealt > 0;
   }
 
@@ -351,10 +355,12 @@ export class SharedQueue implements QueuedGroup {
     return count === 0 ? 0 : bytes / count;
   }
 
-  /** Each part gives its share: nobody knows the order among them. */
-  #dropOldest(count: number, nowMs: number): void {
-    const lengths = [...this.parts.values()].map((part) => ({ part, waiting: part.waiting }));
+  /** Each part gives its share: nobody knows the order among them. @throws StoreError busy before it has dropped anything. */
+  #dropOldest(limit: number, nowMs: number): void {
+    const lengths = [...this.parts.values()].map((part) => ({ part, waiting: part.countWaiting() }));
     const sum = lengths.reduce((all, { waiting }) => all + waiting, 0);
+    const count = Math.min(sum - limit, DROPPED_PER_TICK);
+    if (count <= 0) return;
     let dropped = 0;
     for (const { part, waiting } of lengths) dropped += part.drop(nowMs, Math.min(count - dropped, Math.ceil((count * waiting) / sum)));
     if (dropped > 0) this.#desk.host.onDropped(dropped, 'full');
