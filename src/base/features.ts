@@ -123,6 +123,8 @@ const RULES = {
   'old-passwords': { level: 10 },
   /** Log groups keep the records that sessions wait for beyond a size limit, and note those that are lost. */
   'kept-records': { level: 11 },
+  /** A stream may have a priority, which decides between overlapping filters. */
+  'stream-priority': { level: 11 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

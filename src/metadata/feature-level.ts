@@ -3,6 +3,7 @@ import { hasBlocks } from '../base/stream-ids.js';
 import { hasAmqpRecords, isAmqpCommand } from './amqp-rules.js';
 import type { Command } from './catalogue/commands.js';
 import { RECORDS_MAX } from './catalogue/limits.js';
+import { priorityOf } from './catalogue/stream-priority.js';
 import { wasEverTiered } from './catalogue/stream-tier.js';
 import { LEVEL_KEY, liveNodes } from './cluster-records.js';
 import type { CatalogueReader } from './ports.js';
@@ -59,6 +60,7 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
     !levelHas(known, 'roles') && hasRoles(reader) ? FEATURES.roles.level : 0,
     !levelHas(known, 'partition-blocks') && hasHadBlocks(reader) ? FEATURES['partition-blocks'].level : 0,
     !levelHas(known, 'old-passwords') && reader.access.hasOldPasswords ? FEATURES['old-passwords'].level : 0,
+    !levelHas(known, 'stream-priority') && hasPriorities(reader) ? FEATURES['stream-priority'].level : 0,
     levelHas(levelAlone, 'amqp') ? levelAlone : 0,
   );
   if (known >= needed) return null;
@@ -67,6 +69,10 @@ export function faultOfVersion(reader: CatalogueReader, version: string): string
 
 function hasHadBlocks(reader: CatalogueReader): boolean {
   return reader.deletedStreams.some(hasBlocks) || reader.list('stream', { limit: RECORDS_MAX.stream }).some(({ id }) => hasBlocks(id));
+}
+
+function hasPriorities(reader: CatalogueReader): boolean {
+  return reader.list('stream', { limit: RECORDS_MAX.stream }).some((stream) => priorityOf(stream) !== 0);
 }
 
 function hasRoles(reader: CatalogueReader): boolean {
@@ -83,6 +89,7 @@ export function faultOfCommandLevel(reader: CatalogueReader, command: Command): 
 }
 
 function featureOfCommand(command: Command): Feature | null {
+  if ((command.kind === 'create-stream' || command.kind === 'change-stream') && priorityOf(command.stream) !== 0) return 'stream-priority';
   if (command.kind === 'create-stream' && command.hasBlocks !== undefined) return 'partition-blocks';
   if (command.kind === 'put-api-token' && command.value.compatibility !== undefined) return 'compatibility';
   if (command.kind === 'put-user' && command.value.oldPassword !== undefined) return 'old-passwords';

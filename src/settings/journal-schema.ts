@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
 import { SCHEMA_ACTIONS } from '../base/stream-intake.js';
+import { STREAM_PRIORITY_MAX } from '../base/stream-priority.js';
 import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
 import type { Infer } from './infer.js';
 import { formatSize } from './units.js';
@@ -66,10 +67,13 @@ const stream = z.strictObject({
     .string()
     .regex(/^[A-Za-z0-9._-]{1,249}$/, 'must be letters, digits, . _ - (at most 249)')
     .describe('Name of the stream'),
-  filters: z
-    .array(z.string().min(1).max(65_535))
-    .default([])
-    .describe('Topic filters whose messages go to this stream; the first stream with a match gets the message'),
+  filters: z.array(z.string().min(1).max(65_535)).default([]).describe('Topic filters whose messages go to this stream'),
+  priority: count(
+    0,
+    -STREAM_PRIORITY_MAX,
+    STREAM_PRIORITY_MAX,
+    'If the filters of several streams match a topic, the highest priority gets the message, and then the first name',
+  ),
   key: z
     .string()
     .max(1024)

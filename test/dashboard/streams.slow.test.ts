@@ -143,6 +143,19 @@ test('dashboard: a stream is made to store who published', IN_BROWSER, async (co
   await eventually('the setting is saved', async () => (await askOf(broker, STREAM_SHOW, { name: 'doors' })).settings.store_origin);
 });
 
+test('dashboard: a hidden filter is shown until its stream gets a higher priority', IN_BROWSER, async (context) => {
+  await askOf(broker, STREAM_CREATE, { name: 'readings', partitions: 1, filters: ['plant/#'] });
+  await askOf(broker, STREAM_CREATE, { name: 'safety', partitions: 1, filters: ['plant/+/alarm'] });
+  const { page } = await openDashboard(context, broker);
+  await page.evaluate('location.hash = "#/streams/default/safety?tab=settings"');
+  const warning = page.getByText('of stream "safety" is hidden by "plant/#" of stream "readings"');
+  await warning.waitFor();
+  await page.getByLabel('Priority', { exact: true }).fill('3');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await warning.waitFor({ state: 'detached' });
+  assert.equal((await askOf(broker, STREAM_SHOW, { name: 'safety' })).settings.priority, 3);
+});
+
 test('dashboard: a produced record is shown with its key and headers, and is readable on a phone', IN_BROWSER, async (context) => {
   await askOf(broker, STREAM_CREATE, { name: 'notes', partitions: 2 });
   await produceAged(kafka, 'notes', 0, 1, HOUR_MS);

@@ -55,6 +55,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
       {name !== RETAINED && <ProduceRecord of={stream} onDone={onProduced} />}
       {stream.origin === 'command' && (
         <AskFirst isForAdmins isDanger action={t.words.delete} about={t.stream.deleteAbout(count(stream.records))} onDo={onDelete}>
+          <RoutingWarnings of={stream.deletionWarnings} />
           <AffectedReaders of={readers} />
         </AskFirst>
       )}
@@ -74,6 +75,7 @@ export function StreamPage({ rest, query }: PlaceProps): JSX.Element {
       {stream !== null && (
         <>
           <TransactionNotices of={stream.transactions} />
+          <RoutingWarnings of={stream.warnings} />
           <Figures of={stream} readers={readers} />
           <RemoteStorage of={{ stream: name, tenant }} />
           <Tabs
@@ -106,6 +108,18 @@ function About({ of: { name, tenant, origin, filters } }: { readonly of: Stream 
     filters.length > 0 && `${t.streamSettings.filters}: ${filters.join(', ')}`,
   ].filter(Boolean);
   return <>{facts.length > 0 && <ForeignText of={facts.join(' · ')} />}</>;
+}
+
+function RoutingWarnings({ of }: { readonly of: readonly string[] }): JSX.Element {
+  return (
+    <>
+      {of.map((warning) => (
+        <p key={warning} class="notice warning">
+          <ForeignText of={t.streams.warning(warning)} lengthMax={1000} />
+        </p>
+      ))}
+    </>
+  );
 }
 
 interface FiguresProps {

@@ -13,6 +13,7 @@ import { t } from '../../texts/texts.js';
 import { useOffersTier } from './remote-storage.js';
 
 const PARTITIONS_MAX = 100_000;
+const PRIORITY_MAX = 1000;
 const LIMITS = ['retention_time', 'retention_bytes', 'retention_records'] as const;
 const words = t.streamSettings;
 
@@ -94,17 +95,31 @@ export function tierOf(fields: FormData, before: Tier): Tier {
   return { tier, local_retention_time: limitOf('local_retention_time'), local_retention_bytes: limitOf('local_retention_bytes') };
 }
 
-export function FiltersField({ of }: { readonly of: readonly string[] }): JSX.Element {
-  return <TextArea name="filters" rows={2} label={words.filters} hint={words.filtersHint} defaultValue={of.join('\n')} />;
+export function FilterFields({ of }: { readonly of: Pick<Editable, 'filters' | 'priority'> }): JSX.Element {
+  return (
+    <>
+      <TextArea name="filters" rows={2} label={words.filters} hint={words.filtersHint} defaultValue={of.filters.join('\n')} />
+      <Field
+        name="priority"
+        type="number"
+        min={-PRIORITY_MAX}
+        max={PRIORITY_MAX}
+        label={words.priority}
+        hint={words.priorityHint}
+        defaultValue={of.priority}
+      />
+    </>
+  );
 }
 
 /** The fields that the forms for a new and for an existing stream have in common. */
-export function basicsOf(fields: FormData): Retention & Pick<Editable, 'compact' | 'partitions' | 'filters'> {
+export function basicsOf(fields: FormData): Retention & Pick<Editable, 'compact' | 'partitions' | 'filters' | 'priority'> {
   return {
     retention_time: amountOf(fields, 'retention_time') ?? 0,
     retention_bytes: amountOf(fields, 'retention_bytes') ?? 0,
     compact: fields.has('compact'),
     partitions: Number(textOf(fields, 'partitions')),
+    priority: Number(textOf(fields, 'priority')),
     filters: textOf(fields, 'filters')
       .split(/\r?\n/)
       .map((line) => line.trim())
@@ -146,11 +161,11 @@ export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow
     const edited = editedOf(fields, saved);
     const changes = Object.entries(edited).filter(([field, value]) => String(value) !== String(saved[field as keyof Editable]));
     if (changes.length === 0) return words.unchanged;
-    await ask('stream-change', { name, ...withUnits(Object.fromEntries(changes)), tenant });
+    const { warnings } = await ask('stream-change', { name, ...withUnits(Object.fromEntries(changes)), tenant });
     setSaved(edited);
     setIsLower(false);
     onSaved();
-    return words.saved;
+    return [words.saved, ...warnings.map(t.streams.warning)].join(' ');
   };
   return (
     <Box title={t.stream.editSettings}>
@@ -190,7 +205,7 @@ function SettingFields({ of, isInMemory }: { readonly of: Editable; readonly isI
       />
       <PartitionsField least={first.partitions} value={first.partitions} />
       <Choice name="flush" label={words.flush} value={flush} options={flushes} onChange={setFlush} />
-      <FiltersField of={first.filters} />
+      <FilterFields of={first} />
       <Field name="key" label={words.key} hint={words.keyHint} defaultValue={first.key} maxLength={1024} />
       <Tick name="qos0" label={words.qos0} defaultChecked={first.qos0} />
       <Tick name="store_origin" label={words.storeOrigin} defaultChecked={first.store_origin} />
@@ -235,6 +250,7 @@ function FixedSettings({ of: { origin, filters, settings } }: { readonly of: Str
           [words.tombstoneTime, duration(settings.tombstone_time)],
           [words.flush, words.flushes[settings.flush]],
           [words.filters, filters.length === 0 ? '–' : <ForeignText of={filters.join(', ')} />],
+          [words.priority, String(settings.priority)],
           [words.key, <ForeignText key="key" of={settings.key} />],
           [words.qos0, yesOrNo(settings.qos0)],
           [words.storeOrigin, yesOrNo(settings.store_origin)],

@@ -18,7 +18,7 @@ import { useTenant } from '../../shell/tenant.js';
 import { t } from '../../texts/texts.js';
 import { RemoteStorage } from './remote-storage.js';
 import { GroupLink, StreamLink } from './stream-link.js';
-import { basicsOf, FiltersField, PartitionsField, RetentionFields, retentionOf, TierFields, tierOf, withUnits } from './stream-settings.js';
+import { basicsOf, FilterFields, PartitionsField, RetentionFields, retentionOf, TierFields, tierOf, withUnits } from './stream-settings.js';
 
 const AGAIN_MS = 5000;
 const STORAGE_AGAIN_MS = 15_000;
@@ -46,6 +46,12 @@ const COLUMNS: readonly Column<StreamListRow>[] = [
     name: t.streamSettings.filters,
     isExtra: true,
     cell: ({ filters }) => filters.length > 0 && <ForeignText of={filters.join(', ')} lengthMax={80} />,
+  },
+  {
+    name: t.streamSettings.priority,
+    isNumber: true,
+    isExtra: true,
+    cell: ({ filters, settings }) => filters.length > 0 && String(settings.priority),
   },
 ];
 
@@ -106,9 +112,9 @@ function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
       name: textOf(fields, 'name'),
       tenant: textOf(fields, 'tenant') || ownTenant(),
     };
-    await ask('stream-create', stream);
+    const { warnings } = await ask('stream-create', stream);
     onDone();
-    return t.streams.created(stream.name);
+    return [t.streams.created(stream.name), ...warnings.map(t.streams.warning)].join(' ');
   };
   return (
     <AskFirst isForAdmins isMain action={t.streams.create} submit={t.words.create} about={t.streams.createAbout} onDo={onDo}>
@@ -117,7 +123,7 @@ function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
       <PartitionsField least={1} value={DEFAULTS.partitions} />
       <NewRetention />
       <Tick name="compact" label={t.streamSettings.compact} />
-      <FiltersField of={[]} />
+      <FilterFields of={{ filters: [], priority: 0 }} />
     </AskFirst>
   );
 }

@@ -21,6 +21,7 @@ export const STREAMS = {
     partitions: 'Partitions',
     create: 'New stream',
     createAbout: 'Kafka clients can use it immediately as a topic of this name.',
+    warning: (text: string): string => `Warning: ${text}.`,
     created: (name: string) => `Created the stream ${name}.`,
     nameHint: 'Letters, digits, dots, hyphens and underscores.',
     builtIn: {
@@ -87,6 +88,8 @@ export const STREAMS = {
     tombstoneHint: 'How long compaction keeps a record without a value.',
     partitionsHint: 'The number can only grow. Keys may then map to other partitions.',
     filters: 'MQTT topic filters',
+    priority: 'Priority',
+    priorityHint: 'If the filters of several streams match a topic, the highest priority gets the message, and then the first name.',
     filtersHint: 'One per line, such as sensors/#. Messages of matching topics are stored in this stream.',
     key: 'Record key for MQTT messages',
     keyHint: 'Text with {topic} and {level:N}. Records with the same key stay in order.',

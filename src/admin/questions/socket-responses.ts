@@ -19,6 +19,7 @@ const DEFINITION = openObject({
     tier: openObject({ mode: z.string(), localTimeMs: z.number(), localBytes: z.number() }).optional(),
   }),
   filters: z.array(z.string()),
+  priority: z.int().optional(),
   key: z.string(),
   takesQos0: z.boolean(),
   intake: openObject({
@@ -43,6 +44,7 @@ export const STREAM_PAGE = openObject({
 
 export const STREAM_CHANGE = openObject({
   definition: DEFINITION,
+  warnings: z.array(z.string()).default([]),
   silent: silentField,
 });
 

@@ -8,7 +8,6 @@ import {
   type AnswerOf,
   type AskOf,
   countedPageOf,
-  DONE,
   defineQuestion,
   nodeField,
   openObject,
@@ -36,6 +35,7 @@ const row = {
   readers: z.array(z.string()).describe('Protocols whose clients can read the stream on this broker'),
   origin: z.enum(['system', 'settings', 'command']),
   settings: openObject({
+    priority: z.int().default(0),
     key: z.string(),
     flush: z.enum(['commit', 'interval', 'none']),
     compact: z.boolean(),
@@ -91,6 +91,14 @@ export type StreamListAsk = AskOf<typeof STREAM_LIST>;
 
 const streamAsk = { name: z.string().min(1).max(249).describe('Name of the stream'), tenant: tenantAsk };
 
+const warnings = z.array(z.string()).default([]);
+
+const changed = openObject({
+  text: z.string().describe('A sentence that says what was changed'),
+  warnings: warnings.describe('Filters that are now hidden by another stream, and topics that have moved to weaker storage'),
+});
+export type StreamChanged = Infer<typeof changed>;
+
 const streamPartitionRow = openObject({
   partition: z.int(),
   start: z.int().describe('First offset that can be read'),
@@ -109,6 +117,8 @@ export const STREAM_SHOW = defineQuestion({
     ...row,
     partitionRows: z.array(streamPartitionRow).describe('The first 1,000 partitions'),
     transactions: z.array(TRANSACTION_ROW).describe('The ten oldest open transactions with records in the stream'),
+    warnings: warnings.describe('Filters that the stream hides, and filters of the stream that are hidden'),
+    deletionWarnings: warnings.describe('The warnings that deleting the stream would give'),
     silent: silentField,
   }),
   http: { method: 'GET', path: '/streams/{name}' },
@@ -139,7 +149,7 @@ export const STREAM_CREATE = defineQuestion({
   name: 'stream-create',
   summary: 'Creates a stream and binds MQTT topic filters to it',
   asks: createAsk as z.ZodType<StreamCreateAsk, StreamInput>,
-  answers: DONE,
+  answers: changed,
   http: { method: 'POST', path: '/streams' },
   role: 'admin',
   tenantScope: 'own',
@@ -156,7 +166,7 @@ export const STREAM_CHANGE = defineQuestion({
   name: 'stream-change',
   summary: 'Changes the given settings of a stream and keeps the others',
   asks: changeAsk as z.ZodType<StreamChanges & StreamAsk, Omit<StreamInput, 'storage'>>,
-  answers: DONE,
+  answers: changed,
   http: { method: 'PUT', path: '/streams/{name}' },
   role: 'admin',
   tenantScope: 'own',
@@ -168,7 +178,7 @@ export const STREAM_DELETE = defineQuestion({
   name: 'stream-delete',
   summary: 'Deletes a stream with all its records',
   asks: z.strictObject(streamAsk),
-  answers: DONE,
+  answers: changed,
   http: { method: 'DELETE', path: '/streams/{name}' },
   role: 'admin',
   tenantScope: 'own',

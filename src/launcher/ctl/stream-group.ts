@@ -34,6 +34,7 @@ import {
 interface SettingFlags extends TenantFlag {
   readonly partitions?: number;
   readonly filters?: readonly string[];
+  readonly priority?: number;
   readonly key?: string;
   readonly flush?: string;
   readonly storage?: string;
@@ -124,7 +125,7 @@ export const STREAMS: VerbGroup = {
         new Option('--no-compact', 'keep all records until retention deletes them'),
       ],
       examples: [
-        'stream change orders --partitions 16',
+        'stream change orders --partitions 16 --priority 10',
         'stream change orders --retention-time 90d --retention-bytes 0',
         "stream change states --no-compact --filters 'state/#,status/#'",
       ],
@@ -198,6 +199,7 @@ function settingOptions(isNew: boolean): Option[] {
   return [
     new Option('--partitions <count>', `number of partitions; can grow, not shrink${usual('16')}`).argParser(wholeNumber),
     new Option('--filters <a/#,b/+>', 'MQTT topic filters whose messages the stream stores; may be repeated').argParser(appendList),
+    new Option('--priority <number>', `among streams whose filters match a topic, the highest gets it${usual('0')}`).argParser(Number),
     new Option('--key <template>', `record key, made of text, {topic} and {level:N}${usual('{topic}')}`),
     new Option('--flush <when>', `when a publish is acknowledged${usual('commit')}`).choices(['commit', 'interval', 'none']),
     new Option('--retention-time <duration>', `age at which records are deleted; 0: never${usual('7d')}`),
@@ -220,6 +222,7 @@ function tableOf(name: string, flags: SettingFlags): Record<string, unknown> {
   const { partitions, filters, key, flush, storage, compact, qos0 } = flags;
   const given = {
     ...{ name, partitions, filters, key, storage, flush, compact },
+    priority: flags.priority,
     retention_time: flags.retentionTime,
     retention_bytes: flags.retentionBytes,
     retention_records: flags.retentionRecords,

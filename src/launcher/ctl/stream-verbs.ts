@@ -29,6 +29,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
   const listed = await node.send({ verb: 'stream-list', tenant });
   const answer = sort === 'name' ? listed : { ...listed, streams: [...listed.streams].sort((a, b) => b[sort] - a[sort]) };
   const hasTiers = answer.streams.some(({ definition }) => definition.settings.tier !== undefined);
+  const hasPriorities = answer.streams.some(({ definition }) => definition.priority !== undefined);
   const head = [
     ...(tenant === null ? ['TENANT'] : []),
     'NAME',
@@ -40,6 +41,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
     'RETENTION',
     ...(hasTiers ? ['TIER'] : []),
     'FILTERS',
+    ...(hasPriorities ? ['>PRIORITY'] : []),
     'ORIGIN',
   ];
   const rows = answer.streams.map(({ definition, records, bytes }) => [
@@ -53,6 +55,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
     retentionText(definition),
     ...(hasTiers ? [definition.settings.tier?.mode ?? 'off'] : []),
     definition.filters.length === 0 ? '-' : definition.filters.join(','),
+    ...(hasPriorities ? [String(definition.priority ?? 0)] : []),
     definition.origin,
   ]);
   await terminal.out(form === 'json' ? json(answer) : columns(head, rows));
@@ -98,9 +101,12 @@ export async function createStream(
     await terminal.out(form === 'json' ? json(known.definition) : `stream "${known.definition.name}" already exists; it was not changed\n`);
     return EXIT.ok;
   }
-  const answer = await node.send({ verb: 'stream-create', stream, tenant });
+  // Servers of earlier versions refuse a priority, and the others fill in the default.
+  const { priority, ...withoutPriority } = stream;
+  const answer = await node.send({ verb: 'stream-create', stream: priority === 0 ? (withoutPriority as StreamSettings) : stream, tenant });
   const { name, partitions } = answer.definition;
   await terminal.out(form === 'json' ? json(answer.definition) : `created stream "${name}" with ${counted(partitions, 'partition')}\n`);
+  warn(terminal, answer.warnings);
   return EXIT.ok; // A shard that is silent takes it over when it starts.
 }
 
@@ -109,12 +115,17 @@ export async function changeStream(
   { name, tenant }: NamedStream,
   changes: StreamChanges,
 ): Promise<number> {
-  const { definition } = await node.send({ verb: 'stream-change', name, tenant, changes });
+  const { definition, warnings } = await node.send({ verb: 'stream-change', name, tenant, changes });
   await terminal.out(form === 'json' ? json(definition) : `changed stream "${name}"\n`);
   const { tier, retention } = definition.settings;
   const doubt = changes.tier === undefined || tier === undefined ? null : doubtOfTier(retention.bytes, tier.localBytes);
   if (doubt !== null) terminal.err(`${doubt}\n`);
+  warn(terminal, warnings);
   return EXIT.ok;
+}
+
+function warn(terminal: RunCall['terminal'], warnings: readonly string[]): void {
+  for (const warning of warnings) terminal.err(`Warning: ${printable(warning)}.\n`);
 }
 
 /** Null: there is none. */
@@ -146,11 +157,12 @@ export async function deleteStream(
   await confirm(terminal, isConfirmed, `Permanently delete stream "${name}"${ofTenant} and its ${counted(records, 'record')}?`);
   const answer = await node.send({ verb: 'stream-delete', name, tenant });
   await terminal.out(form === 'json' ? json(answer.definition) : `deleted stream "${name}" and its ${counted(records, 'record')}\n`);
+  warn(terminal, answer.warnings);
   return EXIT.ok;
 }
 
 function pageText({ definition, partitions }: StreamPage): string {
-  const { name, id, storage, settings, filters, key, takesQos0, origin } = definition;
+  const { name, id, storage, settings, filters, priority = 0, key, takesQos0, origin } = definition;
   const records = partitions.reduce((sum, partition) => sum + partition.records, 0);
   const bytes = partitions.reduce((sum, partition) => sum + partition.bytes, 0);
   const page = facts([
@@ -161,6 +173,7 @@ function pageText({ definition, partitions }: StreamPage): string {
     ...tierFacts(definition),
     ...(settings.isCompacted ? ([['Tombstones', `kept ${formatDuration(settings.tombstoneMs)}`]] as const) : []),
     ['Filters', filters.length === 0 ? '-' : filters.join(', ')],
+    ...(filters.length > 0 || priority !== 0 ? ([['Priority', String(priority)]] as const) : []),
     ['Key', key],
     ['QoS 0', takesQos0 ? 'stored' : 'not stored'],
     ...intakeFacts(definition),

@@ -1,4 +1,6 @@
+import { STREAM_PRIORITY_MAX } from '../../base/stream-priority.js';
 import type { ResourceRecord, StreamWish } from '../catalogue/resources.js';
+import { priorityOf, withPriority } from '../catalogue/stream-priority.js';
 import { tierOf, withTier } from '../catalogue/stream-tier.js';
 import { freshen, propose } from './answers.js';
 import type { CallGate } from './call-gate.js';
@@ -64,6 +66,7 @@ function rowOf(stream: ResourceRecord<'stream'>): StreamRow {
     tier: STREAM_TIER.toWire(mode),
     localRetentionTimeMs: localTimeMs,
     localRetentionBytes: localBytes,
+    priority: priorityOf(stream),
   };
 }
 
@@ -74,6 +77,8 @@ function withoutSizeLimit(stream: StreamDefaults): StreamDefaults {
 /** What is wished, and for the rest what it would be otherwise. */
 function merge(otherwise: StreamDefaults, wish: WishMessage | undefined): StreamDefaults {
   if (wish === undefined) throw invalidRequest('the stream definition (wish) is missing');
+  if (Math.abs(wish.priority ?? 0) > STREAM_PRIORITY_MAX)
+    throw invalidRequest(`priority: must be from ${-STREAM_PRIORITY_MAX} to ${STREAM_PRIORITY_MAX}`);
   const { retention, ...settings } = otherwise.settings;
   const merged: StreamDefaults = {
     partitions: wish.partitions ?? otherwise.partitions,
@@ -94,5 +99,6 @@ function merge(otherwise: StreamDefaults, wish: WishMessage | undefined): Stream
     topicConfigs: otherwise.topicConfigs,
   };
   const mode = wish.tier === undefined ? undefined : STREAM_TIER.fromWire(wish.tier);
-  return withTier(merged, { mode, localTimeMs: wish.localRetentionTimeMs, localBytes: wish.localRetentionBytes });
+  const tiered = withTier(merged, { mode, localTimeMs: wish.localRetentionTimeMs, localBytes: wish.localRetentionBytes });
+  return wish.priority === undefined ? tiered : withPriority(tiered, wish.priority);
 }

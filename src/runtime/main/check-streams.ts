@@ -1,11 +1,13 @@
 import { join } from 'node:path';
-import { CATCH_ALL, RETAINED } from '../../broker/topics/streams/definition.js';
+import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/topics/streams/definition.js';
 import { type JournalShape, shapeOfLanes } from '../../journal/placement.js';
 import { lanesAfterSplit } from '../../journal/split/lane-count.js';
+import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import { type ResourceRecord, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { tierOf } from '../../metadata/catalogue/stream-tier.js';
 import { readStoredCatalogue } from '../../metadata/store/stored-catalogue.js';
 import type { Settings } from '../../settings/schema.js';
+import { hiddenFilters, routingWarnings } from '../../settings/stream-routing.js';
 import { formatSize } from '../../settings/units.js';
 import { diskOf, mibText } from '../data-directory/free-space.js';
 import { lanesOnDisk } from '../data-directory/journal-check.js';
@@ -19,8 +21,13 @@ import {
   partitionsByWriter,
   type Writers,
 } from '../data-directory/stream-fit.js';
+import { routedStreams } from '../operators/routing-warnings.js';
+import { definitionOf } from '../threads/thread-catalogue.js';
 
-/* Tells where the built-in streams of an existing data directory do not fit its machine. It only reads files, so no server has to run. */
+/*
+  Tells where the built-in streams of an existing data directory do not fit its machine, and where the streams of the settings would route
+  topics unexpectedly. It only reads files, so no server has to run.
+*/
 
 /** Uneven partitions are reported if another number would lower the load of the busiest writer by this factor. */
 const GAIN_MIN = 1.1;
@@ -35,15 +42,17 @@ interface StoredDirectory {
   readonly lanes: number;
   readonly catchAll: Stream | null;
   readonly retained: Stream | null;
+  /** The streams of the default tenant. */
+  readonly streams: readonly StreamDefinition[];
 }
 
 export function warningsOfStreams(settings: Settings): Warning[] {
   const stored = readDirectory(settings.data_path);
-  if (stored === null) return [];
+  const warnings = warningsOfRouting(settings, stored?.streams ?? []);
+  if (stored === null) return warnings;
   const { catchAll, retained } = stored;
   const writers = writersOf(settings, stored);
   const noun = stored.isMember ? 'lanes' : 'shards';
-  const warnings: Warning[] = [];
   if (catchAll !== null && isUneven(catchAll, writers)) {
     const better = evenPartitions(catchAll.id, catchAll.partitions, writers);
     const cure = `\`robust-ctl stream change ${CATCH_ALL} --partitions ${better}\` spreads it better`;
@@ -58,6 +67,18 @@ export function warningsOfStreams(settings: Settings): Warning[] {
   return [...warnings, ...warningsOfDisk(settings, stored, writers.shape)];
 }
 
+/** Predicts the streams as `StreamCatalogue.takeSettings` leaves them: one that the settings no longer name loses its filters. */
+function warningsOfRouting({ streams }: Settings, stored: readonly StreamDefinition[]): Warning[] {
+  const indexes = new Map(streams.map(({ name }, index) => [name, index]));
+  const others = stored
+    .filter(({ name }) => !indexes.has(name))
+    .map((stream) => (stream.origin === 'settings' ? { ...stream, filters: [] } : stream));
+  const after = [...routedStreams(others, TENANT_DEFAULT), ...streams];
+  const warnings = [...hiddenFilters(after), ...routingWarnings(routedStreams(stored, TENANT_DEFAULT), after)];
+  const streamByText = new Map(warnings.map(({ stream, text }) => [text, stream]));
+  return [...streamByText].map(([text, stream]) => [indexes.has(stream) ? `streams.${indexes.get(stream)}.filters` : 'streams', text]);
+}
+
 /** @returns null if the directory is new or unreadable. A start reports what is wrong with it. */
 function readDirectory(dataPath: string): StoredDirectory | null {
   try {
@@ -70,6 +91,7 @@ function readDirectory(dataPath: string): StoredDirectory | null {
       lanes: lanesOnDisk(dataPath).length,
       catchAll: catalogue.get('stream', { tenant: TENANT_DEFAULT, name: CATCH_ALL }),
       retained: catalogue.get('stream', { tenant: TENANT_DEFAULT, name: RETAINED }),
+      streams: catalogue.list('stream', { tenant: TENANT_DEFAULT, limit: RECORDS_MAX.stream }).map(definitionOf),
     };
   } catch {
     return null;

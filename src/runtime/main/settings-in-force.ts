@@ -7,6 +7,7 @@ import type { AuditTrail } from '../audit/audit-trail.js';
 import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
 import { HttpPort } from '../listeners/http-port.js';
 import type { Listeners } from '../listeners/listeners.js';
+import { logRouting } from '../operators/routing-warnings.js';
 import type { StreamCatalogue } from '../operators/stream-catalogue.js';
 import { storageConfigOf } from '../storage/config.js';
 import type { StorageSupervisor } from '../storage/storage-supervisor.js';
@@ -52,6 +53,7 @@ export class SettingsInForce {
     const { audit, auth, catalogue, listeners, metadata, storage, supervisor, watch, log } = takers;
     const settings = withConnectionsThatFit(given, this.#wanted === given.mqtt.connections_max ? SILENT_LOGGER : log);
     const before = this.inForce;
+    const streamsBefore = catalogue.all;
     // What can fail comes first, and is taken back if something after it does.
     const storageConfig = storageConfigOf(settings);
     const applySecurity = metadata.prepareSecurity(settings);
@@ -71,6 +73,7 @@ export class SettingsInForce {
       ports.undo();
       throw error;
     }
+    if (catalogue.all !== streamsBefore) logRouting(log, streamsBefore, catalogue.all);
     this.inForce = settings;
     this.#wanted = given.mqtt.connections_max;
     ports.commit();

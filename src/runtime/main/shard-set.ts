@@ -18,6 +18,7 @@ import { MAIN_THREAD } from '../hub/packet.js';
 import type { Hub, HubPort } from '../hub/ports.js';
 import { Topology } from '../links/topology.js';
 import type { CatalogueChanges } from '../operators/catalogue-changes.js';
+import { logRouting } from '../operators/routing-warnings.js';
 import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
 import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { ShardHandOver, ShardOrder } from '../shard/orders.js';
@@ -173,7 +174,11 @@ export class ShardSet {
     };
     supervisor.start();
     await metadata.ready();
+    const before = this.catalogue.all;
     await this.catalogue.takeSettings(settings().streams);
+    // No topic moves in a catalogue that this start has created.
+    const isNew = (metadata.catalogue.reader.get('cluster', {})?.createdAtMs ?? 0) >= performance.timeOrigin;
+    logRouting(this.#options.log, isNew ? [] : before, this.catalogue.all);
     if (prepareCatalogue !== undefined) await prepareCatalogue();
     void this.tenantStreams.look();
     // The loaded shards wait while a new cluster forms. In the mode `waiting` they would end, and have to load again.

@@ -4,6 +4,7 @@ import { streamIdOf } from '../../broker/topics/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
 import type { StreamWish } from '../../metadata/catalogue/resources.js';
 import { intakeOptionsOf, withIntake } from '../../metadata/catalogue/stream-intake.js';
+import { priorityOf, withPriority } from '../../metadata/catalogue/stream-priority.js';
 import { withModeOf } from '../../metadata/catalogue/stream-tier.js';
 import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
@@ -144,7 +145,7 @@ function configured(stream: StreamWish, changes: readonly ConfigChange[], replac
     settings: { flush, retention: limits, isCompacted, tombstoneMs },
     topicConfigs: withModeOf(stream, topicConfigs),
   };
-  return withIntake(changed, intakeOptionsOf(stream));
+  return withPriority(withIntake(changed, intakeOptionsOf(stream)), priorityOf(stream));
 }
 
 function faultOf(outcome: CommandOutcome): TopicFault | null {

@@ -24,6 +24,7 @@ import type { Enquiries } from './enquiries.js';
 import { OtherNodes } from './other-nodes.js';
 import type { ChangedStream, PartitionRow, SessionPage, SessionRow, Silent, StreamExtent, StreamRow, Waiting } from './questions.js';
 import { answerRequest, auditedRequest } from './requests.js';
+import { warningsOfChange } from './routing-warnings.js';
 import { noShards, ShardPoll } from './shard-poll.js';
 import type { StreamCatalogue } from './stream-catalogue.js';
 
@@ -109,9 +110,9 @@ export class NodeAnswers {
         read: (stream, from, look) => this.#read(stream, from, look),
         seek: (stream, timestampMs) => this.#seek(stream, timestampMs),
         list: (tenant) => this.#listStreams(tenant),
-        create: (stream, tenant) => this.#changed(node.catalogue.create(stream, tenant)),
-        change: (name, changes, tenant) => this.#changed(node.catalogue.alter(name, changes, tenant)),
-        delete: (name, tenant) => this.#changed(node.catalogue.delete(name, tenant)),
+        create: (stream, tenant) => this.#changed(() => node.catalogue.create(stream, tenant)),
+        change: (name, changes, tenant) => this.#changed(() => node.catalogue.alter(name, changes, tenant)),
+        delete: (name, tenant) => this.#changed(() => node.catalogue.delete(name, tenant)),
       },
       sessions: {
         list: (ask) => this.#listSessions(ask),
@@ -216,9 +217,11 @@ export class NodeAnswers {
    * `StreamCatalogue` only proposes, so that a silent shard does not hold up its queue of changes. This also waits after a refusal,
    * because "already exists" tells the caller that it may use the stream.
    */
-  async #changed(changing: Promise<StreamDefinition>): Promise<ChangedStream> {
-    const definition = await changing.finally(() => this.changes.confirm());
-    return { definition, silent: this.changes.silent };
+  async #changed(change: () => Promise<StreamDefinition>): Promise<ChangedStream> {
+    const { catalogue } = this.#node;
+    const before = catalogue.all;
+    const definition = await change().finally(() => this.changes.confirm());
+    return { definition, warnings: warningsOfChange(before, catalogue.all, definition.tenant), silent: this.changes.silent };
   }
 
   /** @returns the shards of this node that did not confirm their orders. @throws BrokerError RMQ-1024 if it has no shards. */

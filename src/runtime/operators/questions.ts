@@ -22,6 +22,8 @@ export interface PartitionRow extends PartitionExtent {
 /** A stream after a change, which every running shard has applied. */
 export interface ChangedStream extends Silent {
   readonly definition: StreamDefinition;
+  /** Filters that are hidden now, and topics that have moved to weaker storage. */
+  readonly warnings: readonly string[];
 }
 
 /** The streams of all tenants, and their records. An absent tenant is the default one. */

@@ -8,9 +8,10 @@ import { isStreamName } from '../../broker/topics/streams/topic-name.js';
 import type { Command, CommandOutcome } from '../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../metadata/catalogue/stream-intake.js';
+import { priorityOf, withPriority } from '../../metadata/catalogue/stream-priority.js';
 import { type TierChange, tierOf, withModeOf, withTier } from '../../metadata/catalogue/stream-tier.js';
 import { liveNodes } from '../../metadata/cluster-records.js';
-import { levelOf } from '../../metadata/feature-level.js';
+import { faultOfFeature, levelOf } from '../../metadata/feature-level.js';
 import type { StreamDefaults } from '../../metadata/grpc/ports.js';
 import { faultOfIntake } from '../../metadata/intake-rules.js';
 import { faultOfTier } from '../../metadata/tier-rules.js';
@@ -125,8 +126,10 @@ export class StreamCatalogue {
 
   /** @throws BrokerError RMQ-1022. */
   #withOptions(stream: StreamWish, wanted: StreamSettings, changes: StreamChanges = wanted): StreamWish {
-    const wish = withIntake(withTier(stream, tierChangeOf(changes)), wanted);
-    const fault = this.faultOfTier(wish) ?? faultOfIntake(this.#catalogue.reader, wish);
+    const { reader } = this.#catalogue;
+    const wish = withPriority(withIntake(withTier(stream, tierChangeOf(changes)), wanted), wanted.priority);
+    const fault =
+      this.faultOfTier(wish) ?? faultOfIntake(reader, wish) ?? (wanted.priority === 0 ? null : faultOfFeature(reader, 'stream-priority'));
     if (fault !== null) throw refusal(stream.name, fault);
     return wish;
   }
@@ -250,6 +253,7 @@ export function settingsOf(stream: StreamDefinition): StreamSettings {
     partitions,
     storage,
     filters,
+    priority: priorityOf(stream),
     key,
     flush,
     ...limits,
@@ -283,6 +287,7 @@ function isSame(a: StreamWish, b: StreamWish): boolean {
       origin,
       tierOf({ settings, topicConfigs }),
       intakeOptionsOf({ topicConfigs }),
+      priorityOf({ topicConfigs }),
     ]);
   };
   return parts(a) === parts(b);

@@ -3,6 +3,7 @@ import type { StreamId } from '../../journal/ports.js';
 import type { ResourceKind, ResourceRecord } from '../../metadata/catalogue/resources.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { intakeOf } from '../../metadata/catalogue/stream-intake.js';
+import { priorityOf } from '../../metadata/catalogue/stream-priority.js';
 import { tierOf } from '../../metadata/catalogue/stream-tier.js';
 import { CatalogueView, type ViewListener } from '../../metadata/catalogue/view.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
@@ -192,6 +193,8 @@ export function definitionOf({ revision: _revision, ...stream }: ResourceRecord<
   const { mode, ...local } = tierOf(stream);
   const paced = pace === undefined ? stream.settings : { ...stream.settings, pace };
   const intake = intakeOf(stream);
-  const definition = { ...stream, settings: mode === 'off' ? paced : { ...paced, tier: { mode, ...local } } };
+  const priority = priorityOf(stream);
+  const ranked = priority === 0 ? stream : { ...stream, priority };
+  const definition = { ...ranked, settings: mode === 'off' ? paced : { ...paced, tier: { mode, ...local } } };
   return intake === null ? definition : { ...definition, intake };
 }

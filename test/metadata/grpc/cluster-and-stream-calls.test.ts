@@ -144,3 +144,13 @@ test('stream calls: what cannot be is refused with the reason', async (context) 
   assert.match(refused.details, /nothing to flush/);
   assert.equal((await failureOf(client, streams.create, { ...request, wish: undefined })).status, status.INVALID_ARGUMENT);
 });
+
+test('stream calls: a priority is stored, stays when it is not given, and has a range', async (context) => {
+  const { address } = await startStub(context);
+  const client = openClient(context, address);
+  const request = { tenant: '', name: 'events', wish: NO_WISH, expectedRevision: undefined, requestId: NO_ID };
+  await answerOf(client, streams.create, { ...request, wish: { ...NO_WISH, priority: -3 } });
+  assert.equal((await answerOf(client, streams.change, request)).stream?.priority, -3);
+  const refused = await failureOf(client, streams.change, { ...request, wish: { ...NO_WISH, priority: 1001 } });
+  assert.match(refused.details, /priority: must be from -1000 to 1000/);
+});

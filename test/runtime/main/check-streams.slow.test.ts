@@ -64,3 +64,22 @@ test('built-in streams: a small disk takes more messages than it can hold, and c
   assert.match(warningsOf(broker, ...settings).join(), /mqtt may keep 18432 MiB, .* --retention-bytes [23]MiB` makes it fit/);
   await broker.kill();
 });
+
+test('stream routing: check and the start warn of a hidden filter, and of topics that the settings move to weaker storage', async (context) => {
+  const readings = '{"name":"readings","filters":["plant/#"],"retention_time":"1h"}';
+  const withPriority = (priority: number): string =>
+    `streams=[{"name":"safety","filters":["plant/+/alarm"],"priority":${priority}},${readings}]`;
+  const broker = await BrokerProcess.start(context, withPriority(1));
+  const logged = (): string[] => broker.log.filter(({ event }) => event === 'stream.routing-doubtful').map(({ msg }) => msg);
+  assert.deepEqual(warningsOf(broker, 'runtime.shards=3', withPriority(1)), []);
+  await broker.stop();
+  assert.deepEqual(logged(), []);
+  const [hidden, moved, ...others] = warningsOf(broker, 'runtime.shards=3', withPriority(0));
+  assert.match(hidden, /of stream "safety" is hidden by "plant\/#" of stream "readings"/);
+  assert.match(moved, /move from stream "safety" to stream "readings", which keeps records for 1h instead of 7d/);
+  assert.deepEqual(others, []);
+  broker.set(withPriority(0));
+  await broker.start();
+  await broker.stop();
+  assert.match(logged().join('\n'), /^.*safety.* is hidden by .*readings.*\n.*move from stream .*safety.*readings.*$/);
+});

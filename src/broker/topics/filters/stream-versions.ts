@@ -189,6 +189,6 @@ export class StreamVersions {
 }
 
 /** The fields of a stream that decide which topics go to which of its partitions. */
-function routingOf({ filters, key, partitions }: StreamDefinition): string {
-  return JSON.stringify([filters, key, partitions]);
+function routingOf({ filters, priority = 0, key, partitions }: StreamDefinition): string {
+  return JSON.stringify([filters, priority, key, partitions]);
 }

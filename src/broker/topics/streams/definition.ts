@@ -13,6 +13,8 @@ export interface StreamDefinition {
   readonly settings: PartitionSettings;
   /** Topic filters whose messages go here. */
   readonly filters: readonly string[];
+  /** Decides between the streams whose filters match a topic. Derived from `topicConfigs`, and missing if it is 0. */
+  readonly priority?: number;
   /** See key-template.ts. */
   readonly key: string;
   /** QoS 0 too. */

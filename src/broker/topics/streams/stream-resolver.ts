@@ -1,5 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import { partitionOfKey } from '../../../base/murmur2.js';
+import { byPriority } from '../../../base/stream-priority.js';
 import { DEFAULT_TENANT, plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
@@ -25,6 +26,7 @@ interface Binding {
 
     a filter of a stream | a stream of the topic's name | a stream of its dotted name | `mqtt`, for QoS 1 and 2
 
+  Among several streams with a matching filter, the highest priority wins, and then the first name.
   Names are routing names (tenant-names.ts). Retained messages of all tenants are in one stream, whose keys are routing names.
 */
 export class StreamResolver {
@@ -51,7 +53,7 @@ export class StreamResolver {
     }
     this.#streams = streams;
     this.#lastTenant = null;
-    this.#tenants = new Map([...byTenant].map(([tenant, its]) => [tenant, new TenantStreams(its)]));
+    this.#tenants = new Map([...byTenant].map(([tenant, its]) => [tenant, new TenantStreams(its.sort(byPriority))]));
     this.#hasMemoryStreams = streams.some(({ storage }) => storage === 'memory');
   }
 
@@ -184,6 +186,7 @@ class TenantStreams {
   logs: TopicLogs | null = null;
   readonly #bindings: TopicTrie<Binding> = new TopicTrie(0);
 
+  /** @param streams in the order in which their filters are tried. `byName` keeps that order. */
   constructor(streams: readonly StreamDefinition[]) {
     this.byName = new Map(streams.map((stream) => [stream.name, stream]));
     this.hasIntake = streams.some(({ intake }) => intake !== undefined);

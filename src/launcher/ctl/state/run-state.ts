@@ -16,7 +16,7 @@ import { resolveSecrets } from './secrets.js';
 import { openSourceFile } from './source-file.js';
 import { StateFile } from './state-file.js';
 import { rehearse, runSteps, type Step, stepsOf } from './steps.js';
-import { warningsOf } from './warnings.js';
+import { routingWarningsOf, warningsOf } from './warnings.js';
 
 /** The lower codes mean the same for all commands. */
 const EXIT_DIFFERENT = 4;
@@ -27,6 +27,8 @@ interface Plan {
   readonly changes: readonly Change[];
   readonly steps: readonly Step[];
   readonly warnings: readonly string[];
+  /** Whether the warnings need a confirmation. */
+  readonly isRisky: boolean;
   readonly notes: readonly string[];
 }
 
@@ -78,7 +80,13 @@ async function planOf(call: RunCall, path: string, shouldPrune: boolean): Promis
   if (unset.length > 0) notes.push(`Keeping ${counted(unset.length, 'stored secret')} whose variable is not set, such as ${unset[0]}.`);
   if (!shouldPrune && deletions.length > 0)
     notes.push(`Keeping ${counted(deletions.length, 'object')} that the file lacks; \`state diff --prune\` shows which.`);
-  return { file, current, changes, steps, warnings: warningsOf(changes, current), notes };
+  const risks = warningsOf(changes, current);
+  const routing = routingWarningsOf(changes, current);
+  // A file without priorities that earlier versions applied unattended must not begin to ask because of its routing.
+  const isRisky =
+    risks.length > 0 ||
+    (routing.length > 0 && changes.some(({ entry, fields }) => entry.kind === 'streams' && fields.includes('priority')));
+  return { file, current, changes, steps, warnings: [...risks, ...routing], isRisky, notes };
 }
 
 export async function exportState(call: RunCall, tenant: string | undefined): Promise<number> {
@@ -105,7 +113,7 @@ export async function applyState(call: RunCall, path: string, shouldPrune: boole
   if (form === 'json') terminal.err(planText(changes, warnings));
   else await terminal.out(planText(changes, warnings));
   terminal.err(linesText(notes));
-  if (!isConfirmed && (warnings.length > 0 || changes.some(({ action }) => action === 'delete'))) {
+  if (!isConfirmed && (plan.isRisky || changes.some(({ action }) => action === 'delete'))) {
     await confirm(terminal, false, 'Apply these changes?');
     await checkUnchanged(call, plan);
   }

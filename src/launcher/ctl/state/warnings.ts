@@ -1,5 +1,6 @@
 import type { StateEntry, StateValues } from '../../../admin/questions/state-forms.js';
 import { type AccessThing, thingOf } from '../../../base/access-actions.js';
+import { type RoutedStream, routingWarnings } from '../../../settings/stream-routing.js';
 import { counted } from '../columns.js';
 import type { Change, Entries } from './changes.js';
 import { type Fields, keyOf, keyOfName, titleOf } from './entries.js';
@@ -19,8 +20,8 @@ const THINGS: Readonly<Record<AccessThing, string>> = {
 };
 
 export function warningsOf(changes: readonly Change[], current: Entries): string[] {
-  const deleted = new Set(changes.filter(({ action }) => action === 'delete').map(({ entry }) => keyOf(entry)));
-  const after = new Map([...current, ...changes.map(({ entry }) => [keyOf(entry), entry] as const)].filter(([key]) => !deleted.has(key)));
+  const deleted = deletedKeys(changes);
+  const after = entriesAfter(changes, current);
   const tenantKey = (tenant: string): string => keyOfName({ kind: 'tenants', tenant, name: tenant });
   const warnings: string[] = [];
   const guardsBefore = guardsOf(current);
@@ -37,6 +38,30 @@ export function warningsOf(changes: readonly Change[], current: Entries): string
       warnings.push(`${titleOf(entry)}: ${risk}`);
   }
   return warnings;
+}
+
+/** Finds the filters that the changes hide, and the topics that they move to weaker storage. */
+export function routingWarningsOf(changes: readonly Change[], current: Entries): string[] {
+  const after = entriesAfter(changes, current);
+  const streamsOf = (entries: Entries, tenant: string): RoutedStream[] =>
+    [...entries.values()].flatMap((entry) =>
+      entry.kind === 'streams' && entry.tenant === tenant ? [{ ...entry.value, name: entry.name }] : [],
+    );
+  const tenants = new Set(changes.filter(({ entry }) => entry.kind === 'streams').map(({ entry }) => entry.tenant));
+  return [...tenants]
+    .filter((tenant) => after.has(keyOfName({ kind: 'tenants', tenant, name: tenant })))
+    .flatMap((tenant) =>
+      routingWarnings(streamsOf(current, tenant), streamsOf(after, tenant)).map(({ text }) => `tenant "${tenant}": ${text}`),
+    );
+}
+
+function deletedKeys(changes: readonly Change[]): Set<string> {
+  return new Set(changes.filter(({ action }) => action === 'delete').map(({ entry }) => keyOf(entry)));
+}
+
+function entriesAfter(changes: readonly Change[], current: Entries): Entries {
+  const deleted = deletedKeys(changes);
+  return new Map([...current, ...changes.map(({ entry }) => [keyOf(entry), entry] as const)].filter(([key]) => !deleted.has(key)));
 }
 
 interface Guard {

@@ -1,4 +1,4 @@
-import type { CountedPage, Done } from '../../../admin/questions/question.js';
+import type { CountedPage } from '../../../admin/questions/question.js';
 import {
   STREAM_CHANGE,
   STREAM_CREATE,
@@ -6,6 +6,7 @@ import {
   STREAM_LIST,
   STREAM_SHOW,
   type StreamAsk,
+  type StreamChanged,
   type StreamListAsk,
   type StreamListRow,
   type StreamPage,
@@ -15,6 +16,7 @@ import { matchesGlob } from '../../../base/glob.js';
 import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import { doubtOfTier, usualRetentionBytes } from '../../../settings/journal-schema.js';
 import type { StreamTotals } from '../../shard/questions.js';
+import { warningsOfChange, warningsOfStream } from '../routing-warnings.js';
 import { settingsOf } from '../stream-catalogue.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { BINDING_ANSWERS } from './binding-answers.js';
@@ -58,7 +60,11 @@ async function showStream(node: AskedNode, { name, tenant }: StreamAsk): Promise
   const { definition, partitions, silent } = await node.streams.describe(name, tenant);
   const partitionRows = partitions.slice(0, PARTITION_ROWS_MAX).map(({ group: _, ...row }) => row);
   const transactions = await transactionsAbout(node, { tenant, stream: name, group: '' });
-  return { ...rowOf(node, definition, partitions), partitionRows, transactions, silent };
+  const { all } = node.streams;
+  const others = all.filter(({ id }) => id !== definition.id);
+  const warnings = warningsOfStream(all, definition);
+  const deletionWarnings = definition.filters.length === 0 ? [] : warningsOfChange(all, others, tenant);
+  return { ...rowOf(node, definition, partitions), partitionRows, transactions, warnings, deletionWarnings, silent };
 }
 
 function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<StreamTotals, 'records' | 'bytes'>[]): StreamRow {
@@ -78,20 +84,20 @@ export const STREAM_ANSWERS: readonly Answerer[] = [
   ...TENANT_USAGE_ANSWERS,
   answerer(STREAM_LIST, listStreams),
   answerer(STREAM_SHOW, showStream),
-  answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<Done> => {
+  answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<StreamChanged> => {
     const stream = { ...given, retention_bytes: given.retention_bytes ?? usualRetentionBytes(given.tier) };
-    await node.streams.create(stream, tenant);
-    return { text: `created ${named({ name: stream.name, tenant })}` };
+    const { warnings } = await node.streams.create(stream, tenant);
+    return { text: `created ${named({ name: stream.name, tenant })}`, warnings };
   }),
-  answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<Done> => {
-    await node.streams.change(name, changes, tenant);
+  answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<StreamChanged> => {
+    const { warnings } = await node.streams.change(name, changes, tenant);
     const settings = node.streams.all.find((stream) => stream.name === name && stream.tenant === tenant)?.settings;
     const doubt =
       changes.tier === undefined || settings?.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
-    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}` };
+    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}`, warnings };
   }),
-  answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<Done> => {
-    await node.streams.delete(name, tenant);
-    return { text: `deleted ${named({ name, tenant })} with its records` };
+  answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<StreamChanged> => {
+    const { warnings } = await node.streams.delete(name, tenant);
+    return { text: `deleted ${named({ name, tenant })} with its records`, warnings };
   }),
 ];

@@ -90,9 +90,9 @@ export function scratchNodeOf(node: AskedNode): { readonly scratch: AskedNode; r
       get all() {
         return streams.all;
       },
-      create: async (stream, tenant) => ({ definition: await streams.create(stream, tenant), silent: [] }),
-      change: async (name, changes, tenant) => ({ definition: await streams.alter(name, changes, tenant), silent: [] }),
-      delete: async (name, tenant) => ({ definition: await streams.delete(name, tenant), silent: [] }),
+      create: async (stream, tenant) => ({ definition: await streams.create(stream, tenant), warnings: [], silent: [] }),
+      change: async (name, changes, tenant) => ({ definition: await streams.alter(name, changes, tenant), warnings: [], silent: [] }),
+      delete: async (name, tenant) => ({ definition: await streams.delete(name, tenant), warnings: [], silent: [] }),
     },
   };
   return { scratch, copying: catalogue.copyLargeKinds(node.catalogue) };

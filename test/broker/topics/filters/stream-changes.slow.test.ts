@@ -3,6 +3,7 @@ import { after, before, type TestContext, test } from 'node:test';
 import { z } from 'zod';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { RawClient } from '../../../clients/raw-client.js';
+import { type Ended, run } from '../../../clients/run-ctl.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
 
 const broker = new BrokerProcess({ settings: ['mqtt.shared_groups=[{"group":"workers","durable":true}]'] });
@@ -146,4 +147,34 @@ test('stream changes: QoS 2 that is repeated after its topic has moved is stored
   assert.deepEqual(await receive(await resume(context, 'pay-reader'), topics, 2 * TOPICS), new Array(TOPICS).fill(['once', 'last']));
   const delayed = await askControl(broker.dataPath, { verb: 'ask', question: 'mqtt-delayed-list', ask: {} }, 20_000);
   assert.equal(DELAYED.parse(delayed?.body).items.length, TOPICS);
+});
+
+test('stream changes: a priority moves topics with a warning, and sessions that are away follow them over a kill', async (context) => {
+  const topics = topicsBelow('plant/alarm');
+  const ask = (...words: string[]): Promise<Ended> => run(broker, 'stream', ...words);
+  await ask('create', 'readings', '--filters', 'plant/#', '--partitions', '1', '--retention-time', '30d');
+  const created = await ask('create', 'safety', '--filters', 'plant/alarm/+', '--retention-time', '365d');
+  assert.match(created.err, /^Warning: the filter "plant\/alarm\/\+" of stream "safety" is hidden by "plant\/#" of stream "readings"/);
+  for (const [clientId, filters] of [
+    ['exact', topics],
+    ['wildcard', ['plant/+/+']],
+  ] as const) {
+    const client = await resume(context, clientId);
+    await subscribe(client, filters);
+    await leave(client);
+  }
+  await publishAll(context, topics, 'first');
+  assert.equal((await ask('change', 'safety', '--priority', '5')).err, '');
+  await publishAll(context, topics, 'second');
+  await broker.kill();
+  await broker.start();
+  await publishAll(context, topics, 'third');
+  assert.match((await ask('describe', 'safety')).out, /Priority +5\n.*Records +24\n/s);
+  const lowered = await ask('change', 'safety', '--priority', '-5');
+  assert.match(lowered.err, /move from stream "safety" to stream "readings", which keeps records for 30d instead of 365d/);
+  await publishAll(context, topics, 'fourth');
+  assert.match((await ask('list')).out, /^safety +16 +24 .* -5 +command$/m);
+  const expected = topics.map(() => ['first', 'second', 'third', 'fourth']);
+  for (const clientId of ['exact', 'wildcard'])
+    assert.deepEqual(await receive(await resume(context, clientId), topics, 4 * TOPICS), expected);
 });

@@ -145,6 +145,8 @@ export interface StreamRow {
   readonly tier: StreamTier;
   readonly localRetentionTimeMs: number;
   readonly localRetentionBytes: number;
+  /** The priority, as it follows from topic_configs. */
+  readonly priority: number;
 }
 
 export interface ListStreamsRequest {
@@ -195,7 +197,11 @@ export interface StreamWish {
   /** A stream that is created with a tier and without retention_bytes has no size limit. */
   readonly tier?: StreamTier | undefined;
   readonly localRetentionTimeMs?: number | undefined;
-  readonly localRetentionBytes?: number | undefined;
+  readonly localRetentionBytes?:
+    | number
+    | undefined;
+  /** From -1000 to 1000. If the filters of several streams match a topic, the highest priority wins, and then the first name. */
+  readonly priority?: number | undefined;
 }
 
 export interface CreateStreamRequest {
@@ -618,7 +624,7 @@ export const Stream: MessageFns<Stream> = {
 };
 
 function createBaseStreamRow(): StreamRow {
-  return { stream: undefined, revision: 0, tier: 0, localRetentionTimeMs: 0, localRetentionBytes: 0 };
+  return { stream: undefined, revision: 0, tier: 0, localRetentionTimeMs: 0, localRetentionBytes: 0, priority: 0 };
 }
 
 export const StreamRow: MessageFns<StreamRow> = {
@@ -637,6 +643,9 @@ export const StreamRow: MessageFns<StreamRow> = {
     }
     if (message.localRetentionBytes !== 0) {
       writer.uint32(40).uint64(message.localRetentionBytes);
+    }
+    if (message.priority !== 0) {
+      writer.uint32(48).sint32(message.priority);
     }
     return writer;
   },
@@ -692,6 +701,14 @@ export const StreamRow: MessageFns<StreamRow> = {
             }
 
             message.localRetentionBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.priority = reader.sint32();
             continue;
           }
         }
@@ -1008,6 +1025,7 @@ function createBaseStreamWish(): StreamWish {
     tier: undefined,
     localRetentionTimeMs: undefined,
     localRetentionBytes: undefined,
+    priority: undefined,
   };
 }
 
@@ -1054,6 +1072,9 @@ export const StreamWish: MessageFns<StreamWish> = {
     }
     if (message.localRetentionBytes !== undefined) {
       writer.uint32(112).uint64(message.localRetentionBytes);
+    }
+    if (message.priority !== undefined) {
+      writer.uint32(120).sint32(message.priority);
     }
     return writer;
   },
@@ -1181,6 +1202,14 @@ export const StreamWish: MessageFns<StreamWish> = {
             }
 
             message.localRetentionBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.priority = reader.sint32();
             continue;
           }
         }

@@ -1,0 +1,146 @@
+import { FilterTree } from '../base/filter-tree.js';
+import { byPriority } from '../base/stream-priority.js';
+import type { StreamSettings } from './journal-schema.js';
+import { formatDuration } from './units.js';
+
+/*
+  Warns where messages are stored in another stream than their operator probably expects. It follows the rules of
+  broker/topics/streams/stream-resolver.ts for the streams of one tenant, but compares filters instead of resolving topics.
+*/
+
+const CATCH_ALL = 'mqtt';
+/** Limits the length of an answer, and the work for it. */
+const WARNINGS_MAX = 20;
+
+export type RoutedStream = Pick<StreamSettings, 'name' | 'filters' | 'priority' | 'storage' | 'flush' | 'retention_time'>;
+
+export interface RoutingWarning {
+  /** The stream that does not get the topics. */
+  readonly stream: string;
+  readonly text: string;
+}
+
+/** One way by which a stream takes topics. Among the routes that match a topic, the lowest rank wins. */
+interface Route {
+  readonly rank: number;
+  readonly stream: RoutedStream;
+  readonly levels: readonly string[];
+  /** False for the name of a stream, and for the topics that are left to the catch-all stream. */
+  readonly isFilter: boolean;
+}
+
+class Routes {
+  readonly all: Route[] = [];
+  readonly #tree = new FilterTree<Route>();
+
+  constructor(streams: readonly RoutedStream[]) {
+    for (const stream of [...streams].sort(byPriority)) for (const filter of new Set(stream.filters)) this.#add(stream, filter, true);
+    const named = streams.filter(({ name }) => name !== CATCH_ALL && name !== 'mqtt.retained');
+    for (const stream of named) this.#add(stream, stream.name, false);
+    // Dotted names with escaped characters are left out.
+    for (const stream of named) if (/^[^_]*\.[^_]*$/.test(stream.name)) this.#add(stream, stream.name.replaceAll('.', '/'), false);
+    for (const stream of streams) if (stream.name === CATCH_ALL) this.#add(stream, '#', false);
+  }
+
+  /** Returns the routes that share a topic with the filter, by rank. */
+  overlapping(levels: readonly string[]): Route[] {
+    return this.#tree.overlapping(levels).sort((left, right) => left.rank - right.rank);
+  }
+
+  /** Returns the first route that takes all topics of the filter. */
+  covering(levels: readonly string[]): Route | undefined {
+    return this.overlapping(levels).find((route) => covers(route.levels, levels));
+  }
+
+  #add(stream: RoutedStream, filter: string, isFilter: boolean): void {
+    const route = { rank: this.all.length, stream, levels: filter.split('/'), isFilter };
+    this.all.push(route);
+    this.#tree.add(route.levels, route);
+  }
+}
+
+/** Reports the filters that lose topics to another stream. @param isMeant selects the streams of which a warning must name one. */
+export function hiddenFilters(streams: readonly RoutedStream[], isMeant: (name: string) => boolean = () => true): RoutingWarning[] {
+  const routes = new Routes(streams.filter(({ filters }) => filters.length > 0));
+  const warnings: RoutingWarning[] = [];
+  for (const route of routes.all) {
+    if (!route.isFilter || warnings.length === WARNINGS_MAX) break;
+    const { name, priority } = route.stream;
+    const earlier = routes.overlapping(route.levels).filter(({ rank }) => rank < route.rank);
+    const whole = earlier.find(({ levels }) => covers(levels, route.levels));
+    // An exception within a wider filter is what operators intend. So is any overlap that they have decided by priorities.
+    const winner =
+      whole ??
+      earlier.find(({ stream, levels }) => stream !== route.stream && stream.priority === priority && !covers(route.levels, levels));
+    if (winner === undefined || winner.stream === route.stream || !(isMeant(name) || isMeant(winner.stream.name))) continue;
+    const reason = winner.stream.priority === priority ? 'its name comes first' : 'it has a higher priority';
+    const text =
+      `the filter ${shown(route.levels)} of stream "${name}" is ${whole === undefined ? 'partly ' : ''}hidden by ${shown(winner.levels)} ` +
+      `of stream "${winner.stream.name}", because ${reason}; give "${name}" a priority above ${winner.stream.priority} to store these topics there`;
+    warnings.push({ stream: name, text });
+  }
+  return warnings;
+}
+
+/** Reports the hidden filters in which a changed stream has a part, and the topics that the change moves to weaker storage. */
+export function routingWarnings(before: readonly RoutedStream[], after: readonly RoutedStream[]): RoutingWarning[] {
+  const changed = new Set([...namesOfChanged(before, after), ...namesOfChanged(after, before)]);
+  if (changed.size === 0) return [];
+  return [...hiddenFilters(after, (name) => changed.has(name)), ...weakerMoves(new Routes(before), new Routes(after), changed)];
+}
+
+/** Names the streams with filters that are missing or different among the others. */
+function namesOfChanged(streams: readonly RoutedStream[], others: readonly RoutedStream[]): string[] {
+  const textOf = ({ name, filters, priority }: RoutedStream): string => JSON.stringify([name, filters, priority]);
+  const known = new Set(others.filter(({ filters }) => filters.length > 0).map(textOf));
+  return streams.filter((stream) => stream.filters.length > 0 && !known.has(textOf(stream))).map(({ name }) => name);
+}
+
+function weakerMoves(before: Routes, after: Routes, changed: ReadonlySet<string>): RoutingWarning[] {
+  const warnings = new Map<string, RoutingWarning>();
+  const compare = (from: Route, to: Route): void => {
+    const [source, target] = [from.stream.name, to.stream.name];
+    if (source === target || !(from.isFilter || to.isFilter) || warnings.size === WARNINGS_MAX) return;
+    const weaknesses = weaknessesOf(to.stream, from.stream);
+    const levels = intersection(from.levels, to.levels);
+    if (weaknesses.length === 0 || before.covering(levels) !== from || after.covering(levels) !== to) return;
+    const text = `topics of ${shown(levels)} move from stream "${source}" to stream "${target}", which ${weaknesses.join(' and ')}`;
+    warnings.set(text, { stream: source, text });
+  };
+  for (const from of before.all) if (changed.has(from.stream.name)) for (const to of after.overlapping(from.levels)) compare(from, to);
+  for (const to of after.all) if (changed.has(to.stream.name)) for (const from of before.overlapping(to.levels)) compare(from, to);
+  return [...warnings.values()];
+}
+
+function weaknessesOf(target: RoutedStream, source: RoutedStream): string[] {
+  const weaknesses: string[] = [];
+  const [targetMs, sourceMs] = [target.retention_time, source.retention_time];
+  if (targetMs > 0 && (sourceMs === 0 || targetMs < sourceMs))
+    weaknesses.push(`keeps records for ${formatDuration(targetMs)} instead of ${sourceMs === 0 ? 'forever' : formatDuration(sourceMs)}`);
+  if (target.storage === 'memory' && source.storage !== 'memory') weaknesses.push('is only in memory');
+  else if (target.flush === 'interval' && source.flush === 'commit') weaknesses.push('acknowledges messages before they are flushed');
+  return weaknesses;
+}
+
+/** Whether `outer` matches every topic of `inner`. The filters must overlap. */
+function covers(outer: readonly string[], inner: readonly string[]): boolean {
+  for (const [at, level] of outer.entries()) {
+    if (level === '#') return true;
+    if (inner[at] === '#' || (level !== '+' && level !== inner[at])) return false;
+  }
+  return outer.length === inner.length;
+}
+
+/** Returns the filter for the topics that two overlapping filters have in common. */
+function intersection(left: readonly string[], right: readonly string[]): string[] {
+  const levels: string[] = [];
+  for (let at = 0; at < Math.max(left.length, right.length); at += 1) {
+    if (left[at] === '#' || right[at] === '#') return [...levels, ...(left[at] === '#' ? right : left).slice(at)];
+    levels.push(left[at] === '+' ? right[at] : left[at]);
+  }
+  return levels;
+}
+
+function shown(levels: readonly string[]): string {
+  return JSON.stringify(levels.join('/'));
+}
