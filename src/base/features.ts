@@ -125,6 +125,8 @@ const RULES = {
   'kept-records': { level: 11 },
   /** A stream may have a priority, which decides between overlapping filters. */
   'stream-priority': { level: 11 },
+  /** Lanes tell each other how many retained and delayed messages they have, instead of dividing the limits. */
+  'lane-usage': { level: 11, needsCluster: true },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -33,6 +33,7 @@ import { answerLate } from './topics/flow/patience.js';
 import { releaseMetered } from './topics/flow/release.js';
 import { watchOverload } from './topics/flow/shedding.js';
 import { releaseJournal, releaseStalled } from './topics/flow/throttle.js';
+import { shareLimitsInCluster } from './topics/gate/cluster-limits.js';
 import { ClusterStorage } from './topics/gate/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './topics/gate/connections.js';
 import { measureStorage } from './topics/gate/storage.js';
@@ -156,6 +157,7 @@ export class BrokerEngine {
     this.#storage = new ClusterStorage(context.peers);
     serveRoundTrips(context);
     serveDelays(context);
+    shareLimitsInCluster(context);
     handlePublishes(context);
     handleCopies(context);
     handleMarks(context);
@@ -425,6 +427,7 @@ export class BrokerEngine {
     this.#batches.onTick();
     publishDue(context);
     if (this.#ticks % TRIM_TICKS === 0) context.delayed.trim();
+    context.delayed.reportCount();
     context.gate.onTick();
     measureStorage(context, this.#storage, this.#ticks);
     this.#ticks += 1;

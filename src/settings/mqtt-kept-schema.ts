@@ -8,9 +8,9 @@ const YEARS_10 = 3650 * DAY;
 export const MQTT_KEPT = {
   exclusive_subscriptions: z.boolean().default(true).describe('Allow $exclusive/... subscriptions, which one session at a time can have'),
   replays_max: count(8, 0, 1000, '$replay/... subscriptions that one connection may have; 0: none'),
-  delayed_messages_max: count(1_000_000, 0, 2 ** 30, 'Delayed messages that may wait on the node; 0: none'),
+  delayed_messages_max: count(1_000_000, 0, 2 ** 30, 'Delayed messages that may wait on the node or in the cluster; 0: none'),
   delayed_max: duration(49 * DAY, 0, YEARS_10, 'Longest delay of a $delayed/... message'),
-  retained_bytes_max: size(0, 0, 2 ** 50, 'Total size of the retained messages on the node; 0: no limit'),
+  retained_bytes_max: size(0, 0, 2 ** 50, 'Total size of the retained messages of the node or cluster; 0: no limit'),
   retained_payload_bytes_max: size(0, 0, 2 ** 32, 'Largest payload that is retained; 0: no limit'),
   retained_expiry: duration(0, 0, YEARS_10, 'Age at which retained messages are deleted, unless they expire earlier; 0: never'),
   retained_collect_rate: count(

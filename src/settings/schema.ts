@@ -75,7 +75,7 @@ const mqtt = z.strictObject({
     1_000_000,
     0,
     2 ** 30,
-    'Retained messages that the node stores; further ones are delivered but not retained',
+    'Retained messages that the node or cluster stores; further ones are delivered but not retained',
   ),
   output_high_mark: size(MIB, 4096, 2 ** 30, 'Output waiting for one client above which its QoS 0 messages are dropped'),
   output_low_mark: size(MIB / 4, 1024, 2 ** 30, 'Output waiting for one client below which QoS 0 messages are sent again'),

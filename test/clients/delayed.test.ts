@@ -45,7 +45,7 @@ test('delayed: what says no time or no topic, or is too late, is refused with 0x
   assert.equal(await client.publish({ topic: '$delayed/61/t' }, 3), 0x90);
   const codes: number[] = [];
   for (let i = 0; i < 20; i += 1) codes.push(await client.publish({ topic: '$delayed/60/t', qos: i % 2 === 0 ? 1 : 2 }, i + 10));
-  assert.equal(codes.filter((code) => code === 0).length, 2, 'each shard takes its share of them');
+  assert.equal(codes.filter((code) => code === 0).length, 4, 'one topic can use the whole limit');
   assert.ok(codes.every((code) => code === 0 || code === 0x97));
   const old = await RawClient.connect(context, urlOf(broker), {}, 4);
   old.say({ cmd: 'publish', topic: '$delayed/soon/t', payload: 'x', qos: 1, dup: false, retain: false, messageId: 1 });

@@ -8,6 +8,7 @@ import type { PeerMessage } from './peer-messages.js';
 import type { Audience, Broker, PeerLinks, Route } from './ports.js';
 import type { RetainedLimits } from './retained/retained.js';
 import { RetainedMessages } from './retained/retained-messages.js';
+import type { OtherShards } from './retained/retained-usage.js';
 import { Announcements } from './routes/announcements.js';
 import { FilterPlaces } from './routes/filter-places.js';
 import { Interest, NO_SHARDS, unionOf } from './routes/interest.js';
@@ -44,7 +45,8 @@ export class ShardBroker<S> implements Broker<S> {
   onLaneSkipped: Broker<S>['onLaneSkipped'] = () => {};
   onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
   /** The limits of retained messages are divided by this: 1 if the shards count together, or else the shards that can store any. */
-  readonly #retainedShares: () => number;
+  #retainedShares: () => number;
+  #retainedLimits: RetainedLimits;
   readonly #links: PeerLinks;
   readonly #clock: ShardBrokerOptions['clock'];
   readonly #groups: SharedGroups<S>;
@@ -81,6 +83,7 @@ export class ShardBroker<S> implements Broker<S> {
       quotaRows === null
         ? Math.min(links.shardCount, durableLogs?.resolver.find(DEFAULT_TENANT, RETAINED)?.partitions ?? links.shardCount)
         : 1;
+    this.#retainedLimits = limits.retained;
     const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
       const own = options.retainedLimitsOf?.(tenant) ?? null;
       return own === null ? null : shareOf(own, this.#retainedShares());
@@ -110,8 +113,15 @@ export class ShardBroker<S> implements Broker<S> {
   /** Other limits from now on, and other policies of shared subscriptions: those that the runtime gave are asked again. */
   takeRules({ subscriptionsMax, retained }: BrokerLimits): void {
     this.#subscriptions.limit = subscriptionsMax;
+    this.#retainedLimits = retained;
     this.retained.take(shareOf(retained, this.#retainedShares()));
     for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
+  }
+
+  countRetainedWith(others: OtherShards): void {
+    this.#retainedShares = () => 1;
+    this.retained.countWith(others);
+    this.retained.take(this.#retainedLimits);
   }
 
   useScope(scope: InterestScope): void {

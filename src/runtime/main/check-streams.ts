@@ -59,9 +59,7 @@ export function warningsOfStreams(settings: Settings): Warning[] {
     warnings.push(['data_path', `${spreadText(catchAll, writers, noun)}; ${cure}`]);
   }
   if (retained !== null && isUneven(retained, writers)) {
-    const effect = stored.isMember
-      ? 'the busiest lanes reach their share of mqtt.retained_messages_max and mqtt.retained_bytes_max first'
-      : 'the busiest shards limit the rate of retained publishes';
+    const effect = `the busiest ${noun} limit the rate of retained publishes`;
     warnings.push(['data_path', `${spreadText(retained, writers, noun)}; ${effect}`]);
   }
   return [...warnings, ...warningsOfDisk(settings, stored, writers.shape)];

@@ -9,6 +9,7 @@ import type { ConnectorPort } from '../../broker/queues/connectors/ports.js';
 import { openConnectors } from '../../broker/queues/connectors/shard-connectors.js';
 import type { Session } from '../../broker/topics/clients/session.js';
 import { DelayedMessages } from '../../broker/topics/delayed/delayed-messages.js';
+import { NodeUsage } from '../../broker/topics/retained/node-usage.js';
 import { ShardBroker } from '../../broker/topics/shard-broker.js';
 import { StreamResolver } from '../../broker/topics/streams/stream-resolver.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
@@ -49,7 +50,7 @@ import { replayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
 import { retainedStream } from './retained-stream.js';
 import { RocketMqListeners } from './rocketmq-parts.js';
-import { brokerLimits, delayedMax, mqttRules } from './settings.js';
+import { brokerLimits, delayedShares, mqttRules } from './settings.js';
 import { ShardFeatures } from './shard-features.js';
 import { sharedPolicies } from './shared-policies.js';
 import { type StreamRequests, streamRegistry } from './stream-requests.js';
@@ -155,13 +156,14 @@ export function buildShard(
     origins: new Origins(),
     access: new AccessBooks(catalogue),
     accessEvents: new AccessEventLog(settings.mqtt.flapping.enabled),
-    delayed: new DelayedMessages(journal, delayedMax(settings, links.shardCount, resolver)),
+    delayed: new DelayedMessages(journal, settings.mqtt.delayed_messages_max, () => delayedShares(links.shardCount, resolver)),
     streamRequests: front?.streamRequests ?? new MainRequests((ticket, change) => post({ kind: 'change-stream', ticket, change })),
     catalogueRequests:
       front?.catalogueRequests ?? new MainRequests((ticket, changes) => post({ kind: 'change-catalogue', ticket, changes })),
     rocketMqListeners: new RocketMqListeners(),
     kafkaNode: front?.kafkaNode ?? new AdvertisedNode(catalogue, () => handOver.settings.kafka, directory),
   };
+  if (directory === null) base.delayed.countWith(new NodeUsage(nodeQuotas(handOver).rows, 'delayed'));
   const broker = openBroker(base, handOver, catalogue);
   const rules = mqttRules(handOver);
   const arrivals = front?.engine.context.arrivals ?? platform.openArrivals(handOver.clockAnchor);

@@ -25,7 +25,7 @@ const MS_PER_SECOND = 1000;
  */
 export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before: Settings): void {
   const { settings } = handOver;
-  const { engine, engines, broker, links, journal, delayed, accessEvents, auth } = parts;
+  const { engine, engines, broker, journal, delayed, accessEvents, auth } = parts;
   const isEntrySame = isSame(before.auth, settings.auth) && isSame(before.security, settings.security);
   if (!isEntrySame) auth.takeSettings(settings);
   const rules = mqttRules(handOver);
@@ -33,7 +33,7 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
   engines.mqtt.takeRules(rules);
   broker.takeRules(brokerLimits(settings));
   journal.takeLimits(journalLimits(settings));
-  delayed.messagesMax = delayedMax(settings, links.shardCount, parts.resolver);
+  delayed.messagesMax = settings.mqtt.delayed_messages_max;
   accessEvents.countsConnects = settings.mqtt.flapping.enabled;
   setBudgets(parts, handOver);
 }
@@ -62,7 +62,7 @@ export function mqttRules(handOver: ShardHandOver): MqttRules {
   const { settings, peers } = handOver;
   return {
     limits: mqttLimits(settings, peers.length),
-    slow: slowSettings(settings, peers.length),
+    slow: slowSettings(settings),
     clientEvents: settings.mqtt.client_events ? { node: settings.node.id } : null,
     quotas: nodeQuotas(handOver),
     overload: overloadLimits(settings),
@@ -86,16 +86,17 @@ export function brokerLimits({ mqtt }: Settings): BrokerLimits {
   };
 }
 
-/** Delayed messages of this shard. */
-export function delayedMax({ mqtt }: Settings, shards: number, resolver: StreamResolver): number {
+/** The shares into which a cluster below feature level 11 divides the limit of delayed messages. */
+export function delayedShares(shards: number, resolver: StreamResolver): number {
   // A message waits in the log group of its topic, so shards beyond the number of partitions usually have none.
-  return Math.ceil(mqtt.delayed_messages_max / Math.min(shards, resolver.find(DEFAULT_TENANT, CATCH_ALL)?.partitions ?? shards));
+  return Math.min(shards, resolver.find(DEFAULT_TENANT, CATCH_ALL)?.partitions ?? shards);
 }
 
-function slowSettings({ mqtt: { slow_subscriptions: slow } }: Settings, shards: number): SlowSettings | null {
+function slowSettings({ mqtt: { slow_subscriptions: slow } }: Settings): SlowSettings | null {
   if (!slow.enabled) return null;
   const { threshold: thresholdMs, span, stays: staysMs } = slow;
-  return { thresholdMs, span, staysMs, entriesMax: Math.ceil(slow.entries_max / shards) };
+  // All slow subscribers may be on one shard.
+  return { thresholdMs, span, staysMs, entriesMax: slow.entries_max };
 }
 
 /** Limits of the node, or of one shard where only that can be counted: all connections may end up on one. */

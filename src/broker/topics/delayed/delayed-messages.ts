@@ -1,6 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import type { GroupId, GroupLog, JournalView, RecordBatch } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
+import type { OtherShards } from '../retained/retained-usage.js';
 import { classOf, offsetOf, placeOf } from './delay-classes.js';
 import { DelayedGroup } from './delayed-group.js';
 import type { Delayed, DelayedRow, DelayedWriter } from './ports.js';
@@ -15,12 +16,28 @@ const OFFSET_DIGITS = 16;
 export class DelayedMessages implements Delayed {
   readonly #journal: JournalView;
   #groups: ReadonlyMap<GroupId, DelayedGroup> = new Map();
-  /** Of this shard; what waits beyond it stays. */
+  /** The limit of all shards together. Messages that wait beyond it stay. */
   messagesMax: number;
+  readonly #shares: () => number;
+  #others: OtherShards | null = null;
+  #reportedCount = 0;
 
-  constructor(journal: JournalView, messagesMax: number) {
+  /** @param shares the number of equal shares into which the limit is divided until `countWith` is called. */
+  constructor(journal: JournalView, messagesMax: number, shares: () => number = () => 1) {
     this.#journal = journal;
     this.messagesMax = messagesMax;
+    this.#shares = shares;
+  }
+
+  countWith(others: OtherShards): void {
+    this.#others = others;
+  }
+
+  reportCount(): void {
+    const { count } = this;
+    if (this.#others === null || count === this.#reportedCount) return;
+    this.#reportedCount = count;
+    this.#others.report(null, { messages: count, bytes: 0 });
   }
 
   lead(leads: Leads): void {
@@ -35,8 +52,13 @@ export class DelayedMessages implements Delayed {
     return sum;
   }
 
+  /** The messages that count towards the limit. */
+  get counted(): number {
+    return this.count + (this.#others?.messagesOf(null) ?? 0);
+  }
+
   get isFull(): boolean {
-    return this.count >= this.messagesMax;
+    return this.counted >= (this.#others === null ? this.messagesMax / this.#shares() : this.messagesMax);
   }
 
   groups(): IterableIterator<DelayedGroup> {
@@ -47,6 +69,7 @@ export class DelayedMessages implements Delayed {
     const group = this.#groups.get(id);
     assert(group !== undefined, 'the group is on the disk, and led by this shard');
     group.append(nowMs, dueMs, write);
+    this.reportCount();
   }
 
   trim(): void {
@@ -56,7 +79,9 @@ export class DelayedMessages implements Delayed {
   cancel(id: string): GroupLog | null {
     const [number, place] = partsOf(id);
     const group = this.#groups.get(number);
-    return group?.cancel(place) === true ? group.log : null;
+    if (group?.cancel(place) !== true) return null;
+    this.reportCount();
+    return group.log;
   }
 
   read(id: string, visit: (batch: RecordBatch) => void): void {

@@ -1,5 +1,6 @@
 import type { GroupId, GroupLog, OpenBatch, RecordBatch } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
+import type { OtherShards } from '../retained/retained-usage.js';
 
 /* What protocols see of delayed messages. On the shard's thread. */
 
@@ -35,6 +36,10 @@ export interface Delayed {
   readonly count: number;
   /** No more are taken. */
   readonly isFull: boolean;
+  /** From now on the limit is not divided, but holds for this shard and the others together. */
+  countWith(others: OtherShards): void;
+  /** Tells the other shards the count of this one. Each tick calls it, for the messages that were loaded or published. */
+  reportCount(): void;
   groups(): IterableIterator<DueMessages>;
   /** Restores what waits in the groups of this shard, now and whenever a lead begins again. Once, before the shard starts. */
   lead(leads: Leads): void;

@@ -4,7 +4,7 @@ export const METER = { connects: 0, messagesIn: 1, bytesIn: 2, messagesOut: 3, b
 export type Meter = (typeof METER)[keyof typeof METER];
 export const METERS_COUNT = 5;
 
-/** `storage` is in KiB. The rows for retained messages have their number in `retained`, and their size in `storage`. */
+/** `storage` is in KiB. The rows for retained and delayed messages have their number in `retained`, and their size in `storage`. */
 export const GAUGE = { holds: 0, connections: 1, sessions: 2, subscriptions: 3, storage: 4, retained: 5 } as const;
 export type Gauge = (typeof GAUGE)[keyof typeof GAUGE];
 

@@ -12,16 +12,18 @@ interface Contribution {
 }
 
 /**
- * Counts the retained messages of a node's shards together, in the shared quota table. Topics are never spread quite evenly, so equal
+ * Counts the retained or delayed messages of a node's shards together, in the shared quota table. Topics are never spread quite evenly, so equal
  * shares of a limit would refuse messages before the node has reached it. The price is that shards which check at the same moment, or
  * while another shard is still loading, can go beyond the limit.
  */
 export class NodeUsage implements OtherShards {
   readonly #rows: QuotaRows;
+  readonly #name: string;
   /** The key is a tenant, or null for the whole node. */
   readonly #contributions = new Map<string | null, Contribution>();
 
-  constructor(rows: QuotaRows) {
+  constructor(rows: QuotaRows, name: 'retained' | 'delayed' = 'retained') {
+    this.#name = name;
     this.#rows = rows;
     this.#contributionTo(null); // Clients may fill the table later.
   }
@@ -59,7 +61,7 @@ export class NodeUsage implements OtherShards {
   #contributionTo(tenant: string | null): Contribution | null {
     const known = this.#contributions.get(tenant);
     if (known !== undefined) return known;
-    const row = this.#rows.hold(tenant === null ? 'retained' : `retained ${tenant}`, NO_RATES, 0);
+    const row = this.#rows.hold(tenant === null ? this.#name : `${this.#name} ${tenant}`, NO_RATES, 0);
     if (row === NO_ROW) return null;
     const own = { row, messages: 0, kibibytes: 0 };
     this.#contributions.set(tenant, own);

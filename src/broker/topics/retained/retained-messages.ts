@@ -7,7 +7,7 @@ import type { QuotaRows } from '../quotas/ports.js';
 import { NodeUsage } from './node-usage.js';
 import { type PageLimits, type RetainedLimits, RetainedStore, SWEEP_NODES } from './retained.js';
 import { RetainedInFlight } from './retained-in-flight.js';
-import { RetainedUsage } from './retained-usage.js';
+import { type OtherShards, RetainedUsage } from './retained-usage.js';
 
 /** What one page holds at most, and how many nodes of the stores it looks at: about a millisecond. */
 const PAGE_MESSAGES = 256;
@@ -42,8 +42,8 @@ interface OpenStore {
 /** Reads the retained messages of the log groups that this shard leads, and holds them to the limits. */
 export class RetainedMessages {
   readonly inFlight: RetainedInFlight;
+  readonly limitsOf: RetainedLimitsOf;
   readonly #clock: { nowMs(): number };
-  readonly #limitsOf: RetainedLimitsOf;
   readonly #seed: number;
   readonly #stores = new Map<GroupId, OpenStore>();
   readonly #usage: RetainedUsage;
@@ -62,13 +62,13 @@ export class RetainedMessages {
     this.inFlight = new RetainedInFlight(clock);
     this.#clock = clock;
     this.#limits = limits;
-    this.#limitsOf = limitsOf;
+    this.limitsOf = limitsOf;
     this.#seed = seed;
   }
 
   /** Makes the empty store of a group whose lead begins. */
   open(group: GroupId, erase: OpenStore['erase']): RetainedStore {
-    const limitsOf = (topic: string): RetainedLimits | null => this.#limitsOf(tenantOf(topic));
+    const limitsOf = (topic: string): RetainedLimits | null => this.limitsOf(tenantOf(topic));
     const store = new RetainedStore(this.#limits, this.#seed, limitsOf, undefined, this.#usage);
     this.#epochLast = Math.max(this.#epochLast + 1, this.#clock.nowMs());
     this.#stores.set(group, { store, epoch: this.#epochLast, erase });
@@ -128,6 +128,10 @@ export class RetainedMessages {
   take(limits: RetainedLimits): void {
     this.#limits = limits;
     for (const { store } of this.#stores.values()) store.take(this.#limits);
+  }
+
+  countWith(others: OtherShards): void {
+    this.#usage.countWith(others);
   }
 
   get count(): number {

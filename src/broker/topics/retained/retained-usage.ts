@@ -18,12 +18,18 @@ export class RetainedUsage {
   readonly total: Usage = { messages: 0, bytes: 0 };
   readonly #byTenant = new Map<string, Usage>();
   readonly #whole: RetainedUsage | null;
-  readonly #others: OtherShards | null;
+  #others: OtherShards | null;
 
   /** @param whole the usage that this one is a part of. It gets all changes too. */
   constructor(whole: RetainedUsage | null = null, others: OtherShards | null = null) {
     this.#whole = whole;
     this.#others = others;
+  }
+
+  countWith(others: OtherShards): void {
+    this.#others = others;
+    others.report(null, this.total);
+    for (const [tenant, usage] of this.#byTenant) others.report(tenant, usage);
   }
 
   of(tenant: string): Readonly<Usage> {

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Peers } from '../../../../src/broker/core/peers/peers.js';
 import type { FrontKind, PeerRequestMessage, RequestKind } from '../../../../src/broker/core/peers/ports.js';
 import { ClusterStorage } from '../../../../src/broker/topics/gate/cluster-storage.js';
+import { ClusterUsage, RETAINED_USAGE } from '../../../../src/broker/topics/gate/cluster-usage.js';
 
 const SELF = 10_000;
 const OTHER = 20_001;
@@ -113,4 +114,26 @@ test('peers: a kind is not sent while a node is too old for it, unless another s
     shard.peers.tell(kind, 0, 'in time');
     assert.deepEqual(shard.takeBodies(), ['in time']);
   }
+});
+
+test('peers: lanes report their usage after a change, for tenants with a limit, and a new leader replaces the last report', () => {
+  const [front, first, second] = [new Shard(), new Shard(0), new Shard(1)];
+  const open = (shard: Shard): ClusterUsage => {
+    shard.level = 11;
+    return new ClusterUsage(shard.peers, RETAINED_USAGE, (tenant) => tenant === 'acme');
+  };
+  const [sum, one, two] = [front, first, second].map(open);
+  const tick = (usage: ClusterUsage, shard: Shard): number => {
+    usage.onTick();
+    const sent = shard.sent.splice(0);
+    for (const { to, message } of sent) if (to === SELF) front.peers.onMessage(shard.peers.self, message);
+    return sent.length;
+  };
+  for (const tenant of [null, 'acme', 'other']) one.report(tenant, { messages: 2, bytes: 20 });
+  two.report(null, { messages: 5, bytes: 50 });
+  assert.deepEqual([tick(one, first), tick(two, second), tick(one, first)], [3, 3, 0]);
+  assert.deepEqual([sum.messagesOf(null), sum.bytesOf(null), sum.messagesOf('acme'), sum.messagesOf('other')], [7, 70, 2, 0]);
+  const successor = new Shard(0);
+  tick(open(successor), successor);
+  assert.deepEqual([sum.messagesOf(null), sum.bytesOf(null), sum.messagesOf('acme')], [5, 50, 0]);
 });
