@@ -64,6 +64,7 @@ const LIMITS: MqttLimits = {
   outputLowMarkBytes: 1 << 18,
   outputBytesMax: 1 << 26,
   retainedCollectRate: 0,
+  reportsUnretained: false,
   journalPendingBytesMax: 1 << 26,
   acknowledgesBeforeFlush: false,
 };

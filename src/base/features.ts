@@ -127,6 +127,8 @@ const RULES = {
   'stream-priority': { level: 11 },
   /** Lanes tell each other how many retained and delayed messages they have, instead of dividing the limits. */
   'lane-usage': { level: 11, needsCluster: true },
+  /** A front can ask whether a limit keeps a message from being retained. */
+  'retained-room': { level: 11 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

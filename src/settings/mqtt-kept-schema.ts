@@ -12,6 +12,10 @@ export const MQTT_KEPT = {
   delayed_max: duration(49 * DAY, 0, YEARS_10, 'Longest delay of a $delayed/... message'),
   retained_bytes_max: size(0, 0, 2 ** 50, 'Total size of the retained messages of the node or cluster; 0: no limit'),
   retained_payload_bytes_max: size(0, 0, 2 ** 32, 'Largest payload that is retained; 0: no limit'),
+  retained_report_excess: z
+    .boolean()
+    .default(false)
+    .describe('Answer an MQTT 5 publish with Quota exceeded (0x97) if a limit keeps it from being retained; it is delivered all the same'),
   retained_expiry: duration(0, 0, YEARS_10, 'Age at which retained messages are deleted, unless they expire earlier; 0: never'),
   retained_collect_rate: count(
     2500,

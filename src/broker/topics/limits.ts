@@ -20,6 +20,8 @@ export interface ShardLimits {
   readonly retainsMessages: boolean;
   /** From this rate of retained publishes per second on, their batches linger (retained/README.md). 0 means never. */
   readonly retainedCollectRate: number;
+  /** See publish/report-unretained.ts. */
+  readonly reportsUnretained: boolean;
   /** Longest time that a message may wait to be published. */
   readonly delayedMaxMs: number;
   /** Bytes on their way to the disk from which publishers are not read. */

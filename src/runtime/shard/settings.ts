@@ -134,6 +134,7 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
     outputHighMarkBytes: mqtt.output_high_mark,
     outputLowMarkBytes: mqtt.output_low_mark,
     outputBytesMax: mqtt.output_bytes_max,
+    reportsUnretained: mqtt.retained_report_excess,
     retainedCollectRate: mqtt.retained_collect_rate,
     journalPendingBytesMax: journalBudgets(settings, shards).pendingBytes,
     acknowledgesBeforeFlush: journal.unsafe_ack_before_flush,

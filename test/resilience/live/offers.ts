@@ -144,6 +144,13 @@ export const OFFERS: readonly LiveSetting[] = [
   { path: 'mqtt.retained_messages_max', to: 0, look: isRetained(0), sees: false },
   { path: 'mqtt.retained_bytes_max', to: '10B', look: isRetained(0), sees: false },
   { path: 'mqtt.retained_payload_bytes_max', to: '10B', look: isRetained(0), sees: false },
+  {
+    path: 'mqtt.retained_report_excess',
+    to: true,
+    beside: { mqtt: { retained_payload_bytes_max: '10B' } },
+    look: publish({ topic: 'kept/large', retain: true, payload: 'longer than ten' }),
+    sees: 0x97,
+  },
   { path: 'mqtt.retained_expiry', to: '1s', look: isRetained(1300), sees: false },
   { path: 'mqtt.inflight_max', to: 2, look: unacknowledged, sees: 2, isQuick: true },
   { path: 'mqtt.queue_messages_max', to: 4, look: waiting, sees: '4 from 6' },

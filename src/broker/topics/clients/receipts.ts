@@ -44,6 +44,8 @@ export class Receipt {
   isPendingQos2 = false;
   /** The runs have QoS 0, and pass through a log group only to keep their order (publish/passing-runs.ts). */
   isPassing = false;
+  /** The receipt has one run, and its answer says whether that was retained (publish/report-unretained.ts). */
+  reportsUnretained = false;
   /** The runs and other events that the receipt still waits for. */
   waits = 0;
   exceptions: ReceiptException[] | null = null;
@@ -124,6 +126,7 @@ export class Receipts {
     receipt.hasStoredRun = false;
     receipt.isPendingQos2 = false;
     receipt.isPassing = false;
+    receipt.reportsUnretained = false;
     receipt.exceptions = null;
     receipt.onOutcome = null;
     receipt.outcome = APPENDED.durable;

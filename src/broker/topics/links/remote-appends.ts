@@ -57,7 +57,7 @@ export class RemoteAppends implements AppendLink {
         const at = row * RUN_WORDS;
         unanswered.remove(page, row);
         // The row is read only if the receipt may need it, because it has left the processor's cache by now.
-        if (!receipt.isPassing && !receipt.mayBeUnheard) settle(context, receipt);
+        if (!receipt.isPassing && !receipt.mayBeUnheard && !receipt.reportsUnretained) settle(context, receipt);
         else settleRun(context, receipt, outcome, words[at + RUN_OFFSET], words[at + RUN_LENGTH], words[at + RUN_COUNT]);
       } else this.#onException(unanswered.take(page, row), outcome);
     }

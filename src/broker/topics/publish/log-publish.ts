@@ -16,6 +16,7 @@ import type { Appended } from './appended.js';
 import { holdRun, isHeld } from './held-runs.js';
 import type { LoggedRun } from './logged-run.js';
 import { beginPassing, noteGroup } from './passing-runs.js';
+import { reportsUnretained } from './report-unretained.js';
 
 /*
   Publishes that go to the log. Nothing is delivered or acknowledged before the commit that holds it is durable: what a subscriber saw
@@ -160,10 +161,12 @@ function logStretch(
     qos > 0 && run.version === 5 && plan.isUnheardIn(target) && context.feed?.wants(tenant.name, topicOfFrame(bytes, offset)) !== true;
   const mustWait =
     isRepeated || isFrameMoving(context, tenant, bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection);
+  const isReported = view.retain === 1 && reportsUnretained(context, session);
   noteGroup(connection, target);
   // A run that has to wait must not delay the acknowledgements of the runs before it.
-  if (mustWait || !maybeJoinReceipt(context, connection, run, qos, isPassing, mayBeUnheard))
+  if (mustWait || isReported || !maybeJoinReceipt(context, connection, run, qos, isPassing, mayBeUnheard))
     beginReceipt(context, connection, run, qos, isPassing, mayBeUnheard);
+  if (isReported && run.receipt !== null) run.receipt.reportsUnretained = true;
   if (isPassing) beginPassing(context, connection, length);
   else if (qos > 0 && plan.audience.isLagging) context.receiverLag.hold(connection);
   if (mustWait) holdRun(context, run, isRepeated ? 'repeated' : 'moving', appendRun);
@@ -181,6 +184,7 @@ function maybeJoinReceipt(
 ): boolean {
   const receipt = receipts.open;
   if (receipt?.connection !== connection || receipt.slab !== run.slab || receipt.offset + receipt.length !== run.offset) return false;
+  if (receipt.reportsUnretained) return false;
   if (receipt.ackQos !== qos || receipt.isPassing !== isPassing || receipt.mayBeUnheard !== mayBeUnheard) return false;
   receipt.length += run.length;
   receipt.count += run.count;

@@ -12,6 +12,7 @@ import { OWN_FRONT } from '../ports.js';
 import { APPENDED, type Appended, isStored } from './appended.js';
 import type { LoggedRun } from './logged-run.js';
 import { endPassing } from './passing-runs.js';
+import { checkRetained } from './report-unretained.js';
 
 /* Turns the outcomes of runs into acknowledgements and refusals, in the order in which the publishes came. */
 
@@ -47,7 +48,16 @@ export function settleRun(
     if (isUnheard !== receipt.isUnheard) addException(receipt, { offset, length, count, outcome, refusal });
   }
   if (receipt.isPassing && receipt.connection !== null) endPassing(context, receipt.connection);
-  settle(context, receipt);
+  if (receipt.reportsUnretained && isStored(outcome)) settleRetained(context, receipt, outcome);
+  else settle(context, receipt);
+}
+
+function settleRetained(context: ShardContext, receipt: Receipt, outcome: Appended): void {
+  checkRetained(context, receipt, (isRefused) => {
+    const { offset, length, count } = receipt;
+    if (isRefused) addException(receipt, { offset, length, count, outcome, refusal: CAUSE.quotaExceeded });
+    settle(context, receipt);
+  });
 }
 
 function addException(receipt: Receipt, exception: ReceiptException): void {
@@ -109,7 +119,7 @@ function answerInParts(context: ShardContext, connection: TopicConnection, recei
     receipt.offset = exception.offset;
     receipt.count = exception.count;
     receipt.isUnheard = exception.outcome === APPENDED.unheard;
-    if (isStored(exception.outcome)) acknowledge(connection, receipt);
+    if (isStored(exception.outcome) && exception.refusal === CAUSE.none) acknowledge(connection, receipt);
     else refuse(context, connection, receipt, exception);
   }
   acknowledgeUntil(end);
@@ -125,8 +135,8 @@ function refuse(context: ShardContext, connection: TopicConnection, receipt: Rec
   const { count, slab, offset } = receipt;
   forgetReceived(receipt);
   if (connection.phase !== 'connected') return;
-  // The check of a schema has counted its own refusal.
-  if (refusal !== CAUSE.payloadInvalid) {
+  // The check of a schema has counted its own refusal, and so has the store of retained messages.
+  if (refusal !== CAUSE.payloadInvalid && !isStored(outcome)) {
     context.counts[DROP.notStored] += count;
     if (slab !== null) notePublishRefused(context, connection, topicOfFrame(slab.bytes, offset), 'notStored', count);
   }

@@ -54,6 +54,12 @@ const AWAIT_WRITES: RequestKind<string, true> = {
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
+const HAS_ROOM: RequestKind<readonly [topic: string, frameBytes: number], boolean> = {
+  name: 'retained-room',
+  feature: 'retained-room',
+  whenLeadEnds: 'ask-again',
+  failsWhenDown: true,
+};
 const view = new PublishView();
 
 /** Loads the retained messages of the groups that this shard leads. @param targets lists the partitions of their stream. */
@@ -120,6 +126,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
       reply(call, status, isStored && status === 'stored');
     } else call.answer('not-stored');
   });
+  serveWhenLoaded(HAS_ROOM, ([topic, frameBytes], call) => call.answer(groupOf(call.log).hasRoomFor(topic, frameBytes)));
   peers.serve(AWAIT_WRITES, (filter, call) => broker.retained.inFlight.afterStored(filter, call.from, () => call.answer(true)));
   context.extensions.push({ onTick: () => context.retainedBatches.onTick(), endTurn: () => context.retainedBatches.endTurn() });
   serveRetainedPages(context);
@@ -129,6 +136,11 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
 export function afterCollected({ peers, features }: ShardContext, filter: string, done: () => void): void {
   const leaders = features.has('retained-references') ? peers.leaders : [];
   askAll(leaders, (leader, settle) => peers.ask(AWAIT_WRITES, leader, filter, settle), done);
+}
+
+/** Asks whether the limits allow a message of the topic, once the store has the earlier ones. `done` gets null if its lane is down. */
+export function askRetainedRoom(context: ShardContext, topic: string, frameBytes: number, done: (hasRoom: boolean | null) => void): void {
+  afterCollected(context, topic, () => context.peers.ask(HAS_ROOM, context.resolveRetained(topic).group, [topic, frameBytes], done));
 }
 
 /**

@@ -53,6 +53,10 @@ export class RetainedGroup implements GroupRole {
     this.#context.broker.retained.close(this.#log.id);
   }
 
+  hasRoomFor(topic: string, frameBytes: number): boolean {
+    return this.#store.hasRoomFor(topic, frameBytes);
+  }
+
   /**
    * Makes the changes of a batch in memory, one by one, because the limits may refuse any of them.
    * @param way see `WriteOrder`.

@@ -135,6 +135,10 @@ export class RetainedStore {
     return this.putCopy(topic, message, own, nowMs);
   }
 
+  hasRoomFor(topic: string, frameBytes: number): boolean {
+    return this.#hasRoom(topic, frameBytes, this.nodeOf(topic), this.limitsOf(topic));
+  }
+
   /** Returns a number that the topic keeps while it has a message, or NO_NODE if it has none. */
   nodeOf(topic: string): number {
     const node = this.#tree.find(topic);
