@@ -20,6 +20,7 @@ export const ALARMS_SCHEMA = z
       'Forecast time until the disk is full below which an alarm is raised; 0: never',
     ),
     connections_high: percent(90, 'Open connections that raise an alarm, as a share of mqtt.connections_max'),
+    limit_high: percent(90, 'Use that raises an alarm, as a share of a limit of stored things or of a quota of a tenant'),
     certificate_expires_within: duration(30 * DAY, 0, 3650 * DAY, 'Remaining validity of a certificate below which an alarm is raised'),
     connector_unavailable_for: duration(MINUTE, 0, DAY, 'Time that a sink or source must be unavailable to raise an alarm'),
     hold: duration(10 * SECOND, 0, DAY, 'Time that a condition must last before its alarm is raised or cleared'),

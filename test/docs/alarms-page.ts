@@ -29,6 +29,7 @@ const THRESHOLDS: Readonly<Partial<Record<AlarmName, string>>> = {
   'high-memory': 'alarms.memory_high',
   'high-cpu': 'alarms.cpu_high',
   'connections-high': 'alarms.connections_high',
+  'limit-near': 'alarms.limit_high',
   'connector-unavailable': 'alarms.connector_unavailable_for',
   'certificate-expiring': 'alarms.certificate_expires_within',
 };

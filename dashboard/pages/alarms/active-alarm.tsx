@@ -20,6 +20,7 @@ const CAUSES: Readonly<Record<string, CauseLinksProps>> = {
   'high-memory': { causes: ['queues', 'tenants'] },
   'high-cpu': { causes: ['busiest', 'cluster'] },
   'connections-high': { causes: ['clients'], setting: 'mqtt.connections_max' },
+  'limit-near': { causes: ['tenants', 'streams'] },
   'descriptors-short': { causes: ['clients'] },
   'authentication-source-down': { causes: ['sources'] },
 };

@@ -114,6 +114,7 @@ export const OVERVIEW = {
       'memory-short': 'Client buffers are short of memory',
       'high-memory': 'High memory use',
       'high-cpu': 'High CPU use',
+      'limit-near': 'A limit or quota is near',
       'connections-high': 'Connection limit is near',
       'descriptors-short': 'No file descriptors left',
       'certificate-expiring': 'Certificate is expiring',

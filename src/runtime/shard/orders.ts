@@ -148,6 +148,20 @@ export interface ShardStatus {
   /** Null on a node without a remote store, unless a stream needs one. */
   readonly tiering: TieringSummary | null;
   readonly damage: readonly DamageReport[];
+  readonly limits: LimitReport;
+}
+
+/** The limits that are nearly used up. All shards see the same totals, so the latest report of any shard counts. */
+export interface LimitReport {
+  readonly atMs: number;
+  readonly uses: readonly LimitUse[];
+}
+
+export interface LimitUse {
+  /** The name of a setting, or the quota with its tenant. */
+  readonly subject: string;
+  readonly used: number;
+  readonly max: number;
 }
 
 /** Stored data that is damaged, or was a moment ago. */

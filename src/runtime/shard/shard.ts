@@ -14,6 +14,7 @@ import { serveConnectorThread } from './connector-gateway.js';
 import { DamageWatch } from './damage-watch.js';
 import { setGauges } from './gauges.js';
 import { openJournal, openLaneJournal } from './journal-parts.js';
+import { LimitWatch } from './limit-watch.js';
 import { ShardListeners } from './listeners.js';
 import { Member } from './member.js';
 import { memoryMaxBytes } from './memory-budgets.js';
@@ -50,6 +51,7 @@ export class Shard {
   readonly #listeners: ShardListeners;
   readonly #bridges: ShardBridges;
   readonly #memoryWatch: MemoryWatch;
+  readonly #limitWatch: LimitWatch;
   readonly #damageWatch: DamageWatch;
   readonly #tiering = new TieringReport();
   /** Null unless the node is a member of a cluster. Then this shard is only a front. */
@@ -122,6 +124,7 @@ export class Shard {
     };
     this.#memoryWatch = new MemoryWatch(parts, handOver.shard);
     this.#damageWatch = new DamageWatch(parts, handOver, member);
+    this.#limitWatch = new LimitWatch(catalogue);
     this.#bridges = new ShardBridges(parts, handOver, catalogue);
     this.#listeners = this.#openListeners();
   }
@@ -248,6 +251,7 @@ export class Shard {
   #report(): void {
     this.#memoryWatch.look();
     this.#damageWatch.look();
+    this.#limitWatch.look(this.#parts, this.#handOver.settings);
     this.#tiering.look(this.#allParts());
     this.#tellStatus();
     const report = this.#parts.accessEvents.take();
@@ -261,6 +265,7 @@ export class Shard {
       ...shardStatus(this.#allParts(), this.#bridges.reports()),
       tiering: this.#tiering.summary,
       damage: this.#damageWatch.reports,
+      limits: this.#limitWatch.report,
     };
     this.#post({ kind: 'status', status });
   }

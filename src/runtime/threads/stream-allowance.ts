@@ -3,7 +3,7 @@ import { PARTITIONS_MAX } from '../../metadata/catalogue/limits.js';
 import type { StreamLimits } from '../../settings/journal-schema.js';
 import type { ThreadCatalogue } from './thread-catalogue.js';
 
-interface Totals {
+export interface Totals {
   readonly partitions: number;
   readonly streamsByTenant: ReadonlyMap<string, number>;
 }
@@ -55,7 +55,7 @@ export class StreamAllowance {
   }
 }
 
-function totalsOf(streams: readonly StreamDefinition[]): Totals {
+export function totalsOf(streams: readonly StreamDefinition[]): Totals {
   const known = knownTotals.get(streams);
   if (known !== undefined) return known;
   const totals = { partitions: 0, streamsByTenant: new Map<string, number>() };

@@ -11,6 +11,7 @@ export type AlarmName =
   | 'high-memory'
   | 'high-cpu'
   | 'connections-high'
+  | 'limit-near'
   | 'descriptors-short'
   | 'certificate-expiring'
   | 'encryption-key-missing'
@@ -89,6 +90,10 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   'connections-high': {
     summary: 'The number of connections is close to `mqtt.connections_max`.',
     advice: 'Look for a client that opens connections without closing them, or raise `mqtt.connections_max` and reload.',
+  },
+  'limit-near': {
+    summary: 'A limit of retained messages, delayed messages, streams or partitions, or a quota of a tenant, is nearly used up.',
+    advice: 'Raise the setting and reload, raise the quota with `robust-ctl tenant set`, or delete what you no longer need.',
   },
   'descriptors-short': {
     summary: 'The process has no file descriptors left, so it accepts no new connections.',

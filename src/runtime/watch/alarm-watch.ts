@@ -199,7 +199,7 @@ export function processFacts(dataPath: string, disk: ProcessFacts['disk']): Proc
   };
 }
 
-function shareState(percent: number, high: number): AlarmState {
+export function shareState(percent: number, high: number): AlarmState {
   return percent > high ? 'bad' : percent > high - SLACK_PERCENT ? 'between' : 'good';
 }
 

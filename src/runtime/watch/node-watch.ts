@@ -26,6 +26,7 @@ import { type Alarm, type AlarmRules, Alarms, type PastAlarm } from './alarms.js
 import { ConnectorAlarms } from './connector-alarms.js';
 import { DiskForecast, type DiskOutlook } from './disk-forecast.js';
 import { Events } from './events.js';
+import { LimitAlarms } from './limit-alarms.js';
 import type { MemberWatch } from './member-watch.js';
 import { nameOfNode } from './node-calls.js';
 import { NodeNumbers } from './node-numbers.js';
@@ -87,6 +88,7 @@ export class NodeWatch {
   readonly #alarmWatch: AlarmWatch;
   readonly #storeAlarms: StoreAlarms;
   readonly #connectorAlarms: ConnectorAlarms;
+  readonly #limitAlarms: LimitAlarms;
   readonly #startedMs: number;
   readonly #counts = new Float64Array(COUNTS_COUNT);
   readonly #transport = new Float64Array(COUNTERS_COUNT);
@@ -108,6 +110,7 @@ export class NodeWatch {
     this.#alarmWatch = new AlarmWatch(this.alarms, alarmSettings, facts, () => this.#watched());
     this.#storeAlarms = new StoreAlarms(this.alarms);
     this.#connectorAlarms = new ConnectorAlarms(this.alarms);
+    this.#limitAlarms = new LimitAlarms(this.alarms);
     this.#measureDisk(this.#startedMs);
   }
 
@@ -129,6 +132,7 @@ export class NodeWatch {
       this.#measureDisk(monotonicMs);
       this.#lookAtStore();
       this.#lookAtDamage();
+      this.#lookAtLimits();
       const { alarms } = this.#host.settings();
       if (alarms.enabled) this.#connectorAlarms.look(this.connectorReports(), alarms, clock.nowMs());
     }
@@ -239,6 +243,13 @@ export class NodeWatch {
     for (const shard of counters.metrics.keys())
       for (const { subject, why } of shards.statusOf(shard)?.damage ?? [])
         this.alarms.happened('journal-damaged', subject, `damaged data was found (${subject}): ${why}`, clock.nowMs());
+  }
+
+  #lookAtLimits(): void {
+    const { settings, counters, shards, clock } = this.#host;
+    const { enabled, limit_high: highPercent } = settings().alarms;
+    const reports = counters.metrics.flatMap((_, shard) => shards.statusOf(shard)?.limits ?? []);
+    if (enabled) this.#limitAlarms.look(reports, highPercent, clock.nowMs());
   }
 
   #lookAtStore(): void {

@@ -66,6 +66,7 @@ const SETTINGS: AlarmSettings = {
   ...{ enabled: true, cpu_high: 80, memory_high: 80, disk_free_low: 1000, connections_high: 90 },
   ...{ certificate_expires_within: 10_000, hold: 1000, event_stays: 5000, history_max: 10 },
   connector_unavailable_for: 60_000,
+  limit_high: 90,
   disk_full_within: 6 * 3_600_000,
 };
 

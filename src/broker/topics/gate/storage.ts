@@ -42,7 +42,8 @@ export function measureStorage(context: ShardContext, cluster: ClusterStorage, t
     quotas.rows.add(tenant.quotaRow, GAUGE.storage, kib - tenant.storageKiB);
     tenant.storageKiB = kib;
     own.push([name, kib]);
-    const isFull = (peers.isClustered ? cluster.kibOf(name) : quotas.rows.sum(tenant.quotaRow, GAUGE.storage)) * KIB >= limits.storageBytes;
+    tenant.allStorageKiB = peers.isClustered ? cluster.kibOf(name) : quotas.rows.sum(tenant.quotaRow, GAUGE.storage);
+    const isFull = tenant.allStorageKiB * KIB >= limits.storageBytes;
     if (isFull && !tenant.isStorageFull)
       context.log.warn('tenant.storage-full', 'a tenant has used up its storage quota; messages that would be stored are refused', {
         tenant: name,

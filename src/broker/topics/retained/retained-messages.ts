@@ -7,7 +7,7 @@ import type { QuotaRows } from '../quotas/ports.js';
 import { NodeUsage } from './node-usage.js';
 import { type PageLimits, type RetainedLimits, RetainedStore, SWEEP_NODES } from './retained.js';
 import { RetainedInFlight } from './retained-in-flight.js';
-import { type OtherShards, RetainedUsage } from './retained-usage.js';
+import { type OtherShards, RetainedUsage, type Usage } from './retained-usage.js';
 
 /** What one page holds at most, and how many nodes of the stores it looks at: about a millisecond. */
 const PAGE_MESSAGES = 256;
@@ -132,6 +132,11 @@ export class RetainedMessages {
 
   countWith(others: OtherShards): void {
     this.#usage.countWith(others);
+  }
+
+  /** The usage that counts towards the limits of a tenant, or towards those of the node if the tenant is null. */
+  counted(tenant: string | null): Usage {
+    return { messages: this.#usage.countedMessages(tenant), bytes: this.#usage.countedBytes(tenant) };
   }
 
   get count(): number {

@@ -27,6 +27,8 @@ export interface Tenant {
   subscriptions: number;
   /** What this shard has counted of its storage to the row. */
   storageKiB: number;
+  /** What all shards or lanes store together, while it has a storage quota. */
+  allStorageKiB: number;
   /** It stores as much as it may, or more: see gate/storage.ts. */
   isStorageFull: boolean;
 }
@@ -79,6 +81,7 @@ export class Tenants {
       sessions: 0,
       subscriptions: 0,
       storageKiB: 0,
+      allStorageKiB: 0,
       isStorageFull: false,
     };
     this.#met.set(name, tenant);
