@@ -129,6 +129,8 @@ const RULES = {
   'lane-usage': { level: 11, needsCluster: true },
   /** A front can ask whether a limit keeps a message from being retained. */
   'retained-room': { level: 11 },
+  /** A bridge keeps the client identifier that it had before its node became part of a cluster. */
+  'bridge-ids': { level: 11 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -11,6 +11,7 @@ import type { CatalogueReader } from './ports.js';
                       formation.union      the nodes are one broker
                       formation.placement  where the lanes are; see runtime/formation/placement-record.ts
                       formation.census     `cluster unite` asks what the nodes have stored
+                      formation.bridges    the node ids that bridges keep in their client identifiers
                       formation.session.*  the dashboard's sessions; see runtime/operators/session-table.ts
     of a node         formation.profile    what the node says of itself
                       formation.holdings   its answer to the census
@@ -28,6 +29,7 @@ export const LEVEL_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}leve
 export const CENSUS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}census` };
 export const PLACEMENT_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}placement` };
 const UNION_KEY = { scope: 0, key: `${PREFIX}union` };
+const BRIDGES_KEY = { scope: 0, key: `${PREFIX}bridges` };
 const profileKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}profile` });
 const holdingsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}holdings` });
 const drainedKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}drained` });
@@ -57,6 +59,8 @@ export interface Profile {
   readonly zone: string;
   /** The number of its shard threads. Versions before 0.10 do not publish it. */
   readonly threads?: number | undefined;
+  /** The names of the bridges in its settings. Versions before feature level 11 do not publish them. */
+  readonly bridges?: readonly string[] | undefined;
   /** The layout that the node would found, if it has a journal of its own as a separate broker. Null if it has none. */
   readonly ownJournal: Layout | null;
 }
@@ -94,13 +98,29 @@ export function putUnion(reader: CatalogueReader, { groups, lanes, firstLanes, r
 
 /** Null until the node has published one in this cluster. */
 export function profileOf(reader: CatalogueReader, node: number): Profile | null {
-  const { cluster, linkAddress, zone, threads, ownJournal } = fieldsOf(reader, profileKey(node));
+  const { cluster, linkAddress, zone, threads, bridges, ownJournal } = fieldsOf(reader, profileKey(node));
   if (cluster !== clusterIdOf(reader) || typeof linkAddress !== 'string' || typeof zone !== 'string') return null;
-  return { linkAddress, zone, threads: typeof threads === 'number' ? threads : undefined, ownJournal: layoutOf(objectOf(ownJournal)) };
+  return {
+    linkAddress,
+    zone,
+    threads: typeof threads === 'number' ? threads : undefined,
+    bridges: Array.isArray(bridges) ? bridges.map(String) : undefined,
+    ownJournal: layoutOf(objectOf(ownJournal)),
+  };
 }
 
 export function putProfile(reader: CatalogueReader, node: number, profile: Profile): Command {
   return put(profileKey(node), { cluster: clusterIdOf(reader), ...profile }, null);
+}
+
+/** Returns the `node.id` under which each bridge ran before its node became part of the cluster, by the name of the bridge. */
+export function bridgeOwnersOf(reader: CatalogueReader): Map<string, string> {
+  return new Map(Object.entries(objectOf(fieldsOf(reader, BRIDGES_KEY).owners)).map(([name, owner]) => [name, String(owner)]));
+}
+
+/** The command is refused if another node has written the record meanwhile. */
+export function putBridgeOwners(reader: CatalogueReader, owners: ReadonlyMap<string, string>): Command {
+  return put(BRIDGES_KEY, { owners: Object.fromEntries(owners) }, reader.get('setting', BRIDGES_KEY)?.revision ?? 0);
 }
 
 /** Describes the data that a node has stored; empty if it has none. Null until the node has answered the census of this revision. */

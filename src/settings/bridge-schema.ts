@@ -43,7 +43,7 @@ const bridge = z.strictObject({
     .max(1024)
     .default('')
     .describe(
-      'Client identifier on the remote broker; empty: robustmq-<node.id>-<name>; in a cluster, the first 8 characters of its id replace node.id',
+      'Client identifier on the remote broker; empty: robustmq-<node.id>-<name>; a bridge that begins in a cluster has the first 8 characters of its id instead of node.id',
     ),
   user: z.string().default('').describe('User name on the remote broker'),
   password: z.string().default('').describe('Password on the remote broker'),

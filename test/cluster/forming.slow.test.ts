@@ -2,13 +2,17 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { partitionOfKey } from '../../src/base/murmur2.js';
 import { blockLengthOf } from '../../src/base/stream-ids.js';
 import { streamIdOf } from '../../src/broker/topics/streams/topic-id.js';
 import { CatalogueService } from '../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { ClusterService } from '../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../src/metadata/grpc/wire-words.js';
 import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
+import { RawClient } from '../clients/raw-client.js';
+import { read } from '../clients/run-ctl.js';
 import { expectKafka, fillKafka } from '../durability/formats/kafka-content.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { ClusterNode, ctlAt, DEADLINE_MS, TOKEN } from '../harness/cluster-node.js';
 import { NO_ID, openClient } from '../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../metadata/grpc/raw-calls.js';
@@ -193,3 +197,44 @@ test('forming: brokers stay separate while a node has an old version, and until 
   assert.ok(existsSync(join(first.dataPath, 'journal.set-aside-1/lane-0')));
   await expectQueue(first, ['of the second']);
 });
+
+test(
+  'forming: bridges keep their client identifiers and run where they are set, and the lanes share the limits',
+  OPTIONS,
+  async (context) => {
+    const remote = await BrokerProcess.start(context);
+    const names = ['a', 'b', 'c', 'd'];
+    const bridges = names.map((name) => ({ name, url: remote.url, topics: [{ direction: 'in', filter: `${name}/#`, qos: 1 }] }));
+    const limits = ['mqtt.retained_messages_max=12', 'mqtt.delayed_messages_max=4', 'mqtt.retained_report_excess=true', 'alarms.hold=0s'];
+    const first = await ClusterNode.startAlone(context, 'n1', 'runtime.shards=3', `mqtt.bridges=${JSON.stringify(bridges)}`, ...limits);
+    const second = await ClusterNode.startAlone(context, 'n2', ...limits);
+    const areRunning = async (): Promise<boolean> =>
+      JSON.parse(await first.ctl('ask', 'bridge-list')).items.every(({ state }: { state: string }) => state === 'running');
+    await eventually('the bridges run on the single node', areRunning, DEADLINE_MS);
+    await second.join(first);
+    await eventually('the bridges run in the cluster', areRunning, DEADLINE_MS);
+    const sessions = (await read(remote, 'ask', 'mqtt-session-list')).items.map(({ clientId }: { clientId: string }) => clientId);
+    assert.deepEqual(
+      sessions.sort(),
+      names.map((name) => `robustmq-n1-${name}`),
+    );
+
+    // All these topics are in one partition of the retained messages, and so in one lane.
+    const { partitions } = JSON.parse(await first.ctl('ask', 'stream-show', '{"name":"mqtt.retained"}'));
+    const topics = Array.from({ length: 1000 }, (_, at) => `state/${at}`);
+    const inPartition = (wanted: number): string[] => topics.filter((topic) => partitionOfKey(Buffer.from(topic), partitions) === wanted);
+    const client = await RawClient.connect(context, second.mqttUrl);
+    const isTaken = async (topic: string, retain: boolean): Promise<boolean> =>
+      (await client.publish({ topic, retain, payload: 'x' }, client.count('puback') + 1)) < 0x80;
+    for (const topic of inPartition(0).slice(0, 12)) assert.ok(await isTaken(topic, true), topic);
+    for (let count = 0; count < 5; count += 1) assert.equal(await isTaken('$delayed/600/later', false), count < 4);
+    for (const node of [first, second])
+      await eventually(
+        'the node knows the totals',
+        async () => /4 of 4 are in use.*12 of 12 are in use/s.test(await node.ctl('ask', 'alarm-list')),
+        DEADLINE_MS,
+      );
+    for (const partition of [0, 1, 2]) assert.equal(await isTaken(inPartition(partition)[12], true), false);
+    for (const topic of topics.slice(0, 8)) assert.equal(await isTaken(`$delayed/600/${topic}`, false), false);
+  },
+);

@@ -22,6 +22,7 @@ import type { Settings } from '../../settings/schema.js';
 import { readShape, shapeOfSettings } from '../data-directory/journal-shape.js';
 import { forgetBeforeJoin, type JournalState, journalStateOf } from '../data-directory/member-directory.js';
 import type { MetadataLink } from '../main/metadata-link.js';
+import { claimBridges } from './bridge-owners.js';
 import { type Decision, decide, expectedJournalNodes, UNDECIDED } from './decision.js';
 import { JournalPreparation, type LaneConversion } from './journal-preparation.js';
 import type { Formation, NodeMode } from './ports.js';
@@ -165,9 +166,13 @@ export class ClusterFormation implements Formation {
       linkAddress: this.#linkAddress ?? known?.linkAddress ?? '',
       zone: settings().node.zone,
       threads: settings().runtime.shards,
+      bridges: settings().mqtt.bridges.map(({ name }) => name),
       ownJournal: isOwn ? this.#ownLayout() : null,
     };
-    if (!isDeepStrictEqual(profile, known)) void this.#propose(async () => putProfile(reader, identity.nodeId, profile));
+    const mayClaim = (isOwn || this.#state === 'foreign') && (known === null || this.#decision.founds);
+    const claim = mayClaim ? claimBridges(reader, settings(), this.#decision.founds) : null;
+    if (claim !== null) void this.#propose(async () => claim);
+    else if (!isDeepStrictEqual(profile, known)) void this.#propose(async () => putProfile(reader, identity.nodeId, profile));
     else if (this.#decision.founds) {
       const layout = profile.ownJournal ?? this.#newLayout();
       void this.#propose(async () => putUnion(reader, { ...layout, founder: identity.nodeId, state: 'founding' }));

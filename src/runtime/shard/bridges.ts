@@ -6,6 +6,7 @@ import { threadOfFront } from '../../base/shard-numbers.js';
 import { homeOf } from '../../broker/core/leadership/ports.js';
 import { Bridge, type BridgeReport } from '../../connectors/mqtt/bridge.js';
 import type { TopicRule } from '../../connectors/mqtt/topic-rules.js';
+import { bridgeOwnersOf, profileOf } from '../../metadata/cluster-records.js';
 import { isPausedByRestore } from '../../metadata/restore-pause.js';
 import type { BridgeSettings, BridgeTopicSettings } from '../../settings/bridge-schema.js';
 import type { Settings } from '../../settings/schema.js';
@@ -28,7 +29,7 @@ const CLUSTER_ID_LENGTH = 8;
 export class ShardBridges {
   readonly #parts: ShardParts;
   readonly #handOver: ShardHandOver;
-  readonly #isPaused: () => boolean;
+  readonly #catalogue: ThreadCatalogue;
   /** Bridges that run, by name. */
   readonly #bridges: Map<string, Bridge> = new Map();
   /** Tags, by name, also of bridges that were stopped. */
@@ -37,7 +38,7 @@ export class ShardBridges {
   #crossedBefore = 0;
 
   constructor(parts: ShardParts, handOver: ShardHandOver, catalogue: ThreadCatalogue) {
-    this.#isPaused = () => isPausedByRestore(catalogue.reader);
+    this.#catalogue = catalogue;
     this.#parts = parts;
     this.#handOver = handOver;
     for (const bridge of handOver.settings.mqtt.bridges) if (this.isHere(bridge.name)) this.start(bridge);
@@ -56,7 +57,7 @@ export class ShardBridges {
     if (directory === null) return hash % this.#handOver.peers.length === this.#handOver.shard;
     const { peers, journal, unavailable } = engine.context;
     if (unavailable !== null || hash % cells.shardCount !== threadOfFront(peers.self)) return false;
-    const host = bridgeHostOf(directory, homeOf(journal, name));
+    const host = bridgeHostOf(directory, homeOf(journal, name), (node) => profileOf(this.#catalogue.reader, node)?.bridges?.includes(name));
     return host === null ? this.#bridges.has(name) : host === directory.plan.self;
   }
 
@@ -68,7 +69,7 @@ export class ShardBridges {
     this.#tags.set(name, tag);
     const internal = identityOf(settings);
     this.#parts.origins.listen(tag, () => ({ ...INTERNAL_ORIGIN, listener: `bridge ${name}`, tenant, internal }));
-    this.#bridges.set(name, bridgeOf(this.#parts, this.#handOver, settings, tag, this.#isPaused));
+    this.#bridges.set(name, bridgeOf(this.#parts, this.#handOver, settings, tag, this.#catalogue));
   }
 
   /** Both brokers keep its sessions: one of the same name goes on where it was. */
@@ -125,11 +126,14 @@ function bridgeOf(
   { settings, brokerId }: ShardHandOver,
   bridge: BridgeSettings,
   tag: number,
-  isPaused: () => boolean,
+  catalogue: ThreadCatalogue,
 ): Bridge {
   const { transport, engines, origins, connections, clock, log } = parts;
   const clusterId = parts.directory?.plan.clusterId;
-  const owner = clusterId?.slice(0, CLUSTER_ID_LENGTH) ?? settings.node.id;
+  const owner =
+    clusterId === undefined
+      ? settings.node.id
+      : (bridgeOwnersOf(catalogue.reader).get(bridge.name) ?? clusterId.slice(0, CLUSTER_ID_LENGTH));
   return new Bridge({
     name: bridge.name,
     brokerId: clusterId ?? brokerId,
@@ -143,7 +147,7 @@ function bridgeOf(
     reconnectMsMax: bridge.reconnect_max,
     out: rulesOf(bridge.topics, 'out'),
     in: rulesOf(bridge.topics, 'in'),
-    isPaused,
+    isPaused: () => isPausedByRestore(catalogue.reader),
     openRemote: (client) => openSocket(bridge, client, clock),
     openLocal: (client) => {
       const carrier = new LocalCarrier(transport, engines.mqtt.connectionOptions, client, clock);

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { LEVEL_MAX, levelOfVersion } from '../../../src/base/features.js';
 import { PRODUCT_VERSION } from '../../../src/base/version.js';
-import { unionOf } from '../../../src/metadata/cluster-records.js';
+import { bridgeOwnersOf, unionOf } from '../../../src/metadata/cluster-records.js';
 import { faultOfVersion, levelOf, usableLevel } from '../../../src/metadata/feature-level.js';
 import type { NodeAccess } from '../../../src/metadata/node-access.js';
 import { lanesOnDisk } from '../../../src/runtime/data-directory/journal-check.js';
@@ -264,3 +264,27 @@ for (const [protocol, level, first, before] of [
     );
     assert.ok(usableLevel((await formed(context)).reader) >= level);
   });
+
+function withBridges(id: string, ...names: string[]): object {
+  const bridges = names.map((name) => ({ name, url: 'mqtt://127.0.0.1:1', topics: [{ direction: 'out', filter: 'a' }] }));
+  return { node: { id }, mqtt: { bridges } };
+}
+
+test('formation: a bridge keeps the id of the founder, or of a node that brings it into the cluster', async (context) => {
+  const cluster = new FormingCluster(context);
+  cluster.add({ past: 'own', settings: withBridges('first', 'hq') });
+  cluster.add({ past: 'joins', settings: withBridges('second', 'hq', 'plant') });
+  await cluster.settle();
+  assert.deepEqual(cluster.kinds, ['member', 'member']);
+  assert.deepEqual(Object.fromEntries(bridgeOwnersOf(cluster.reader)), { hq: 'first', plant: 'second' });
+});
+
+test('formation: a bridge that began in the cluster keeps its identifier when a node joins that has it too', async (context) => {
+  const cluster = new FormingCluster(context, 3);
+  for (const id of [1, 2, 3]) cluster.add({ id, settings: { ...PEERS, ...withBridges(`n${id}`, 'hq') } });
+  await cluster.settle();
+  cluster.add({ past: 'joins', settings: withBridges('late', 'hq') });
+  await cluster.settle();
+  assert.deepEqual(cluster.kinds, ['member', 'member', 'member', 'member']);
+  assert.equal(bridgeOwnersOf(cluster.reader).size, 0);
+});

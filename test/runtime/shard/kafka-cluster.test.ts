@@ -66,4 +66,6 @@ test('bridge host: it is the leader of the home, or the lowest broker, and undec
   const directory = directoryOf();
   const ledByTwo = { ...directory, laneOf: () => ({ leader: 2, replicas: [2], inSync: [2] }) };
   assert.deepEqual([bridgeHostOf(ledByTwo, 0), bridgeHostOf(directory, 4), bridgeHostOf(directory, 5)], [2, 1, null]);
+  const hostAmong = (...has: (boolean | undefined)[]): number | null => bridgeHostOf(ledByTwo, 0, (node) => has[node - 1]);
+  assert.deepEqual([hostAmong(true, false), hostAmong(true, undefined), hostAmong(undefined, false)], [1, 2, 2]);
 });
