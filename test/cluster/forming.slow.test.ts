@@ -10,7 +10,7 @@ import { ClusterService } from '../../src/metadata/grpc/generated/robustmq/v1/cl
 import { NODE_ROLE } from '../../src/metadata/grpc/wire-words.js';
 import { OFFSET_COMMIT } from '../../src/protocols/kafka/messages/offsets.js';
 import { RawClient } from '../clients/raw-client.js';
-import { read } from '../clients/run-ctl.js';
+import { read, said } from '../clients/run-ctl.js';
 import { expectKafka, fillKafka } from '../durability/formats/kafka-content.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { ClusterNode, ctlAt, DEADLINE_MS, TOKEN } from '../harness/cluster-node.js';
@@ -208,11 +208,20 @@ test(
     const limits = ['mqtt.retained_messages_max=12', 'mqtt.delayed_messages_max=4', 'mqtt.retained_report_excess=true', 'alarms.hold=0s'];
     const first = await ClusterNode.startAlone(context, 'n1', 'runtime.shards=3', `mqtt.bridges=${JSON.stringify(bridges)}`, ...limits);
     const second = await ClusterNode.startAlone(context, 'n2', ...limits);
+    const third = await ClusterNode.startAlone(context, 'n3', ...limits);
     const areRunning = async (): Promise<boolean> =>
       JSON.parse(await first.ctl('ask', 'bridge-list')).items.every(({ state }: { state: string }) => state === 'running');
     await eventually('the bridges run on the single node', areRunning, DEADLINE_MS);
     await second.join(first);
-    await eventually('the bridges run in the cluster', areRunning, DEADLINE_MS);
+    await third.join(first);
+    const leaders = async (): Promise<number> => new Set((await first.lanes()).lanes.flatMap(({ leader }) => leader ?? [])).size;
+    await eventually('nodes without the bridges lead lanes', async () => (await leaders()) === 3, DEADLINE_MS);
+    const received = new Set<string>();
+    const reader = await second.connect({}, (payload) => received.add(payload));
+    await reader.subscribeAsync('+/news', { qos: 1 });
+    for (const name of names) await said(remote, 'mqtt', 'publish', `${name}/news`, name, '--qos', '1');
+    await eventually('each bridge carries its message in the cluster', () => received.size === names.length, DEADLINE_MS);
+    await reader.endAsync();
     const sessions = (await read(remote, 'ask', 'mqtt-session-list')).items.map(({ clientId }: { clientId: string }) => clientId);
     assert.deepEqual(
       sessions.sort(),

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StreamVersions } from '../../../src/broker/topics/filters/stream-versions.js';
 import { StreamResolver } from '../../../src/broker/topics/streams/stream-resolver.js';
+import { topicIdOf } from '../../../src/broker/topics/streams/topic-id.js';
 import { withPriority } from '../../../src/metadata/catalogue/stream-priority.js';
 import { faultOfCommandLevel } from '../../../src/metadata/feature-level.js';
+import { StreamChangeQueue } from '../../../src/runtime/main/stream-change-queue.js';
 import { StreamCatalogue, streamDefaults } from '../../../src/runtime/operators/stream-catalogue.js';
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { FormingCluster } from '../formation/forming-cluster.js';
@@ -32,6 +34,15 @@ test('stream priority: the highest wins, equal ones go by name, and other change
   assert.deepEqual((await streams.alter('safety', { priority: 0 })).topicConfigs, []);
   await streams.alter('readings', { priority: -1 });
   assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
+});
+
+test('stream priority: it stays when a Kafka client replaces all configs of the topic', async () => {
+  const catalogue = new OneCatalogue();
+  const { id } = await catalogue.streams.create({ ...SAFETY, priority: 7 });
+  const queue = new StreamChangeQueue(catalogue.streams, async (commands) => catalogue.apply(commands), { onChanged: () => {} });
+  const change = { kind: 'configure', name: 'safety', topicId: topicIdOf('seed', id), configs: [], replacesAll: true } as const;
+  assert.deepEqual(await new Promise((done) => queue.add({ tenant: 'default', by: 'test', changes: [change] }, done)), [null]);
+  assert.equal(catalogue.streams.find('safety')?.priority, 7);
 });
 
 test('stream priority: a reload that changes only the priority takes effect', async () => {
