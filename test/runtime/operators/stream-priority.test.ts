@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { StreamVersions } from '../../../src/broker/topics/filters/stream-versions.js';
 import { StreamResolver } from '../../../src/broker/topics/streams/stream-resolver.js';
-import { topicIdOf } from '../../../src/broker/topics/streams/topic-id.js';
+import { clusterHashOf, topicIdOf } from '../../../src/broker/topics/streams/topic-id.js';
 import { withPriority } from '../../../src/metadata/catalogue/stream-priority.js';
 import { faultOfCommandLevel } from '../../../src/metadata/feature-level.js';
 import { StreamChangeQueue } from '../../../src/runtime/main/stream-change-queue.js';
@@ -40,7 +40,7 @@ test('stream priority: it stays when a Kafka client replaces all configs of the 
   const catalogue = new OneCatalogue();
   const { id } = await catalogue.streams.create({ ...SAFETY, priority: 7 });
   const queue = new StreamChangeQueue(catalogue.streams, async (commands) => catalogue.apply(commands), { onChanged: () => {} });
-  const change = { kind: 'configure', name: 'safety', topicId: topicIdOf('seed', id), configs: [], replacesAll: true } as const;
+  const change = { kind: 'configure', name: 'safety', topicId: topicIdOf(clusterHashOf('c'), id), configs: [], replacesAll: true } as const;
   assert.deepEqual(await new Promise((done) => queue.add({ tenant: 'default', by: 'test', changes: [change] }, done)), [null]);
   assert.equal(catalogue.streams.find('safety')?.priority, 7);
 });
