@@ -8,8 +8,8 @@ type UsageKind = FrontKind<readonly [lane: Front, report: Report], never>;
 export const RETAINED_USAGE: UsageKind = { name: 'retained-usage', feature: 'lane-usage' };
 export const DELAYED_USAGE: UsageKind = { name: 'delayed-usage', feature: 'lane-usage' };
 
-/** A report is repeated this often although nothing has changed, for shards that have missed it and tenants that have got a limit. */
-const REPEAT_TICKS = 50;
+/** Without a change of the counts, the report is checked this often for tenants that have got a limit. */
+const CHECK_TICKS = 50;
 
 /**
  * Counts the retained or delayed messages of a cluster's lanes together, as `NodeUsage` does for the shards of a node. Lanes share no
@@ -24,7 +24,10 @@ export class ClusterUsage implements OtherShards {
   readonly #byLane = new Map<Front, Report>();
   /** The sums of `#byLane`. */
   readonly #others = new Map<string | null, Usage>();
-  /** The first report of a leader replaces that of its predecessor, even if it is empty. */
+  /** Null at first, so the first report of a leader replaces that of its predecessor even if it is empty. */
+  #sent: Report | null = null;
+  /** The shards that may have missed the last report. */
+  readonly #uninformed = new Set<Front>();
   #ticksUntilReport = 0;
 
   /** @param hasLimit selects the tenants that are reported. */
@@ -37,7 +40,8 @@ export class ClusterUsage implements OtherShards {
       this.#add(report, 1);
       this.#byLane.set(lane, report);
     });
-    fronts.onFrontLost(() => {
+    fronts.onFrontLost((front) => {
+      if (this.#sent !== null) this.#uninformed.add(front);
       this.#ticksUntilReport = 0;
     });
   }
@@ -61,11 +65,14 @@ export class ClusterUsage implements OtherShards {
   onTick(): void {
     this.#ticksUntilReport -= 1;
     if (this.#ticksUntilReport > 0) return;
-    this.#ticksUntilReport = REPEAT_TICKS;
+    this.#ticksUntilReport = CHECK_TICKS;
     const fronts = this.#fronts;
     const limited = [...this.#own].filter(([tenant]) => tenant === null || this.#hasLimit(tenant));
     const report: Report = limited.map(([tenant, { messages, bytes }]) => [tenant, messages, bytes]);
-    for (const front of fronts.fronts) if (front !== fronts.self) fronts.askFront(this.#kind, front, [fronts.self, report]);
+    const receivers = JSON.stringify(report) === JSON.stringify(this.#sent) ? [...this.#uninformed] : fronts.fronts;
+    this.#uninformed.clear();
+    this.#sent = report;
+    for (const front of receivers) if (front !== fronts.self) fronts.askFront(this.#kind, front, [fronts.self, report]);
   }
 
   #add(report: Report, sign: 1 | -1): void {

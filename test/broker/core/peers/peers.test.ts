@@ -133,6 +133,9 @@ test('peers: lanes report their usage after a change, for tenants with a limit, 
   two.report(null, { messages: 5, bytes: 50 });
   assert.deepEqual([tick(one, first), tick(two, second), tick(one, first)], [3, 3, 0]);
   assert.deepEqual([sum.messagesOf(null), sum.bytesOf(null), sum.messagesOf('acme'), sum.messagesOf('other')], [7, 70, 2, 0]);
+  for (let idle = 0; idle < 100; idle += 1) assert.equal(tick(one, first), 0);
+  first.peers.onFrontReplaced(SELF);
+  assert.equal(tick(one, first), 1);
   const successor = new Shard(0);
   tick(open(successor), successor);
   assert.deepEqual([sum.messagesOf(null), sum.bytesOf(null), sum.messagesOf('acme')], [5, 50, 0]);
