@@ -125,6 +125,14 @@ const RULES = {
   'kept-records': { level: 11 },
   /** A slow subscriber can read records from the log again that do not name their topic. */
   'delivered-topics': { level: 11 },
+  /** A stream may have a priority, which decides between overlapping filters. */
+  'stream-priority': { level: 11 },
+  /** Lanes tell each other how many retained and delayed messages they have, instead of dividing the limits. */
+  'lane-usage': { level: 11, needsCluster: true },
+  /** A front can ask whether a limit keeps a message from being retained. */
+  'retained-room': { level: 11 },
+  /** A bridge keeps the client identifier that it had before its node became part of a cluster. */
+  'bridge-ids': { level: 11 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;
