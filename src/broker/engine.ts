@@ -38,6 +38,7 @@ import { ClusterStorage } from './topics/gate/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './topics/gate/connections.js';
 import { measureStorage } from './topics/gate/storage.js';
 import { intakeOn } from './topics/intake/ports.js';
+import type { KeptBudget } from './topics/kept/kept-budget.js';
 import { WaitingReaders } from './topics/kept/waiting-readers.js';
 import { onAppends } from './topics/links/serve-append.js';
 import type { RunRows } from './topics/messages/run-rows.js';
@@ -301,8 +302,8 @@ export class BrokerEngine {
     return isBusy && unavailable === null && journal.state === 'writable';
   }
 
-  get keptBytes(): number {
-    return this.#readers.bytes;
+  get keptBudget(): Pick<KeptBudget, 'bytes' | 'useOf'> {
+    return this.#readers.budget;
   }
 
   get sessionCount(): number {

@@ -6,7 +6,8 @@ const HEAD = `# Dropped messages
 
 <!-- Made from src/telemetry/metrics/drops.ts by \`npm run docs\`: change it there. -->
 
-Every message that does not arrive is counted in \`robustmq_messages_dropped_total\` with one of these reasons. The overview of the
+Apart from [the cases below](#losses-that-are-not-counted), every message that does not arrive is counted in
+\`robustmq_messages_dropped_total\` with one of these reasons. The overview of the
 [dashboard](dashboard.md) shows them, and [\`explain\`](monitoring.md#why-did-a-message-not-arrive) finds the reason for one client.
 A refused message counts each time that its client sends it. Sinks count their [dead letters](connectors/delivery.md) separately.
 
@@ -14,10 +15,28 @@ A refused message counts each time that its client sends it. Sinks count their [
 | --- | --- | --- | --- |
 `;
 
+const TAIL = `
+A persistent session counts \`queue-full\`, \`expired\` and \`retention\` when it reads on or ends. These counts can be too high: after a
+crash or a reconnect, and when several filters of a session match one message. \`session-ended\` includes messages that were sent and not
+acknowledged, which the client may have got.
+
+## Losses that are not counted
+
+| Case | Why, and what shows it |
+| --- | --- |
+| A client unsubscribes while messages wait for it, or is offline when a QoS 0 message is published | MQTT does not owe it these messages. |
+| A shard or process dies, and with it the clean sessions that it has | Their clients lose the connection, and MQTT ends these sessions. Counters start again at 0 with the process. |
+| A process dies, and a stream has \`storage = "memory"\` or \`flush = "interval"\` | The [stream](streams.md) was set to acknowledge what is not on the disk. |
+| A session ends while a lane of the cluster is down or changes its leader | The messages that waited in that lane may be missing from \`session-ended\`. |
+| Retention passes a consumer of Kafka, RocketMQ or an AMQP stream | Its next read tells it that the log starts later. |
+| An operator or client purges or deletes an AMQP queue | The answer has the number of messages. |
+| A disk is damaged, or an operator recovers a lane from an old copy | An [alarm](alarms.md) or the command reports it. |
+`;
+
 export function dropsPage(): string {
   const rows = Object.values(DROP_REASONS).map(({ reason, of, sentence, settings }) => {
     const whose = of === 'publish' ? 'all receivers' : 'one receiver';
     return `| \`${reason}\` | ${sentence.charAt(0).toUpperCase()}${sentence.slice(1)} | ${whose} | ${settings.map((name) => `\`${name}\``).join(', ')} |\n`;
   });
-  return `${HEAD}${rows.join('')}`;
+  return `${HEAD}${rows.join('')}${TAIL}`;
 }

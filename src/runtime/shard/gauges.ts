@@ -9,7 +9,7 @@ export function setGauges({ rings, links, metrics }: ShardParts, all: readonly S
   counts[COUNT.sessions] = sessions;
   counts[COUNT.subscriptions] = subscriptions;
   counts[COUNT.retained] = retained;
-  counts[COUNT.keptBytes] = all.reduce((sum, { engine }) => sum + engine.keptBytes, 0);
+  counts[COUNT.keptBytes] = all.reduce((sum, { engine }) => sum + engine.keptBudget.bytes, 0);
   counts[COUNT.linkBytesWaiting] = links.bytesWaiting;
   counts[COUNT.journalPendingBytes] = all.reduce((sum, { journal }) => sum + journal.pendingBytes, 0);
   counts[COUNT.journalFull] = isJournalFull ? 1 : 0;

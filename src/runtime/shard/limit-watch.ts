@@ -40,6 +40,10 @@ export class LimitWatch {
     yield { subject: 'mqtt.delayed_messages_max', used: parts.delayed.counted, max: mqtt.delayed_messages_max };
     yield { subject: 'journal.streams_max', used: streams.length, max: journal.streams_max };
     yield { subject: 'journal.partitions_max', used: totalsOf(streams).partitions, max: journal.partitions_max };
+    const kept = parts.engine.keptBudget;
+    yield { subject: 'the share of long backlogs in mqtt.kept_bytes_max', ...kept.useOf(null) };
+    for (const tenant of mqtt.kept_tenant_bytes_max === 0 ? [] : totalsOf(streams).streamsByTenant.keys())
+      yield { subject: `the share of long backlogs in mqtt.kept_tenant_bytes_max of tenant "${tenant}"`, ...kept.useOf(tenant) };
     this.#limited ??= reader
       .list('tenant', { limit: RECORDS_MAX.tenant })
       .filter(({ name, quotas }) => Object.values(quotas).some((quota) => quota > 0) || parts.broker.retained.limitsOf(name) !== null);

@@ -30,6 +30,12 @@ export class KeptBudget {
     return this.#shares.get(null)?.bytes ?? 0;
   }
 
+  /** The bytes of all shards, and the limit that long backlogs reach first. A tenant of null stands for the node. */
+  useOf(tenant: string | null): { readonly used: number; readonly max: number } {
+    const max = tenant === null ? this.#limits.keptBytesMax : this.#limits.keptTenantBytesMax;
+    return { used: max === 0 ? 0 : this.#totalOf(this.#shareOf(tenant)), max: Math.floor(max * LARGE_SHARE_MAX) };
+  }
+
   /** Takes room for a record. @returns the limit that has none, or null if the record may be kept. */
   take(tenant: string, bytes: number, isOfSmallBacklog: boolean): 'node' | 'tenant' | null {
     const { keptBytesMax, keptTenantBytesMax } = this.#limits;

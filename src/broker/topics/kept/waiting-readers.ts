@@ -13,9 +13,9 @@ const SETTINGS = { node: 'mqtt.kept_bytes_max', tenant: 'mqtt.kept_tenant_bytes_
 
 /** Tells the journal of this shard which records sessions and shared subscriptions wait for, and how many it may keep for them. */
 export class WaitingReaders implements IndexReaders {
+  readonly budget: KeptBudget;
   readonly #context: ShardContext;
   readonly #logs: ReadonlyMap<GroupId, GroupLog>;
-  readonly #budget: KeptBudget;
   /** The streams as of their revision. It is built when a record is kept or counted. */
   #streams = { revision: -1, byId: new Map<StreamId, StreamDefinition>() };
   #survey: ReaderSurvey | null = null;
@@ -27,17 +27,12 @@ export class WaitingReaders implements IndexReaders {
   constructor(context: ShardContext) {
     this.#context = context;
     this.#logs = context.leadership.addLasting((log) => log);
-    this.#budget = new KeptBudget(context.quotas.rows, context.limits);
+    this.budget = new KeptBudget(context.quotas.rows, context.limits);
     serveReaders(context);
   }
 
   get mayKeep(): boolean {
     return this.#context.features.has('kept-records');
-  }
-
-  /** The memory of this shard's kept records. */
-  get bytes(): number {
-    return this.#budget.bytes;
   }
 
   survey(done: (claims: ReadonlyMap<GroupId, GroupClaims>) => void): void {
@@ -56,7 +51,7 @@ export class WaitingReaders implements IndexReaders {
     if (stream === undefined) return false;
     if (this.#needsRecount) this.#recount();
     this.#needsRecount = false;
-    const limit = this.#budget.take(stream.tenant, bytes, isOfSmallBacklog);
+    const limit = this.budget.take(stream.tenant, bytes, isOfSmallBacklog);
     if (limit !== null) this.#onRefused(stream, SETTINGS[limit]);
     return limit === null;
   }
@@ -73,7 +68,7 @@ export class WaitingReaders implements IndexReaders {
 
   /** The shard no longer leads its groups, so their records leave the budget of the node. */
   close(): void {
-    this.#budget.recount(new Map());
+    this.budget.recount(new Map());
   }
 
   #recount(): void {
@@ -84,7 +79,7 @@ export class WaitingReaders implements IndexReaders {
         use.set(null, (use.get(null) ?? 0) + bytes);
         if (tenant !== undefined) use.set(tenant, (use.get(tenant) ?? 0) + bytes);
       }
-    this.#budget.recount(use);
+    this.budget.recount(use);
   }
 
   #streamOf(id: StreamId): StreamDefinition | undefined {

@@ -122,12 +122,13 @@ for (const [cause, command] of [
     assert.equal(await dropped(broker, 'retention'), 2);
   });
 
-test('kept records: an offline back end keeps about its limit, and leaves room for a device', async (context) => {
-  const broker = await start(context, 'mqtt.queue_messages_max=10', 'mqtt.queue_overflow=drop-newest');
+test('kept records: an offline back end keeps about its limit, and an alarm says that the room is nearly used up', async (context) => {
+  const broker = await start(context, 'mqtt.kept_bytes_max=1400KiB', 'mqtt.queue_messages_max=10', 'mqtt.queue_overflow=drop-newest');
   await sleepOn(context, broker, 'back-end', 'fleet/meter');
   await pushOut(context, broker);
   await eventually('the copies are counted', async () => (await metric(broker, 'robustmq_kept_bytes')) > 10 * 50_000);
   assert.ok((await metric(broker, 'robustmq_kept_bytes')) < 25 * 50_000);
+  await eventually('the alarm comes', () => JSON.stringify(logged(broker, 'alarm.activated')).includes('mqtt.kept_bytes_max'), 60_000);
   assert.equal((await received(context, broker, 'back-end', 'fleet/meter')).length, 10);
   assert.equal((await dropped(broker, 'retention')) + (await dropped(broker, 'queue-full')), 90);
 });

@@ -14,6 +14,9 @@ const EXCUSES: readonly Fault[] = [
   ...NODE_FAULTS,
 ];
 
+/** A shard that is paused meanwhile learns of these only when it runs again. */
+const NOTICED_AFTER_PAUSE: readonly Fault[] = ['full-disk', 'break-link'];
+
 /** A publish is refused only when the broker cannot store it. In particular, none is refused because streams change. */
 export function checkRefusals({ messages, faults }: History): Finding[] {
   return messages
@@ -24,7 +27,7 @@ export function checkRefusals({ messages, faults }: History): Finding[] {
           ({ kind, fromMs, toMs }) =>
             EXCUSES.includes(kind) &&
             fromMs <= refusedMs &&
-            (kind === 'full-disk' ? roomSeenMs(toMs, faults) : toMs + DISK_LOOK_MS) >= sentMs,
+            (NOTICED_AFTER_PAUSE.includes(kind) ? roomSeenMs(toMs, faults) : toMs + DISK_LOOK_MS) >= sentMs,
         ),
     )
     .map((message) => ({
