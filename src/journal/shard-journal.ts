@@ -137,7 +137,8 @@ export class ShardJournal implements Journal {
     for (const group of this.groups) this.#byId.set(group.id, group);
     this.#earlyClosing = new EarlyClosing(this.#lanes);
     const whenReadable = (done: () => void): void => this.whenReadable(done);
-    this.#keeper = new RecordKeeper({ lanes: this.#lanes, clock, whenReadable, onReady: () => this.#retention.hurry() });
+    const isDiskFull = (): boolean => this.state === 'full';
+    this.#keeper = new RecordKeeper({ lanes: this.#lanes, clock, isDiskFull, whenReadable, onReady: () => this.#retention.hurry() });
     this.#retention = new Retention(this.#lanes, log, this.#keeper);
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
     this.tiering = new JournalTiering(
@@ -335,7 +336,7 @@ export class ShardJournal implements Journal {
     for (const lane of this.#lanes) lane.onTick(nowMs);
     this.#deleted.onTick();
     const areSettingsConfirmed = this.#options.areSettingsConfirmed?.() ?? true;
-    this.#retention.onTick(nowMs, areSettingsConfirmed, !this.hasReserve);
+    this.#retention.onTick(nowMs, areSettingsConfirmed);
     this.#keeper.onTick();
     this.remoteReader.onTick();
     this.tiering.onTick();

@@ -8,7 +8,7 @@ export const LIMIT_ACTIVE_READERS_SCHEMA = z
   .enum(['auto', 'always', 'never'])
   .default('auto')
   .describe(
-    'Whether the limits of a queue also apply to readers that were active in the last minute; auto: those that are below their defaults',
+    'Whether the queue limits apply to a shared subscription that acknowledges, and to what a session missed within a minute; auto: those that are below their defaults',
   );
 
 interface QueueSettings {

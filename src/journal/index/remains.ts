@@ -51,6 +51,13 @@ export function countLost(row: Uint8Array, from: Sequence, to: Sequence): number
   return Math.max(0, sum);
 }
 
+/** The lowest sequence that a reader must pass before anything of the row can go. */
+export function firstEndOf(row: Uint8Array): Sequence {
+  let first = readU32(row, 0) > 0 ? keptAt(row, 0) : Number.POSITIVE_INFINITY;
+  for (const { last } of lossesOf(row)) first = Math.min(first, last);
+  return first;
+}
+
 /** Builds the row of an index. */
 export class Remains {
   #kept: Sequence[] = [];
@@ -85,9 +92,14 @@ export class Remains {
 
   /** @returns null if nothing remains. */
   encode(): Uint8Array | null {
-    const kept = Float64Array.from(this.#kept)
-      .sort()
-      .filter((sequence, at, all) => at === 0 || all[at - 1] !== sequence);
+    const all = new Float64Array(this.#kept).sort();
+    let length = 0;
+    for (const sequence of all) {
+      if (length > 0 && all[length - 1] === sequence) continue;
+      all[length] = sequence;
+      length += 1;
+    }
+    const kept = all.subarray(0, length);
     if (kept.length + this.#losses.length === 0) return null;
     const numbers = this.#losses.flatMap(({ first, last, count }) => [first, last, count]);
     const row = new Uint8Array(HEAD_BYTES + (kept.length + numbers.length) * NUMBER_BYTES);

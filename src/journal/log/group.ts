@@ -344,8 +344,8 @@ export class Group implements GroupLog, RecordsOwner {
     return this.#reader.read(sequences, from, to, bytesMax, visit, false);
   }
 
-  sampleRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): void {
-    this.#reader.read(sequences, from, to, bytesMax, visit, true);
+  sampleRecords(sequences: Float64Array, from: number, to: number, bytesMax: number, visit: RecordVisitor): number {
+    return this.#reader.read(sequences, from, to, bytesMax, visit, true);
   }
 
   evictedTimeOf(sequence: Sequence): number | null {

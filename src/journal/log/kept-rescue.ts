@@ -10,6 +10,8 @@ export interface Cut {
   /** Their sequences lie in this range, among those of other partitions. */
   readonly first: Sequence;
   readonly end: Sequence;
+  /** Some of them may be only in the remote store. Otherwise the remote records of other partitions are not waited for. */
+  readonly isRemote: boolean;
 }
 
 const BLOCK_SEQUENCES = 4096;
@@ -21,8 +23,8 @@ const SMALL_RECORD_BYTES_MAX = 64 * 1024;
 /** Without a survey, an index with more entries than this is taken for a long backlog. */
 const SMALL_INDEX_ENTRIES_MAX = 256;
 
-/** Copies the records of a cut that readers wait for. */
-export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, readers: IndexReaders): Work {
+/** Copies the records of a cut that readers wait for, as far as `admit` allows it. */
+export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, admit: IndexReaders['admit']): Work {
   const { group } = partition;
   const marks = yield* markWanted(partition, cut, claims);
   for (const [base, block] of [...marks].sort(([left], [right]) => left - right)) {
@@ -32,12 +34,14 @@ export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, rea
     const keep: RecordVisitor = (sequence, key, batch) => {
       if (key !== partition.key || batch.offset >= cut.below) return true;
       const isSmall = block[sequence - base] === MARK.small && batch.valueLength <= SMALL_RECORD_BYTES_MAX;
-      group.kept.add(sequence, key, batch, (bytes) => readers.admit(streamOf(key), bytes, isSmall));
+      group.kept.add(sequence, key, batch, (bytes) => admit(streamOf(key), bytes, isSmall));
       return true;
     };
     for (let at = 0; at < sequences.length; ) {
       const to = Math.min(sequences.length, at + READ_RECORDS);
-      at += yield* whenRead(() => group.readRecords(sequences, at, to, READ_BYTES, keep));
+      at += yield* whenRead(() =>
+        cut.isRemote ? group.readRecords(sequences, at, to, READ_BYTES, keep) : group.sampleRecords(sequences, at, to, READ_BYTES, keep),
+      );
       yield;
     }
   }

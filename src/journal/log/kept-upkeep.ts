@@ -1,5 +1,5 @@
 import type { SegmentId } from '../../storage/ports.js';
-import { REMAINS_TABLE, Remains } from '../index/remains.js';
+import { firstEndOf, REMAINS_TABLE, Remains } from '../index/remains.js';
 import type { Claim, GroupClaims } from '../index-readers.js';
 import type { Sequence } from '../ports.js';
 import type { Group } from './group.js';
@@ -42,14 +42,23 @@ export function* sweep(group: Group, { end, byIndex }: GroupClaims): Work {
   const { kept } = group;
   const pace = new Pace();
   const wanted = yield* findWanted(group, byIndex, pace);
+  const freed = new Set<Sequence>();
   for (const sequence of kept.sequences()) {
-    if (!wanted.has(sequence) || kept.read(sequence) === null) kept.delete(sequence);
+    if (!wanted.has(sequence) || kept.read(sequence) === null) {
+      kept.delete(sequence);
+      freed.add(sequence);
+    }
     if (pace.spends(COST.row)) yield;
   }
   const table = group.table(REMAINS_TABLE);
   for (const [key, before] of table.entries()) {
+    const floor = byIndex.get(key)?.floor ?? end;
+    if (freed.size === 0 && floor <= firstEndOf(before)) {
+      if (pace.spends(COST.row)) yield;
+      continue;
+    }
     const remains = new Remains();
-    remains.addRow(before, byIndex.get(key)?.floor ?? end, (sequence) => kept.has(sequence));
+    remains.addRow(before, floor, (sequence) => !freed.has(sequence));
     const row = remains.encode();
     if (row === null) table.delete(key);
     else if (Buffer.compare(row, before) !== 0) table.put(key, row);

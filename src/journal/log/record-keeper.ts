@@ -12,10 +12,17 @@ import type { Partition } from './partition.js';
 
 /** A survey is repeated when it is older than both limits: a time, and a multiple of the time that it took. */
 const FRESH = { forCut: { ms: 1000, times: 20 }, forSweep: { ms: 10_000, times: 100 } } as const;
+/** A rescue that has waited so long for the store gives way to other work, and its cut is postponed. */
+const BUSY_MS_MAX = 5000;
+const POSTPONED_MS = 30_000;
+/** The copies of one cut may take this part of the free disk space. They are written twice, and other shards need room too. */
+const FREE_SPACE_PART = 8;
 
 export interface KeeperParts {
   readonly lanes: readonly Lane[];
   readonly clock: Clock;
+  /** Whether the disk has no room for new records. Retention then waits for nothing that may not come. */
+  isDiskFull(): boolean;
   whenReadable(done: () => void): void;
   /** Retention can go on with something that had to wait. */
   onReady(): void;
@@ -34,6 +41,8 @@ export class RecordKeeper {
   readonly #removals = new Map<Lane, Set<SegmentId>>();
   /** The offset up to which each partition may be cut. */
   readonly #rescued = new WeakMap<Partition, Offset>();
+  /** When a rescue that could not read its records is tried again, in monotonic time. */
+  readonly #postponed = new WeakMap<Partition, number>();
   /** The segments of each lane that may go when these rows of remains are saved. */
   readonly #retired = new Map<Lane, Map<SegmentId, readonly (readonly [Group, string])[]>>();
   #isWorking = false;
@@ -51,16 +60,18 @@ export class RecordKeeper {
   allowedStart(partition: Partition, start: Offset): Offset {
     if (this.readers?.mayKeep !== true || partition.group.indexCount === 0) return start;
     const rescued = this.#rescued.get(partition) ?? 0;
+    if (this.#parts.clock.monotonicMs() < (this.#postponed.get(partition) ?? 0))
+      return this.#parts.isDiskFull() ? start : Math.min(start, rescued);
     if (rescued < start) this.#cuts.set(partition, cutOf(partition, Math.max(rescued, partition.logStart), start));
     return Math.min(start, rescued);
   }
 
-  /** Whether a segment without live records may be removed now. @param isDiskFull rows may not be committed before it has gone. */
-  mayRemove(lane: Lane, segment: SegmentId, isDiskFull: boolean): boolean {
+  /** Whether a segment without live records may be removed now. On a full disk its rows may be committed only when it has gone. */
+  mayRemove(lane: Lane, segment: SegmentId): boolean {
     if (this.readers?.mayKeep !== true || lane.groups.every(({ indexCount }) => indexCount === 0)) return true;
     const rows = this.#retired.get(lane)?.get(segment);
     if (rows === undefined) this.#removals.get(lane)?.add(segment);
-    return rows !== undefined && (isDiskFull || rows.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)));
+    return rows !== undefined && (this.#parts.isDiskFull() || rows.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)));
   }
 
   onRemoved(lane: Lane, segment: SegmentId): void {
@@ -132,10 +143,28 @@ export class RecordKeeper {
       this.#parts.onReady();
     }
     for (const [partition, cut] of cuts) {
-      yield* rescue(partition, cut, this.#claimsOf(partition.group), readers);
-      this.#rescued.set(partition, cut.below);
+      if (yield* this.#rescue(readers, partition, cut)) this.#rescued.set(partition, cut.below);
+      else this.#postponed.set(partition, this.#parts.clock.monotonicMs() + POSTPONED_MS);
       this.#parts.onReady();
     }
+  }
+
+  /** @returns false if the records cannot be read now. */
+  *#rescue(readers: IndexReaders, partition: Partition, cut: Cut): Work<boolean> {
+    const { clock, lanes } = this.#parts;
+    let room = (lanes.find(({ groups }) => groups.includes(partition.group))?.store.freeBytes() ?? 0) / FREE_SPACE_PART;
+    const admit: IndexReaders['admit'] = (stream, bytes, isSmall) => {
+      if (bytes > room || !readers.admit(stream, bytes, isSmall)) return false;
+      room -= bytes;
+      return true;
+    };
+    let progressMs = clock.monotonicMs();
+    for (const step of rescue(partition, cut, this.#claimsOf(partition.group), admit)) {
+      if (step !== 'busy') progressMs = clock.monotonicMs();
+      else if (clock.monotonicMs() - progressMs > BUSY_MS_MAX) return false;
+      yield step;
+    }
+    return true;
   }
 
   #run(readers: IndexReaders, work: Work): void {
@@ -153,7 +182,7 @@ function hasLeftovers(group: Group): boolean {
   return group.kept.count > 0 || group.table(REMAINS_TABLE).size > 0;
 }
 
-function cutOf({ group, sealed, remote }: Partition, from: Offset, below: Offset): Cut {
+function cutOf({ group, sealed, remote, settings, localStart }: Partition, from: Offset, below: Offset): Cut {
   const isCut = ({ first, end }: { readonly first: Offset; readonly end: Offset }): boolean => end > from && first < below;
   const spans = [
     ...(remote?.parts ?? []).filter(isCut).map(({ firstSequence, endSequence }) => ({ first: firstSequence, end: endSequence })),
@@ -161,5 +190,10 @@ function cutOf({ group, sealed, remote }: Partition, from: Offset, below: Offset
   ];
   // Records of a segment that is not sealed are cut only for their age, or as remote parts.
   const first = spans.reduce((least, span) => Math.min(least, span.first), Number.POSITIVE_INFINITY);
-  return { below, first, end: spans.reduce((most, span) => Math.max(most, span.end), 0) };
+  return {
+    below,
+    first,
+    end: spans.reduce((most, span) => Math.max(most, span.end), 0),
+    isRemote: from < localStart || settings.tier !== undefined,
+  };
 }

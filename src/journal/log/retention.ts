@@ -50,7 +50,7 @@ export class Retention {
   }
 
   /** @param appliesLimits false only frees the space of records that are deleted already. */
-  onTick(nowMs: number, appliesLimits: boolean, isDiskFull: boolean): void {
+  onTick(nowMs: number, appliesLimits: boolean): void {
     this.#holds.clear();
     for (const partition of this.#started) {
       if (!partition.group.isSaved(STARTS_TABLE, String(partition.key))) continue;
@@ -59,7 +59,7 @@ export class Retention {
     }
     if (this.#queue.length === 0 && (nowMs >= this.#nextRoundMs || nowMs < this.#nextRoundMs - ROUND_MS)) {
       this.#nextRoundMs = nowMs + ROUND_MS;
-      this.#maybeRemoveSegments(isDiskFull);
+      this.#maybeRemoveSegments();
       if (nowMs < this.#nextOpenRoundMs - OPEN_ROUND_MS) this.#nextOpenRoundMs = 0; // The clock was set back.
       this.#seesOpen = this.#nextOpenRoundMs > 0 && nowMs >= this.#nextOpenRoundMs;
       if (this.#seesOpen || this.#nextOpenRoundMs === 0) this.#nextOpenRoundMs = nowMs + OPEN_ROUND_MS;
@@ -118,15 +118,15 @@ export class Retention {
     );
   }
 
-  #maybeRemoveSegments(isDiskFull: boolean): void {
+  #maybeRemoveSegments(): void {
     try {
-      this.#removeSegments(isDiskFull);
+      this.#removeSegments();
     } catch (error) {
       if (!isBusy(error)) throw error; // The next round sees to it.
     }
   }
 
-  #removeSegments(isDiskFull: boolean): void {
+  #removeSegments(): void {
     for (const lane of this.#lanes) {
       const segments = lane.store.list();
       const idLast = segments.at(-1)?.id;
@@ -134,7 +134,7 @@ export class Retention {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
         if (id === lane.rewriting || lane.pins.segments.has(id) || lane.isNeeded(id) || !lane.isCheckpointed(id)) continue;
-        if (!this.#keeper.mayRemove(lane, id, isDiskFull)) continue;
+        if (!this.#keeper.mayRemove(lane, id)) continue;
         this.#keeper.onRemoved(lane, id);
         for (const { keepers } of lane.groups) for (const keeper of keepers) keeper.onRemoved(id);
         lane.segments.remove(id);

@@ -130,7 +130,7 @@ function askLeaders<Request, Answer>(
 /** On the shard that leads the groups. @throws StoreError busy. */
 export function countWaiting(
   call: Call<unknown>,
-  { filters, from: positions, isExact }: CountRequest,
+  { filters, from: positions, isExact, skipsBytes }: CountRequest,
   listsEmpty: boolean,
 ): CountedGroup[] {
   const groups: CountedGroup[] = [];
@@ -146,7 +146,8 @@ export function countWaiting(
     }
     const lost = lostOf(log, filters, start, log.nextSequence);
     if (count > 0 && isExact === true) count = distinctOf(log, filters, start, count);
-    if (count + lost > 0) groups.push([id, count, count * meanBytes(log, filters, start), log.nextSequence, lost]);
+    if (count + lost > 0)
+      groups.push([id, count, skipsBytes === true ? 0 : count * meanBytes(log, filters, start), log.nextSequence, lost]);
     else if (listsEmpty) groups.push([id, 0, 0, log.nextSequence]);
   }
   return groups;

@@ -24,7 +24,7 @@ export function countLeftovers({ peers }: ShardContext, durable: DurableSession,
       peers.ask(
         COUNT_WAITING,
         ofLeader[0][0],
-        { filters, from: ofLeader, isExact: true },
+        { filters, from: ofLeader, isExact: true, skipsBytes: true },
         (groups) => {
           for (const [, count, , , gone = 0] of groups ?? []) {
             waiting += count;

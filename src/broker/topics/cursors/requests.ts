@@ -68,6 +68,8 @@ export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
   readonly listsEmpty?: boolean;
   /** Asks for an exact count. A record that several filters match then counts once, unless the backlog is very long. */
   readonly isExact?: boolean;
+  /** Asks not to estimate the bytes, for which records would have to be read. */
+  readonly skipsBytes?: boolean;
 }
 
 /** A record that several filters match counts several times, and bytes are estimated. The next record gets at least the sequence `end`. */

@@ -13,6 +13,8 @@ import { wantedOf } from './serve-pull.js';
 const SEQUENCES_STEP = 16_384;
 const STRETCH_RECORDS = 256;
 const STRETCH_BYTES = 512 * 1024;
+/** The newest sequences that are weighed if only the bytes are limited. */
+const UNLIMITED_FOUND_MAX = 2 ** 20;
 
 /**
  * Counts exactly what waits for a session, and weighs the newest of it, back to where the session's limits end. Each piece has a turn of its
@@ -103,7 +105,8 @@ class Weighing {
     this.#count += own.length;
     if (count > 0) this.#next = sequences[count - 1] + 1;
     this.#areAllFound = count === 0 || count < found || !isCut;
-    const surplus = this.#found.length - this.#question.messagesMax - STRETCH_RECORDS;
+    const { messagesMax } = this.#question;
+    const surplus = this.#found.length - (Number.isFinite(messagesMax) ? messagesMax : UNLIMITED_FOUND_MAX) - STRETCH_RECORDS;
     if (surplus >= SEQUENCES_STEP || (this.#areAllFound && surplus > 0)) this.#found.splice(0, surplus);
   }
 

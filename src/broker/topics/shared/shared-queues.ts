@@ -213,7 +213,11 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   }
 
   onFrontLost(front: Front): void {
-    for (const { queue, member } of this.#members.get(front)?.values() ?? []) this.#forget(queue, member);
+    for (const { queue, member } of this.#members.get(front)?.values() ?? []) {
+      // Only the link may have broken. The members then join again, so their queue must not end with them.
+      queue.isTransient = false;
+      this.#forget(queue, member);
+    }
     this.#members.delete(front);
   }
 
