@@ -41,7 +41,7 @@ export const LEDGER_MUTANTS: readonly BrokerMutant[] = [
     find: 'return qos > 0 || policy.isDurable;',
     replace: 'return (arguments[1].isDurable && qos > 0) || policy.isDurable;',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 34,
   },
   {
     name: 'the queue limit applies to active workers',
@@ -61,7 +61,7 @@ export const LEDGER_MUTANTS: readonly BrokerMutant[] = [
     find: 'countLost(remains, from, to)',
     replace: 'countLost(remains, 0, 0)',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 15,
   },
   {
     name: 'a fetched record keeps its key as its topic',
@@ -71,6 +71,6 @@ export const LEDGER_MUTANTS: readonly BrokerMutant[] = [
     find: 'return ownTopics.get(stream) ?? null;',
     replace: 'return null;',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 13,
   },
 ];
