@@ -138,7 +138,13 @@ export class ShardJournal implements Journal {
     this.#earlyClosing = new EarlyClosing(this.#lanes);
     const whenReadable = (done: () => void): void => this.whenReadable(done);
     const isDiskFull = (): boolean => this.state === 'full';
-    this.#keeper = new RecordKeeper({ lanes: this.#lanes, clock, isDiskFull, whenReadable, onReady: () => this.#retention.hurry() });
+    this.#keeper = new RecordKeeper({
+      lanes: this.#lanes,
+      clock,
+      isDiskFull,
+      whenReadable,
+      onRescued: (partition) => this.#retention.revisit(partition),
+    });
     this.#retention = new Retention(this.#lanes, log, this.#keeper);
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
     this.tiering = new JournalTiering(

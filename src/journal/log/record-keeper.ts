@@ -24,8 +24,8 @@ export interface KeeperParts {
   /** Whether the disk has no room for new records. Retention then waits for nothing that may not come. */
   isDiskFull(): boolean;
   whenReadable(done: () => void): void;
-  /** Retention can go on with something that had to wait. */
-  onReady(): void;
+  /** The partition may be cut further than before. */
+  onRescued(partition: Partition): void;
 }
 
 /** Makes retention wait until the readers of the indexes are provided for (broker/topics/kept/README.md). It does one job at a time. */
@@ -140,12 +140,11 @@ export class RecordKeeper {
         if (key !== null) rows.push([group, key]);
       }
       if (lane.isSealed(segment)) retired.set(segment, rows);
-      this.#parts.onReady();
     }
     for (const [partition, cut] of cuts) {
       if (yield* this.#rescue(readers, partition, cut)) this.#rescued.set(partition, cut.below);
       else this.#postponed.set(partition, this.#parts.clock.monotonicMs() + POSTPONED_MS);
-      this.#parts.onReady();
+      this.#parts.onRescued(partition);
     }
   }
 

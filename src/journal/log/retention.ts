@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.js';
-import { isBusy } from '../../storage/ports.js';
+import { isBusy, type SegmentId } from '../../storage/ports.js';
 import type { Offset, PartitionKey, RetentionLimits, StateTable } from '../ports.js';
 import type { BatchRows, SealedPart } from './batch-rows.js';
 import { readU48, writeU48 } from './entry.js';
@@ -15,6 +15,8 @@ const ROUND_MS = 1000;
 const OPEN_ROUND_MS = 300_000;
 /** Of one tick: a round of 100,000 partitions takes 5 s and no turn longer than a millisecond or two. */
 const PARTITIONS_PER_TICK = 2000;
+/** Up to this many dead segments that have to wait are looked at in every tick. More of them mean a long wait, so rounds are enough. */
+const QUICK_SEGMENTS_MAX = 16;
 /** Where partitions begin that begin later than their first batch: key of the partition to offset, 6 bytes. */
 export const STARTS_TABLE = 'log-start';
 
@@ -31,6 +33,10 @@ export class Retention {
   readonly #started = new Set<Partition>();
   /** Decoded once in a tick. */
   readonly #holds = new Map<StateTable, ReadonlyMap<PartitionKey, PartitionHold>>();
+  /** The segment of each lane that is sealed next. */
+  readonly #watched = new Map<Lane, SegmentId>();
+  /** The next tick looks for segments that can be removed. */
+  #mayHaveDeadSegments = false;
   #nextRoundMs = 0;
   #nextOpenRoundMs = 0;
   /** This round is one of those. */
@@ -56,10 +62,11 @@ export class Retention {
       if (!partition.group.isSaved(STARTS_TABLE, String(partition.key))) continue;
       this.#started.delete(partition);
       partition.forgetDeleted();
+      this.#mayHaveDeadSegments = true;
     }
-    if (this.#queue.length === 0 && (nowMs >= this.#nextRoundMs || nowMs < this.#nextRoundMs - ROUND_MS)) {
+    if (this.#queue.length === 0 && (this.#hasSealed() || nowMs >= this.#nextRoundMs || nowMs < this.#nextRoundMs - ROUND_MS)) {
       this.#nextRoundMs = nowMs + ROUND_MS;
-      this.#maybeRemoveSegments();
+      this.#mayHaveDeadSegments = true;
       if (nowMs < this.#nextOpenRoundMs - OPEN_ROUND_MS) this.#nextOpenRoundMs = 0; // The clock was set back.
       this.#seesOpen = this.#nextOpenRoundMs > 0 && nowMs >= this.#nextOpenRoundMs;
       if (this.#seesOpen || this.#nextOpenRoundMs === 0) this.#nextOpenRoundMs = nowMs + OPEN_ROUND_MS;
@@ -68,6 +75,7 @@ export class Retention {
           for (const partition of group.partitions())
             if (partition.sealed.length > 0 || partition.remote !== null || this.#seesOpen) this.#queue.push(partition);
     }
+    if (this.#mayHaveDeadSegments) this.#maybeRemoveSegments();
     for (let i = 0; i < PARTITIONS_PER_TICK; i += 1) {
       const partition = this.#queue.pop();
       if (partition === undefined) return;
@@ -81,9 +89,16 @@ export class Retention {
     }
   }
 
-  /** Lets the next tick begin a round. */
-  hurry(): void {
-    this.#nextRoundMs = 0;
+  /** Looks at the partition in the next tick, without waiting for a round. */
+  revisit(partition: Partition): void {
+    this.#queue.push(partition);
+  }
+
+  /** Whether a segment was sealed since the last call. A size limit may then be exceeded, and a busy stream grows much until the next round. */
+  #hasSealed(): boolean {
+    const sealed = this.#lanes.filter((lane) => lane.isSealed(this.#watched.get(lane) ?? 0));
+    for (const lane of sealed) this.#watched.set(lane, lane.active);
+    return sealed.length > 0;
   }
 
   /** Records that are too old go at once. Those beyond a size limit go when the keeper has copied what readers wait for. */
@@ -119,6 +134,7 @@ export class Retention {
   }
 
   #maybeRemoveSegments(): void {
+    this.#mayHaveDeadSegments = false;
     try {
       this.#removeSegments();
     } catch (error) {
@@ -127,14 +143,20 @@ export class Retention {
   }
 
   #removeSegments(): void {
+    let waiting = 0;
     for (const lane of this.#lanes) {
       const segments = lane.store.list();
       const idLast = segments.at(-1)?.id;
       for (const { id, isSealed, isQuarantined } of segments) {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
-        if (id === lane.rewriting || lane.pins.segments.has(id) || lane.isNeeded(id) || !lane.isCheckpointed(id)) continue;
-        if (!this.#keeper.mayRemove(lane, id)) continue;
+        if (id === lane.rewriting || lane.pins.segments.has(id) || lane.isNeeded(id)) continue;
+        // Each of the two starts the work that it waits for.
+        const isCheckpointed = lane.isCheckpointed(id);
+        if (!this.#keeper.mayRemove(lane, id) || !isCheckpointed) {
+          waiting += 1;
+          continue;
+        }
         this.#keeper.onRemoved(lane, id);
         for (const { keepers } of lane.groups) for (const keeper of keepers) keeper.onRemoved(id);
         lane.segments.remove(id);
@@ -142,6 +164,7 @@ export class Retention {
         this.#log.info('journal.segment-removed', 'a segment of the journal was removed: everything in it has expired', { segment: id });
       }
     }
+    this.#mayHaveDeadSegments = waiting > 0 && waiting <= QUICK_SEGMENTS_MAX;
   }
 }
 
