@@ -10,6 +10,6 @@ export const SLOW_SCHEMA = z.strictObject({
     .enum(['whole', 'internal', 'response'])
     .default('whole')
     .describe('What is measured; whole: publish to acknowledgement, internal: publish to sending, response: sending to acknowledgement'),
-  entries_max: count(1000, 1, 100_000, 'Slow subscriptions (pairs of session and topic) that the node lists'),
+  entries_max: count(1000, 1, 100_000, 'Slow subscriptions (pairs of session and topic) that each shard lists'),
   stays: duration(300 * SECOND, SECOND, 30 * DAY, 'Time after which an entry is removed, unless it was slow again'),
 });
