@@ -60,6 +60,21 @@ for (const collectRate of [0, 1])
     assert.equal(await persistent.publish({ topic: 'devices/new', retain: true, payload: 'on', qos: 2 }, 1), 0);
   });
 
+test('retained limits: a bridge is not refused, so it carries a message that is not retained once', async (context) => {
+  const remote = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`);
+  const bridges = [{ name: 'hq', url: remote.url, topics: [{ direction: 'in', filter: 'devices/#', qos: 1 }] }];
+  const limits = ['mqtt.retained_messages_max=1', 'mqtt.retained_report_excess=true'];
+  const broker = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`, `mqtt.bridges=${JSON.stringify(bridges)}`, ...limits);
+  await eventually('the bridge runs', async () => (await read(broker, 'ask', 'bridge-list')).items[0]?.state === 'running');
+  const [client, reader] = [await RawClient.connect(context, remote.url), await RawClient.connect(context, broker.url)];
+  await reader.subscribe('devices/#', 0);
+  for (const id of [1, 2, 3]) await client.publish({ topic: `devices/${id}`, retain: true, payload: 'on' }, id);
+  await eventually('the bridge has carried all', async () => (await read(broker, 'ask', 'bridge-list')).items[0].received === 3);
+  await reader.until(() => reader.count('publish') >= 3, 'all messages are delivered');
+  assert.equal(reader.count('publish'), 3);
+  assert.equal((await read(broker, 'mqtt', 'retained', 'list')).items.length, 1);
+});
+
 test('limit alarms: they come before a limit of the node or a tenant is reached, and end when there is room', async (context) => {
   const broker = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`, 'mqtt.retained_messages_max=50', 'alarms.hold=0s');
   const alarms = async (): Promise<string[]> =>

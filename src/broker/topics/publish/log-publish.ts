@@ -161,7 +161,7 @@ function logStretch(
     qos > 0 && run.version === 5 && plan.isUnheardIn(target) && context.feed?.wants(tenant.name, topicOfFrame(bytes, offset)) !== true;
   const mustWait =
     isRepeated || isFrameMoving(context, tenant, bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection);
-  const isReported = view.retain === 1 && reportsUnretained(context, session);
+  const isReported = view.retain === 1 && reportsUnretained(context, connection.id, session);
   noteGroup(connection, target);
   // A run that has to wait must not delay the acknowledgements of the runs before it.
   if (mustWait || isReported || !maybeJoinReceipt(context, connection, run, qos, isPassing, mayBeUnheard))

@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import type { ConnectionId } from '../../../transport/ports.js';
 import type { Receipt } from '../clients/receipts.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -12,8 +13,11 @@ import { routingOfFrame } from '../routes/route.js';
 */
 
 /** Whether the publisher of the retained run in `context.run` is told. */
-export function reportsUnretained({ limits, features, run }: ShardContext, session: Session): boolean {
+export function reportsUnretained(context: ShardContext, connectionId: ConnectionId, session: Session): boolean {
+  const { limits, features, run } = context;
   if (!limits.reportsUnretained || run.version !== 5 || !features.has('retained-room')) return false;
+  // A bridge takes the refusal to mean "try later", and would repeat the message without end.
+  if (context.originOf(connectionId).internal !== undefined) return false;
   // A refusal frees the packet identifier. A persistent session that misses it would send the message again, and it would arrive twice.
   return run.qos === 1 || (run.qos === 2 && session.durable === null);
 }
