@@ -218,7 +218,9 @@ function* streamRequests({ entry, action, fields }: Change, value: StateValues['
   const { tenant, name } = entry;
   // Binding a schema creates the stream for invalid messages unless it exists.
   const phase = builtInSettingsOf(name) === null ? 'streams' : 'built-in-streams';
-  const sent = (action === 'create' ? Object.keys(value) : fields).filter((field) => field !== 'topic_configs');
+  // Servers before 0.11 refuse a priority, and the others fill in the default.
+  const initial = Object.keys(value).filter((field) => field !== 'priority' || value.priority !== 0);
+  const sent = (action === 'create' ? initial : fields).filter((field) => field !== 'topic_configs');
   const settings = Object.fromEntries(sent.map((field) => [field, shownField(entry, field)]));
   if (action === 'create') yield request(phase, STREAM_CREATE, { tenant, name, ...settings });
   else if (sent.length > 0) yield request(phase, STREAM_CHANGE, { tenant, name, ...settings });

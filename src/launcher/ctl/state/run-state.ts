@@ -47,10 +47,15 @@ async function readEntries(call: RunCall, tenant: string): Promise<readonly Stat
   } finally {
     progress.clear();
   }
-  if (entries.every(({ kind }) => KINDS.includes(kind))) return entries;
+  if (entries.every(({ kind }) => KINDS.includes(kind))) return entries.map(withDefaultPriority);
   throw new BrokerError('RMQ-1015', '(the state has entries of an unknown kind)', {
     cure: 'Use the robust-ctl that has the same version as the server',
   });
+}
+
+/** Servers before 0.11 report streams without a priority. */
+function withDefaultPriority(entry: StateEntry): StateEntry {
+  return entry.kind === 'streams' ? { ...entry, value: { ...entry.value, priority: entry.value.priority ?? 0 } } : entry;
 }
 
 async function readCurrent(call: RunCall, file: StateFile): Promise<Entries> {
