@@ -33,7 +33,9 @@ export class KeptBudget {
   /** The bytes of all shards, and the limit that long backlogs reach first. A tenant of null stands for the node. */
   useOf(tenant: string | null): { readonly used: number; readonly max: number } {
     const max = tenant === null ? this.#limits.keptBytesMax : this.#limits.keptTenantBytesMax;
-    return { used: max === 0 ? 0 : this.#totalOf(this.#shareOf(tenant)), max: Math.floor(max * LARGE_SHARE_MAX) };
+    // Reading holds no row, because idle tenants would fill the table.
+    const share = this.#shares.get(tenant) ?? { row: this.#rows.find(rowNameOf(tenant)), bytes: 0, reportedKib: 0 };
+    return { used: max === 0 ? 0 : this.#totalOf(share), max: Math.floor(max * LARGE_SHARE_MAX) };
   }
 
   /** Takes room for a record. @returns the limit that has none, or null if the record may be kept. */
@@ -63,7 +65,7 @@ export class KeptBudget {
   #shareOf(tenant: string | null): Share {
     const known = this.#shares.get(tenant);
     if (known !== undefined) return known;
-    const share = { row: this.#rows.hold(tenant === null ? 'kept' : `kept ${tenant}`, NO_RATES, 0), bytes: 0, reportedKib: 0 };
+    const share = { row: this.#rows.hold(rowNameOf(tenant), NO_RATES, 0), bytes: 0, reportedKib: 0 };
     this.#shares.set(tenant, share);
     return share;
   }
@@ -79,4 +81,8 @@ export class KeptBudget {
     share.bytes = bytes;
     share.reportedKib = kibibytes;
   }
+}
+
+function rowNameOf(tenant: string | null): string {
+  return tenant === null ? 'kept' : `kept ${tenant}`;
 }

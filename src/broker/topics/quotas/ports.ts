@@ -18,6 +18,8 @@ export interface QuotaRows {
   /** The row of a name, to be given back by `release`; or NO_ROW. Ticks are of 100 ms, by the clock of all threads. */
   hold(name: string, rates: Rates, nowTick: number): number;
   release(row: number): void;
+  /** Looks up the row of a name without holding it, so it may be read only in this turn. NO_ROW if no shard holds it. */
+  find(name: string): number;
   setRates(row: number, rates: Rates): void;
   add(row: number, gauge: Gauge, amount: number): void;
   /** Over all shards. */

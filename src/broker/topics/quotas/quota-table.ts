@@ -90,6 +90,13 @@ export class QuotaTable implements QuotaRows {
     return NO_ROW;
   }
 
+  find(name: string): number {
+    const low = hashOf(name, this.#seed);
+    const row = this.#find(low, hashOf(name, low ^ SECOND_SEED));
+    // A row that nobody holds can go to another name at any moment.
+    return row !== NO_ROW && this.#isNeeded(row) ? row : NO_ROW;
+  }
+
   release(row: number): void {
     this.add(row, GAUGE.holds, -1);
   }

@@ -1,4 +1,4 @@
-import { GAUGE, METERS_COUNT, NO_ROW, type QuotaRows } from '../quotas/ports.js';
+import { GAUGE, type Gauge, METERS_COUNT, NO_ROW, type QuotaRows } from '../quotas/ports.js';
 import type { OtherShards, Usage } from './retained-usage.js';
 
 const KIB = 1024;
@@ -40,13 +40,11 @@ export class NodeUsage implements OtherShards {
   }
 
   messagesOf(tenant: string | null): number {
-    const own = this.#contributionTo(tenant);
-    return own === null ? 0 : this.#rows.sum(own.row, GAUGE.retained) - own.messages;
+    return this.#sumOf(tenant, GAUGE.retained) - (this.#contributions.get(tenant)?.messages ?? 0);
   }
 
   bytesOf(tenant: string | null): number {
-    const own = this.#contributionTo(tenant);
-    return own === null ? 0 : (this.#rows.sum(own.row, GAUGE.storage) - own.kibibytes) * KIB;
+    return (this.#sumOf(tenant, GAUGE.storage) - (this.#contributions.get(tenant)?.kibibytes ?? 0)) * KIB;
   }
 
   /** Gives back the row of a tenant that has no messages on this shard. */
@@ -57,11 +55,21 @@ export class NodeUsage implements OtherShards {
     this.#contributions.delete(tenant);
   }
 
+  /** Reading holds no row, because idle tenants would fill the table. */
+  #sumOf(tenant: string | null, gauge: Gauge): number {
+    const row = this.#contributions.get(tenant)?.row ?? this.#rows.find(this.#rowNameOf(tenant));
+    return row === NO_ROW ? 0 : this.#rows.sum(row, gauge);
+  }
+
+  #rowNameOf(tenant: string | null): string {
+    return tenant === null ? this.#name : `${this.#name} ${tenant}`;
+  }
+
   /** @returns null while the table has no room. The shard then counts only its own messages, and its next report makes up for that. */
   #contributionTo(tenant: string | null): Contribution | null {
     const known = this.#contributions.get(tenant);
     if (known !== undefined) return known;
-    const row = this.#rows.hold(tenant === null ? this.#name : `${this.#name} ${tenant}`, NO_RATES, 0);
+    const row = this.#rows.hold(this.#rowNameOf(tenant), NO_RATES, 0);
     if (row === NO_ROW) return null;
     const own = { row, messages: 0, kibibytes: 0 };
     this.#contributions.set(tenant, own);

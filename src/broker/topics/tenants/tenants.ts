@@ -89,6 +89,11 @@ export class Tenants {
     return tenant;
   }
 
+  /** Looks up the quota row of a tenant without holding it, as `of` would. NO_ROW if no shard holds it. */
+  findQuotaRow(name: string): number {
+    return this.#quotas.rows.find(`tenant ${name}`);
+  }
+
   /** Null: this shard has not heard of the tenant yet, or not any more. */
   ofNumber(number: number): Tenant | null {
     const known = this.#byNumber.get(number);

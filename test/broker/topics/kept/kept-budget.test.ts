@@ -26,3 +26,11 @@ test('kept budget: long backlogs leave a quarter, and a tenant leaves the rest t
   assert.equal(first.take('a', KIB, true), 'tenant');
   assert.equal(first.take('b', 40 * KIB, true), null);
 });
+
+test('kept budget: reading the use of idle tenants leaves the table to the others', () => {
+  const [first, second] = shards(100 * KIB, 40 * KIB);
+  for (let tenant = 0; tenant < 1000; tenant += 1) assert.equal(second.useOf(`idle${tenant}`).used, 0);
+  assert.equal(first.take('a', 40 * KIB, true), null);
+  assert.deepEqual(second.useOf('a'), { used: 40 * KIB, max: 30 * KIB });
+  assert.equal(second.take('a', KIB, true), 'tenant');
+});

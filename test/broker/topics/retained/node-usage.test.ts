@@ -35,3 +35,11 @@ test('node usage: a tenant is counted once the table has room, and gives back it
   first.report('acme', { messages: 0, bytes: 0 });
   assert.equal(rowsInUse(), 1);
 });
+
+test('node usage: reading the counts of a tenant holds no row', () => {
+  const { first, second, rowsInUse } = openNode();
+  first.report('acme', { messages: 2, bytes: 2048 });
+  assert.deepEqual([second.messagesOf('acme'), second.bytesOf('acme'), second.messagesOf('idle'), second.bytesOf('idle')], [2, 2048, 0, 0]);
+  first.report('acme', { messages: 0, bytes: 0 });
+  assert.equal(rowsInUse(), 1);
+});
