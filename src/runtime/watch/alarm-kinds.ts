@@ -92,7 +92,8 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
     advice: 'Look for a client that opens connections without closing them, or raise `mqtt.connections_max` and reload.',
   },
   'limit-near': {
-    summary: 'A limit of retained, delayed or kept messages, streams or partitions, or a quota of a tenant, is nearly used up.',
+    summary:
+      'A limit of retained, delayed or kept messages, streams or partitions, or a quota of a tenant, is nearly used up. Only the 100 fullest are reported.',
     advice: 'Raise the setting and reload, raise the quota with `robust-ctl tenant set`, or delete what you no longer need.',
   },
   'descriptors-short': {
