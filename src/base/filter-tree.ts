@@ -3,6 +3,11 @@ interface Branch<Value> {
   readonly children: Map<string, Branch<Value>>;
 }
 
+/** The work that searches may still do. Each branch that a search visits, and each level of a filter that it finds, is one step. */
+export interface SearchBudget {
+  steps: number;
+}
+
 /** Finds the MQTT topic filters that overlap another filter, without comparing it with all of them. Filters are given as their levels. */
 export class FilterTree<Value> {
   readonly #root: Branch<Value> = { values: [], children: new Map() };
@@ -17,8 +22,9 @@ export class FilterTree<Value> {
     branch.values.push(value);
   }
 
-  /** Returns the values of the filters that have a topic in common with this one. */
-  overlapping(levels: readonly string[]): Value[] {
+  /** Returns the values of the filters that have a topic in common with this one, or none if the budget was spent before. */
+  overlapping(levels: readonly string[], budget: SearchBudget = { steps: Number.POSITIVE_INFINITY }): Value[] {
+    if (budget.steps <= 0) return [];
     const found: Value[][] = [];
     const isOpenEnded = levels.at(-1) === '#';
     let branches = [this.#root];
@@ -27,6 +33,7 @@ export class FilterTree<Value> {
       // MQTT 5.0 §4.7.2: a wildcard does not match a first level that begins with $.
       const isMatchable = (name: string): boolean => depth > 0 || !name.startsWith('$');
       branches = branches.flatMap(({ values, children }) => {
+        budget.steps -= 1;
         if (level === undefined || level === '#') found.push(values);
         if (isMatchable(level ?? '')) found.push(children.get('#')?.values ?? []);
         if (level === undefined) return [];
@@ -35,6 +42,8 @@ export class FilterTree<Value> {
         return names.flatMap((name) => (name === '#' ? [] : (children.get(name) ?? [])));
       });
     }
-    return found.flat();
+    const values = found.flat();
+    budget.steps -= values.length * levels.length;
+    return values;
   }
 }

@@ -1,5 +1,5 @@
-import { FilterTree } from '../base/filter-tree.js';
-import { byPriority } from '../base/stream-priority.js';
+import { FilterTree, type SearchBudget } from '../base/filter-tree.js';
+import { byPriority, STREAM_PRIORITY_MAX } from '../base/stream-priority.js';
 import type { StreamSettings } from './journal-schema.js';
 import { formatDuration } from './units.js';
 
@@ -9,8 +9,10 @@ import { formatDuration } from './units.js';
 */
 
 const CATCH_ALL = 'mqtt';
-/** Limits the length of an answer, and the work for it. */
+/** Limits the length of an answer. */
 const WARNINGS_MAX = 20;
+/** Limits the work for an answer, which the main thread does. Every filter can overlap every other, so warnings beyond it are left out. */
+const STEPS_MAX = 200_000;
 
 export type RoutedStream = Pick<StreamSettings, 'name' | 'filters' | 'priority' | 'storage' | 'flush' | 'retention_time'>;
 
@@ -32,8 +34,10 @@ interface Route {
 class Routes {
   readonly all: Route[] = [];
   readonly #tree = new FilterTree<Route>();
+  readonly #budget: SearchBudget;
 
-  constructor(streams: readonly RoutedStream[]) {
+  constructor(streams: readonly RoutedStream[], budget: SearchBudget) {
+    this.#budget = budget;
     for (const stream of [...streams].sort(byPriority)) for (const filter of new Set(stream.filters)) this.#add(stream, filter, true);
     const named = streams.filter(({ name }) => name !== CATCH_ALL && name !== 'mqtt.retained');
     for (const stream of named) this.#add(stream, stream.name, false);
@@ -44,7 +48,7 @@ class Routes {
 
   /** Returns the routes that share a topic with the filter, by rank. */
   overlapping(levels: readonly string[]): Route[] {
-    return this.#tree.overlapping(levels).sort((left, right) => left.rank - right.rank);
+    return this.#tree.overlapping(levels, this.#budget).sort((left, right) => left.rank - right.rank);
   }
 
   /** Returns the first route that takes all topics of the filter. */
@@ -60,8 +64,15 @@ class Routes {
 }
 
 /** Reports the filters that lose topics to another stream. @param isMeant selects the streams of which a warning must name one. */
-export function hiddenFilters(streams: readonly RoutedStream[], isMeant: (name: string) => boolean = () => true): RoutingWarning[] {
-  const routes = new Routes(streams.filter(({ filters }) => filters.length > 0));
+export function hiddenFilters(
+  streams: readonly RoutedStream[],
+  isMeant: (name: string) => boolean = () => true,
+  budget: SearchBudget = { steps: STEPS_MAX },
+): RoutingWarning[] {
+  const routes = new Routes(
+    streams.filter(({ filters }) => filters.length > 0),
+    budget,
+  );
   const warnings: RoutingWarning[] = [];
   for (const route of routes.all) {
     if (!route.isFilter || warnings.length === WARNINGS_MAX) break;
@@ -74,9 +85,13 @@ export function hiddenFilters(streams: readonly RoutedStream[], isMeant: (name: 
       earlier.find(({ stream, levels }) => stream !== route.stream && stream.priority === priority && !covers(route.levels, levels));
     if (winner === undefined || winner.stream === route.stream || !(isMeant(name) || isMeant(winner.stream.name))) continue;
     const reason = winner.stream.priority === priority ? 'its name comes first' : 'it has a higher priority';
+    const cure =
+      winner.stream.priority < STREAM_PRIORITY_MAX
+        ? `give "${name}" a priority above ${winner.stream.priority}`
+        : `lower the priority of "${winner.stream.name}" and give "${name}" a higher one`;
     const text =
       `the filter ${shown(route.levels)} of stream "${name}" is ${whole === undefined ? 'partly ' : ''}hidden by ${shown(winner.levels)} ` +
-      `of stream "${winner.stream.name}", because ${reason}; give "${name}" a priority above ${winner.stream.priority} to store these topics there`;
+      `of stream "${winner.stream.name}", because ${reason}; ${cure} to store these topics there`;
     warnings.push({ stream: name, text });
   }
   return warnings;
@@ -86,7 +101,10 @@ export function hiddenFilters(streams: readonly RoutedStream[], isMeant: (name: 
 export function routingWarnings(before: readonly RoutedStream[], after: readonly RoutedStream[]): RoutingWarning[] {
   const changed = new Set([...namesOfChanged(before, after), ...namesOfChanged(after, before)]);
   if (changed.size === 0) return [];
-  return [...hiddenFilters(after, (name) => changed.has(name)), ...weakerMoves(new Routes(before), new Routes(after), changed)];
+  const budget = { steps: STEPS_MAX };
+  // Moves can lose data, so they get the budget first.
+  const moves = weakerMoves(new Routes(before, budget), new Routes(after, budget), changed);
+  return [...hiddenFilters(after, (name) => changed.has(name), budget), ...moves];
 }
 
 /** Names the streams with filters that are missing or different among the others. */

@@ -79,3 +79,15 @@ test('stream routing: topics that stay or move to stronger storage, and overlaps
   assert.deepEqual(warned([MQTT, SAFETY, READINGS], [MQTT, FIRST_SAFETY, READINGS]), []);
   assert.deepEqual(warned([MQTT, SAFETY, READINGS], [MQTT, SAFETY, READINGS, stream('shop', ['shop/#'])]), []);
 });
+
+test('stream routing: the search stops when its budget is spent', () => {
+  const crossing = Array.from({ length: 5000 }, (_, at) => [`a${at}/+`, `+/b${at}`]).flat();
+  const last = [stream('y', ['$y/#']), stream('z', ['$y/z'])];
+  assert.equal(hidden(...last).length, 1);
+  assert.deepEqual(hidden({ ...READINGS, filters: crossing }, ...last), []);
+  assert.deepEqual(warned([], [{ ...READINGS, filters: crossing }, ...last]), []);
+});
+
+test('stream routing: it does not advise a priority above the highest', () => {
+  assert.match(hidden(SAFETY, { ...READINGS, priority: 1000 })[0], /; lower the priority of "readings" and give "safety" a higher one to/);
+});
