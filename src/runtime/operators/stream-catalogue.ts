@@ -128,8 +128,9 @@ export class StreamCatalogue {
   #withOptions(stream: StreamWish, wanted: StreamSettings, changes: StreamChanges = wanted): StreamWish {
     const { reader } = this.#catalogue;
     const wish = withPriority(withIntake(withTier(stream, tierChangeOf(changes)), wanted), wanted.priority);
+    const setsPriority = wanted.priority !== 0 && wanted.priority !== this.find(stream.name, stream.tenant)?.priority;
     const fault =
-      this.faultOfTier(wish) ?? faultOfIntake(reader, wish) ?? (wanted.priority === 0 ? null : faultOfFeature(reader, 'stream-priority'));
+      this.faultOfTier(wish) ?? faultOfIntake(reader, wish) ?? (setsPriority ? faultOfFeature(reader, 'stream-priority') : null);
     if (fault !== null) throw refusal(stream.name, fault);
     return wish;
   }

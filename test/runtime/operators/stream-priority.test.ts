@@ -4,7 +4,7 @@ import { StreamVersions } from '../../../src/broker/topics/filters/stream-versio
 import { StreamResolver } from '../../../src/broker/topics/streams/stream-resolver.js';
 import { clusterHashOf, topicIdOf } from '../../../src/broker/topics/streams/topic-id.js';
 import { withPriority } from '../../../src/metadata/catalogue/stream-priority.js';
-import { faultOfCommandLevel } from '../../../src/metadata/feature-level.js';
+import { faultOfCommandLevel, levelOf } from '../../../src/metadata/feature-level.js';
 import { StreamChangeQueue } from '../../../src/runtime/main/stream-change-queue.js';
 import { StreamCatalogue, streamDefaults } from '../../../src/runtime/operators/stream-catalogue.js';
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
@@ -80,4 +80,15 @@ test('stream priority: it is refused until every node knows it', async (context)
   const streams = new StreamCatalogue({ reader: cluster.reader, streams: [] }, () => assert.fail('nothing is proposed'));
   await assert.rejects(streams.create({ ...SAFETY, priority: 1 }), /level 11/);
   await assert.rejects(streams.takeSettings([{ ...SAFETY, priority: -1 }]), /level 11/);
+});
+
+test('stream priority: the settings may set it before the level is recorded, and an unchanged one is not checked', async (context) => {
+  const cluster = new FormingCluster(context, 3);
+  for (const id of [1, 2]) cluster.add({ id });
+  const streams = new StreamCatalogue(cluster.copy, async (commands) => cluster.apply(...commands));
+  await streams.takeSettings([{ ...SAFETY, priority: 1 }]);
+  assert.deepEqual([levelOf(cluster.reader), streams.find('safety')?.priority], [0, 1]);
+  cluster.add({ id: 3, version: '0.11.0-dev.4' });
+  await streams.takeSettings([{ ...SAFETY, priority: 1 }]);
+  await assert.rejects(streams.takeSettings([{ ...SAFETY, priority: 2 }]), /level 11/);
 });
