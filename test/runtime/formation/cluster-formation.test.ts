@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { LEVEL_MAX, levelOfVersion } from '../../../src/base/features.js';
 import { PRODUCT_VERSION } from '../../../src/base/version.js';
 import { bridgeOwnersOf, unionOf } from '../../../src/metadata/cluster-records.js';
@@ -277,6 +278,14 @@ test('formation: a bridge keeps the id of the founder, or of a node that brings 
   await cluster.settle();
   assert.deepEqual(cluster.kinds, ['member', 'member']);
   assert.deepEqual(Object.fromEntries(bridgeOwnersOf(cluster.reader)), { hq: 'first', plant: 'second' });
+});
+
+test('formation: a node that joins before the level is recorded claims its bridges', async (context) => {
+  const cluster = new FormingCluster(context);
+  cluster.add({ past: 'own' });
+  cluster.add({ past: 'joins', settings: withBridges('second', 'plant') });
+  await nextTurn();
+  assert.deepEqual([levelOf(cluster.reader), bridgeOwnersOf(cluster.reader).get('plant')], [0, 'second']);
 });
 
 test('formation: a bridge that began in the cluster keeps its identifier when a node joins that has it too', async (context) => {
