@@ -83,7 +83,8 @@ export class Retention {
         this.truncate(partition, Math.min(partition.discarded.floor, partition.highWatermark));
         partition.forgetDiscarded();
       }
-      if (!appliesLimits) continue;
+      // A start that moved again before each of its commits would never be saved, and nothing would be freed.
+      if (!appliesLimits || this.#started.has(partition)) continue;
       const start = startOf(partition, nowMs, this.#seesOpen, partition.settings.retention);
       if (start > partition.logStart) this.#cut(partition, this.#withinHold(partition, start), nowMs);
     }
