@@ -29,6 +29,8 @@ export class Retention {
   readonly #log: Logger;
   readonly #keeper: RecordKeeper;
   #queue: Partition[] = [];
+  /** They stay outside the queue until the tick, because a round begins only when the queue is empty. */
+  readonly #revisits: Partition[] = [];
   /** Those whose new starts may not be on the disk yet: until then all that they have stays there. */
   readonly #started = new Set<Partition>();
   /** Decoded once in a tick. */
@@ -75,6 +77,7 @@ export class Retention {
           for (const partition of group.partitions())
             if (partition.sealed.length > 0 || partition.remote !== null || this.#seesOpen) this.#queue.push(partition);
     }
+    for (const partition of this.#revisits.splice(0)) this.#queue.push(partition);
     if (this.#mayHaveDeadSegments) this.#maybeRemoveSegments();
     for (let i = 0; i < PARTITIONS_PER_TICK; i += 1) {
       const partition = this.#queue.pop();
@@ -92,7 +95,7 @@ export class Retention {
 
   /** Looks at the partition in the next tick, without waiting for a round. */
   revisit(partition: Partition): void {
-    this.#queue.push(partition);
+    this.#revisits.push(partition);
   }
 
   /** Whether a segment was sealed since the last call. A size limit may then be exceeded, and a busy stream grows much until the next round. */
