@@ -9,6 +9,8 @@ export interface Claim {
   /** The part of the long backlogs that the limits of their queues allow. It is empty if there are none. */
   largeFrom: Sequence;
   largeTo: Sequence;
+  /** If those backlogs are all beyond their limits and drop their oldest records, only this many of the newest count. Else it is infinite. */
+  largeNewest: number;
 }
 
 export interface GroupClaims {

@@ -64,8 +64,9 @@ function* markWanted({ group }: Partition, cut: Cut, { byIndex }: GroupClaims): 
     if (pace.spends(COST.index)) yield;
     const index = group.indexes.find(key);
     if (index === undefined || !index.parts.mayHave(cut.first, cut.end)) continue;
-    const { smallFrom, largeFrom, largeTo } = byIndex?.get(key) ?? wholeClaimOf(index.count);
-    const largeEnd = Math.min(cut.end, largeTo, smallFrom);
+    const { smallFrom, largeFrom, largeTo, largeNewest } = byIndex?.get(key) ?? wholeClaimOf(index.count);
+    // Records that came after the survey may have displaced all of the cut.
+    const largeEnd = index.parts.countFrom(cut.end) >= largeNewest ? 0 : Math.min(cut.end, largeTo, smallFrom);
     yield* eachEntry(index.parts, [Math.max(cut.first, largeFrom), largeEnd], pace, 2, markAs(MARK.large));
     yield* eachEntry(index.parts, [Math.max(cut.first, smallFrom), cut.end], pace, 2, markAs(MARK.small));
   }
@@ -74,5 +75,5 @@ function* markWanted({ group }: Partition, cut: Cut, { byIndex }: GroupClaims): 
 
 function wholeClaimOf(entries: number): Claim {
   const never = Number.POSITIVE_INFINITY;
-  return { floor: 0, smallFrom: entries <= SMALL_INDEX_ENTRIES_MAX ? 0 : never, largeFrom: 0, largeTo: never };
+  return { floor: 0, smallFrom: entries <= SMALL_INDEX_ENTRIES_MAX ? 0 : never, largeFrom: 0, largeTo: never, largeNewest: never };
 }

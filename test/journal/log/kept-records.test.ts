@@ -17,7 +17,7 @@ async function commands(claims: 'known' | 'unknown', admits = true) {
   rig.append(STREAM, 0, ['a', 'b', 'c'], 'k', LIMITED);
   index.add(partition.open(rig.clock.nowMs()), 0, 3);
   await rig.settle();
-  const claim: Claim = { floor: 2, smallFrom: 2, largeFrom: NEVER, largeTo: 0 };
+  const claim: Claim = { floor: 2, smallFrom: 2, largeFrom: NEVER, largeTo: 0, largeNewest: 0 };
   const byIndex = new Map([['commands', claim]]);
   const readers: IndexReaders = {
     mayKeep: true,

@@ -42,6 +42,7 @@ export class Claims {
     const to = isWhole || wantsNewest ? NEVER : startOfLast(stake, stake.count - wanted) + 1;
     claim.largeFrom = Math.min(claim.largeFrom, from);
     claim.largeTo = Math.max(claim.largeTo, to);
+    claim.largeNewest = Math.max(claim.largeNewest, isWhole || !wantsNewest ? NEVER : wanted);
   }
 
   /** @param isComplete all readers were added. */
@@ -51,7 +52,7 @@ export class Claims {
 
   #open({ log, index, from }: Stake): Claim {
     const claims = this.#groups.get(log.id)?.byIndex;
-    const claim = claims?.get(index.key) ?? { floor: from, smallFrom: NEVER, largeFrom: NEVER, largeTo: 0 };
+    const claim = claims?.get(index.key) ?? { floor: from, smallFrom: NEVER, largeFrom: NEVER, largeTo: 0, largeNewest: 0 };
     claim.floor = Math.min(claim.floor, from);
     claims?.set(index.key, claim);
     return claim;
