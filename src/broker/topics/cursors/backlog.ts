@@ -1,5 +1,5 @@
 import type { QueueLimits } from '../../../auth/ports.js';
-import type { GroupLog, RecordBatch } from '../../../journal/ports.js';
+import type { GroupLog, RecordVisitor } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { Session } from '../clients/session.js';
@@ -31,6 +31,7 @@ import { noteProgress } from './turn.js';
 /** Records that are looked at to know how long the others are. */
 const SAMPLE_RECORDS = 32;
 const SAMPLE_BYTES_MAX = 256 * 1024;
+const SAMPLES_MAX = 16;
 const DISTINCT_RECORDS_MAX = 16_384;
 /** From this share of the limit on an estimate is not good enough. */
 const DOUBTFUL_SHARE = 0.25;
@@ -159,16 +160,22 @@ function distinctOf(log: GroupLog, filters: FilterPositions, start: number, coun
   return Math.round(distinct * (sampleBuckets(log, filters, start)?.share ?? 1));
 }
 
-/** Of a record that the filters have. */
+/** Estimates the size of a waiting record. A long backlog is also sampled further on, because its oldest records may be gone or unusual. */
 function meanBytes(log: GroupLog, filters: FilterPositions, start: number): number {
-  const wanted = wantedOf(log, filters, start, SAMPLE_RECORDS);
   let bytes = 0;
   let count = 0;
-  log.readRecords(wanted.sequences, 0, wanted.count, SAMPLE_BYTES_MAX, (_sequence, _partition, batch: RecordBatch) => {
+  const add: RecordVisitor = (_sequence, _partition, batch) => {
     bytes += Math.max(0, batch.keyLength) + Math.max(0, batch.valueLength);
     count += 1;
     return true;
-  });
+  };
+  for (let from = start, samples = 0; samples < SAMPLES_MAX; from = Math.ceil((from + log.nextSequence) / 2)) {
+    const wanted = wantedOf(log, filters, from, SAMPLE_RECORDS);
+    log.readRecords(wanted.sequences, 0, wanted.count, SAMPLE_BYTES_MAX, add);
+    samples += 1;
+    if (!wanted.isCut || (samples > 1 && count > 0)) break;
+    from = Math.max(from, wanted.sequences[0]);
+  }
   return count === 0 ? 0 : bytes / count;
 }
 

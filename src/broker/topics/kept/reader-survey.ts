@@ -14,7 +14,9 @@ import { LIST_READERS, type StoredReader } from './requests.js';
 /** A backlog up to this length on one shard is kept without weighing it, and comes first in the budget. */
 const SMALL_BACKLOG_MAX = 256;
 /** The size of a long backlog is an estimate, so this multiple of the session's limits is kept. The exact limits apply when it returns. */
-const LIMIT_MARGIN = 2;
+const LIMIT_MARGIN = 1.25;
+/** What is kept of a backlog that overflows and drops its oldest records. Each copy may soon be displaced, so more would only load the disk. */
+const OVERFLOWING_BYTES_MAX = 16 * 2 ** 20;
 /** A leader that is silent for this long must not hold up retention. */
 const SILENCE_MS_MAX = 10_000;
 const READERS_STEP = 64;
@@ -90,9 +92,13 @@ export class ReaderSurvey {
       done();
       return;
     }
-    this.#weigh(reader, (messages, bytes) => {
+    this.#weigh(reader, (messages, bytes, lost) => {
       const margin = LIMIT_MARGIN * matchesAtMost(reader[0].map(([filter]) => filter));
-      const share = Math.min(1, (margin * queueMessagesMax) / Math.max(1, messages), (margin * queueBytesMax) / Math.max(1, bytes));
+      const meanBytes = Math.max(1, bytes / Math.max(1, messages));
+      const fitting = margin * Math.min(queueMessagesMax, queueBytesMax / meanBytes);
+      const isOverflowing = limits.queueDropsOldest && messages + lost > fitting;
+      const wanted = isOverflowing ? Math.min(fitting, OVERFLOWING_BYTES_MAX / meanBytes) : fitting;
+      const share = Math.min(1, wanted / Math.max(1, messages));
       for (const stake of stakes) {
         if (share === 1 && messages <= SMALL_BACKLOG_MAX) this.#claims.addSmall(stake);
         else this.#claims.addLarge(stake, isBucket(stake.index.key) ? 1 : share, limits.queueDropsOldest);
@@ -119,20 +125,22 @@ export class ReaderSurvey {
   }
 
   /** Asks all leaders how much waits for the session. One that fails adds nothing, so more is kept. */
-  #weigh([filters, floors]: StoredReader, done: (messages: number, bytes: number) => void): void {
+  #weigh([filters, floors]: StoredReader, done: (messages: number, bytes: number, lost: number) => void): void {
     let messages = 0;
     let bytes = 0;
+    let lost = 0;
     askAll(
       this.#context.peers.byLeader(floors, ([group]) => group),
       (from, settle) =>
         this.#ask(COUNT_WAITING, from[0][0], { filters, from, isExact: true }, (groups) => {
-          for (const [, count, size] of groups ?? []) {
+          for (const [, count, size, , gone = 0] of groups ?? []) {
             messages += count;
             bytes += size;
+            lost += gone;
           }
           settle();
         }),
-      () => done(messages, bytes),
+      () => done(messages, bytes, lost),
     );
   }
 

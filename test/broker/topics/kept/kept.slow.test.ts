@@ -123,7 +123,7 @@ for (const [cause, command] of [
   });
 
 test('kept records: an offline back end keeps about its limit, and an alarm says that the room is nearly used up', async (context) => {
-  const broker = await start(context, 'mqtt.kept_bytes_max=1400KiB', 'mqtt.queue_messages_max=10', 'mqtt.queue_overflow=drop-newest');
+  const broker = await start(context, 'mqtt.kept_bytes_max=950KiB', 'mqtt.queue_messages_max=10', 'mqtt.queue_overflow=drop-newest');
   await sleepOn(context, broker, 'back-end', 'fleet/meter');
   await pushOut(context, broker);
   await eventually('the copies are counted', async () => (await metric(broker, 'robustmq_kept_bytes')) > 10 * 50_000);
