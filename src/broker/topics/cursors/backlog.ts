@@ -156,7 +156,8 @@ export function countWaiting(
 
 /** @param count the entries of all their indexes, which is also the answer if they are too many to be read. */
 function distinctOf(log: GroupLog, filters: FilterPositions, start: number, count: number): number {
-  const distinct = filters.length === 1 || count > DISTINCT_RECORDS_MAX ? count : wantedOf(log, filters, start, count).count;
+  // After a crash even one index can count a record twice: in its remains, and in the segment that was about to be removed.
+  const distinct = count > DISTINCT_RECORDS_MAX ? count : wantedOf(log, filters, start, count).count;
   return Math.round(distinct * (sampleBuckets(log, filters, start)?.share ?? 1));
 }
 
