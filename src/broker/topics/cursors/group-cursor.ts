@@ -1,5 +1,6 @@
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { Arrivals } from './arrivals.js';
+import { CountedLosses, type Gap } from './counted-losses.js';
 import { type SettledStretch, TakenSequences } from './taken-sequences.js';
 
 /* A device gets its messages from few of its groups. The cursors of all others share these objects, which stay empty. */
@@ -21,8 +22,8 @@ export class GroupCursor {
   isLive = false;
   /** What waited when the client came back is below: the limits of the queue are about that. */
   waitedBelow: Sequence = 0;
-  /** The losses before this sequence are counted, also if its records are read again. */
-  #countedBelow: Sequence = 0;
+  /** Null until the log has lost a record of the session. */
+  #losses: CountedLosses | null = null;
   /** The cursor has skipped from here without learning what the log has lost. It is -1 otherwise. */
   #skippedFrom: Sequence = -1;
   #arrivals: Arrivals = NO_ARRIVALS;
@@ -52,12 +53,14 @@ export class GroupCursor {
 
   /** Where the next pull begins to count the records that the log has lost. */
   get lossesFrom(): Sequence {
-    return Math.max(this.#countedBelow, this.#skippedFrom < 0 ? this.fetched : this.#skippedFrom);
+    return this.#skippedFrom < 0 ? this.fetched : this.#skippedFrom;
   }
 
-  onLossesCounted(below: Sequence): void {
-    this.#countedBelow = Math.max(this.#countedBelow, below);
+  /** Takes the losses of an answer, before the cursor moves. @returns how many of them are new. */
+  countLosses(gaps: readonly Gap[]): number {
     this.#skippedFrom = -1;
+    if (gaps.length > 0) this.#losses ??= new CountedLosses();
+    return this.#losses?.take(gaps, this.fetched, this.floor) ?? 0;
   }
 
   /** Passes over records without reading them. */

@@ -11,6 +11,7 @@ import type { Plan } from '../routes/ports.js';
 import { type Way, wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { mayReceive, mayReceiveFrame } from '../sessions/rights.js';
+import type { Gap } from './counted-losses.js';
 import { isOfDowngraded } from './downgraded.js';
 import type { GroupCursor } from './group-cursor.js';
 import { mergeArrivals } from './merge.js';
@@ -18,6 +19,7 @@ import type { Pulled } from './requests.js';
 
 /** Frames that wait as one run. */
 const RUN_FRAMES_MAX = 256;
+const NO_GAPS: readonly Gap[] = [];
 
 /**
  * The leader of some groups has answered.
@@ -27,8 +29,6 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
   const { durable } = session;
   if (durable === null || session.slot < 0) return;
   dropFor(context, session, DROP.expired, message.expired);
-  dropFor(context, session, DROP.retention, message.lost ?? 0);
-  durable.gap += message.lost ?? 0;
   const reader = new PulledRuns(context, session, durable, message, loadedAtMs);
   for (const [group, count, next, isCaughtUp] of message.groups) {
     const cursor = durable.cursors.get(group);
@@ -36,9 +36,11 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
       reader.skip(count);
       continue;
     }
+    const lost = cursor.countLosses(message.losses?.find(([other]) => other === group)?.[1] ?? NO_GAPS);
+    dropFor(context, session, DROP.retention, lost);
+    durable.gap += lost;
     reader.take(cursor, count);
     cursor.fetchedTo(next);
-    cursor.onLossesCounted(next);
     if (isCaughtUp) cursor.isLive = true;
     if (cursor.arrivals.length === 0) cursor.passTo(next);
   }

@@ -16,7 +16,7 @@ export class PullAnswer {
   /** Records that expired before the session came for them. */
   expired = 0;
   /** Records that left the log before the session came for them. */
-  lost = 0;
+  losses: NonNullable<Pulled['losses']>[number][] = [];
   readonly frames: FrameSink = new FrameSink();
 
   get count(): number {
@@ -44,13 +44,13 @@ export class PullAnswer {
     this.#own = [];
     this.#count = 0;
     this.expired = 0;
-    this.lost = 0;
+    this.losses = [];
     this.frames.length = 0;
   }
 
   /** Returns what was collected, and starts afresh. */
   take(): Pulled {
-    const { groups, expired, lost, large } = this;
+    const { groups, expired, losses, large } = this;
     const own = this.#own;
     const sequences = this.#column(0);
     const orders = this.#column(1);
@@ -59,10 +59,10 @@ export class PullAnswer {
     this.#own = [];
     this.#count = 0;
     this.expired = 0;
-    this.lost = 0;
-    if (large.length === 0) return { groups, sequences, orders, own, expired, lost, frames };
+    if (large.length + losses.length === 0) return { groups, sequences, orders, own, expired, frames };
     this.large = [];
-    return { groups, sequences, orders, own, expired, lost, frames, large };
+    this.losses = [];
+    return { groups, sequences, orders, own, expired, frames, ...(large.length > 0 && { large }), ...(losses.length > 0 && { losses }) };
   }
 
   #column(which: 0 | 1): Uint8Array {

@@ -2,6 +2,7 @@ import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import type { FilterPositions } from '../ports.js';
+import type { Gap } from './counted-losses.js';
 
 /*
   What a persistent session asks of the log groups that it reads. A request names all groups that have one leader (`Peers.byLeader`), so a
@@ -43,8 +44,8 @@ export interface Pulled {
   readonly own: readonly number[];
   /** How many records are left out because they had expired. */
   readonly expired: number;
-  /** How many records of the filters have left the log, up to the new positions. Earlier releases omit this. */
-  readonly lost?: number;
+  /** The records of the filters that have left the log, up to the new positions. Only groups with losses are listed. */
+  readonly losses?: readonly (readonly [group: GroupId, gaps: readonly Gap[]])[];
   /** PUBLISH packets of MQTT 5, one behind the other. */
   readonly frames: Uint8Array;
   /** The large records that were left out. In a pull each is the next record of its group, which is then not caught up. */

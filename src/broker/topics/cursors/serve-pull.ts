@@ -6,6 +6,7 @@ import type { ShardContext } from '../context.js';
 import { indexesOf, recordTestOf } from '../filters/filter-indexes.js';
 import { addMessage, addPlainRecord, isPlainRecord, orderOf, readMessage } from '../messages/record.js';
 import type { FilterPositions } from '../ports.js';
+import type { Gap } from './counted-losses.js';
 import { PullAnswer } from './pull-answer.js';
 import type { LargeRecord, Pulled, PullRequest } from './requests.js';
 import type { TopicFinder } from './serve-delivered.js';
@@ -25,9 +26,11 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
     const wanted = wantedOf(log, message.filters, start, message.messagesMax);
     const isMatch = wanted.count === 0 ? null : recordTestOf(log, message.filters);
     const lossesFrom = message.lossesFrom?.find(([group]) => group === id)?.[1] ?? start;
-    let found = 0;
+    const missing: Sequence[] = [];
+    let reached = 0;
     const visit: RecordVisitor = (sequence, partition, batch) => {
-      if (sequence >= lossesFrom) found += 1;
+      for (; wanted.sequences[reached] < sequence; reached += 1) missing.push(wanted.sequences[reached]);
+      reached += 1;
       if (isMatch !== null && !isMatch(batch)) return true;
       const large = message.takesReferences === true ? referenceOf(id, sequence, batch, message.session, context.nowMs) : null;
       if (large === null) return add(sequence, partition, batch);
@@ -35,19 +38,21 @@ export function readPulled(context: ShardContext, call: Call<unknown>, answer: P
       return false;
     };
     const taken = unlessNotLoaded(() => log.readRecords(wanted.sequences, 0, wanted.count, message.bytesMax, visit), 0);
-    let counted = 0;
-    while (counted < taken && wanted.sequences[counted] < lossesFrom) counted += 1;
-    answer.lost += taken - counted - found;
+    for (; reached < taken; reached += 1) missing.push(wanted.sequences[reached]);
+    const addLosses = (end: Sequence): void => {
+      const gaps = gapsOf(log, message.filters, wanted, missing, lossesFrom, end);
+      if (gaps.length > 0) answer.losses.push([id, gaps]);
+    };
     const large = answer.large.at(-1);
     if (large?.[0] === id) {
       hasProgress = true;
-      answer.lost += lostOf(log, message.filters, lossesFrom, large[1]);
+      addLosses(large[1]);
       answer.groups.push([id, answer.count - before, large[1], false]);
       continue;
     }
     const isCaughtUp = taken === wanted.count && !wanted.isCut;
     const next = isCaughtUp ? Math.max(start, log.nextSequence) : taken === 0 ? start : wanted.sequences[taken - 1] + 1;
-    answer.lost += lostOf(log, message.filters, lossesFrom, next);
+    addLosses(next);
     isWaiting ||= taken === 0 && wanted.count > 0;
     hasProgress ||= taken > 0 || isCaughtUp;
     answer.groups.push([id, answer.count - before, next, isCaughtUp]);
@@ -135,6 +140,27 @@ export function firstIn(log: GroupLog, since: FilterPositions[number][1], start:
   let first = start;
   for (const [group, later] of since) if (group === log.id) first = Math.max(first, later);
   return first;
+}
+
+/** Lists the losses from `from` to before `to`. @param missing the wanted entries whose records were not found. */
+function gapsOf(
+  log: GroupLog,
+  filters: FilterPositions,
+  wanted: Wanted,
+  missing: readonly Sequence[],
+  from: Sequence,
+  to: Sequence,
+): Gap[] {
+  const gaps = missing.map((sequence): Gap => [sequence + 1, 1]);
+  let left = lostOf(log, filters, from, to);
+  for (let at = 0, start = from; left > 0 && start < to; at += 1) {
+    const end = at < wanted.count ? Math.min(to, wanted.sequences[at]) : to;
+    const count = lostOf(log, filters, start, end);
+    if (count > 0) gaps.push([end, count]);
+    left -= count;
+    start = end;
+  }
+  return gaps;
 }
 
 /** Counts the records of the filters that were removed with their segments. One that several filters match counts several times. */
