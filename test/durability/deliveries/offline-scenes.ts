@@ -1,4 +1,4 @@
-import { Account } from './book.js';
+import { Account, NEVER } from './book.js';
 import { AGE_MS, CAPPED } from './limits.js';
 import { MqttReader, mqttPublisher } from './mqtt-clients.js';
 import type { Part } from './round.js';
@@ -20,7 +20,10 @@ export async function flood(part: Part, stream: 'fleet' | 'brief'): Promise<void
     topicOf: (index) => `${stream}/meters/${index % 8}`,
     bytes: part.limits.segmentBytes / 8,
   });
-  await part.publish(new Account('telemetry', 'telemetry'), send, 96, 4, 80);
+  const telemetry = new Account('telemetry', 'telemetry');
+  await part.publish(telemetry, send, 96, 4, 80);
+  // No receiver is owed telemetry, but the broker counts the messages that it has refused.
+  part.open('refused telemetry').entries.push(...telemetry.entries.filter(({ acknowledgedMs }) => acknowledgedMs === NEVER));
   close();
   await part.actor.sleep(LIMITS_MS);
 }
