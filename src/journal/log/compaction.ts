@@ -20,6 +20,8 @@ const ROUND_SOON_MS = 1_000;
 /** Memory for the keys that are looked at together, about: their partitions share the rewriting. A partition with more takes several rounds. */
 const KEYS_BYTES_MAX = 96 * 2 ** 20;
 const PORTION_BYTES = 256 * 1024;
+/** The first look at a segment opens its file, and after a start every segment needs one. */
+const FIRST_LOOKS_PER_TURN = 8;
 /** A smaller segment without live records can wait until retention may remove it. */
 const LEFT_OVER_BYTES_MIN = 2 ** 20;
 /** A rewrite after a survey leaves this much of the disk free for acknowledgements. */
@@ -148,8 +150,15 @@ export class Compaction {
     const uses = sparse.list(sealed);
     // The small copies come first, because they make room for the larger ones.
     if (room !== 'ample') uses.sort((left, right) => left.liveBytes - right.liveBytes);
+    let firstLooks = 0;
     for (const use of uses) {
       const { id, liveBytes } = use;
+      if (!sparse.knows(id)) firstLooks += 1;
+      if (firstLooks > FIRST_LOOKS_PER_TURN) {
+        firstLooks = 0;
+        await this.#pause();
+        if (!this.#isClosed) readable = new Set(sealedSegmentsOf(lane).map((listing) => listing.id));
+      }
       if (this.#isClosed) return;
       // Retention never removes the segment with the highest number. A rewrite replaces it with an empty one.
       const isLeftOver = liveBytes === 0 && id === idLast && use.fileBytes >= LEFT_OVER_BYTES_MIN;

@@ -60,6 +60,11 @@ export class SparseSegments {
     return [...uses.values()].filter(({ id }) => !this.givenUp.has(id));
   }
 
+  /** False if the first look at the segment has yet to read its footers. */
+  knows(id: SegmentId): boolean {
+    return this.#notes.has(id);
+  }
+
   /** Whether the footers alone prove that the segment is mostly empty. @throws StoreError busy. */
   isPlainlySparse({ id, liveBytes, hasDiscards }: SegmentUse): boolean {
     return !hasDiscards && (liveBytes < this.#notesOf(id).atSeal * LIVE_SHARE_MIN || this.#lane.foreign.outweighs(id, liveBytes));

@@ -307,3 +307,24 @@ test('compaction: segments of format 8 are rewritten without the entries of thei
   assert.equal(left.at(-1)?.value?.trim(), '399');
   await rig.journal.close();
 });
+
+test('compaction: the first look at many segments leaves turns for other work', async () => {
+  const store = openMemoryStore();
+  const rig = new JournalRig({ store, groupCount: 1, segmentBytes: 4096 });
+  for (let count = 0; count < 60; count += 1) {
+    rig.append(1, 0, ['x'.repeat(5000)]);
+    await rig.settle();
+  }
+  const { segments } = rig.journal.lanes[0];
+  const reader = segments.reader.bind(segments);
+  const read = new Set<number>();
+  segments.reader = (id) => {
+    read.add(id);
+    return reader(id);
+  };
+  const round = new Compaction(rig.journal.lanes, () => rig.clock.nowMs(), SILENT_LOGGER).round();
+  await new Promise((resolve) => setImmediate(resolve));
+  const readInFirstTurn = read.size;
+  await round;
+  assert.ok(readInFirstTurn <= 20 && read.size >= 50, `${readInFirstTurn} of ${read.size}`);
+});
