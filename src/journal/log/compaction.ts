@@ -209,6 +209,7 @@ export class Compaction {
       return null;
     } finally {
       lane.rewriting = null;
+      lane.rewriteTarget = null;
     }
   }
 
@@ -216,7 +217,10 @@ export class Compaction {
   async #rewrite(lane: Lane, from: SegmentId, latest: LatestKeys, pause: () => Promise<void> = this.#pause): Promise<boolean> {
     if (this.#isClosed || !lane.pins.allowsRewrite || !lane.isSealed(from) || !lane.isCheckpointed(from)) return false;
     const before = bytesOf(lane, from);
-    const to = await this.#occupy(lane, from, () => rewriteSegment({ ...lane, pause }, from, lane.takeSegmentId(), sieveOf(lane, latest)));
+    const to = await this.#occupy(lane, from, () => {
+      lane.rewriteTarget = lane.takeSegmentId();
+      return rewriteSegment({ ...lane, pause }, from, lane.rewriteTarget, sieveOf(lane, latest));
+    });
     if (to === null) return false;
     lane.segmentsRewritten += 1;
     this.#log.info('journal.segment-rewritten', 'a segment of the journal was written again without what nobody wants any more', {

@@ -106,6 +106,8 @@ export class Lane implements GroupHost {
   segmentsRemoved = 0;
   /** The segment that compaction reads now: it must not go meanwhile. */
   rewriting: SegmentId | null = null;
+  /** The segment that compaction writes now. The store seals it before the journal knows its records, so it would look expired. */
+  rewriteTarget: SegmentId | null = null;
   /** By compaction, since the start. */
   segmentsRewritten = 0;
   /** The commits that the store has refused since the start. */

@@ -154,7 +154,7 @@ export class Retention {
       for (const { id, isSealed, isQuarantined } of segments) {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
-        if (id === lane.rewriting || lane.pins.segments.has(id) || lane.isNeeded(id)) continue;
+        if (id === lane.rewriting || id === lane.rewriteTarget || lane.pins.segments.has(id) || lane.isNeeded(id)) continue;
         // Each of the two starts the work that it waits for.
         const isCheckpointed = lane.isCheckpointed(id);
         if (!this.#keeper.mayRemove(lane, id) || !isCheckpointed) {

@@ -328,3 +328,32 @@ test('compaction: the first look at many segments leaves turns for other work', 
   await round;
   assert.ok(readInFirstTurn <= 20 && read.size >= 50, `${readInFirstTurn} of ${read.size}`);
 });
+
+test('compaction: retention leaves the new segment alone between its seal and its first use', async () => {
+  const disk = new MemoryDisk();
+  const store = openMemoryStore(disk);
+  const rig = rigOn(disk, store);
+  await fill(rig, 600, 300, (i) => String(i).padEnd(100));
+  const answers: (() => void)[] = [];
+  let target = 0;
+  const create = store.create.bind(store);
+  store.create = (id) => {
+    const segment = create(id);
+    if (rig.journal.lanes[0].rewriting === null) return segment;
+    store.create = create;
+    target = id;
+    const seal = segment.seal.bind(segment);
+    segment.seal = (footers, done) => seal(footers, (error) => answers.push(() => done(error)));
+    return segment;
+  };
+  await compact(rig);
+  assert.equal(answers.length, 1, 'a rewrite waits for the answer to its seal');
+  await fill(rig, 400, 400, (i) => String(i).padEnd(100), 1);
+  await compact(rig);
+  assert.ok(store.list().some(({ id }) => id === target));
+  for (const answer of answers) answer();
+  await compact(rig);
+  const keys = new Set(readAll(rig, 0).map(({ key }) => key));
+  assert.equal(keys.size, 300);
+  await rig.journal.close();
+});
