@@ -1,7 +1,7 @@
 import type { CommitNumber, OpenBatch, Sequence, SequenceIndex } from '../ports.js';
 import type { IndexParts } from './index-parts.js';
 import { NO_RUN, type PendingList, type PendingRuns } from './pending-runs.js';
-import { countKeptFrom, countLost, mergeKept } from './remains.js';
+import { countKeptFrom, countLost, lastOf, mergeKept } from './remains.js';
 
 /** Where an index says that the open commit adds to it. */
 export interface PendingIndexes {
@@ -44,8 +44,10 @@ export class KeyIndex implements SequenceIndex, PendingList {
     return remains === undefined ? 0 : countLost(remains, from, to);
   }
 
+  /** After a crash, a removed segment may have been the only place where the parts could have found their last sequence. */
   get last(): Sequence {
-    return this.parts.last;
+    const remains = this.#remains;
+    return remains === undefined ? this.parts.last : Math.max(this.parts.last, lastOf(remains));
   }
 
   get isEmpty(): boolean {

@@ -58,6 +58,13 @@ export function firstEndOf(row: Uint8Array): Sequence {
   return first;
 }
 
+/** The last sequence that is kept or lost. */
+export function lastOf(row: Uint8Array): Sequence {
+  const kept = readU32(row, 0);
+  const hasLosses = row.length > HEAD_BYTES + kept * NUMBER_BYTES;
+  return Math.max(kept > 0 ? keptAt(row, kept - 1) : 0, hasLosses ? readU48(row, row.length - LOSS_BYTES + NUMBER_BYTES) : 0);
+}
+
 /** Builds the row of an index. */
 export class Remains {
   #kept: Sequence[] = [];

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { KeyIndex } from '../../../src/journal/index/key-index.js';
 import type { Claim, IndexReaders } from '../../../src/journal/index-readers.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { JournalRig, SETTINGS } from './rig.js';
@@ -68,4 +69,13 @@ test('kept records: an operator who deletes records deletes their copies too, an
   assert.deepEqual(waiting(), ['c']);
   await rig.elapse(20_000);
   assert.deepEqual([waiting(), index.countFrom(0), index.countLost(0, NEVER)], [['c'], 1, 1]);
+});
+
+test('kept records: an index whose stored last sequence was lost in a crash still ends with its kept or lost entries', async () => {
+  for (const admits of [true, false]) {
+    const { index } = await commands('known', admits);
+    assert.ok(index instanceof KeyIndex);
+    index.parts.last = 0;
+    assert.equal(index.last, 3);
+  }
 });
