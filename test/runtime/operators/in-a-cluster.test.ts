@@ -75,7 +75,8 @@ test('cluster answers: questions about logs go to the lanes alone, so they are c
 test('cluster answers: an offline session is shown while another node is down', async (context) => {
   const { views, members } = await fakeMembers(context);
   views.down.add(3);
-  const session = { ...sessionOf('away'), queuedBytes: 0, filters: [], cursors: [], will: null, counters: {} };
+  const counters = { acknowledged: 0, received: 0, gap: 0 };
+  const session = { ...sessionOf('away'), queuedBytes: 0, filters: [], cursors: [], will: null, counters };
   views.reply = (shard, question) => (question.kind !== 'session' ? [] : shard === 1 && question.clientId === 'away' ? session : null);
   const details = await members[0].ask(CLIENT_DETAILS, { clientId: 'away' });
   assert.deepEqual([details.state, details.silentNames], ['offline', ['node n3']]);

@@ -50,11 +50,11 @@ test('murmur2: the numbers of the Java client', () => {
   assert.equal(partitionOfKey(Buffer.from('21'), 1000), (-973932308 & 0x7fff_ffff) % 1000);
 });
 
-test('streams: the filter that was bound first decides, then the name of the topic, then its dotted name, then the catch-all', () => {
+test('streams: the filter of the first stream by name decides, then the name of the topic, then its dotted name, then the catch-all', () => {
   const resolver = new StreamResolver(PLACEMENT, [
     ...SYSTEM,
     stream(3, 'telemetry', { filters: ['site/+/pump/#'], key: '{level:2}' }),
-    stream(4, 'late', { filters: ['site/#'], takesQos0: false }),
+    stream(4, 'the-rest', { filters: ['site/#'], takesQos0: false }),
     stream(5, 'orders', { origin: 'command' }),
     stream(6, 'a.b_2Ec'),
   ]);
