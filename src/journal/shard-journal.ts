@@ -142,6 +142,7 @@ export class ShardJournal implements Journal {
       lanes: this.#lanes,
       clock,
       isDiskFull,
+      hasReserve: () => this.hasReserve,
       whenReadable,
       onRescued: (partition) => this.#retention.revisit(partition),
     });
@@ -343,7 +344,7 @@ export class ShardJournal implements Journal {
     this.#deleted.onTick();
     const areSettingsConfirmed = this.#options.areSettingsConfirmed?.() ?? true;
     this.#retention.onTick(nowMs, areSettingsConfirmed);
-    this.#keeper.onTick();
+    this.#keeper.onTick(areSettingsConfirmed);
     this.remoteReader.onTick();
     this.tiering.onTick();
     if (!areSettingsConfirmed) return;

@@ -61,8 +61,10 @@ export function firstEndOf(row: Uint8Array): Sequence {
 /** The last sequence that is kept or lost. */
 export function lastOf(row: Uint8Array): Sequence {
   const kept = readU32(row, 0);
-  const hasLosses = row.length > HEAD_BYTES + kept * NUMBER_BYTES;
-  return Math.max(kept > 0 ? keptAt(row, kept - 1) : 0, hasLosses ? readU48(row, row.length - LOSS_BYTES + NUMBER_BYTES) : 0);
+  let last = kept > 0 ? keptAt(row, kept - 1) : 0;
+  // A merged loss may enclose later ones.
+  for (let at = HEAD_BYTES + kept * NUMBER_BYTES; at < row.length; at += LOSS_BYTES) last = Math.max(last, readU48(row, at + NUMBER_BYTES));
+  return last;
 }
 
 /** Builds the row of an index. */

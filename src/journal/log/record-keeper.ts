@@ -23,6 +23,8 @@ export interface KeeperParts {
   readonly clock: Clock;
   /** Whether the disk has no room for new records. Retention then waits for nothing that may not come. */
   isDiskFull(): boolean;
+  /** Whether rows can still be committed. */
+  hasReserve(): boolean;
   whenReadable(done: () => void): void;
   /** The partition may be cut further than before. */
   onRescued(partition: Partition): void;
@@ -60,35 +62,37 @@ export class RecordKeeper {
   allowedStart(partition: Partition, start: Offset): Offset {
     if (this.readers?.mayKeep !== true || partition.group.indexCount === 0) return start;
     const rescued = this.#rescued.get(partition) ?? 0;
-    if (this.#parts.clock.monotonicMs() < (this.#postponed.get(partition) ?? 0))
-      return this.#parts.isDiskFull() ? start : Math.min(start, rescued);
+    if (this.#isPostponed(partition)) return this.#parts.isDiskFull() ? start : Math.min(start, rescued);
     if (rescued < start) this.#cuts.set(partition, cutOf(partition, Math.max(rescued, partition.logStart), start));
     return Math.min(start, rescued);
   }
 
-  /** Whether a segment without live records may be removed now. On a full disk its rows may be committed only when it has gone. */
+  /** Whether a segment without live records may be removed now. Without a reserve its rows can be committed only when it has gone. */
   mayRemove(lane: Lane, segment: SegmentId): boolean {
     if (this.readers?.mayKeep !== true || lane.groups.every(({ indexCount }) => indexCount === 0)) return true;
     const rows = this.#retired.get(lane)?.get(segment);
     if (rows === undefined) this.#removals.get(lane)?.add(segment);
-    return rows !== undefined && (this.#parts.isDiskFull() || rows.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)));
+    return rows !== undefined && (!this.#parts.hasReserve() || rows.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)));
   }
 
   onRemoved(lane: Lane, segment: SegmentId): void {
     this.#retired.get(lane)?.delete(segment);
   }
 
-  onTick(): void {
+  /** @param areSettingsConfirmed false keeps the copies that seem too old, because their limit of age may have been raised. */
+  onTick(areSettingsConfirmed: boolean): void {
     const { readers } = this;
     if (readers === null || this.#isWorking || !readers.mayKeep) return;
-    const cuts = [...this.#cuts].filter(([partition, { below }]) => below > (this.#rescued.get(partition) ?? 0));
+    const cuts = [...this.#cuts].filter(
+      ([partition, { below }]) => below > (this.#rescued.get(partition) ?? 0) && !this.#isPostponed(partition),
+    );
     const removals = [...this.#removals].flatMap(([lane, segments]) => [...segments].map((segment) => [lane, segment] as const));
     this.#cuts.clear();
     for (const segments of this.#removals.values()) segments.clear();
     const needsSurvey =
       cuts.some(([{ group }, { end }]) => this.#isStale(FRESH.forCut) || !this.#covers(group, end)) ||
       removals.some(([{ groups }, segment]) => groups.some((group) => !this.#covers(group, group.indexes.endOf(segment)))) ||
-      (this.#isStale(FRESH.forSweep) && this.#groups.some(hasLeftovers));
+      (areSettingsConfirmed && this.#isStale(FRESH.forSweep) && this.#groups.some(hasLeftovers));
     if (!needsSurvey && cuts.length + removals.length === 0) return;
     this.#isWorking = true;
     const jobs = this.#jobs(readers, cuts, removals);
@@ -99,7 +103,7 @@ export class RecordKeeper {
     const beganMs = this.#parts.clock.monotonicMs();
     readers.survey((claims) => {
       this.#claims = claims;
-      this.#run(readers, this.#sweepBefore(jobs, beganMs));
+      this.#run(readers, this.#sweepBefore(jobs, beganMs, areSettingsConfirmed ? this.#groups : []));
     });
   }
 
@@ -109,6 +113,10 @@ export class RecordKeeper {
 
   get #groups(): Group[] {
     return this.#parts.lanes.flatMap(({ groups }) => groups);
+  }
+
+  #isPostponed(partition: Partition): boolean {
+    return this.#parts.clock.monotonicMs() < (this.#postponed.get(partition) ?? 0);
   }
 
   #isStale({ ms, times }: { readonly ms: number; readonly times: number }): boolean {
@@ -123,8 +131,8 @@ export class RecordKeeper {
     return this.#claims.get(group.id) ?? { end: 0, byIndex: null };
   }
 
-  *#sweepBefore(jobs: Work, beganMs: number): Work {
-    for (const group of this.#groups) if (hasLeftovers(group)) yield* sweep(group, this.#claimsOf(group));
+  *#sweepBefore(jobs: Work, beganMs: number, groups: readonly Group[]): Work {
+    for (const group of groups) if (hasLeftovers(group)) yield* sweep(group, this.#claimsOf(group));
     this.#surveyedMs = this.#parts.clock.monotonicMs();
     this.#surveyTookMs = this.#surveyedMs - beganMs;
     yield* jobs;
@@ -141,15 +149,21 @@ export class RecordKeeper {
       }
       if (lane.isSealed(segment)) retired.set(segment, rows);
     }
-    for (const [partition, cut] of cuts) {
-      if (yield* this.#rescue(readers, partition, cut)) this.#rescued.set(partition, cut.below);
-      else this.#postponed.set(partition, this.#parts.clock.monotonicMs() + POSTPONED_MS);
+    let waitMs = BUSY_MS_MAX;
+    for (const [partition, cut] of cuts.toSorted(([, left], [, right]) => Number(left.isRemote) - Number(right.isRemote))) {
+      const isRescued = yield* this.#rescue(readers, partition, cut, waitMs);
+      // A cut that was not waited for comes back first, in case only the records of the other one cannot be read.
+      const pauseMs = waitMs > 0 ? POSTPONED_MS : POSTPONED_MS / 2;
+      // The remote store is probably down, and waiting for it once for each partition would hold up all other retention.
+      if (!isRescued && cut.isRemote) waitMs = 0;
+      if (isRescued) this.#rescued.set(partition, cut.below);
+      else this.#postponed.set(partition, this.#parts.clock.monotonicMs() + pauseMs);
       this.#parts.onRescued(partition);
     }
   }
 
   /** @returns false if the records cannot be read now. */
-  *#rescue(readers: IndexReaders, partition: Partition, cut: Cut): Work<boolean> {
+  *#rescue(readers: IndexReaders, partition: Partition, cut: Cut, waitMs: number): Work<boolean> {
     const { clock, lanes } = this.#parts;
     let room = (lanes.find(({ groups }) => groups.includes(partition.group))?.store.freeBytes() ?? 0) / FREE_SPACE_PART;
     const admit: IndexReaders['admit'] = (stream, bytes, isSmall) => {
@@ -160,7 +174,7 @@ export class RecordKeeper {
     let progressMs = clock.monotonicMs();
     for (const step of rescue(partition, cut, this.#claimsOf(partition.group), admit)) {
       if (step !== 'busy') progressMs = clock.monotonicMs();
-      else if (clock.monotonicMs() - progressMs > BUSY_MS_MAX) return false;
+      else if (clock.monotonicMs() - progressMs >= waitMs) return false;
       yield step;
     }
     return true;
@@ -181,7 +195,7 @@ function hasLeftovers(group: Group): boolean {
   return group.kept.count > 0 || group.table(REMAINS_TABLE).size > 0;
 }
 
-function cutOf({ group, sealed, remote, settings, localStart }: Partition, from: Offset, below: Offset): Cut {
+function cutOf({ group, sealed, remote, settings, localStart, isTiered }: Partition, from: Offset, below: Offset): Cut {
   const isCut = ({ first, end }: { readonly first: Offset; readonly end: Offset }): boolean => end > from && first < below;
   const spans = [
     ...(remote?.parts ?? []).filter(isCut).map(({ firstSequence, endSequence }) => ({ first: firstSequence, end: endSequence })),
@@ -193,6 +207,6 @@ function cutOf({ group, sealed, remote, settings, localStart }: Partition, from:
     below,
     first,
     end: spans.reduce((most, span) => Math.max(most, span.end), 0),
-    isRemote: from < localStart || settings.tier !== undefined,
+    isRemote: from < localStart || isTiered || settings.tier !== undefined,
   };
 }

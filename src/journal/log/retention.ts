@@ -17,6 +17,8 @@ const OPEN_ROUND_MS = 300_000;
 const PARTITIONS_PER_TICK = 2000;
 /** Up to this many dead segments that have to wait are looked at in every tick. More of them mean a long wait, so rounds are enough. */
 const QUICK_SEGMENTS_MAX = 16;
+/** The dead segments that one tick looks at. Each may have to be opened, and hundreds die at once when a stream is deleted. */
+const LOOKS_PER_TICK = 32;
 /** Where partitions begin that begin later than their first batch: key of the partition to offset, 6 bytes. */
 export const STARTS_TABLE = 'log-start';
 
@@ -39,6 +41,8 @@ export class Retention {
   readonly #watched = new Map<Lane, SegmentId>();
   /** The next tick looks for segments that can be removed. */
   #mayHaveDeadSegments = false;
+  /** The last segment of each lane that an unfinished search for them has looked at. */
+  readonly #lookedAt = new Map<Lane, SegmentId>();
   #nextRoundMs = 0;
   #nextOpenRoundMs = 0;
   /** This round is one of those. */
@@ -78,7 +82,7 @@ export class Retention {
             if (partition.sealed.length > 0 || partition.remote !== null || this.#seesOpen) this.#queue.push(partition);
     }
     for (const partition of this.#revisits.splice(0)) this.#queue.push(partition);
-    if (this.#mayHaveDeadSegments) this.#maybeRemoveSegments();
+    if (this.#mayHaveDeadSegments || this.#lookedAt.size > 0) this.#maybeRemoveSegments();
     for (let i = 0; i < PARTITIONS_PER_TICK; i += 1) {
       const partition = this.#queue.pop();
       if (partition === undefined) return;
@@ -138,23 +142,30 @@ export class Retention {
   }
 
   #maybeRemoveSegments(): void {
-    this.#mayHaveDeadSegments = false;
+    if (this.#lookedAt.size === 0) this.#mayHaveDeadSegments = false;
     try {
       this.#removeSegments();
     } catch (error) {
+      this.#lookedAt.clear();
       if (!isBusy(error)) throw error; // The next round sees to it.
     }
   }
 
   #removeSegments(): void {
     let waiting = 0;
+    let looks = 0;
     for (const lane of this.#lanes) {
       const segments = lane.store.list();
       const idLast = segments.at(-1)?.id;
       for (const { id, isSealed, isQuarantined } of segments) {
         if (id === idLast) continue; // The next start counts from there.
         if (!isSealed || isQuarantined || !lane.isSealed(id) || lane.groups.some(({ records }) => records.isAlive(id))) continue;
-        if (id === lane.rewriting || id === lane.rewriteTarget || lane.pins.segments.has(id) || lane.isNeeded(id)) continue;
+        if (id === lane.rewriting || id === lane.rewriteTarget || lane.pins.segments.has(id)) continue;
+        if (id <= (this.#lookedAt.get(lane) ?? -1)) continue;
+        if (looks === LOOKS_PER_TICK) return;
+        looks += 1;
+        this.#lookedAt.set(lane, id);
+        if (lane.isNeeded(id)) continue;
         // Each of the two starts the work that it waits for.
         const isCheckpointed = lane.isCheckpointed(id);
         if (!this.#keeper.mayRemove(lane, id) || !isCheckpointed) {
@@ -168,7 +179,8 @@ export class Retention {
         this.#log.info('journal.segment-removed', 'a segment of the journal was removed: everything in it has expired', { segment: id });
       }
     }
-    this.#mayHaveDeadSegments = waiting > 0 && waiting <= QUICK_SEGMENTS_MAX;
+    this.#lookedAt.clear();
+    this.#mayHaveDeadSegments ||= waiting > 0 && waiting <= QUICK_SEGMENTS_MAX;
   }
 }
 

@@ -1,12 +1,4 @@
-import type {
-  SegmentEntry,
-  SegmentId,
-  SegmentStore,
-  StateTableStore,
-  StoreDone,
-  TableChange,
-  WritableSegment,
-} from '../../storage/ports.js';
+import type { SegmentEntry, SegmentId, SegmentStore, StoreDone, StoreError, TableChange, WritableSegment } from '../../storage/ports.js';
 import { BLOCK, type FooterRow, footerPrefix } from '../keeper.js';
 import type { GroupId, PartitionKey } from '../ports.js';
 import { BatchRows, type SealedPart } from './batch-rows.js';
@@ -90,12 +82,12 @@ export function isGivenUp(segment: Pick<WritableSegment, 'scan'>): boolean {
 
 /**
  * Writes the segment again. @returns the number of the new one, which the journal uses from now on; null if it could not be read or written: all
- * is as it was. Errors of the store fail the lane by themselves. @throws StoreError busy, and all is as it was.
+ * is as it was. Errors of the store fail the lane by themselves. @throws StoreError busy or disk-full, and all is as it was.
  */
 export async function rewriteSegment(tools: RewriteTools, from: SegmentId, to: SegmentId, sieve: Sieve): Promise<SegmentId | null> {
   const { store, segments, groups } = tools;
   const byId = new Map<GroupId, Kept>(groups.map((group) => [group.id, { group, entries: new EntryRows(), parts: new Map() }]));
-  if (!(await applied(store.table, noteOf(from, to)))) return null;
+  if (!(await written((done) => store.table.apply([{ key: NOTE_KEY, value: noteOf(from, to) }], done)))) return null;
   const target = store.create(to);
   let isCopied = false;
   try {
@@ -141,7 +133,7 @@ async function copyEntries(
       return true;
     });
     if (status === 'damaged') return false;
-    if (portion.length > 0 && !(await answered((done) => target.append(portion, done)))) return false;
+    if (portion.length > 0 && !(await written((done) => target.append(portion, done)))) return false;
     if (status === 'end') return true;
     if (needsLinks) {
       // Later entries may link to the value. The sieve never takes a record back, so the survey finds every link that will be copied.
@@ -202,7 +194,7 @@ function footersOf(segments: Segments, from: SegmentId, to: SegmentId, byId: Rea
 }
 
 async function isSealed(target: WritableSegment, footers: FooterRow[] | null): Promise<boolean> {
-  return footers !== null && (await answered((done) => target.seal(footers, done)));
+  return footers !== null && (await written((done) => target.seal(footers, done)));
 }
 
 /** From now on the journal reads the new segment. */
@@ -237,13 +229,16 @@ export function readRewriteNote(key: Uint8Array, value: Uint8Array): RewriteNote
 
 /** Without it a segment that comes back after a power cut would have everything twice. If it stays the next start deletes it. */
 async function deleteNote(store: SegmentStore): Promise<void> {
-  if (store.flushRemoved()) await applied(store.table, null);
+  if (store.flushRemoved()) await answered((done) => store.table.apply([{ key: NOTE_KEY, value: null }], done));
 }
 
-function applied(table: StateTableStore, value: Uint8Array | null): Promise<boolean> {
-  return answered((done) => table.apply([{ key: NOTE_KEY, value }], done));
+/** @throws StoreError disk-full, so that the rewrite is tried again when there is room. */
+async function written(ask: (done: StoreDone) => void): Promise<boolean> {
+  const error = await answered(ask);
+  if (error?.fault === 'disk-full') throw error;
+  return error === null;
 }
 
-function answered(ask: (done: StoreDone) => void): Promise<boolean> {
-  return new Promise((resolve) => ask((error) => resolve(error === null)));
+function answered(ask: (done: StoreDone) => void): Promise<StoreError | null> {
+  return new Promise((resolve) => ask(resolve));
 }

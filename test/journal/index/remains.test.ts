@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countKeptFrom, countLost, mergeKept, Remains } from '../../../src/journal/index/remains.js';
+import { countKeptFrom, countLost, lastOf, mergeKept, Remains } from '../../../src/journal/index/remains.js';
 
 function rowOf(kept: readonly number[], lost: readonly number[], before?: Uint8Array, floor = 0): Uint8Array {
   const remains = new Remains();
@@ -39,4 +39,14 @@ test('remains: many separate losses take little room, and keep their total', () 
   assert.equal(countLost(row, 0, 1e9), 100_000);
   assert.ok(Math.abs(countLost(row, 150_010, 1e9) - 50_000) < 10);
   assert.equal(countLost(row, 300_008, 1e9), 0);
+});
+
+test('remains: the last sequence is that of a merged loss which encloses a later one', () => {
+  const first = new Remains();
+  for (let at = 0; at < 2000; at += 1) first.add(10 + at * 3, false);
+  const end = 10 + 1999 * 3;
+  const stored = first.encode() ?? assert.fail();
+  const second = new Remains();
+  second.addRow(rowOf([end - 1], [], stored), 0, () => false);
+  assert.equal(lastOf(second.encode() ?? assert.fail()), end);
 });

@@ -357,3 +357,49 @@ test('compaction: retention leaves the new segment alone between its seal and it
   assert.equal(keys.size, 300);
   await rig.journal.close();
 });
+
+test('compaction: a segment whose rewrite found the disk full is rewritten when there is room again', async () => {
+  const disk = new MemoryDisk();
+  const store = openMemoryStore(disk);
+  const rig = rigOn(disk, store);
+  // Each segment has a little of partition 1, so that it stays when partition 0 is emptied.
+  for (let i = 0; i < 100; i += 1) {
+    put(rig, 0, 'large', 'x'.repeat(1000), SETTINGS);
+    put(rig, 1, 'small', String(i), SETTINGS);
+    await rig.settle();
+  }
+  const [lane] = rig.journal.lanes;
+  const create = store.create.bind(store);
+  let refusals = 0;
+  store.create = (id) => {
+    const segment = create(id);
+    if (id !== lane.rewriteTarget) return segment;
+    refusals += 1;
+    segment.append = (_entries, done) => setImmediate(() => done(new StoreError('disk-full', 'the quota is used up')));
+    return segment;
+  };
+  rig.empty(STREAM, 0);
+  await compact(rig);
+  assert.deepEqual([refusals > 0, lane.segmentsRewritten], [true, 0]);
+  store.create = create;
+  await compact(rig);
+  assert.ok(lane.segmentsRewritten > 0);
+  assert.equal(readAll(rig, 1, SETTINGS).length, 100);
+  await rig.journal.close();
+});
+
+test('retention: many dead segments are removed over several ticks', async () => {
+  const rig = new JournalRig({ store: openMemoryStore(), groupCount: 1, segmentBytes: 4096 });
+  for (let count = 0; count < 100; count += 1) {
+    rig.append(1, 0, ['x'.repeat(5000)]);
+    await rig.settle();
+  }
+  rig.empty(1, 0);
+  const [lane] = rig.journal.lanes;
+  for (let tick = 0; tick < 20; tick += 1) {
+    const before = lane.segmentsRemoved;
+    await rig.elapse(1000);
+    assert.ok(lane.segmentsRemoved - before <= 32);
+  }
+  assert.ok(lane.segmentsRemoved >= 98, `${lane.segmentsRemoved}`);
+});

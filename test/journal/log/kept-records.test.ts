@@ -79,3 +79,14 @@ test('kept records: an index whose stored last sequence was lost in a crash stil
     assert.equal(index.last, 3);
   }
 });
+
+test('kept records: nothing is freed while the settings of the streams are not confirmed', async () => {
+  const { rig, byIndex, waiting } = await commands('known');
+  rig.areSettingsConfirmed = false;
+  byIndex.clear();
+  await rig.elapse(20_000);
+  assert.deepEqual(waiting(), ['b', 'c']);
+  rig.areSettingsConfirmed = true;
+  await rig.elapse(20_000);
+  assert.deepEqual(waiting(), []);
+});
