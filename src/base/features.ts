@@ -133,6 +133,8 @@ const RULES = {
   'retained-room': { level: 11 },
   /** A bridge keeps the client identifier that it had before its node became part of a cluster. */
   'bridge-ids': { level: 11 },
+  /** The queue of a shared subscription hears when a clean member moves to another place among the members of its front. */
+  'member-seats': { level: 11 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -75,6 +75,7 @@ import { relocateFilters } from './topics/sessions/follow.js';
 import { isKeptFrom, onRightsChanged } from './topics/sessions/rights.js';
 import { onDeadline } from './topics/sessions/session-end.js';
 import { serveHomes } from './topics/sessions/take-over.js';
+import { fitWindows } from './topics/shared/member-windows.js';
 import { SessionQueueHost } from './topics/shared/queue-host.js';
 import { leadQueues } from './topics/shared/taking.js';
 import type { StreamRegistry } from './topics/streams/ports.js';
@@ -444,6 +445,7 @@ export class BrokerEngine {
     this.#ticks += 1;
     context.memberChoice.askForAny();
     context.broker.tellSharedLoads(context.memberChoice);
+    fitWindows(context);
   }
 
   /** Runs deferred work for up to `SPARE_MS`. @returns whether there is more. */

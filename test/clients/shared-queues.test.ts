@@ -71,9 +71,11 @@ test('shared queues: what a lost member had of QoS 1 goes to another', async (co
   const broker = await sharedBroker();
   const url = urlOf(broker);
   const window = 60; // Each of the three shards fills a third of it.
-  const lost = await silent(context, url, 'lost', window);
-  await lost.subscribe('$share/g/jobs/#', 1);
+  const first = await connectClient(context, url, { ...DURABLE, clientId: 'lost' });
+  await first.subscribeAsync('$share/g/jobs/#', { qos: 1 });
+  await first.endAsync();
   await publishAll(context, url, MESSAGES, 1);
+  const lost = await silent(context, url, 'lost', window);
   await lost.until(() => lost.count('publish') === window, 'a full window');
   const { client, inbox } = await connectInbox(context, url, { ...DURABLE, clientId: 'other' });
   await client.subscribeAsync('$share/g/jobs/#', { qos: 1 });
@@ -90,11 +92,11 @@ test('shared queues: what a lost member had of QoS 1 goes to another', async (co
 test('shared queues: QoS 2 in progress finishes with the same session, and with nobody if that ends (MQTT-4.8.2-4, MQTT-4.8.2-5)', async (context) => {
   const broker = await sharedBroker();
   const url = urlOf(broker);
-  const lost = await silent(context, url, 'lost', 4);
+  const lost = await silent(context, url, 'lost', 2);
   await lost.subscribe('$share/g/jobs/1', 2);
   await publishAll(context, url, 20, 2);
   await publishAll(context, url, 20, 2, 20);
-  await lost.until(() => lost.count('publish') === 2, 'its part of the window for this shard’s logs');
+  await lost.until(() => lost.count('publish') === 2, 'a full window');
   const given = lost.packets.filter((packet): packet is IPublishPacket => packet.cmd === 'publish');
   lost.socket.destroy();
   const { client, inbox } = await connectInbox(context, url, { ...DURABLE, clientId: 'other' });

@@ -200,6 +200,8 @@ export class ShardContext implements ShardCore {
   readonly memberChoice: MemberChoice;
   /** Members of shared subscriptions on this shard, by what owners of queues call them. */
   readonly members: Map<number, { readonly session: Session; readonly share: Share }> = new Map();
+  /** Those whose windows are being divided among the owners (shared/member-windows.ts). */
+  readonly busyMembers: Set<number> = new Set();
   memberLast = 0;
   readonly doneLines: DoneLines;
   readonly endedSessions: EndedSessions;

@@ -111,6 +111,8 @@ export interface Broker<S> {
   sharedMember(group: number, choice: SharedChoice<S>): Receiver<S> | null;
   /** Finds a shared subscription by this shard's number for it. */
   sharedGroup(group: number): SharedGroup<S> | undefined;
+  /** Finds a shared subscription by its filter, `$share/...` included. */
+  sharedGroupOf(key: string): SharedGroup<S> | undefined;
   /** Tells the other shards how busy the members of shared subscriptions are here. Every tick. */
   tellSharedLoads(choice: SharedChoice<S>): void;
   /** Adds or replaces subscriptions; `done` when every shard routes by them. Filters were checked by the protocol. Results in order of the requests. */

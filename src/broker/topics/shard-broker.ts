@@ -225,6 +225,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   sharedGroup: Broker<S>['sharedGroup'] = (number) => this.#groups.byNumber(number);
+  sharedGroupOf: Broker<S>['sharedGroupOf'] = (key) => this.#groups.get(key);
 
   tellLagging(filters: readonly string[]): void {
     this.#announcements.sendToPeers(this.#links.members, { kind: 'shared-loads', loads: [], lagging: filters });

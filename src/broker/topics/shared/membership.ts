@@ -6,11 +6,13 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { LogPlaces } from '../messages/stored-run.js';
 import { publisherHashOf } from './member-choice.js';
+import { refillSeat, seatOf } from './member-seats.js';
+import { evenWindowOf } from './member-windows.js';
 import { groupOfPlace, isShared, shareOf } from './places.js';
 import type { SharedQueueOrder } from './ports.js';
-import { BASE_WINDOW } from './queue-member.js';
 import { ORDER } from './requests.js';
 import type { Share, Shares } from './shares.js';
+import { tellOwners } from './tell-owners.js';
 
 /*
   The life of a member of a shared subscription, as the owners of queues hear of it (broker/topics/shared/ports.ts):
@@ -43,6 +45,7 @@ export function joinShared(context: ShardContext, session: Session, requests: re
     context.memberLast += 1;
     const share = shares.add(context.memberLast, key, isDurable, options, (index) => isIndexUsed(session, index));
     if (share === null) continue;
+    share.seat = seatOf(context, session, key);
     context.members.set(share.member, { session, share });
     open += 1;
     askAllLeaders(context.peers, (leader, onJoined) => join(context, session, share, leader, onJoined), settle);
@@ -63,19 +66,10 @@ function join(context: ShardContext, session: Session, share: Share, leader: Gro
 }
 
 function joinOf(context: ShardContext, session: Session, share: Share): SharedQueueOrder {
-  const { member, key, options } = share;
+  const { member, key, options, seat } = share;
   const name = session.durable === null ? null : ([session.key, session.durable.uid] as const);
-  const window = windowOf(context, session, share);
-  return { kind: 'shared-join', member, key, session: name, qos: options.qos, window, hash: publisherHashOf(session) };
-}
-
-/** What one owner may give at a time: its part of the client's window. */
-function windowOf(context: ShardContext, session: Session, { options }: Share): number {
-  const { connection } = session;
-  if (connection === null || session.slot < 0) return 0;
-  if (options.qos === 0) return BASE_WINDOW;
-  const window = Math.min(context.limits.inflightMax, connection.receiveMaximum);
-  return Math.ceil(window / context.peers.leaders.length);
+  const window = evenWindowOf(context, session, share);
+  return { kind: 'shared-join', member, key, session: name, qos: options.qos, window, hash: publisherHashOf(session), seat };
 }
 
 /** UNSUBSCRIBE. What the client has in hand it may finish; what waits for it goes back. */
@@ -91,13 +85,16 @@ function leave(context: ShardContext, session: Session, share: Share): void {
   shares.leave(share);
   context.members.delete(share.member);
   tellOwners(context, { kind: 'shared-leave', member: share.member });
+  refillSeat(context, share);
 }
 
 /** The client is back. */
 export function onSharedOnline(context: ShardContext, session: Session): void {
   if (session.shares === null) return;
-  for (const share of session.shares.current)
-    tellOwners(context, { kind: 'shared-window', member: share.member, window: windowOf(context, session, share) });
+  for (const share of session.shares.current) {
+    share.windows = null;
+    tellOwners(context, { kind: 'shared-window', member: share.member, window: evenWindowOf(context, session, share) });
+  }
 }
 
 /** The client is away: what it has of QoS 1, and what it was not sent, goes back to the queues. */
@@ -144,6 +141,7 @@ export function rejoinShared(context: ShardContext, groups: readonly GroupId[]):
   if (groups.length === 0) return;
   for (const { session, share } of context.members.values()) {
     dropUnsent(session, groups);
+    share.windows?.owners.delete(context.peers.leaderOf(groups[0]));
     context.peers.tell(ORDER, groups[0], joinOf(context, session, share));
   }
 }
@@ -168,9 +166,4 @@ function isIndexUsed(session: Session, index: number): boolean {
     if (isShared(place) && shareOf(place) === index) isUsed = true;
   });
   return isUsed;
-}
-
-function tellOwners(context: ShardContext, order: SharedQueueOrder): void {
-  context.doneLines.flush(); // What comes behind it is not overtaken.
-  for (const leader of context.peers.leaders) context.peers.tell(ORDER, leader, order);
 }

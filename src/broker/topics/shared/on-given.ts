@@ -7,6 +7,8 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { StoredRun } from '../messages/stored-run.js';
 import { isKeptFrom, rightsOf } from '../sessions/rights.js';
+import { checkSeat } from './member-seats.js';
+import { noteGiven } from './member-windows.js';
 import { sharedPlace } from './places.js';
 import type { SharedGiven } from './ports.js';
 import type { Share } from './shares.js';
@@ -26,6 +28,9 @@ export function onGiven(context: ShardContext, message: SharedGiven): void {
   rightsOf(context, session); // Makes `isGuarded` true to the rules as they are now.
   new GivenRuns(context, session, share, message).take();
   session.drain();
+  if (share.hasLeft) return;
+  noteGiven(context, session, share, message.groups[0][0]);
+  checkSeat(context, session, share);
 }
 
 function forEachPlace({ groups, sequences }: SharedGiven, visit: (group: GroupId, sequence: Sequence) => void): void {

@@ -74,7 +74,10 @@ export type SharedQueueOrder =
       readonly window: number;
       /** 32 bits, always the same for one client. */
       readonly hash: number;
+      /** Its place among the members of the sender (member-seats.ts). Missing before feature level 11. */
+      readonly seat?: number;
     }
+  | { readonly kind: 'shared-seat'; readonly member: number; readonly seat: number }
   | { readonly kind: 'shared-window'; readonly member: number; readonly window: number }
   | { readonly kind: 'shared-leave'; readonly member: number }
   | { readonly kind: 'shared-done'; readonly members: readonly SharedDone[] };

@@ -4,7 +4,8 @@ import { ACTIVE_MS } from '../limits.js';
 import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
 import type { QueuedGroup, QueueView, SharedPolicy, SharedQueueHost } from './ports.js';
-import { BASE_WINDOW, type QueueMember, QueueMembers } from './queue-member.js';
+import { BASE_WINDOW, type QueueMember } from './queue-member.js';
+import { QueueMembers } from './queue-members.js';
 import { NOBODY, oldestTimeOf, PAGE, QueuePart, RECALLING } from './queue-part.js';
 
 /** What one turn gives of one group of the journal. */
@@ -111,7 +112,7 @@ export class SharedQueue implements QueuedGroup {
     const parts = [...this.parts.values()];
     const nowMs = this.#desk.host.nowMs();
     let hasMore = false;
-    for (const member of this.members.all) member.age(nowMs);
+    this.members.age(nowMs, this.policy.isDurable);
     for (let i = 0; i < parts.length; i += 1) {
       const room = this.members.room;
       if (room <= 0) break;
@@ -175,6 +176,7 @@ export class SharedQueue implements QueuedGroup {
   }
 
   onTick(nowMs: number): void {
+    this.members.age(nowMs, this.policy.isDurable);
     let waiting = 0;
     for (const part of this.parts.values()) {
       part.passLosses();

@@ -237,6 +237,11 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       case 'shared-window':
         this.#onWindow(from, message.member, message.window);
         return;
+      case 'shared-seat': {
+        const known = this.#members.get(from)?.get(message.member);
+        if (known !== undefined) known.member.seat = message.seat;
+        return;
+      }
       case 'shared-leave':
         this.#onLeave(from, message.member);
         return;
@@ -253,12 +258,13 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.noteDirty(known.queue);
   }
 
-  #onJoin(from: Front, { member: number, key, session, qos, window, hash }: Join, onJoined: () => void): void {
+  #onJoin(from: Front, { member: number, key, session, qos, window, hash, seat = -1 }: Join, onJoined: () => void): void {
     const queue = this.#open(key);
     const members = this.#membersOf(from);
     if (!members.has(number)) {
       this.#consumerLast += 1;
       const member = new QueueMember(this.#consumerLast, from, number, session, qos, hash, window);
+      member.seat = seat;
       queue.members.all.push(member);
       members.set(number, { queue, member });
       if (needsQueue(queue, member)) this.#begin(queue);

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.js';
-import type { Sequence } from '../../../journal/ports.js';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { SubscriptionOptions } from '../../core/model.js';
 import type { DoneLines } from './done-lines.js';
 import { groupOfPlace, isHandedOver, SHARES_MAX, shareOf } from './places.js';
@@ -16,10 +16,23 @@ export interface Share {
   options: SubscriptionOptions;
   /** It is not subscribed any more; what the client has in hand still is of it. */
   hasLeft: boolean;
+  /** The seat that the owners know (member-seats.ts), or -1. */
+  seat: number;
+  /** The window of each owner, by the group that stands for it. Null while all have even parts (member-windows.ts). */
+  windows: { readonly owners: Map<GroupId, OwnerWindow>; readonly fitsFromMs: number } | null;
+}
+
+export interface OwnerWindow {
+  window: number;
+  givenAtMs: number;
 }
 
 /** Of what is not subscribed. */
 const NO_OPTIONS: SubscriptionOptions = { qos: 0, noLocal: false, retainAsPublished: false, retainHandling: 2, identifier: 0 };
+
+function pastShare(index: number, key: string): Share {
+  return { index, member: 0, key, isDurable: true, options: NO_OPTIONS, hasLeft: true, seat: -1, windows: null };
+}
 
 /** The shared subscriptions of a session. */
 export class Shares {
@@ -53,7 +66,7 @@ export class Shares {
   add(member: number, key: string, isDurable: boolean, options: SubscriptionOptions, isUsed: (index: number) => boolean): Share | null {
     const index = this.#freeIndex(isUsed);
     if (index < 0) return null;
-    const share: Share = { index, member, key, isDurable, options, hasLeft: false };
+    const share: Share = { index, member, key, isDurable, options, hasLeft: false, seat: -1, windows: null };
     this.#byIndex[index] = share;
     this.#byKey.set(key, share);
     return share;
@@ -63,15 +76,14 @@ export class Shares {
   addPast(key: string): number {
     for (const share of this.#byIndex) if (share !== null && share.key === key && share.member === 0) return share.index;
     const index = this.#byIndex.length;
-    this.#byIndex.push({ index, member: 0, key, isDurable: true, options: NO_OPTIONS, hasLeft: true });
+    this.#byIndex.push(pastShare(index, key));
     return index;
   }
 
   /** As another shard had them. */
   restore(keys: readonly (string | null)[]): void {
     assert(this.#byIndex.length === 0, 'only new ones are restored');
-    for (const [index, key] of keys.entries())
-      this.#byIndex.push(key === null ? null : { index, member: 0, key, isDurable: true, options: NO_OPTIONS, hasLeft: true });
+    for (const [index, key] of keys.entries()) this.#byIndex.push(key === null ? null : pastShare(index, key));
   }
 
   leave(share: Share): void {
