@@ -3,6 +3,23 @@ import type { Sequence } from '../../../journal/ports.js';
 /** Records that the log has lost directly before the sequence `end`. */
 export type Gap = readonly [end: Sequence, count: number];
 
+/**
+ * Takes the records out of the gaps that the session has had from the log before: they are delivered, in flight or counted.
+ * @param found the sequences that the read has returned, rising.
+ * @param taken the sequences that the session has had, rising.
+ */
+export function withoutTaken(gaps: readonly Gap[], found: Float64Array, taken: readonly Sequence[]): Gap[] {
+  const isFound = new Set(found);
+  const rest: Gap[] = [];
+  let at = 0;
+  for (const [end, count] of gaps.toSorted(([left], [right]) => left - right)) {
+    let own = 0;
+    for (; at < taken.length && taken[at] < end; at += 1) own = isFound.has(taken[at]) ? 0 : own + 1;
+    if (count > own) rest.push([end, count - own]);
+  }
+  return rest;
+}
+
 /** The losses that one cursor has counted. A session that gives messages back reads that part of the log again, and must not count them twice. */
 export class CountedLosses {
   #gaps: readonly Gap[] = [];

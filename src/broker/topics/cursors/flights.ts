@@ -26,6 +26,11 @@ import { FETCH_IN_FLIGHT, FETCH_RECORDS, type LargeRecord, type Pulled } from '.
 /** The messages that were found, by packet id. */
 type Found = Map<number, Delivery>;
 
+/** The messages that were not found because they have expired. They are counted as that. */
+interface Misses {
+  expired: number;
+}
+
 /**
  * Fetches the messages of the deliveries that an earlier process had in flight, before the first reconnect is answered, so that they go out
  * again with their packet ids. Calls `done` once, also if there are none.
@@ -38,15 +43,16 @@ export function fetchFlights(context: ShardContext, session: Session, done: () =
     return;
   }
   const found: Found = new Map();
+  const misses: Misses = { expired: 0 };
   const unreceived = restored.flights.filter(({ state }) => state !== AWAITS_PUBCOMP);
   askAll(
     [...groupBy(unreceived, ({ group }) => group)],
     ([group, flights], settle) => {
       if (group === NOT_LOGGED) askAll(flights, (flight, next) => fetchUnlogged(context, session, flight, found, next), settle);
-      else fetchLogged(context, session, flights, found, settle);
+      else fetchLogged(context, session, flights, found, misses, settle);
     },
     () => {
-      if (durable.restored === restored) restore(context, session, durable, found);
+      if (durable.restored === restored) restore(context, session, durable, found, misses);
       done();
     },
   );
@@ -68,7 +74,14 @@ function qosOfFlight({ state }: RestoredFlight): 1 | 2 {
 }
 
 /** @param flights all belong to one log group. */
-function fetchLogged(context: ShardContext, session: Session, flights: readonly RestoredFlight[], found: Found, done: () => void): void {
+function fetchLogged(
+  context: ShardContext,
+  session: Session,
+  flights: readonly RestoredFlight[],
+  found: Found,
+  misses: Misses,
+  done: () => void,
+): void {
   const bySequence = groupBy(flights, ({ sequence }) => sequence);
   const sequences = [...bySequence.keys()].sort((a, b) => a - b);
   const load = (record: LargeRecord, settle: () => void): void =>
@@ -77,6 +90,7 @@ function fetchLogged(context: ShardContext, session: Session, flights: readonly 
       settle();
     });
   const onAnswer = (answer: Pulled | null): void => {
+    misses.expired += answer?.expired ?? 0;
     if (answer !== null) collect(context, session, bySequence, answer, found);
     askAll(answer?.large ?? [], load, done);
   };
@@ -157,23 +171,27 @@ function fetchRetained(
   read({ group: context.resolveRetained(routing).group, epoch: 0, node: 0 });
 }
 
-function restore(context: ShardContext, session: Session, durable: DurableSession, found: Found): void {
+function restore(context: ShardContext, session: Session, durable: DurableSession, found: Found, { expired }: Misses): void {
   const { restored } = durable;
   if (restored === null) return;
   durable.restored = null;
   const { flights, nextPacketId } = restored;
   const inFlight: InFlight[] = [];
+  let missing = 0;
   for (const { packetId, state, group: logGroup, sequence, shared, message } of flights) {
     const delivery = found.get(packetId) ?? null;
-    // The next pull counts what the session's own cursors have lost, and a retained message that was replaced has a successor.
-    if (delivery === null && state !== AWAITS_PUBCOMP && (shared !== undefined || message === null))
-      dropFor(context, session, DROP.retention, 1);
+    // A retained message that was replaced has a successor.
+    if (delivery === null && state !== AWAITS_PUBCOMP && (logGroup !== NOT_LOGGED || shared !== undefined || message === null))
+      missing += 1;
     const group = shared === undefined ? logGroup : pastPlace(context, session, shared, logGroup);
     if (group === NOT_LOGGED && delivery?.retain === 1) session.retainedDelivery?.onQueued(delivery.run);
     // A QoS 2 delivery whose message is gone ends with PUBREL. Otherwise the client would ignore the next message with this packet id.
     if (delivery === null && state === AWAITS_PUBACK) session.settle(group, sequence);
     else inFlight.push({ packetId, state: delivery === null ? AWAITS_PUBCOMP : state, delivery, offset: 0, group, sequence });
   }
+  const lost = Math.max(0, missing - expired);
+  dropFor(context, session, DROP.retention, lost);
+  durable.gap += lost;
   const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));
   session.useOutbound(outbound);
   outbound.restore(nextPacketId, inFlight);

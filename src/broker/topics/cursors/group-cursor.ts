@@ -1,6 +1,6 @@
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { Arrivals } from './arrivals.js';
-import { CountedLosses, type Gap } from './counted-losses.js';
+import { CountedLosses, type Gap, withoutTaken } from './counted-losses.js';
 import { type SettledStretch, TakenSequences } from './taken-sequences.js';
 
 /* A device gets its messages from few of its groups. The cursors of all others share these objects, which stay empty. */
@@ -56,11 +56,17 @@ export class GroupCursor {
     return this.#skippedFrom < 0 ? this.fetched : this.#skippedFrom;
   }
 
-  /** Takes the losses of an answer, before the cursor moves. @returns how many of them are new. */
-  countLosses(gaps: readonly Gap[]): number {
+  /** Takes the losses and the sequences of an answer, before the cursor moves. @returns how many of the losses are new. */
+  countLosses(gaps: readonly Gap[], found: Float64Array): number {
+    const from = this.lossesFrom;
     this.#skippedFrom = -1;
-    if (gaps.length > 0) this.#losses ??= new CountedLosses();
-    return this.#losses?.take(gaps, this.fetched, this.floor) ?? 0;
+    if (gaps.length === 0) return this.#losses?.take(gaps, this.fetched, this.floor) ?? 0;
+    const taken: Sequence[] = [];
+    this.forEach((sequence) => {
+      if (sequence >= from) taken.push(sequence);
+    });
+    this.#losses ??= new CountedLosses();
+    return this.#losses.take(withoutTaken(gaps, found, taken), this.fetched, this.floor);
   }
 
   /** Passes over records without reading them. */

@@ -34,6 +34,6 @@ export function countLeftovers({ peers }: ShardContext, durable: DurableSession,
         },
         () => true,
       ),
-    () => done({ waiting: Math.max(0, waiting - taken), lost }),
+    () => done({ waiting: Math.max(0, waiting - taken), lost: Math.max(0, lost - Math.max(0, taken - waiting)) }),
   );
 }

@@ -20,6 +20,7 @@ import type { Pulled } from './requests.js';
 /** Frames that wait as one run. */
 const RUN_FRAMES_MAX = 256;
 const NO_GAPS: readonly Gap[] = [];
+const NO_SEQUENCES = new Float64Array(0);
 
 /**
  * The leader of some groups has answered.
@@ -36,7 +37,8 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
       reader.skip(count);
       continue;
     }
-    const lost = cursor.countLosses(message.losses?.find(([other]) => other === group)?.[1] ?? NO_GAPS);
+    const gaps = message.losses?.find(([other]) => other === group)?.[1] ?? NO_GAPS;
+    const lost = cursor.countLosses(gaps, gaps.length === 0 ? NO_SEQUENCES : reader.nextSequences(count));
     dropFor(context, session, DROP.retention, lost);
     durable.gap += lost;
     reader.take(cursor, count);
@@ -102,6 +104,10 @@ class PulledRuns {
     this.#sequences = numbersOf(sequences);
     this.#orders = numbersOf(orders);
     this.#own = new Set(own);
+  }
+
+  nextSequences(count: number): Float64Array {
+    return this.#sequences.subarray(this.#index, this.#index + count);
   }
 
   end(): void {
