@@ -111,11 +111,11 @@ export class MessageQueue {
   }
 
   /** Takes away what the log has, as far as it is meant, and says what it was: the frames of a run from number `from` on. */
-  dropLogged(isMeant: (places: LogPlaces) => boolean, visit: (places: LogPlaces, from: number) => void): void {
+  dropLogged(isMeant: (places: LogPlaces, qos: number) => boolean, visit: (places: LogPlaces, from: number) => void): void {
     const kept: QueueEntry[] = [];
     const logged: QueueEntry[] = [];
     for (let entry = this.#entries.shift(); entry !== undefined; entry = this.#entries.shift()) {
-      if (entry.delivery.log === null || !isMeant(entry.delivery.log)) kept.push(entry);
+      if (entry.delivery.log === null || !isMeant(entry.delivery.log, entry.delivery.qos)) kept.push(entry);
       else logged.push(entry);
     }
     for (const entry of kept) this.#entries.push(entry);

@@ -190,8 +190,10 @@ export class SharedGroup<S> implements SharedGroupPort<S> {
   countLoad(choice: SharedChoice<S>): { readonly free: number; readonly load: number } {
     let free = 0;
     let load = 0;
+    const isHashed = this.policy.strategy === 'hash-client' || this.policy.strategy === 'hash-topic';
     for (const member of this.#members) {
-      if (choice.isFree(member)) free += 1;
+      // A busy member keeps its keys, so the other shards must go on sending them here.
+      if (isHashed ? choice.isThere(member) : choice.isFree(member)) free += 1;
       load += choice.loadOf(member);
     }
     return { free, load };

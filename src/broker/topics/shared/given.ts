@@ -15,7 +15,7 @@ export class Given {
   length = 0;
   /** Not to be sent before what was written with it is durable. */
   waitsForCommit = false;
-  /** How many are settled already. */
+  /** How many no other member will get, unless this one gives them back. */
   settled = 0;
 
   clear(): void {

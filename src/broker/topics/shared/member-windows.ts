@@ -53,7 +53,7 @@ function fit(context: ShardContext, session: Session, share: Share): boolean {
   // Even parts would let the other owners add to what a slow client holds already.
   if (giving === 0 && outbound.inFlight > 0) return false;
   const part = partOf(context, session, share, giving || owners.length);
-  const room = Math.ceil(outbound.room() / Math.max(1, giving));
+  const room = Math.ceil(outbound.windowLeft / Math.max(1, giving));
   for (const [at, owner] of owners.entries()) {
     let window = part;
     if (giving > 0) window = isGiving(owner) ? Math.min(part, owner.window + room) : 1;

@@ -45,7 +45,7 @@ export function joinShared(context: ShardContext, session: Session, requests: re
     context.memberLast += 1;
     const share = shares.add(context.memberLast, key, isDurable, options, (index) => isIndexUsed(session, index));
     if (share === null) continue;
-    share.seat = seatOf(context, session, key);
+    if (context.features.has('member-seats')) share.seat = seatOf(context, session, key);
     context.members.set(share.member, { session, share });
     open += 1;
     askAllLeaders(context.peers, (leader, onJoined) => join(context, session, share, leader, onJoined), settle);
@@ -152,9 +152,10 @@ export function releaseUnsent(context: ShardContext, session: Session, group: Gr
   context.doneLines.flush();
 }
 
+/** A clean session keeps its messages of QoS 2, because the new leader takes them for delivered. */
 function dropUnsent(session: Session, groups: readonly GroupId[]): void {
   session.queue?.dropLogged(
-    ({ group }) => isShared(group) && groups.includes(groupOfPlace(group)),
+    ({ group }, qos) => isShared(group) && groups.includes(groupOfPlace(group)) && (qos < 2 || session.durable !== null),
     () => {},
   );
   session.updateReady();

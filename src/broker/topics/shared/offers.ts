@@ -8,7 +8,8 @@ import type { GroupLog, Sequence, StateTable } from '../../../journal/ports.js';
     shared-offer    "<sequence> <key of the queue>" -> msgpack [key of the session, its number]
 
   The offer ends when the session's home says that the session has taken the message, or when the session gives it back. An empty value
-  means that it is taken and still has to be settled. The migration to format 9 writes those for the claims of older sessions.
+  means that it is taken and still has to be settled. A clean member gets such an offer: it can give the message back during this lead,
+  but no later leader delivers it again. The migration to format 9 also writes those for the claims of older sessions.
 */
 const TABLE = 'shared-offer';
 const TAKEN: Uint8Array = new Uint8Array(0);

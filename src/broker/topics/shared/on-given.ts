@@ -1,5 +1,4 @@
 import type { GroupId, Sequence } from '../../../journal/ports.js';
-import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength, topicOfFrame } from '../../../wire/frame/frame.js';
 import { expiryOffsetOf, readExpiry } from '../../../wire/frame/frame-expiry.js';
 import { encodeSubscriptionIdentifiers } from '../../../wire/frame/properties.js';
@@ -73,7 +72,6 @@ class GivenRuns {
         offset += frameLength(frames, offset);
         at += 1;
         if (this.#isForbidden(start)) {
-          this.#context.counts[DROP.receiverDenied] += 1;
           this.#context.doneLines.refused(this.#share.member, group, sequences[first]);
           continue;
         }

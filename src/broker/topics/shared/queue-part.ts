@@ -47,7 +47,7 @@ export class QueuePart {
   readonly log: GroupLog;
   readonly filter: string;
   readonly start: Sequence;
-  /** Publishers of records that were not given yet, for strategies that ask for them; lost with the process. */
+  /** Publishers of records that are not settled, for strategies that ask for them; lost with the process. */
   readonly publishers: Map<Sequence, number> = new Map();
   /** Members that may not have a record, by consumer number. */
   readonly refusals: Map<Sequence, Set<number>> = new Map();
@@ -221,7 +221,6 @@ export class QueuePart {
     const isNext = this.#listedAt < this.#listedCount && this.#listed[this.#listedAt] === sequence;
     if (isNext && this.#ranges.add(sequence, consumer)) this.#listedAt += 1;
     else if (!this.#drainRanges().unread.hold(sequence, consumer)) this.#cursor.handOver(sequence, ANY_TOKEN, consumer);
-    if (this.publishers.size > 0) this.publishers.delete(sequence);
   }
 
   /** Whether the consumer has any record. */
@@ -243,6 +242,7 @@ export class QueuePart {
       if (settled === 0) break;
       this.#cursor.settleRange(at, at + settled);
       this.#isDirty = true;
+      for (let i = 0; i < settled && this.publishers.size > 0; i += 1) this.publishers.delete(at + i);
       at += settled;
     }
     for (; at < end; at += 1) {
@@ -302,6 +302,11 @@ export class QueuePart {
   wake(nowMs: number): boolean {
     if (this.#cursor.nextDeadline > nowMs) return false;
     return this.#drainRanges().expire(nowMs, PAGE, ignore, ignore) > 0;
+  }
+
+  /** Makes at most `count` of the records that were put off ready before their time. @returns how many. */
+  wakeEarly(nowMs: number, count: number): number {
+    return this.#drainRanges().expire(nowMs + LATER.delayMs, count, ignore, ignore);
   }
 
   /** The oldest that nobody has are gone, at most `count`. @returns how many. */

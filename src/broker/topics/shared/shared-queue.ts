@@ -145,6 +145,13 @@ export class SharedQueue implements QueuedGroup {
     this.parts.get(group)?.settleRange(first, count, member.consumer);
   }
 
+  /** A member has room again, which may be what records wait for that the other members have refused. */
+  onAcknowledged(count: number, nowMs: number): void {
+    this.activeAtMs = nowMs;
+    let rest = count;
+    for (const part of this.parts.values()) if (rest > 0 && part.refusals.size > 0) rest -= part.wakeEarly(nowMs, rest);
+  }
+
   /** The session has the messages in its rows. A note about no offer of that session is about an earlier life of a group in memory. */
   onTaken(group: GroupId, uid: number, sequences: readonly Sequence[]): void {
     const part = this.parts.get(group);
@@ -159,7 +166,7 @@ export class SharedQueue implements QueuedGroup {
   /** The member may not have it: another gets it, if there is one that may. */
   refuse(member: QueueMember, group: GroupId, sequence: Sequence): void {
     const part = this.parts.get(group);
-    if (part === undefined) return;
+    if (part === undefined || part.holderOf(sequence) !== member.consumer) return;
     part.refuse(sequence, member.consumer);
     const refusal = part.refusals.get(sequence);
     if (refusal !== undefined && this.members.isRefusedByAll(refusal)) {
@@ -171,7 +178,12 @@ export class SharedQueue implements QueuedGroup {
   /** All that a member has is somebody else's, but what it was offered waits for its recall. */
   releaseAll(member: QueueMember): void {
     const nowMs = this.#desk.host.nowMs();
-    for (const part of this.parts.values()) part.releaseAll(member.consumer, nowMs);
+    for (const part of this.parts.values()) {
+      // A clean member has given back the messages of QoS 2 that its client has not seen.
+      if (!member.isDurable)
+        for (const [sequence, { consumer }] of part.offers.entries()) if (consumer === member.consumer) part.settle(sequence);
+      part.releaseAll(member.consumer, nowMs);
+    }
     member.inHand = 0;
   }
 
@@ -314,11 +326,8 @@ export class SharedQueue implements QueuedGroup {
     if (qos < 2 || member.qos < 2) return;
     // Nobody else may get it once the member has seen it (MQTT-4.8.2-5), so that is committed first.
     given.waitsForCommit = true;
-    if (member.session !== null) part.offers.put(sequence, { session: member.session, consumer: member.consumer });
-    else {
-      part.settle(sequence);
-      given.settled += 1;
-    }
+    part.offers.put(sequence, { session: member.session, consumer: member.consumer });
+    if (member.session === null) given.settled += 1;
   }
 
   #messagesMax(waiting: number, isActive: boolean): number {

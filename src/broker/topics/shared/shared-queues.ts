@@ -270,7 +270,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       if (needsQueue(queue, member)) this.#begin(queue);
       if (needsDurableQueue(queue, member)) queue.isTransient = false;
       this.noteDirty(queue);
-    }
+    } else this.#onWindow(from, number, window);
     // What is promised to a persistent session outlives this process. A clean one need not wait for the disk.
     if (queue.beginning === null || queue.isTransient) onJoined();
     else queue.beginning.push(onJoined);
@@ -306,7 +306,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (let i = 0; i < released.length; i += 2) queue.release(member, released[i], released[i + 1]);
     for (let i = 0; i < refused.length; i += 2) queue.refuse(member, refused[i], refused[i + 1]);
     member.onAcknowledged(acknowledged, this.host.nowMs());
-    if (acknowledged > 0) queue.activeAtMs = this.host.nowMs();
+    if (acknowledged > 0) queue.onAcknowledged(acknowledged, this.host.nowMs());
     member.inHand = Math.max(0, member.inHand - acknowledged - (released.length + refused.length) / 2);
     this.noteDirty(queue);
     if (member.isGone) this.#maybeForget(queue, member);
