@@ -110,12 +110,12 @@ export class MessageQueue {
     this.#uncharge(entry);
   }
 
-  /** Takes away what the log has, as far as it is meant, and says what it was: the frames of a run from number `from` on. */
-  dropLogged(isMeant: (places: LogPlaces, qos: number) => boolean, visit: (places: LogPlaces, from: number) => void): void {
+  /** Takes away what the log has, as far as it is meant, and says what it was: `count` frames of a run, from number `from` on. */
+  dropLogged(isMeant: (places: LogPlaces) => boolean, visit: (places: LogPlaces, from: number, count: number) => void): void {
     const kept: QueueEntry[] = [];
     const logged: QueueEntry[] = [];
     for (let entry = this.#entries.shift(); entry !== undefined; entry = this.#entries.shift()) {
-      if (entry.delivery.log === null || !isMeant(entry.delivery.log, entry.delivery.qos)) kept.push(entry);
+      if (entry.delivery.log === null || !isMeant(entry.delivery.log)) kept.push(entry);
       else logged.push(entry);
     }
     for (const entry of kept) this.#entries.push(entry);
@@ -123,7 +123,16 @@ export class MessageQueue {
     for (const { delivery, frame, offset, remaining } of logged.reverse()) {
       this.#messages -= remaining;
       this.#bytes -= framesLength(delivery.run.bytes, offset, remaining);
-      if (delivery.log !== null) visit(delivery.log, frame);
+      if (delivery.log !== null) visit(delivery.log, frame, remaining);
+    }
+  }
+
+  /** Makes these deliveries forget their places in the log. They stay in the queue. */
+  detach(isMeant: (delivery: Delivery) => boolean): void {
+    for (let left = this.#entries.length; left > 0; left -= 1) {
+      const entry = this.#entries.shift();
+      if (entry === undefined) return;
+      this.#entries.push(isMeant(entry.delivery) ? { ...entry, delivery: { ...entry.delivery, log: null } } : entry);
     }
   }
 

@@ -71,10 +71,10 @@ function isReplayPartlyForbidden({ replays, rights }: Session): boolean {
  */
 function dropForbiddenFromQueue(context: ShardContext, session: Session): void {
   session.queue?.drop(({ run, log }, offset, frame) => {
-    if (mayReceive(context, session, topicOfFrame(run.bytes, offset))) return false;
-    if (log === null) return true;
-    if (isShared(log.group)) session.shares?.refuse(log.group, log.sequences[frame]);
-    else session.settle(log.group, log.sequences[frame]);
+    if (session.slot < 0 || !isKeptFrom(context, session, { topic: topicOfFrame(run.bytes, offset) })) return false;
+    if (log !== null && !isShared(log.group)) session.settle(log.group, log.sequences[frame]);
+    else if (log !== null && session.shares?.refuse(log.group, log.sequences[frame]) === true) return true;
+    dropFor(context, session, DROP.receiverDenied, 1);
     return true;
   });
 }

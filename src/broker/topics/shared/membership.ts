@@ -129,8 +129,8 @@ function releaseQueued(session: Session, isMeant: (place: number) => boolean): v
   const { shares } = session;
   session.queue?.dropLogged(
     ({ group }) => isShared(group) && isMeant(group),
-    ({ group, sequences }: LogPlaces, from: number) => {
-      for (let i = sequences.length - 1; i >= from; i -= 1) shares?.release(group, sequences[i]);
+    ({ group, sequences }: LogPlaces, from: number, count: number) => {
+      for (let i = from + count - 1; i >= from; i -= 1) shares?.release(group, sequences[i]);
     },
   );
   session.updateReady();
@@ -152,12 +152,11 @@ export function releaseUnsent(context: ShardContext, session: Session, group: Gr
   context.doneLines.flush();
 }
 
-/** A clean session keeps its messages of QoS 2, because the new leader takes them for delivered. */
 function dropUnsent(session: Session, groups: readonly GroupId[]): void {
-  session.queue?.dropLogged(
-    ({ group }, qos) => isShared(group) && groups.includes(groupOfPlace(group)) && (qos < 2 || session.durable !== null),
-    () => {},
-  );
+  const isMeant = ({ group }: LogPlaces): boolean => isShared(group) && groups.includes(groupOfPlace(group));
+  // The new leader takes a clean session's messages of QoS 2 for delivered, so they become the session's own.
+  if (session.durable === null) session.queue?.detach(({ qos, log }) => qos === 2 && log !== null && isMeant(log));
+  session.queue?.dropLogged(isMeant, () => {});
   session.updateReady();
 }
 

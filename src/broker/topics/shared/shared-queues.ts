@@ -314,7 +314,8 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
 
   /** A member that has left is remembered as long as it has something. */
   #maybeForget(queue: SharedQueue, member: QueueMember): void {
-    if (member.inHand === 0 && this.#members.get(member.front)?.get(member.number)?.member === member) this.#forget(queue, member);
+    if (member.inHand === 0 && member.heldBatches === 0 && this.#members.get(member.front)?.get(member.number)?.member === member)
+      this.#forget(queue, member);
   }
 
   #forget(queue: SharedQueue, member: QueueMember): void {
@@ -322,6 +323,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#members.get(member.front)?.delete(member.number);
     queue.members.remove(member);
     queue.releaseAll(member);
+    queue.write(); // An offer that is deleted must not be committed without its settlement.
     if (member.isDurable) for (const part of queue.parts.values()) this.#recalls.add(this.host, queue, part, member.consumer);
     this.noteDirty(queue);
     if (queue.isTransient && queue.isQueued && queue.members.all.length === 0) this.#placement.remove(queue);

@@ -112,10 +112,12 @@ export class Shares {
     if (share !== null && share.member !== 0) this.#lines.released(share.member, groupOfPlace(place), sequence);
   }
 
-  /** Another member must have the message: this one may not, by the rules as they are now. */
-  refuse(place: number, sequence: Sequence): void {
+  /** Another member must have the message: this one may not, by the rules as they are now. @returns false if no queue takes it back. */
+  refuse(place: number, sequence: Sequence): boolean {
     const share = this.at(shareOf(place));
-    if (share !== null && share.member !== 0) this.#lines.refused(share.member, groupOfPlace(place), sequence);
+    if (share === null || share.member === 0) return false;
+    this.#lines.refused(share.member, groupOfPlace(place), sequence);
+    return !isHandedOver(place);
   }
 
   #freeIndex(isUsed: (index: number) => boolean): number {

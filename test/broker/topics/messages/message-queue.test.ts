@@ -87,3 +87,17 @@ test('message queue: messages that are dropped leave, and the others keep their 
     ],
   );
 });
+
+test('message queue: each frame of a split run is given back once, and a detached delivery stays', () => {
+  const queue = new MessageQueue(100, 1000);
+  queue.append({ ...deliveryOf(10, 10, 10), log: { group: 7, sequences: Float64Array.of(1, 2, 3) } });
+  queue.append({ ...deliveryOf(20), qos: 2, log: { group: 7, sequences: Float64Array.of(4) } });
+  queue.drop((_delivery, _offset, frame) => frame === 1);
+  queue.detach(({ qos }) => qos === 2);
+  const given: number[] = [];
+  queue.dropLogged(
+    () => true,
+    ({ sequences }, from, count) => given.push(...sequences.subarray(from, from + count)),
+  );
+  assert.deepEqual([given, queue.length, queue.bytes], [[3, 1], 1, 20]);
+});
