@@ -45,13 +45,13 @@ for (const qos of [1, 2] as const)
     const { url } = node.listeners[0];
     const operator = new Operator(node);
     await operator.allow('everything', '#', { order: 1_000_000 });
-    await operator.deny('secret', 'jobs/secret', { actions: ['subscribe'], principal: { kind: 'client', value: 'denied' } });
+    await operator.deny('secret', 'orders/secret', { actions: ['subscribe'], principal: { kind: 'client', value: 'denied' } });
     const denied = await connectInbox(context, url, { clientId: 'denied', protocolVersion: 5 });
     const allowed = await connectInbox(context, url, { protocolVersion: 5, properties: { receiveMaximum: 3 } });
-    for (const { client } of [denied, allowed]) await client.subscribeAsync('$share/g/jobs/#', { qos });
+    for (const { client } of [denied, allowed]) await client.subscribeAsync('$share/g/orders/#', { qos });
     const { client: publisher } = await connectInbox(context, url);
     const bodies = Array.from({ length: 600 }, (_, number) => String(number));
-    await Promise.all(bodies.map((body) => publisher.publishAsync('jobs/secret', body, { qos })));
+    await Promise.all(bodies.map((body) => publisher.publishAsync('orders/secret', body, { qos })));
     const received = await allowed.inbox.until(bodies.length);
     assert.deepEqual(received.map(({ payload }) => payload).sort(), bodies.sort());
     assert.equal(denied.inbox.messages.length, 0);
