@@ -3,7 +3,7 @@ import { SeededRandom } from '../../../base/random.js';
 import type { Receiver, ShardId } from '../../core/model.js';
 import { PASSES_MAX } from '../messages/run-rows.js';
 import type { SharedGroup as SharedGroupPort } from '../ports.js';
-import { affinity } from '../shared/affinity.js';
+import { affinity, isHashStrategy } from '../shared/affinity.js';
 import type { SharedChoice, SharedPolicy } from '../shared/ports.js';
 import { MergedReceiver, type Subscription } from './subscription.js';
 
@@ -106,7 +106,7 @@ export class SharedGroup<S> implements SharedGroupPort<S> {
   #mayReorder(hasSenderMembers: boolean, passes: number): boolean {
     const { strategy } = this.policy;
     if (strategy === 'sticky') return hasSenderMembers || passes > 0;
-    return strategy === 'hash-client' || strategy === 'hash-topic';
+    return isHashStrategy(strategy);
   }
 
   /** What `shard` calls this group. */
@@ -141,7 +141,7 @@ export class SharedGroup<S> implements SharedGroupPort<S> {
     const member = this.#members.pop();
     assert(subscription !== undefined && member !== undefined, 'who is taken out was there');
     if (index === this.#members.length) return;
-    if (strategy === 'hash-client' || strategy === 'hash-topic') {
+    if (isHashStrategy(strategy)) {
       // The last takes its place, and so its keys: all others keep theirs.
       this.#subscriptions[index] = subscription;
       this.#members[index] = member;
@@ -190,7 +190,7 @@ export class SharedGroup<S> implements SharedGroupPort<S> {
   countLoad(choice: SharedChoice<S>): { readonly free: number; readonly load: number } {
     let free = 0;
     let load = 0;
-    const isHashed = this.policy.strategy === 'hash-client' || this.policy.strategy === 'hash-topic';
+    const isHashed = isHashStrategy(this.policy.strategy);
     for (const member of this.#members) {
       // A busy member keeps its keys, so the other shards must go on sending them here.
       if (isHashed ? choice.isThere(member) : choice.isFree(member)) free += 1;

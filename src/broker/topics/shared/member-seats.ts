@@ -1,5 +1,6 @@
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { isHashStrategy } from './affinity.js';
 import type { Share } from './shares.js';
 import { tellOwners } from './tell-owners.js';
 
@@ -16,7 +17,7 @@ export function seatOf({ broker }: ShardContext, session: Session, key: string):
 /** Tells the owners if the member has moved. Seats are not followed while the strategy is no hash. */
 export function checkSeat(context: ShardContext, session: Session, share: Share): void {
   const group = share.isDurable ? undefined : context.broker.sharedGroupOf(share.key);
-  if (group === undefined || (group.policy.strategy !== 'hash-client' && group.policy.strategy !== 'hash-topic')) return;
+  if (group === undefined || !isHashStrategy(group.policy.strategy)) return;
   if (group.members[share.seat]?.subscriber === session || !context.features.has('member-seats')) return;
   share.seat = seatOf(context, session, share.key);
   tellOwners(context, { kind: 'shared-seat', member: share.member, seat: share.seat });

@@ -15,7 +15,7 @@ const IDLE_MS = 1000;
 /** A burst reaches the owners at different times, so none of them counts as idle at once. */
 const BURST_MS = 200;
 
-/** What each owner may give at first. */
+/** The member's initial window at each owner: an even part of its Receive Maximum. */
 export function evenWindowOf(context: ShardContext, session: Session, share: Share): number {
   return partOf(context, session, share, context.peers.leaders.length);
 }

@@ -29,7 +29,7 @@ export class QueueMember {
   /** Its place among the members of its front, or -1 if that is not known (member-seats.ts). */
   seat = -1;
   inHand = 0;
-  /** As of the last call of `age`. */
+  /** The member holds messages and has stopped acknowledging them. `age` updates this flag. */
   isSilent = false;
   /** It has left, or its front died: it gets nothing any more, and what it has is settled or released one day. */
   isGone = false;

@@ -1,9 +1,9 @@
 import { SeededRandom } from '../../../base/random.js';
-import { affinity } from './affinity.js';
+import { affinity, isHashStrategy } from './affinity.js';
 import type { SharedStrategy } from './ports.js';
 import type { QueueMember } from './queue-member.js';
 
-/** A strategy that looks at keys keeps them with their member beyond its window, up to so many times, before another gets them. */
+/** With a hash strategy, a key moves to another member when its own member holds this many windows of messages. */
 const HASH_WINDOWS = 4;
 /** Clean members keep their keys beyond that, until they hold equal parts of this many bytes. */
 const HASH_BACKLOG_BYTES = 16 * 1024 * 1024;
@@ -48,7 +48,7 @@ export class QueueMembers {
 
   /** Brings the limits of the members up to date. @param isDurable whether the settings make the subscription durable. */
   age(nowMs: number, isDurable: boolean): void {
-    this.#keepsKeys = this.#isHashed && !isDurable;
+    this.#keepsKeys = isHashStrategy(this.strategy) && !isDurable;
     for (const member of this.all) {
       member.age(nowMs);
       if (member.isDurable && !member.isGone) this.#keepsKeys = false;
@@ -63,8 +63,9 @@ export class QueueMembers {
   }
 
   /**
-   * Who gets a message with this key.
-   * @param refusal members that may not have it. @returns null if nobody can take it now.
+   * Chooses the member for a message with this key.
+   * @param refusal the members that have refused the message.
+   * @returns null if no member can take the message now.
    */
   choose(keyHash: number, refusal: ReadonlySet<number> | undefined): QueueMember | null {
     switch (this.strategy) {
@@ -99,18 +100,14 @@ export class QueueMembers {
     this.#leftInRanges = this.#rangeLength < RANGE_LENGTH_MIN ? 0 : this.#rangeLength * this.all.length;
   }
 
-  /** Whether nobody may ever have it, as the members are. */
+  /** Whether every current member has refused the message. */
   isRefusedByAll(refusal: ReadonlySet<number>): boolean {
     return this.all.every(({ consumer, isGone }) => isGone || refusal.has(consumer));
   }
 
-  get #isHashed(): boolean {
-    return this.strategy === 'hash-client' || this.strategy === 'hash-topic';
-  }
-
   #limitOf(member: QueueMember): number {
     if (member.isGone || member.window === 0) return 0;
-    if (!this.#isHashed) return member.limit;
+    if (!isHashStrategy(this.strategy)) return member.limit;
     return Math.max(member.limit * HASH_WINDOWS, this.#keepsKeys ? member.fitting(HASH_BACKLOG_BYTES / this.all.length) : 0);
   }
 

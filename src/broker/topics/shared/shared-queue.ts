@@ -1,6 +1,7 @@
 import type { GroupId, GroupLog, RecordBatch, Sequence } from '../../../journal/ports.js';
 import { isBusy, unlessBusy } from '../../../storage/ports.js';
 import { ACTIVE_MS } from '../limits.js';
+import { isHashStrategy } from './affinity.js';
 import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
 import type { QueuedGroup, QueueView, SharedPolicy, SharedQueueHost } from './ports.js';
@@ -306,7 +307,7 @@ export class SharedQueue implements QueuedGroup {
       return;
     }
     const { strategy } = this.policy;
-    const keyHash = strategy === 'hash-topic' || strategy === 'hash-client' ? (part.publishers.get(sequence) ?? host.topicHash()) : 0;
+    const keyHash = isHashStrategy(strategy) ? (part.publishers.get(sequence) ?? host.topicHash()) : 0;
     const member = this.members.choose(keyHash, part.refusals.size === 0 ? undefined : part.refusals.get(sequence));
     if (member === null) {
       // Large frames may have used up the room early. The record then keeps its place in the queue.
