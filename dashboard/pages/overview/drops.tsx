@@ -21,6 +21,7 @@ const CAUSES: Readonly<Record<string, readonly Cause[]>> = {
   'session-ended': ['consumers'],
   'retained-full': ['topics'],
   'group-empty': ['consumers'],
+  'in-doubt': ['consumers', 'cluster'],
   'no-subscriber': ['topics'],
   unroutable: ['exchanges'],
   'queue-limit': ['amqpQueues'],

@@ -32,6 +32,7 @@ export const DROP = {
   schemaInvalid: 46,
   eventNotStored: 47,
   retention: 48,
+  inDoubt: 49,
 } as const;
 
 /* Slots of the row COUNT.protocolDrops. */
@@ -158,6 +159,13 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     reason: 'group-empty',
     of: 'delivery',
     sentence: 'the last member of the shared subscription left before it arrived',
+    settings: [],
+  },
+  inDoubt: {
+    reason: 'in-doubt',
+    of: 'delivery',
+    sentence:
+      'it was QoS 2, and a clean member of a shared subscription had not acknowledged it when a shard, leader or link was replaced; it may have arrived, so no other member may get it',
     settings: [],
   },
   noSubscriber: {

@@ -15,8 +15,6 @@ export class Given {
   length = 0;
   /** Not to be sent before what was written with it is durable. */
   waitsForCommit = false;
-  /** How many no other member will get, unless this one gives them back. */
-  settled = 0;
 
   clear(): void {
     this.groups.length = 0;
@@ -24,7 +22,6 @@ export class Given {
     this.#ends.length = 0;
     this.length = 0;
     this.waitsForCommit = false;
-    this.settled = 0;
   }
 
   get frames(): Uint8Array {

@@ -14,6 +14,7 @@ import type { OwnerWindow, Share } from './shares.js';
 const IDLE_MS = 1000;
 /** A burst reaches the owners at different times, so none of them counts as idle at once. */
 const BURST_MS = 200;
+const MEMBERS_PER_TICK = 1024;
 
 /** The member's initial window at each owner: an even part of its Receive Maximum. */
 export function evenWindowOf(context: ShardContext, session: Session, share: Share): number {
@@ -35,9 +36,15 @@ export function noteGiven(context: ShardContext, session: Session, share: Share,
 
 /** Divides the windows of the members that have lately used up a part. It is called in every tick. */
 export function fitWindows(context: ShardContext): void {
-  for (const member of context.busyMembers) {
-    const known = context.members.get(member);
-    if (known === undefined || !fit(context, known.session, known.share)) context.busyMembers.delete(member);
+  const { busyMembers, members } = context;
+  let left = Math.min(busyMembers.size, MEMBERS_PER_TICK);
+  for (const member of busyMembers) {
+    if (left === 0) return;
+    left -= 1;
+    // A member that stays busy moves to the end of the set, so the next tick begins with the others.
+    busyMembers.delete(member);
+    const known = members.get(member);
+    if (known !== undefined && fit(context, known.session, known.share)) busyMembers.add(member);
   }
 }
 

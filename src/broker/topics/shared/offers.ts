@@ -9,7 +9,8 @@ import type { GroupLog, Sequence, StateTable } from '../../../journal/ports.js';
 
   The offer ends when the session's home says that the session has taken the message, or when the session gives it back. An empty value
   means that it is taken and still has to be settled. A clean member gets such an offer: it can give the message back during this lead,
-  but no later leader delivers it again. The migration to format 9 also writes those for the claims of older sessions.
+  but a later leader cannot know what became of it, and counts it as `in-doubt`. The migration to format 9 also writes those
+  for the claims of older sessions.
 */
 const TABLE = 'shared-offer';
 const TAKEN: Uint8Array = new Uint8Array(0);
@@ -29,6 +30,8 @@ export class Offers {
   readonly #table: StateTable;
   readonly #key: string;
   readonly #bySequence = new Map<Sequence, Offer>();
+  /** Finds the offers of a member that leaves, without visiting those of all others. */
+  readonly #byConsumer = new Map<number, Map<Sequence, Offer>>();
 
   constructor(log: GroupLog, key: string) {
     this.#table = log.table(TABLE);
@@ -42,7 +45,7 @@ export class Offers {
       const space = name.indexOf(' ');
       const offers = offersOf(name.slice(space + 1));
       if (offers === undefined) table.delete(name);
-      else offers.#bySequence.set(Number(name.slice(0, space)), { session: sessionOf(value), consumer: 0 });
+      else offers.#add(Number(name.slice(0, space)), { session: sessionOf(value), consumer: 0 });
     }
   }
 
@@ -54,17 +57,41 @@ export class Offers {
     return this.#bySequence.size === 0 ? undefined : this.#bySequence.get(sequence);
   }
 
-  entries(): (readonly [Sequence, Offer])[] {
-    return [...this.#bySequence];
+  /** Returns a copy of the offers to one consumer. */
+  to(consumer: number): (readonly [Sequence, Offer])[] {
+    return [...(this.#byConsumer.get(consumer) ?? [])];
   }
 
   put(sequence: Sequence, offer: Offer): void {
-    this.#bySequence.set(sequence, offer);
+    this.#remove(sequence);
+    this.#add(sequence, offer);
     this.#table.put(`${sequence} ${this.#key}`, offer.session === null ? TAKEN : pack(offer.session));
   }
 
   delete(sequence: Sequence): void {
-    if (this.#bySequence.size > 0 && this.#bySequence.delete(sequence)) this.#table.delete(`${sequence} ${this.#key}`);
+    if (this.#remove(sequence)) this.#table.delete(`${sequence} ${this.#key}`);
+  }
+
+  clear(): void {
+    for (const sequence of this.#bySequence.keys()) this.delete(sequence);
+  }
+
+  #add(sequence: Sequence, offer: Offer): void {
+    this.#bySequence.set(sequence, offer);
+    const own = this.#byConsumer.get(offer.consumer);
+    if (own === undefined) this.#byConsumer.set(offer.consumer, new Map([[sequence, offer]]));
+    else own.set(sequence, offer);
+  }
+
+  /** @returns whether the message was on offer. */
+  #remove(sequence: Sequence): boolean {
+    const offer = this.get(sequence);
+    if (offer === undefined) return false;
+    this.#bySequence.delete(sequence);
+    const own = this.#byConsumer.get(offer.consumer);
+    own?.delete(sequence);
+    if (own?.size === 0) this.#byConsumer.delete(offer.consumer);
+    return true;
   }
 }
 

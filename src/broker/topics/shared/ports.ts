@@ -107,6 +107,12 @@ export interface SharedDone {
 /** A group that may get messages for a queue, and that another shard leads. `home` is a group that has a part of the queue. */
 export type MissingPart = readonly [home: GroupId, key: string, group: GroupId];
 
+/**
+ * Why a queue gives a message to no further member. `full`: the queue is over its limit. `forbidden`: rules keep it from every member.
+ * `ended`: nobody is left. `removed`: the log has lost it. `in-doubt`: it has QoS 2, and a clean member may have got it (offers.ts).
+ */
+export type QueueDrop = 'full' | 'forbidden' | 'ended' | 'removed' | 'in-doubt';
+
 /** What the protocol does for the queues of its shard. */
 export interface SharedQueueHost {
   /** Makes the frame of a record, as members get it: `frameLength` bytes of `frame`, from `frameOffset` on. @returns its QoS; -1 if the message has expired. */
@@ -132,8 +138,7 @@ export interface SharedQueueHost {
   whenHomesServe(done: () => void): void;
   takeTicket(): number;
   nowMs(): number;
-  /** Messages that no member gets: the queue had more than it may, rules keep them from everybody, nobody is left, or the log has lost them. */
-  onDropped(count: number, why: 'full' | 'forbidden' | 'ended' | 'removed'): void;
+  onDropped(count: number, why: QueueDrop): void;
 }
 
 /** A shared subscription whose messages are kept, as far as this shard has the logs. */

@@ -9,12 +9,19 @@ import type { Front } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { addMessage, addPlainRecord, isPlainRecord, readMessage } from '../messages/record.js';
 import type { SessionName } from './offers.js';
-import type { MissingPart, SharedGiven, SharedQueueHost } from './ports.js';
+import type { MissingPart, QueueDrop, SharedGiven, SharedQueueHost } from './ports.js';
 import { GIVEN } from './requests.js';
 import { recallOffers, whenFrontsCaughtUp, whenHomesServe } from './taking.js';
 
 /** A message with a shorter expiry interval may have expired during a slow commit, and only its record shows that. */
 const EXPIRY_SECONDS_MIN = 60;
+const DROP_SLOTS: Readonly<Record<QueueDrop, number>> = {
+  full: DROP.queueFull,
+  forbidden: DROP.receiverDenied,
+  ended: DROP.sessionEnded,
+  removed: DROP.retention,
+  'in-doubt': DROP.inDoubt,
+};
 
 /** What the queues of shared subscriptions need of their shard: records become frames. */
 export class SessionQueueHost implements SharedQueueHost {
@@ -121,11 +128,7 @@ export class SessionQueueHost implements SharedQueueHost {
     return this.#context.nowMs;
   }
 
-  onDropped(count: number, why: 'full' | 'forbidden' | 'ended' | 'removed'): void {
-    const { counts } = this.#context;
-    if (why === 'forbidden') counts[DROP.receiverDenied] += count;
-    else if (why === 'ended') counts[DROP.sessionEnded] += count;
-    else if (why === 'removed') counts[DROP.retention] += count;
-    else counts[DROP.queueFull] += count;
+  onDropped(count: number, why: QueueDrop): void {
+    this.#context.counts[DROP_SLOTS[why]] += count;
   }
 }

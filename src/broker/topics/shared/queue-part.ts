@@ -54,6 +54,8 @@ export class QueuePart {
   readonly offers: Offers;
   /** The records that the log has lost before the queue reached them. The queue reports and resets this count. */
   lost = 0;
+  /** How many offers of earlier leads to clean members were settled when this part was restored. */
+  inDoubt = 0;
   /** Made when the first frames are committed. */
   committed: CommittedFrames | null = null;
   readonly #table: StateTable;
@@ -136,7 +138,7 @@ export class QueuePart {
     }
     const byKey = new Map(parts);
     Offers.restore(log, (key) => byKey.get(key)?.offers);
-    for (const [, part] of parts) for (const [sequence, { session }] of part.offers.entries()) if (session === null) part.settle(sequence);
+    for (const [, part] of parts) part.inDoubt = part.settleTaken(NOBODY);
     return parts;
   }
 
@@ -259,6 +261,13 @@ export class QueuePart {
     this.#settle(this.#drainRanges(), sequence);
   }
 
+  /** Settles the offers that count as taken: those to a clean member, or with NOBODY those of earlier leads. @returns how many. */
+  settleTaken(consumer: number): number {
+    const taken = this.offers.to(consumer).filter(([, { session }]) => session === null);
+    for (const [sequence] of taken) this.settle(sequence);
+    return taken.length;
+  }
+
   #settle(cursor: QueueCursor, sequence: Sequence): void {
     if (cursor.settle(sequence, ANY_TOKEN) === 'done') this.#isDirty = true;
     // An index that cannot be read now must not make it forget that the record is taken.
@@ -338,7 +347,7 @@ export class QueuePart {
 
   /** Its rows go. */
   remove(): void {
-    for (const [sequence] of this.offers.entries()) this.offers.delete(sequence);
+    this.offers.clear();
     const prefix = `${this.#number}.`;
     for (const [key] of [...this.#table.entries()]) if (key.startsWith(prefix)) this.#table.delete(key);
   }

@@ -28,9 +28,9 @@ export class Recalls {
   /** @param consumer names the offers: those to one member, or with 0 those of earlier leads. */
   add(host: SharedQueueHost, queue: SharedQueue, part: QueuePart, consumer: number): void {
     const byUid = new Map<number, Recall>();
-    for (const [sequence, offer] of part.offers.entries()) {
+    for (const [sequence, offer] of part.offers.to(consumer)) {
       const { session } = offer;
-      if (session === null || offer.consumer !== consumer) continue;
+      if (session === null) continue;
       const recall = byUid.get(session[1]) ?? { queue, part, session, offers: [], dueMs: 0, retryMs: RETRY_MS_MIN };
       byUid.set(session[1], recall);
       recall.offers.push([sequence, offer]);

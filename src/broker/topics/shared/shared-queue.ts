@@ -176,16 +176,19 @@ export class SharedQueue implements QueuedGroup {
     } else part.release(sequence, member.consumer, this.#desk.host.nowMs());
   }
 
-  /** All that a member has is somebody else's, but what it was offered waits for its recall. */
-  releaseAll(member: QueueMember): void {
+  /**
+   * Gives a member's messages to the others. The offers to a persistent member wait for their recall, and those to a clean one are settled.
+   * @returns how many were settled.
+   */
+  releaseAll(member: QueueMember): number {
     const nowMs = this.#desk.host.nowMs();
+    let settled = 0;
     for (const part of this.parts.values()) {
-      // A clean member has given back the messages of QoS 2 that its client has not seen.
-      if (!member.isDurable)
-        for (const [sequence, { consumer }] of part.offers.entries()) if (consumer === member.consumer) part.settle(sequence);
+      if (!member.isDurable) settled += part.settleTaken(member.consumer);
       part.releaseAll(member.consumer, nowMs);
     }
     member.inHand = 0;
+    return settled;
   }
 
   onTick(nowMs: number): void {
@@ -328,7 +331,6 @@ export class SharedQueue implements QueuedGroup {
     // Nobody else may get it once the member has seen it (MQTT-4.8.2-5), so that is committed first.
     given.waitsForCommit = true;
     part.offers.put(sequence, { session: member.session, consumer: member.consumer });
-    if (member.session === null) given.settled += 1;
   }
 
   #messagesMax(waiting: number, isActive: boolean): number {

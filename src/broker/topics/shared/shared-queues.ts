@@ -70,6 +70,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (const [key, part] of QueuePart.restoreAll(log, filterOf, (damaged) => this.#onDamaged(damaged))) {
       const queue = this.#open(key);
       queue.parts.set(log.id, part);
+      if (part.inDoubt > 0) this.#countInDoubt(part);
       queues.add(queue);
     }
     // A part whose beginning was not committed begins now. Nothing was promised of it yet.
@@ -80,7 +81,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#withoutLead.delete(log.id);
     for (const queue of queues) {
       const part = queue.parts.get(log.id);
-      if (part === undefined || part.offers.entries().length === 0) continue;
+      if (part === undefined || part.offers.isEmpty) continue;
       // The recall takes another way than the messages of the earlier lead, and must not overtake them.
       const fronts = new Set(queue.members.all.map(({ front }) => front));
       this.host.whenFrontsCaughtUp([...fronts], () => this.#recalls.add(this.host, queue, part, NOBODY));
@@ -165,10 +166,9 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       // A group that lost the commit has these messages again, and one that was reopened later is recalling its offers.
       const lost = member.isDurable ? parts.filter(([id, part]) => queue.parts.get(id) !== part).map(([id]) => id) : uncommitted;
       member.inHand = Math.max(0, member.inHand - given.remove(lost));
-      // Its shard died: whoever has its number now is somebody else. What it had of QoS 1 is given to others.
-      if (this.#members.get(member.front)?.get(member.number)?.member !== member)
-        this.host.onDropped(Math.min(given.settled, given.sequences.length), 'ended');
-      else if (given.sequences.length > 0) this.#send(member, given, given.frames);
+      // Its shard has died, and `onFrontLost` has dealt with these messages. Whoever has its number now is another member.
+      if (this.#members.get(member.front)?.get(member.number)?.member !== member) return;
+      if (given.sequences.length > 0) this.#send(member, given, given.frames);
       else if (member.isGone) this.#maybeForget(queue, member);
     });
   }
@@ -216,7 +216,8 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (const { queue, member } of this.#members.get(front)?.values() ?? []) {
       // Only the link may have broken. The members then join again, so their queue must not end with them.
       queue.isTransient = false;
-      this.#forget(queue, member);
+      const inDoubt = this.#forget(queue, member);
+      if (inDoubt > 0) this.host.onDropped(inDoubt, 'in-doubt');
     }
     this.#members.delete(front);
   }
@@ -318,16 +319,25 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       this.#forget(queue, member);
   }
 
-  #forget(queue: SharedQueue, member: QueueMember): void {
+  /** @returns how many QoS 2 messages end with a clean member. If the member has left, its own shard has counted them. */
+  #forget(queue: SharedQueue, member: QueueMember): number {
     member.isGone = true;
     this.#members.get(member.front)?.delete(member.number);
     queue.members.remove(member);
-    queue.releaseAll(member);
+    const settled = queue.releaseAll(member);
     queue.write(); // An offer that is deleted must not be committed without its settlement.
     if (member.isDurable) for (const part of queue.parts.values()) this.#recalls.add(this.host, queue, part, member.consumer);
     this.noteDirty(queue);
     if (queue.isTransient && queue.isQueued && queue.members.all.length === 0) this.#placement.remove(queue);
     if (!queue.isQueued && queue.members.all.length === 0) this.#byKey.delete(queue.key);
+    return settled;
+  }
+
+  /** Counts after the commit, because the next lead finds the same offers if the commit is lost. */
+  #countInDoubt({ log, inDoubt }: QueuePart): void {
+    this.host.whenCommitted([log], (lost) => {
+      if (lost.length === 0) this.host.onDropped(inDoubt, 'in-doubt');
+    });
   }
 
   #open(key: string): SharedQueue {

@@ -27,7 +27,7 @@ test('offers: a reopened queue knows to which session it has offered a message, 
   const { log, part } = groupWithQueue();
   part.offers.put(2, { session: ['worker', 7], consumer: 5 });
   const reopened = restore(log);
-  assert.deepEqual(reopened.offers.entries(), [[2, { session: ['worker', 7], consumer: 0 }]]);
+  assert.deepEqual(reopened.offers.to(0), [[2, { session: ['worker', 7], consumer: 0 }]]);
   reopened.settle(2);
   assert.equal(log.table('shared-offer').size, 0);
 });

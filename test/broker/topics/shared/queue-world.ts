@@ -58,8 +58,8 @@ export class QueueWorld {
   readonly toMembers: SharedGiven[][] = Array.from({ length: SHARDS }, () => []);
   readonly toOwner: SharedQueueOrder[][] = Array.from({ length: SHARDS }, () => []);
   nowMs = 1000;
-  /** QoS 2 messages that were settled for members whose shard died before they were sent. */
-  unsent = 0;
+  /** The QoS 2 messages that the queue has counted as `in-doubt`. */
+  inDoubt = 0;
   #owner!: SharedQueues;
   #waiting: ((lost: readonly number[]) => void)[] = [];
   readonly #strategy: SharedStrategy;
@@ -128,8 +128,8 @@ export class QueueWorld {
       takeTicket: () => ++this.#ticketLast,
       nowMs: () => this.nowMs,
       onDropped: (count, why) => {
-        assert.equal(why, 'ended');
-        this.unsent += count;
+        assert.equal(why, 'in-doubt');
+        this.inDoubt += count;
       },
     };
   }
@@ -218,8 +218,6 @@ export class QueueWorld {
       const place = [ids[i], sequence] as const;
       if (session === undefined || session.hasEnded || !session.isOnline) {
         this.#lineOf(shard, member).released.push(...place);
-        // Its queue has settled it before it left: nobody gets it.
-        if (session?.isDurable === false && session.qos === 2 && this.published[record].qos === 2) this.published[record].isDropped = true;
         continue;
       }
       const isExactly = this.published[record].qos === 2 && session.qos === 2;
@@ -308,7 +306,6 @@ export class QueueWorld {
 
   /** Everything ends, also what was on the way. What was committed is there again. */
   crash(): void {
-    for (const [shard, queue] of this.toMembers.entries()) for (const message of queue) this.#dropSettled(shard, message);
     for (const queue of [...this.toMembers, ...this.toOwner]) queue.length = 0;
     for (const lines of this.#lines) lines.clear();
     this.#applied = 0;
@@ -319,20 +316,8 @@ export class QueueWorld {
     for (const session of this.sessions) this.#afterCrash(session);
   }
 
-  /** QoS 2 for a member that ends with its connection is settled before it is sent: what is on the way is nobody's. */
-  #dropSettled(shard: ShardId, message: SharedGiven): void {
-    const session = this.#sessionOf(shard, message.member);
-    if (session === undefined || session.isDurable || session.qos !== 2) return;
-    const view = new DataView(message.frames.buffer, message.frames.byteOffset);
-    for (let at = 0; at < message.frames.length; at += 4) {
-      const published = this.published[view.getUint32(at)];
-      if (published.qos === 2) published.isDropped = true;
-    }
-  }
-
   /** A shard of members dies. What it had said is heard first; its successor counts members anew. */
   memberDeath(shard: ShardId): void {
-    for (const message of this.toMembers[shard]) this.#dropSettled(shard, message);
     this.toMembers[shard].length = 0;
     for (const message of this.toOwner[shard].splice(0)) this.#owner.onOrder(shard, message);
     this.#lines[shard].clear();

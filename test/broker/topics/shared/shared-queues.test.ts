@@ -52,14 +52,15 @@ function play(seed: number, strategy: SharedStrategy, withCrashes: boolean): { r
 }
 
 function check({ world, crashes }: { readonly world: QueueWorld; readonly crashes: number }, what: string): void {
-  let { unsent } = world;
+  let { inDoubt } = world;
+  if (crashes === 0) assert.equal(inDoubt, 0, `${what}: nothing is in doubt without a crash`);
   assert.equal(world.waiting, 0, `${what}: nothing is left`);
   for (const [record, { qos, isQueued, seenBy, acknowledged, isDropped }] of world.published.entries()) {
     if (!isQueued) continue;
     const saw = `${what}: record ${record} of QoS ${qos}, seen ${seenBy.length}, acknowledged ${acknowledged}`;
     if (acknowledged === 0 && !isDropped) {
-      assert.ok(qos === 2 && unsent > 0, `${saw}, is lost`);
-      unsent -= 1;
+      assert.ok(qos === 2 && inDoubt > 0, `${saw}, is lost`);
+      inDoubt -= 1;
     }
     if (crashes === 0) assert.ok(acknowledged <= 1, `${saw}, is finished once`);
     const exactly = seenBy.filter((session) => session.qos === 2).length;
