@@ -3,6 +3,9 @@ import { type Account, type Excuse, NEVER } from './book.js';
 /** The values of `robustmq_messages_dropped_total` by `PROTOCOL REASON`. */
 export type Drops = ReadonlyMap<string, number>;
 
+/** This reason also counts messages that have arrived. */
+export const IN_DOUBT = 'mqtt in-doubt';
+
 export interface LedgerFinding {
   readonly kind: string;
   readonly text: string;
@@ -12,6 +15,8 @@ export interface Counted {
   readonly drops: Drops;
   /** A broker may count a drop again after a crash. */
   readonly mayBeHigh: boolean;
+  /** A lead has ended, so `IN_DOUBT` may have been counted. */
+  readonly mayDoubt?: boolean;
   /** A process was killed whose last counts could not be read. */
   readonly mayBeLow: boolean;
 }
@@ -23,7 +28,7 @@ interface Gap {
 }
 
 /** Judges accounts whose receivers have nothing left to wait for. Every loss must be allowed, and the counters must match the losses. */
-export function balance(accounts: readonly Account[], { drops, mayBeHigh, mayBeLow }: Counted): LedgerFinding[] {
+export function balance(accounts: readonly Account[], { drops, mayBeHigh, mayDoubt, mayBeLow }: Counted): LedgerFinding[] {
   const gaps = accounts.flatMap((account) =>
     account.untaken.map((entry): Gap => ({ account, isOwed: entry.acknowledgedMs !== NEVER, excuse: account.excuseOf(entry) })),
   );
@@ -31,7 +36,7 @@ export function balance(accounts: readonly Account[], { drops, mayBeHigh, mayBeL
   return [
     ...accounts.flatMap(findLost),
     ...(mayBeLow ? [] : findUncounted(gaps, drops)),
-    ...(mayBeHigh ? [] : findOvercounted(gaps, drops)),
+    ...(mayBeHigh ? [] : findOvercounted(gaps, mayDoubt === true ? new Map([...drops, [IN_DOUBT, 0]]) : drops)),
   ].map(({ kind, text }) => ({ kind, text: `${text}; ${counted}` }));
 }
 

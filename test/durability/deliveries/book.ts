@@ -51,7 +51,7 @@ export class Account {
   }
 
   take(payload: Buffer | string, nowMs: number): void {
-    const [id] = payload.toString().split(' ', 1);
+    const id = idOf(payload);
     if (!this.takenMs.has(id)) this.takenMs.set(id, nowMs);
   }
 
@@ -60,6 +60,10 @@ export class Account {
     const next = this.entries.find((later) => later.index > index && this.takenMs.has(later.id));
     return (this.takenMs.get(next?.id ?? '') ?? sentMs) - sentMs;
   }
+}
+
+export function idOf(payload: Buffer | string): string {
+  return payload.toString().split(' ', 1)[0];
 }
 
 export function payloadOf({ id }: Entry, bytes = 0): Buffer {

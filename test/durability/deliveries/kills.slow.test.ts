@@ -65,6 +65,7 @@ test('ledger: on three shards with kills, every acknowledged message arrives or 
       await round.begin(Object.entries(SCENES));
       if (number % 2 === 1) {
         await director.sleep(random.below(KILL_MS_MAX));
+        round.hasFaults = true;
         round.hasCrashed = true;
         await machine.crash(SHARDS, false);
       }

@@ -1,6 +1,6 @@
 import type { IConnectPacket, Packet } from 'mqtt-packet';
 import { MqttLink } from '../../simulation/broker/clients/mqtt-link.js';
-import { type Account, NEVER, payloadOf } from './book.js';
+import { type Account, idOf, NEVER, payloadOf } from './book.js';
 import { BACK_OFF_MS, type Part, type Publisher, type Send } from './round.js';
 
 const LATENCY_MS = 0.5;
@@ -13,13 +13,15 @@ export interface Publishing {
   readonly clientId: string;
   readonly topicOf: (index: number) => string;
   readonly bytes?: number;
+  /** The default is 1. */
+  readonly qos?: 1 | 2;
   /** Returns the Message Expiry Interval, or 0 for none. */
   readonly expirySecondsOf?: (index: number) => number;
 }
 
-/** Publishes with QoS 1. The connection stays open until `close`, and the first batch after its loss opens another. */
+/** The connection stays open until `close`, and the first batch after its loss opens another. */
 export function mqttPublisher({ stage, actor }: Part, publishing: Publishing): Publisher {
-  const { clientId, topicOf, bytes, expirySecondsOf } = publishing;
+  const { clientId, topicOf, bytes, qos = 1, expirySecondsOf } = publishing;
   const waiting = new Map<number, (isStored: boolean) => void>();
   let link: MqttLink | null = null;
   const close = (): void => {
@@ -28,7 +30,10 @@ export function mqttPublisher({ stage, actor }: Part, publishing: Publishing): P
     for (const settle of waiting.values()) settle(false);
   };
   const onPacket = (packet: Packet): void => {
-    if (packet.cmd === 'puback') waiting.get(packet.messageId ?? 0)?.((packet.reasonCode ?? 0) < 0x80);
+    if (packet.cmd !== 'puback' && packet.cmd !== 'pubrec' && packet.cmd !== 'pubcomp') return;
+    const { messageId = 0, reasonCode = 0 } = packet;
+    if (packet.cmd === 'pubrec' && reasonCode < 0x80) link?.send({ cmd: 'pubrel', messageId, reasonCode: 0 });
+    else waiting.get(messageId)?.(reasonCode < 0x80);
   };
   const send: Send = async (entries) => {
     if (link === null) {
@@ -38,7 +43,7 @@ export function mqttPublisher({ stage, actor }: Part, publishing: Publishing): P
     const answers = entries.map(async (entry, at) => {
       const [topic, payload, seconds] = [topicOf(entry.index), payloadOf(entry, bytes), expirySecondsOf?.(entry.index) ?? 0];
       const properties = seconds > 0 ? { messageExpiryInterval: seconds } : {};
-      link?.send({ cmd: 'publish', messageId: at + 1, topic, payload, qos: 1, dup: false, retain: false, properties });
+      link?.send({ cmd: 'publish', messageId: at + 1, topic, payload, qos, dup: false, retain: false, properties });
       if (await new Promise((resolve) => waiting.set(at + 1, resolve))) entry.acknowledgedMs = actor.nowMs;
     });
     await Promise.all(answers);
@@ -53,15 +58,19 @@ export interface Reading {
   readonly expirySeconds: number;
   /** The time that the client takes for each message before it acknowledges it. */
   readonly workMs: number;
+  /** The default is 1. */
+  readonly qos?: 1 | 2;
 }
 
-/** Subscribes with QoS 1, and acknowledges messages in order. Between `connect` and `leave` it replaces every lost connection. */
+/** Subscribes, and acknowledges messages in order. Between `connect` and `leave` it replaces every lost connection. */
 export class MqttReader {
   isSubscribed = false;
   /** When the client last recovered from a connection that the broker had ended; NEVER while it has not, and 0 if none was ended. */
   recoveredMs = 0;
   /** The client takes no more messages, although it stays connected. */
   isStalled = false;
+  /** The ids of the messages that have reached the client, whether it has taken them or not. */
+  readonly received: Set<string> = new Set();
   readonly #part: Part;
   readonly #account: Account;
   readonly #reading: Reading;
@@ -97,7 +106,7 @@ export class MqttReader {
 
   #open(isCleanStart: boolean): void {
     const { stage, actor } = this.#part;
-    const { clientId, expirySeconds } = this.#reading;
+    const { clientId, expirySeconds, qos = 1 } = this.#reading;
     let isAccepted = false;
     const onClose = (): void => {
       link.close();
@@ -107,7 +116,7 @@ export class MqttReader {
     };
     const onPacket = (packet: Packet): void => {
       if (packet.cmd === 'connack') isAccepted = packet.reasonCode === 0;
-      if (packet.cmd === 'suback' && packet.granted[0] !== 1) onClose();
+      if (packet.cmd === 'suback' && packet.granted[0] !== qos) onClose();
       else if (isAccepted && this.#link === link) this.#onPacket(link, packet);
     };
     const link: MqttLink = new MqttLink(stage, { client: actor, version: 5, latencyMs: LATENCY_MS, onPacket, onClose });
@@ -118,18 +127,20 @@ export class MqttReader {
 
   #onPacket(link: MqttLink, packet: Packet): void {
     const { actor } = this.#part;
-    const { filter, workMs } = this.#reading;
+    const { filter, workMs, qos = 1 } = this.#reading;
     if (packet.cmd === 'connack' && !packet.sessionPresent)
-      link.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: filter, qos: 1 }] });
+      link.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: filter, qos }] });
     else if (packet.cmd === 'connack' || packet.cmd === 'suback') {
       this.isSubscribed = true;
       if (this.recoveredMs === NEVER) this.recoveredMs = actor.nowMs;
-    } else if (packet.cmd === 'publish') {
+    } else if (packet.cmd === 'pubrel') link.send({ cmd: 'pubcomp', messageId: packet.messageId ?? 0, reasonCode: 0 });
+    else if (packet.cmd === 'publish') {
+      this.received.add(idOf(packet.payload));
       this.#busyUntilMs = Math.max(this.#busyUntilMs, actor.nowMs) + workMs;
       actor.after(this.#busyUntilMs - actor.nowMs, () => {
         if (this.#link !== link || this.isStalled) return;
         this.#account.take(packet.payload, actor.nowMs);
-        link.send({ cmd: 'puback', messageId: packet.messageId ?? 0, reasonCode: 0 });
+        link.send({ cmd: qos === 1 ? 'puback' : 'pubrec', messageId: packet.messageId ?? 0, reasonCode: 0 });
       });
     }
   }

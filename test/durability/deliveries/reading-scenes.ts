@@ -1,3 +1,4 @@
+import { IN_DOUBT } from './balance.js';
 import type { Account, Entry } from './book.js';
 import { kafkaProducer } from './log-scenes.js';
 import { MqttReader, mqttPublisher } from './mqtt-clients.js';
@@ -79,6 +80,35 @@ export async function workers(part: Part, sessions: 'clean' | 'persistent', hasD
   for (const reader of members) await reader.connect();
   await part.ready();
   await Promise.all([burst(part, account, send, count), ...dying.map(die)]);
+  await part.calm();
+  for (const reader of steady) await reader.connect();
+  await part.drain(account, send);
+  for (const reader of steady) reader.end();
+  close();
+}
+
+/** Clean members read a burst with QoS 2. One of them leaves with jobs that it has not acknowledged, and those end with its session. */
+export async function qos2Workers(part: Part): Promise<void> {
+  const { name, actor, limits, round } = part;
+  const topic = `work/${name}/jobs`;
+  const count = limits.queueMax * part.pick([4, 12]);
+  const account = part.open('clean workers with QoS 2');
+  const reading = { filter: `$share/${name}/${topic}`, expirySeconds: 0, workMs: READING_MS / count, qos: 2 } as const;
+  const members = [0, 1, 2].map((number) => new MqttReader(part, account, { ...reading, clientId: `${name}-${number}` }));
+  const [leaving, ...steady] = members;
+  account.excuseOf = (entry) => {
+    if (wasCutOff(part, members, entry)) return 'uncounted';
+    return [...(leaving.received.has(entry.id) ? [SESSION_ENDED] : []), ...(round.hasFaults ? [IN_DOUBT] : [])];
+  };
+  const { send, close } = mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic, qos: 2 });
+  for (const reader of members) await reader.connect();
+  await part.ready();
+  actor.after(part.pick([0, 250]), () => {
+    leaving.isStalled = true;
+  });
+  await burst(part, account, send, count);
+  await actor.sleep(part.pick([300, 600]));
+  leaving.leave();
   await part.calm();
   for (const reader of steady) await reader.connect();
   await part.drain(account, send);

@@ -40,6 +40,8 @@ export class Round {
   phase: 'subscribing' | 'faults' | 'calm' = 'subscribing';
   /** The caller sets this before it kills or restarts a shard or a process. */
   hasCrashed = false;
+  /** The caller sets this before any fault, also a crash. */
+  hasFaults = false;
   readonly #actor: Actor;
   readonly #playing = new Set<Part>();
   #dropsBefore: Drops = new Map();
@@ -71,11 +73,17 @@ export class Round {
     this.phase = 'calm';
     await this.#waitFor(() => this.#playing.size === 0);
     if (this.#playing.size > 0) return [...this.#playing].map(({ name }) => ({ kind: 'stuck', text: `${name} does not end` }));
+    const { hasCrashed, hasFaults } = this;
     // The last sessions have just ended, and the broker may still be counting what waited for them.
     for (const untilMs = this.#actor.nowMs + patienceMs; ; ) {
       await this.#actor.sleep(QUIET_MS);
       const drops = new Map([...(await readDrops())].map(([reason, count]) => [reason, count - (this.#dropsBefore.get(reason) ?? 0)]));
-      const findings = balance(this.accounts, { drops, mayBeHigh: this.hasCrashed, mayBeLow: this.hasCrashed && !readsKilledCounters });
+      const findings = balance(this.accounts, {
+        drops,
+        mayBeHigh: hasCrashed,
+        mayDoubt: hasFaults,
+        mayBeLow: hasCrashed && !readsKilledCounters,
+      });
       if (this.#actor.nowMs >= untilMs || !findings.some(({ kind }) => kind.startsWith('uncounted'))) return findings;
     }
   }

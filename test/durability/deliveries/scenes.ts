@@ -2,8 +2,11 @@ import type { Random } from '../../../src/base/random.js';
 import { amqpQueue } from './amqp-scene.js';
 import { kafkaConsumer, rocketMqConsumer } from './log-scenes.js';
 import { cappedQueue, endingSession, sleeper } from './offline-scenes.js';
-import { lastWorkersDie, slowReader, workers } from './reading-scenes.js';
+import { lastWorkersDie, qos2Workers, slowReader, workers } from './reading-scenes.js';
 import type { Scene } from './round.js';
+
+/** This scene is not drawn by `drawScenes`, so that the seeds that have found faults keep their other scenes. */
+export const QOS_2_SCENE = 'qos2-workers';
 
 /** The bursts of these scenes exceed the queue limit, so it must not apply to active readers. */
 export const BURST_SCENES: Readonly<Record<string, Scene>> = {
@@ -15,6 +18,7 @@ export const BURST_SCENES: Readonly<Record<string, Scene>> = {
   'durable-workers': (part) => workers(part, 'persistent', false),
   'clean-worker-dies': (part) => workers(part, 'clean', true),
   'durable-worker-dies': (part) => workers(part, 'persistent', true),
+  [QOS_2_SCENE]: qos2Workers,
 };
 
 /** Each scene has one publisher and one receiver, and states which of its messages may be lost for which reasons. */
@@ -37,6 +41,6 @@ export const SCENES: Readonly<Record<string, Scene>> = {
 
 /** Draws the names of different scenes. With few of them, the surplus of one scene's count seldom hides the shortfall of another's. */
 export function drawScenes(random: Random, count: number): string[] {
-  const names = Object.keys(SCENES);
+  const names = Object.keys(SCENES).filter((name) => name !== QOS_2_SCENE);
   return Array.from({ length: count }, () => names.splice(random.below(names.length), 1)[0]);
 }

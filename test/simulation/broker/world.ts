@@ -73,6 +73,7 @@ export class World implements Stage {
       const { kind } = step;
       const forMs = ('forMs' in step ? step.forMs : 0) + (['hop', 'vanish', 'change-stream'].includes(kind) ? 0 : aftermathMs);
       if (isFault(kind)) this.history.faults.push({ kind, fromMs: director.nowMs, toMs: director.nowMs + forMs });
+      if (ledger !== null && isFault(kind)) ledger.hasFaults = true;
       if (ledger !== null && CRASHES.some((crash) => crash === kind)) ledger.hasCrashed = true;
       if (tiered?.take(step, machine) === true) continue;
       if (step.kind === 'change-stream') void machine.changeStreams((streams) => changeStream(streams, step, tiered?.newStream ?? {}));

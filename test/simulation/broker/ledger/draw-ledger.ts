@@ -1,5 +1,5 @@
 import { SeededRandom } from '../../../../src/base/random.js';
-import { BURST_SCENES, drawScenes } from '../../../durability/deliveries/scenes.js';
+import { BURST_SCENES, drawScenes, QOS_2_SCENE } from '../../../durability/deliveries/scenes.js';
 import { type Choices, drawPlan } from '../draw-plan.js';
 import type { Fault, Plan, Step } from '../plan.js';
 
@@ -25,6 +25,7 @@ export function drawLedgerPlan(seed: number, choices: Choices): Plan {
   const lanes = Math.max(shards, Math.min(usual.setup.lanes, 5));
   const limitsActiveReaders = !names.some((name) => name in BURST_SCENES);
   const ledger = { segmentBytes: 2 ** 14, queueMax: 10 + random.below(21), limitsActiveReaders };
+  if (!limitsActiveReaders && random.below(3) === 0) scenes.push({ kind: 'ledger-scene', scene: QOS_2_SCENE, atMs: 0 });
   const setup = { ...usual.setup, shards, lanes, segmentBytes: ledger.segmentBytes, ledger };
   return { seed, setup, profiles: {}, steps: [...scenes, ...faults] };
 }
