@@ -18,7 +18,8 @@ A refused message counts each time that its client sends it. Sinks count their [
 const TAIL = `
 A persistent session counts \`queue-full\`, \`expired\` and \`retention\` when it reads on or ends. These counts can be too high: after a
 crash or a reconnect, and when several filters of a session match one message. \`session-ended\` includes messages that were sent and not
-acknowledged, which the client may have got.
+acknowledged, which the client may have got. \`in-doubt\` is an upper limit: a member that stays connected usually gets these messages.
+The drops of a shared subscription belong to no client, so \`explain\` does not show them.
 
 ## Losses that are not counted
 
@@ -26,7 +27,7 @@ acknowledged, which the client may have got.
 | --- | --- |
 | A client unsubscribes while messages wait for it, or is offline when a QoS 0 message is published | MQTT does not owe it these messages. |
 | A shard or process dies, and with it the clean sessions that it has | Their clients lose the connection, and MQTT ends these sessions. Counters start again at 0 with the process. |
-| A process dies, and a stream has \`storage = "memory"\` or \`flush = "interval"\` | The [stream](streams.md) was set to acknowledge what is not on the disk. |
+| A process dies and a stream has \`flush = "interval"\`, or a stream in memory loses its shard or leader | The [stream](streams.md) was set to acknowledge what is not on the disk. |
 | A session ends while a lane of the cluster is down or changes its leader | The messages that waited in that lane may be missing from \`session-ended\`. |
 | A process dies while its disk has no room at all, just after a size limit has removed a segment | The segment had to go before the index of its kept messages could be stored. |
 | Retention passes a consumer of Kafka, RocketMQ or an AMQP stream | Its next read tells it that the log starts later. |

@@ -165,7 +165,7 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     reason: 'in-doubt',
     of: 'delivery',
     sentence:
-      'it was QoS 2, and a clean member of a shared subscription had not acknowledged it when a shard, leader or link was replaced; it may have arrived, so no other member may get it',
+      'it was QoS 2, and on its way to a shared subscriber with a clean session when its queue lost a leader, link or commit; it may have arrived, so no other member may get it',
     settings: [],
   },
   noSubscriber: {

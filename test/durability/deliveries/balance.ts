@@ -35,6 +35,7 @@ export function balance(accounts: readonly Account[], { drops, mayBeHigh, mayDou
   const counted = `counted: ${[...drops].flatMap(([reason, count]) => (count > 0 ? [`${count} ${reason}`] : [])).join(', ') || 'nothing'}`;
   return [
     ...accounts.flatMap(findLost),
+    ...accounts.flatMap(findRepeated),
     ...(mayBeLow ? [] : findUncounted(gaps, drops)),
     ...(mayBeHigh ? [] : findOvercounted(gaps, mayDoubt === true ? new Map([...drops, [IN_DOUBT, 0]]) : drops)),
   ].map(({ kind, text }) => ({ kind, text: `${text}; ${counted}` }));
@@ -45,6 +46,10 @@ function findLost({ kind, name, entries, overdue }: Account): LedgerFinding[] {
   const [{ id, acknowledgedMs }] = overdue;
   const text = `${name} misses ${overdue.length} of ${entries.length} messages, first ${id}, acknowledged at ${acknowledgedMs.toFixed(1)}`;
   return [{ kind: `lost: ${kind}`, text }];
+}
+
+function findRepeated({ kind, name, repeated }: Account): LedgerFinding[] {
+  return repeated.length === 0 ? [] : [{ kind: `repeated: ${kind}`, text: `${name} got ${repeated.join(', ')} twice with QoS 2` }];
 }
 
 /** Counters name no receiver. So every set of reasons must have counted at least the losses that no other reason can explain. */

@@ -28,6 +28,9 @@ export class Account {
   readonly entries: Entry[] = [];
   /** When the receiver first took each message, by its id. An MQTT client takes a message by acknowledging it. */
   readonly takenMs: Map<string, number> = new Map();
+  /** The ids of the messages that have arrived more than once with QoS 2. */
+  readonly repeated: string[] = [];
+  readonly #receivedOnce = new Set<string>();
   excuseOf: (entry: Entry) => Excuse = () => [];
 
   constructor(kind: string, name: string) {
@@ -53,6 +56,13 @@ export class Account {
   take(payload: Buffer | string, nowMs: number): void {
     const id = idOf(payload);
     if (!this.takenMs.has(id)) this.takenMs.set(id, nowMs);
+  }
+
+  /** Notes a message that arrives with QoS 2. */
+  receiveOnce(payload: Buffer | string): void {
+    const id = idOf(payload);
+    if (this.#receivedOnce.has(id)) this.repeated.push(id);
+    this.#receivedOnce.add(id);
   }
 
   /** The age of a message when its receiver took the next one, which is the oldest that it can have been when it was dropped; else 0. */

@@ -85,6 +85,11 @@ export class MqttReader {
     this.#receiveMaximum = part.pick([2, 10, 100]);
   }
 
+  /** Whether the client has as many untaken messages as its Receive Maximum allows. Then no further one is on its way. */
+  get isFull(): boolean {
+    return [...this.received].filter((id) => !this.#account.takenMs.has(id)).length >= this.#receiveMaximum;
+  }
+
   /** Returns when the client has its subscription. */
   connect(isCleanStart: boolean = this.#reading.expirySeconds === 0): Promise<void> {
     if (this.#link === null) this.#open(isCleanStart);
@@ -136,6 +141,7 @@ export class MqttReader {
     } else if (packet.cmd === 'pubrel') link.send({ cmd: 'pubcomp', messageId: packet.messageId ?? 0, reasonCode: 0 });
     else if (packet.cmd === 'publish') {
       this.received.add(idOf(packet.payload));
+      if (qos === 2) this.#account.receiveOnce(packet.payload);
       this.#busyUntilMs = Math.max(this.#busyUntilMs, actor.nowMs) + workMs;
       actor.after(this.#busyUntilMs - actor.nowMs, () => {
         if (this.#link !== link || this.isStalled) return;

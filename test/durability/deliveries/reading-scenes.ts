@@ -98,7 +98,8 @@ export async function qos2Workers(part: Part): Promise<void> {
   const [leaving, ...steady] = members;
   account.excuseOf = (entry) => {
     if (wasCutOff(part, members, entry)) return 'uncounted';
-    return [...(leaving.received.has(entry.id) ? [SESSION_ENDED] : []), ...(round.hasFaults ? [IN_DOUBT] : [])];
+    const mayHaveBeenSent = leaving.received.has(entry.id) || !leaving.isFull;
+    return [...(mayHaveBeenSent ? [SESSION_ENDED] : []), ...(round.hasFaults ? [IN_DOUBT] : [])];
   };
   const { send, close } = mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic, qos: 2 });
   for (const reader of members) await reader.connect();

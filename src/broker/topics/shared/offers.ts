@@ -57,6 +57,10 @@ export class Offers {
     return this.#bySequence.size === 0 ? undefined : this.#bySequence.get(sequence);
   }
 
+  hasAnyTo(consumer: number): boolean {
+    return this.#byConsumer.has(consumer);
+  }
+
   /** Returns a copy of the offers to one consumer. */
   to(consumer: number): (readonly [Sequence, Offer])[] {
     return [...(this.#byConsumer.get(consumer) ?? [])];

@@ -5,7 +5,7 @@ import type { QueueMember } from './queue-member.js';
 
 /** With a hash strategy, a key moves to another member when its own member holds this many windows of messages. */
 const HASH_WINDOWS = 4;
-/** Clean members keep their keys beyond that, until they hold equal parts of this many bytes. */
+/** If all members have clean sessions, they keep their keys beyond that, until they hold equal parts of this many bytes. */
 const HASH_BACKLOG_BYTES = 16 * 1024 * 1024;
 /** Shorter ranges save little, so their messages go to the members in turn. */
 const RANGE_LENGTH_MIN = 8;

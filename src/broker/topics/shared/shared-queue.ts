@@ -176,6 +176,10 @@ export class SharedQueue implements QueuedGroup {
     } else part.release(sequence, member.consumer, this.#desk.host.nowMs());
   }
 
+  hasOffersTo({ consumer }: QueueMember): boolean {
+    return [...this.parts.values()].some(({ offers }) => offers.hasAnyTo(consumer));
+  }
+
   /**
    * Gives a member's messages to the others. The offers to a persistent member wait for their recall, and those to a clean one are settled.
    * @returns how many were settled.

@@ -70,7 +70,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (const [key, part] of QueuePart.restoreAll(log, filterOf, (damaged) => this.#onDamaged(damaged))) {
       const queue = this.#open(key);
       queue.parts.set(log.id, part);
-      if (part.inDoubt > 0) this.#countInDoubt(part);
+      if (part.inDoubt > 0) this.host.onDropped(part.inDoubt, 'in-doubt');
       queues.add(queue);
     }
     // A part whose beginning was not committed begins now. Nothing was promised of it yet.
@@ -166,8 +166,8 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       // A group that lost the commit has these messages again, and one that was reopened later is recalling its offers.
       const lost = member.isDurable ? parts.filter(([id, part]) => queue.parts.get(id) !== part).map(([id]) => id) : uncommitted;
       member.inHand = Math.max(0, member.inHand - given.remove(lost));
-      // Its shard has died, and `onFrontLost` has dealt with these messages. Whoever has its number now is another member.
-      if (this.#members.get(member.front)?.get(member.number)?.member !== member) return;
+      // Its front was lost, and `onFrontLost` has dealt with these messages. Whoever has its number now is another member.
+      if (!this.#isKnown(member)) return;
       if (given.sequences.length > 0) this.#send(member, given, given.frames);
       else if (member.isGone) this.#maybeForget(queue, member);
     });
@@ -315,11 +315,20 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
 
   /** A member that has left is remembered as long as it has something. */
   #maybeForget(queue: SharedQueue, member: QueueMember): void {
-    if (member.inHand === 0 && member.heldBatches === 0 && this.#members.get(member.front)?.get(member.number)?.member === member)
-      this.#forget(queue, member);
+    if (member.inHand > 0 || member.heldBatches > 0) return;
+    const forget = (): void => {
+      if (this.#isKnown(member)) this.#forget(queue, member);
+    };
+    // `inHand` is too low if the member has finished messages of an earlier leader. So its front may still give offered messages back.
+    if (!member.isDurable && queue.hasOffersTo(member)) this.host.whenFrontsCaughtUp([member.front], forget);
+    else forget();
   }
 
-  /** @returns how many QoS 2 messages end with a clean member. If the member has left, its own shard has counted them. */
+  #isKnown(member: QueueMember): boolean {
+    return this.#members.get(member.front)?.get(member.number)?.member === member;
+  }
+
+  /** @returns how many offers to a clean member were settled. If the member has left, its front has counted them as `session-ended`. */
   #forget(queue: SharedQueue, member: QueueMember): number {
     member.isGone = true;
     this.#members.get(member.front)?.delete(member.number);
@@ -331,13 +340,6 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     if (queue.isTransient && queue.isQueued && queue.members.all.length === 0) this.#placement.remove(queue);
     if (!queue.isQueued && queue.members.all.length === 0) this.#byKey.delete(queue.key);
     return settled;
-  }
-
-  /** Counts after the commit, because the next lead finds the same offers if the commit is lost. */
-  #countInDoubt({ log, inDoubt }: QueuePart): void {
-    this.host.whenCommitted([log], (lost) => {
-      if (lost.length === 0) this.host.onDropped(inDoubt, 'in-doubt');
-    });
   }
 
   #open(key: string): SharedQueue {

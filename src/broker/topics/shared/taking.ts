@@ -41,7 +41,7 @@ interface Recall {
 
 const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', feature: 'one-broker', whenLeadEnds: 'unknown' };
 const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front', feature: 'one-broker' };
-/** The answer proves that the front has read what was given to it before. */
+/** The answer proves that the front has read what was given to it before, and has sent back what it could not use. */
 const CATCH_UP: FrontKind<null, true> = { name: 'shared-catch-up', feature: 'one-broker' };
 
 /** Opens the queues of each group when its lead begins, drops them when it ends, and answers their requests. Once, before the shard starts. */
@@ -76,7 +76,10 @@ export function leadQueues(context: ShardContext): void {
   peers.serveFront(RECALL_AT_FRONT, (recall) =>
     afterLinksFlushed(peers, peers.isClustered ? [recall.group] : [], () => giveUpOffers(context, recall)),
   );
-  peers.serveFront(CATCH_UP, (_request, answer) => answer(true));
+  peers.serveFront(CATCH_UP, (_request, answer) => {
+    context.doneLines.flush();
+    answer(true);
+  });
 }
 
 function giveUpOffers(context: ShardContext, { session: [key, uid], group, ticket }: Recall): void {

@@ -34,7 +34,7 @@ test('shared queues: after a kill, the unacknowledged QoS 2 jobs of a clean memb
   await broker.kill();
   await broker.start();
   await eventually('the jobs are counted', async () => (await countInDoubt(broker)) === JOBS.length);
-  await broker.kill();
+  await broker.stop();
   await broker.start();
 
   const next = await RawClient.connect(context, broker.url);

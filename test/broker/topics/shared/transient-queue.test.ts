@@ -40,3 +40,25 @@ test('queue of clean sessions: it outlasts a broken link to its members', () => 
   queues.onOrder(FRONT, JOIN);
   assert.deepEqual([queues.view(KEY)?.waiting, dropped], [3, []]);
 });
+
+test('queue of clean sessions: a member that has left can give back QoS 2 jobs, also after finishing those of an earlier leader', () => {
+  const { queues, dropped } = openQueue();
+  const given: number[] = [];
+  const catchingUp: (() => void)[] = [];
+  queues.host = {
+    ...queues.host,
+    makeFrame: () => 2,
+    give: (_front, { sequences }) => given.push(...sequences),
+    whenFrontsCaughtUp: (_fronts, done) => catchingUp.push(done),
+  };
+  const report = (finished: number, released: number[]): void =>
+    queues.onOrder(FRONT, { kind: 'shared-done', members: [{ member: 2, settled: [], finished, released, refused: [] }] });
+  queues.onOrder(FRONT, { ...JOIN, member: 2, qos: 2, window: 3 });
+  queues.turn();
+  assert.deepEqual(given, [1, 2, 3]);
+  report(3, []);
+  queues.onOrder(FRONT, { kind: 'shared-leave', member: 2 });
+  report(0, [0, 1, 0, 2, 0, 3]);
+  for (const done of catchingUp) done();
+  assert.deepEqual([queues.view(KEY)?.waiting, queues.view(KEY)?.members.length, dropped], [3, 1, []]);
+});
