@@ -69,6 +69,8 @@ export class Round {
   /** The caller causes no more faults. */
   async finish(): Promise<LedgerFinding[]> {
     const { stage, patienceMs, readDrops, readsKilledCounters } = this.parts;
+    // The broker and its clients need a moment to notice a crash that has just happened.
+    if (this.hasCrashed) await this.#actor.sleep(BACK_OFF_MS);
     await this.#waitFor(() => stage.machine.isHealthy);
     this.phase = 'calm';
     await this.#waitFor(() => this.#playing.size === 0);
