@@ -1,42 +1,35 @@
 import type { Sequence } from '../../../journal/ports.js';
+import type { TakenSequences } from './taken-sequences.js';
+
+/*
+  A session reads a part of the log again when it has given messages back, has slept or has moved. It must not count the losses in that part
+  twice. So its cursor marks one sequence for each counted loss, at the end of the gap. The marks are settled stretches without any record,
+  and therefore stay with the cursor wherever it goes.
+*/
 
 /** Records that the log has lost directly before the sequence `end`. */
 export type Gap = readonly [end: Sequence, count: number];
 
 /**
- * Takes the records out of the gaps that the session has had from the log before: they are delivered, in flight or counted.
+ * Marks the losses of one read of the log.
  * @param found the sequences that the read has returned, rising.
- * @param taken the sequences that the session has had, rising.
+ * @param from the sequence at which the read began to count.
+ * @returns the number of losses that the session has neither counted before, nor taken while the log still had them.
  */
-export function withoutTaken(gaps: readonly Gap[], found: Float64Array, taken: readonly Sequence[]): Gap[] {
-  const isFound = new Set(found);
-  const rest: Gap[] = [];
+export function markLosses(taken: TakenSequences, gaps: readonly Gap[], found: Float64Array, from: Sequence): number {
+  let fresh = 0;
+  let start = from;
   let at = 0;
   for (const [end, count] of gaps.toSorted(([left], [right]) => left - right)) {
-    let own = 0;
-    for (; at < taken.length && taken[at] < end; at += 1) own = isFound.has(taken[at]) ? 0 : own + 1;
-    if (count > own) rest.push([end, count - own]);
+    for (; at < found.length && found[at] < end; at += 1) start = Math.max(start, found[at] + 1);
+    const own = taken.between(start, end);
+    const lost = count - own.length;
+    const marked = taken.countMarks(start, end);
+    if (lost > marked) {
+      fresh += lost - marked;
+      taken.mark(Math.max(end - lost, start, (own.at(-1) ?? -1) + 1), end);
+    }
+    start = Math.max(start, end);
   }
-  return rest;
-}
-
-/** The losses that one cursor has counted. A session that gives messages back reads that part of the log again, and must not count them twice. */
-export class CountedLosses {
-  #gaps: readonly Gap[] = [];
-  /** The counted losses that the log will report again. */
-  #credit = 0;
-
-  /**
-   * Takes the gaps of a read that began at `from`.
-   * @param floor the cursor never goes back below it.
-   * @returns the losses that are new.
-   */
-  take(gaps: readonly Gap[], from: Sequence, floor: Sequence): number {
-    for (const [end, count] of this.#gaps) if (end > from) this.#credit += count;
-    this.#gaps = [...this.#gaps.filter(([end]) => end > floor && end <= from), ...gaps];
-    const reported = gaps.reduce((sum, [, count]) => sum + count, 0);
-    const known = Math.min(this.#credit, reported);
-    this.#credit -= known;
-    return reported - known;
-  }
+  return fresh;
 }

@@ -1,6 +1,6 @@
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { Arrivals } from './arrivals.js';
-import { CountedLosses, type Gap, withoutTaken } from './counted-losses.js';
+import { type Gap, markLosses } from './counted-losses.js';
 import { type SettledStretch, TakenSequences } from './taken-sequences.js';
 
 /* A device gets its messages from few of its groups. The cursors of all others share these objects, which stay empty. */
@@ -22,8 +22,6 @@ export class GroupCursor {
   isLive = false;
   /** What waited when the client came back is below: the limits of the queue are about that. */
   waitedBelow: Sequence = 0;
-  /** Null until the log has lost a record of the session. */
-  #losses: CountedLosses | null = null;
   /** The cursor has skipped from here without learning what the log has lost. It is -1 otherwise. */
   #skippedFrom: Sequence = -1;
   #arrivals: Arrivals = NO_ARRIVALS;
@@ -60,13 +58,14 @@ export class GroupCursor {
   countLosses(gaps: readonly Gap[], found: Float64Array): number {
     const from = this.lossesFrom;
     this.#skippedFrom = -1;
-    if (gaps.length === 0) return this.#losses?.take(gaps, this.fetched, this.floor) ?? 0;
-    const taken: Sequence[] = [];
-    this.forEach((sequence) => {
-      if (sequence >= from) taken.push(sequence);
-    });
-    this.#losses ??= new CountedLosses();
-    return this.#losses.take(withoutTaken(gaps, found, taken), this.fetched, this.floor);
+    if (gaps.length === 0) return 0;
+    this.#taken = writable(this.#taken);
+    return markLosses(this.#taken, gaps, found, from);
+  }
+
+  /** The losses beyond the position of the cursor that it has counted already. */
+  get countedAhead(): number {
+    return this.#taken.countMarks(this.#next, Number.POSITIVE_INFINITY);
   }
 
   /** Passes over records without reading them. */

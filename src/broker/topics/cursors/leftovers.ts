@@ -17,7 +17,7 @@ export function countLeftovers({ peers }: ShardContext, durable: DurableSession,
   const taken = cursors.reduce((sum, cursor) => sum + cursor.countFrom(cursor.next), 0);
   const from = cursors.map(({ group, next }) => [group, next] as const);
   let waiting = 0;
-  let lost = 0;
+  let lost = -cursors.reduce((sum, { countedAhead }) => sum + countedAhead, 0);
   askAll(
     peers.byLeader(from, ([group]) => group),
     (ofLeader, settle) =>

@@ -8,8 +8,10 @@ const NO_FLAGS: boolean[] = [];
 const NO_STRETCHES: SettledStretch[] = [];
 /** Once this many sequences are taken, the settled ones are stored as stretches. */
 const SINGLE_MAX = 1024;
+/** Beyond this many stretches no loss is marked, so it may be counted again. */
+const STRETCHES_MAX = 1024;
 
-/** From `first` to `last` each record is settled, or does not concern the session; `count` of them do. */
+/** From `first` to `last` each record is settled, or does not concern the session; `count` of them do. See also counted-losses.ts. */
 export type SettledStretch = readonly [first: Sequence, last: Sequence, count: number];
 
 /**
@@ -36,7 +38,7 @@ export class TakenSequences {
 
   has(sequence: Sequence): boolean {
     if (this.#placeOf(sequence) >= 0) return true;
-    return this.#stretches.length > 0 && this.#stretches.some(([first, last]) => first <= sequence && sequence <= last);
+    return this.skipStretches(sequence) > sequence;
   }
 
   /** Beside what `forEach` visits. */
@@ -56,10 +58,36 @@ export class TakenSequences {
     return count;
   }
 
+  /** Returns the single sequences from `from` to before `to`. */
+  between(from: Sequence, to: Sequence): Sequence[] {
+    return this.#sequences.slice(this.#placeAfter(from - 1), this.#placeAfter(to - 1));
+  }
+
+  /** Counts the sequences from `from` to before `to` that stand for counted losses. */
+  countMarks(from: Sequence, to: Sequence): number {
+    let marks = 0;
+    for (const [first, last, count] of this.#stretchesIn(from, to))
+      if (count === 0) marks += Math.min(last + 1, to) - Math.max(first, from);
+    return marks;
+  }
+
+  /** Marks the sequences from `from` to before `to` as counted losses. No single sequence may lie among them. */
+  mark(from: Sequence, to: Sequence): void {
+    if (from >= to || this.#stretches.length >= STRETCHES_MAX) return;
+    // Marks that touch are joined.
+    const joined = this.#stretchesIn(from - 1, to + 1).filter(([first, last, count]) => count === 0 || (last >= from && first < to));
+    if (joined.some(([, , count]) => count > 0)) return;
+    const first = Math.min(from, joined[0]?.[0] ?? from);
+    const last = Math.max(to - 1, joined.at(-1)?.[1] ?? 0);
+    if (this.#stretches === NO_STRETCHES) this.#stretches = [];
+    this.#stretches.splice(this.#stretchFrom(first), joined.length, [first, last, 0]);
+  }
+
   /** Returns the first sequence from `next` on that is in no stretch. */
   skipStretches(next: Sequence): Sequence {
+    const stretches = this.#stretches;
     let after = next;
-    if (this.#stretches.length > 0) for (const [first, last] of this.#stretches) if (first <= after && after <= last) after = last + 1;
+    for (let at = this.#stretchFrom(next); at < stretches.length && stretches[at][0] <= after; at += 1) after = stretches[at][1] + 1;
     return after;
   }
 
@@ -147,6 +175,26 @@ export class TakenSequences {
       this.#head = 0;
     }
     while (this.#stretches.length > 0 && this.#stretches[0][1] < this.floor(next)) this.#stretches.shift();
+  }
+
+  /** Returns the stretches that have a sequence from `from` to before `to`. */
+  #stretchesIn(from: Sequence, to: Sequence): SettledStretch[] {
+    const start = this.#stretchFrom(from);
+    let end = start;
+    while (from < to && end < this.#stretches.length && this.#stretches[end][0] < to) end += 1;
+    return this.#stretches.slice(start, end);
+  }
+
+  /** Returns the place of the first stretch that does not end before the sequence. */
+  #stretchFrom(sequence: Sequence): number {
+    let low = 0;
+    let high = this.#stretches.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#stretches[middle][1] < sequence) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   /** First place whose sequence is above. */
