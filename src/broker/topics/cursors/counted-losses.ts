@@ -23,13 +23,23 @@ export function markLosses(taken: TakenSequences, gaps: readonly Gap[], found: F
   for (const [end, count] of gaps.toSorted(([left], [right]) => left - right)) {
     for (; at < found.length && found[at] < end; at += 1) start = Math.max(start, found[at] + 1);
     const own = taken.between(start, end);
-    const lost = count - own.length;
-    const marked = taken.countMarks(start, end);
-    if (lost > marked) {
-      fresh += lost - marked;
-      taken.mark(Math.max(end - lost, start, (own.at(-1) ?? -1) + 1), end);
+    const lost = count - own.length - taken.countMarks(start, end);
+    if (lost > 0) {
+      fresh += lost;
+      addMarks(taken, lost, Math.max(start, (own.at(-1) ?? -1) + 1), end);
     }
     start = Math.max(start, end);
   }
   return fresh;
+}
+
+/** Marks the last `count` sequences before `end` that have no mark yet, but none below `start`. */
+function addMarks(taken: TakenSequences, count: number, start: Sequence, end: Sequence): void {
+  let first = end;
+  for (let left = count; left > 0 && first > start; ) {
+    const below = Math.max(start, first - left);
+    left = taken.countMarks(below, first);
+    first = below;
+  }
+  taken.mark(first, end);
 }

@@ -16,8 +16,9 @@ export function countLeftovers({ peers }: ShardContext, durable: DurableSession,
   // These were delivered, or are in flight, although earlier ones were not.
   const taken = cursors.reduce((sum, cursor) => sum + cursor.countFrom(cursor.next), 0);
   const from = cursors.map(({ group, next }) => [group, next] as const);
+  const counted = new Map(cursors.map(({ group, countedAhead }) => [group, countedAhead]));
   let waiting = 0;
-  let lost = -cursors.reduce((sum, { countedAhead }) => sum + countedAhead, 0);
+  let lost = 0;
   askAll(
     peers.byLeader(from, ([group]) => group),
     (ofLeader, settle) =>
@@ -26,9 +27,11 @@ export function countLeftovers({ peers }: ShardContext, durable: DurableSession,
         ofLeader[0][0],
         { filters, from: ofLeader, isExact: true, skipsBytes: true },
         (groups) => {
-          for (const [, count, , , gone = 0] of groups ?? []) {
-            waiting += count;
-            lost += gone;
+          for (const [group, count, , , gone = 0] of groups ?? []) {
+            // A loss is still among the entries of its index until its segment has gone.
+            const known = counted.get(group) ?? 0;
+            waiting += Math.max(0, count - Math.max(0, known - gone));
+            lost += Math.max(0, gone - known);
           }
           settle();
         },

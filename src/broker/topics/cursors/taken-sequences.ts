@@ -73,10 +73,10 @@ export class TakenSequences {
 
   /** Marks the sequences from `from` to before `to` as counted losses. No single sequence may lie among them. */
   mark(from: Sequence, to: Sequence): void {
-    if (from >= to || this.#stretches.length >= STRETCHES_MAX) return;
+    if (from >= to) return;
     // Marks that touch are joined.
     const joined = this.#stretchesIn(from - 1, to + 1).filter(([first, last, count]) => count === 0 || (last >= from && first < to));
-    if (joined.some(([, , count]) => count > 0)) return;
+    if (joined.some(([, , count]) => count > 0) || (joined.length === 0 && this.#stretches.length >= STRETCHES_MAX)) return;
     const first = Math.min(from, joined[0]?.[0] ?? from);
     const last = Math.max(to - 1, joined.at(-1)?.[1] ?? 0);
     if (this.#stretches === NO_STRETCHES) this.#stretches = [];
@@ -139,9 +139,11 @@ export class TakenSequences {
     let isOpen = false;
     const add = ([first, last, count]: SettledStretch): void => {
       const before = stretches.at(-1);
-      if (isOpen && before !== undefined && first <= next) stretches[stretches.length - 1] = [before[0], last, before[2] + count];
+      // Marks of losses stay apart, because their length is their number.
+      if (isOpen && count > 0 && before !== undefined && first <= next)
+        stretches[stretches.length - 1] = [before[0], last, before[2] + count];
       else stretches.push([first, last, count]);
-      isOpen = true;
+      isOpen = count > 0;
     };
     const known = this.#stretches;
     let at = 0;

@@ -61,3 +61,26 @@ test('counted losses: a record that is counted by several filters never hides it
   assert.equal(cursor.countLosses([[4, 6]], Float64Array.of(2, 4)), 6);
   assert.deepEqual(cursor.stretches, [[3, 3, 0]]);
 });
+
+test('counted losses: a gap that grows between two readings counts only its growth', () => {
+  let cursor = new GroupCursor(0, 1);
+  const counts = [8, 10, 15].map((lost, round) => {
+    const end = 100 * (round + 1);
+    const count = read(cursor, [[end, lost]], [1], end);
+    cursor = wake(cursor);
+    return count;
+  });
+  assert.deepEqual([counts, cursor.countedAhead], [[8, 2, 5], 15]);
+});
+
+test('counted losses: their marks keep their number when thousands of settled records are joined', () => {
+  const cursor = new GroupCursor(0, 1);
+  read(cursor, [[10, 2]], [1], 10);
+  read(cursor, [[500, 3]], [], 500);
+  for (let sequence = 500; sequence < 3000; sequence += 1) {
+    cursor.take(sequence);
+    cursor.settle(sequence);
+  }
+  assert.ok(cursor.length < 1100, 'records were joined');
+  assert.equal(wake(cursor).countedAhead, 5);
+});
