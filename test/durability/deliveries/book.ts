@@ -28,6 +28,8 @@ export class Account {
   readonly entries: Entry[] = [];
   /** When the receiver first took each message, by its id. An MQTT client takes a message by acknowledging it. */
   readonly takenMs: Map<string, number> = new Map();
+  /** How often the receiver has taken a message. A message that is delivered again counts again. */
+  takes = 0;
   /** The ids of the messages that have arrived more than once with QoS 2. */
   readonly repeated: string[] = [];
   readonly #receivedOnce = new Set<string>();
@@ -55,6 +57,7 @@ export class Account {
 
   take(payload: Buffer | string, nowMs: number): void {
     const id = idOf(payload);
+    this.takes += 1;
     if (!this.takenMs.has(id)) this.takenMs.set(id, nowMs);
   }
 

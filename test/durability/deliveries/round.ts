@@ -150,13 +150,13 @@ export class Part {
 
   /** Sends a last message for which no excuse holds, so that the receiver reads past all that it has lost, and waits for the receiver. */
   async drain(account: Account, send: Send): Promise<void> {
-    const { entries, takenMs, excuseOf } = account;
+    const { entries, excuseOf } = account;
     const count = entries.length;
     account.excuseOf = (entry) => (entry.index < count ? excuseOf(entry) : []);
     do await this.publish(account, send, 1, 1, 0);
     while (entries.at(-1)?.acknowledgedMs === NEVER);
     for (let taken = -1, sinceMs = 0; ; await this.actor.sleep(2 * BACK_OFF_MS)) {
-      if (takenMs.size > taken) [taken, sinceMs] = [takenMs.size, this.actor.nowMs];
+      if (account.takes > taken) [taken, sinceMs] = [account.takes, this.actor.nowMs];
       const quietMs = this.actor.nowMs - sinceMs;
       if (quietMs >= this.round.parts.patienceMs || (quietMs >= QUIET_MS && account.overdue.length === 0)) return;
     }
