@@ -1,6 +1,6 @@
 import type { Steps } from '../../../base/steps.js';
 import { routingName } from '../../../base/tenant-names.js';
-import type { GroupId } from '../../../journal/ports.js';
+import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { topicBytesOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { Receiver } from '../../core/model.js';
@@ -26,9 +26,20 @@ export function deliverToPersistent(context: ShardContext, plan: Plan): void {
   context.deliveries.add(persistent);
 }
 
+export interface MissedRecord {
+  readonly group: GroupId;
+  readonly sequence: Sequence;
+  readonly tenant: string;
+  readonly frame: Uint8Array;
+  readonly publishedMs: number;
+}
+
 /** Delivers a record that was not pushed to the clean sessions that had subscribed when it was published. */
-export function deliverMissed(context: ShardContext, tenant: string, frame: Uint8Array, publishedMs: number): void {
+export function deliverMissed(context: ShardContext, { group, sequence, tenant, frame, publishedMs }: MissedRecord): void {
   takeFrame(context, null, topicBytesOf(frame, 0), frame, 5);
+  // A session whose queue is full keeps this position, and reads the record again later (sessions/overflow.ts).
+  context.run.logGroup = group;
+  context.run.sequence = sequence;
   const plan = context.plans.ofFrame(context.tenantOf(tenant), frame, 0);
   const routing = routingName(tenant, topicOfFrame(frame, 0));
   const { clean, latestSinceMs, hasNoLocal } = splitOf(context, plan);

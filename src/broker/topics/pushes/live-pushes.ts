@@ -148,7 +148,7 @@ export class LivePushes {
   #onPage(group: GroupId, catchUp: CatchUp, page: MissedPage): void {
     const context = this.#context;
     const { position } = catchUp;
-    this.#deliver(position, page);
+    this.#deliver(group, position, page);
     position.passTo(page.next);
     const nowMs = context.clock.monotonicMs();
     catchUp.answeredMs ??= nowMs;
@@ -176,13 +176,14 @@ export class LivePushes {
     );
   }
 
-  #deliver(position: PushPosition, { frames, records }: MissedPage): void {
+  #deliver(group: GroupId, position: PushPosition, { frames, records }: MissedPage): void {
     let offset = 0;
     for (const [sequence, timeMs, tenant] of records) {
       const frame = frames.subarray(offset, offset + frameLength(frames, offset));
       offset += frame.length;
       // A Kafka producer may have given the record any timestamp.
-      if (position.take(sequence)) deliverMissed(this.#context, tenant, frame, Math.max(timeMs, position.markedAtMs) + position.skewMs);
+      const publishedMs = Math.max(timeMs, position.markedAtMs) + position.skewMs;
+      if (position.take(sequence)) deliverMissed(this.#context, { group, sequence, tenant, frame, publishedMs });
     }
   }
 }
