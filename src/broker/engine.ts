@@ -413,6 +413,7 @@ export class BrokerEngine {
     context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
     context.holder.offline.onTick();
     context.streamChanges.onTick();
+    context.watches.onTick();
     releaseRuns(context);
     context.waiting.releaseFinished();
     context.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.

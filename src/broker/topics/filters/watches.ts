@@ -13,9 +13,14 @@ import { pagesOf, WatchRound } from './watch-round.js';
 
 /** The number of ended wants that one turn deletes. */
 const UNWATCH_STEP = 512;
+/** An index outlives its last session by one to two periods of this many ticks, so that the session's front can count what waited in it. */
+export const GRACE_TICKS = 5;
 
 /** @param isComplete every group that may have records of the filter has answered, so the session may sleep. */
 export type OnPlaced = (positions: GroupPositions, round: WatchRound, isComplete: boolean) => void;
+
+/** A want whose end is committed, with its count of ends at that time. */
+type Ended = readonly [want: Want, ends: number];
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters };
@@ -45,8 +50,11 @@ export class Watches {
   /** The round that collects watches, and those that are sent and not committed. */
   #open: WatchRound | null = null;
   readonly #inFlight = new Set<WatchRound>();
-  /** Wants whose end is committed, with their count of ends at that time. */
-  #ended: (readonly [Want, number])[] = [];
+  /** The wants that are to be unwatched. */
+  #ended: Ended[] = [];
+  /** Those that are still in their first and second period of grace. */
+  #graced: [first: Ended[], second: Ended[]] = [[], []];
+  #ticks = 0;
 
   constructor(host: Host) {
     this.#host = host;
@@ -86,13 +94,21 @@ export class Watches {
     for (const want of this.wants.of(home)) if (want.users === 0 && want.ends === 0) this.#end(want);
   }
 
-  /** Unwatches a want without users after the home's next commit. */
+  onTick(): void {
+    this.#ticks += 1;
+    if (this.#ticks % GRACE_TICKS !== 0) return;
+    const [first, second] = this.#graced;
+    this.#graced = [[], first];
+    if (second.length === 0) return;
+    if (this.#ended.length === 0) this.#host.later(() => this.#unwatchEnded());
+    this.#ended = this.#ended.concat(second);
+  }
+
+  /** Unwatches a want without users after the home's next commit and the time of grace. */
   #end(want: Want): void {
     want.ends += 1;
     const ended = [want, want.ends] as const;
-    const onCommitted = (): void => {
-      if (this.#ended.push(ended) === 1) this.#host.later(() => this.#unwatchEnded());
-    };
+    const onCommitted = (): void => void this.#graced[0].push(ended);
     // A change that is lost is written again in the turn of the loss.
     const wait = (): void => this.#host.leadership.whenCommitted(want.home, onCommitted, wait);
     wait();

@@ -10,7 +10,7 @@ import { ShardFilters } from '../../../../src/broker/topics/filters/shard-filter
 import { StreamChanges } from '../../../../src/broker/topics/filters/stream-changes.js';
 import type { Want } from '../../../../src/broker/topics/filters/wants.js';
 import { PAGE_FILTERS_MAX } from '../../../../src/broker/topics/filters/watch-requests.js';
-import { type OnPlaced, Watches } from '../../../../src/broker/topics/filters/watches.js';
+import { GRACE_TICKS, type OnPlaced, Watches } from '../../../../src/broker/topics/filters/watches.js';
 import { AWAIT_CATCH_UP } from '../../../../src/broker/topics/pushes/ports.js';
 import { PushDrain } from '../../../../src/broker/topics/pushes/push-drain.js';
 import type { StreamDefinition } from '../../../../src/broker/topics/streams/definition.js';
@@ -126,9 +126,11 @@ class FilterRig {
     return this.rig.journal.groups.map((log) => Array.from(filterRows(log), ([filter]) => filter));
   }
 
-  async settle(): Promise<void> {
+  /** @param ticks how many pass in each step. By default they end the grace of unused indexes. */
+  async settle(ticks = 2 * GRACE_TICKS): Promise<void> {
     // One commit may cause the next. No conversation here has more steps than this.
     for (let step = 0; step < 10; step += 1) {
+      for (let tick = 0; tick < ticks; tick += 1) this.watches.onTick();
       for (const run of this.#later.splice(0)) run();
       await this.rig.settle();
     }
@@ -173,6 +175,17 @@ test('watches: row and index go with the last subscription, unless another one c
   await rig.settle();
   assert.deepEqual([rig.rows[1], [...log.indexKeys()]], [[], []]);
   assert.ok(rig.filters.isEmpty);
+});
+
+test('watches: an index outlasts the commit of its last session, so that the messages in it can still be counted', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs');
+  const log = rig.rig.journal.groups[1];
+  log.openIndex('jobs');
+  rig.watches.remove(rig.want('jobs'));
+  await rig.settle(0);
+  assert.deepEqual([...log.indexKeys()], ['jobs']);
+  await rig.settle();
+  assert.deepEqual([...log.indexKeys()], []);
 });
 
 test('watches: a start removes the rows that no restored session has, however many there are', async () => {
