@@ -37,7 +37,8 @@ export class RecordKeeper {
   readonly #parts: KeeperParts;
   #claims: ReadonlyMap<GroupId, GroupClaims> = new Map();
   #surveyedMs = Number.NEGATIVE_INFINITY;
-  #surveyTookMs = 0;
+  /** How long the last two surveys took. The shorter time counts, because one may have waited for a shard that was starting or silent. */
+  #surveysTookMs: readonly [number, number] = [0, 0];
   /** The jobs for the next pass. Retention asks for them again in each of its rounds. */
   readonly #cuts = new Map<Partition, Cut>();
   readonly #removals = new Map<Lane, Set<SegmentId>>();
@@ -120,7 +121,7 @@ export class RecordKeeper {
   }
 
   #isStale({ ms, times }: { readonly ms: number; readonly times: number }): boolean {
-    return this.#parts.clock.monotonicMs() - this.#surveyedMs > Math.max(ms, times * this.#surveyTookMs);
+    return this.#parts.clock.monotonicMs() - this.#surveyedMs > Math.max(ms, times * Math.min(...this.#surveysTookMs));
   }
 
   #covers(group: Group, end: Sequence): boolean {
@@ -134,7 +135,7 @@ export class RecordKeeper {
   *#sweepBefore(jobs: Work, beganMs: number, groups: readonly Group[]): Work {
     for (const group of groups) if (hasLeftovers(group)) yield* sweep(group, this.#claimsOf(group));
     this.#surveyedMs = this.#parts.clock.monotonicMs();
-    this.#surveyTookMs = this.#surveyedMs - beganMs;
+    this.#surveysTookMs = [this.#surveysTookMs[1], this.#surveyedMs - beganMs];
     yield* jobs;
   }
 
