@@ -22,6 +22,8 @@ export class RealMachine {
   isHealthy = false;
   /** Changes of streams that the broker has confirmed. */
   streamChanges = 0;
+  /** How far the clock of the clients is behind real time. What arrives on a socket is delayed by it, and so gets its real time. */
+  clockLagMs: () => number = () => 0;
   readonly #disk: Disk | null;
   readonly #sockets = new Set<Socket>();
   /** The partitions that were last asked for, by stream. They only grow, whether a change was made or lost. */
@@ -73,7 +75,7 @@ export class RealMachine {
     const listener = protocol === 'rocketmq' ? 'rocketmq.broker' : `${protocol}.tcp`;
     const socket = connect({ host: '127.0.0.1', port: this.broker.portOf(listener), noDelay: true });
     let isClosed = false;
-    const tell = (run: () => void): void => void client.after(0, () => isClosed || run());
+    const tell = (run: () => void): void => void client.after(this.clockLagMs(), () => isClosed || run());
     this.#sockets.add(socket);
     socket.on('data', (bytes) => {
       if (protocol === 'mqtt' && ACKNOWLEDGEMENTS.includes(bytes[0])) this.#onAcknowledgement();

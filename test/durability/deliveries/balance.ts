@@ -63,8 +63,10 @@ function findUncounted(gaps: readonly Gap[], drops: Drops): LedgerFinding[] {
     const own = losses.filter(({ excuse }) => excuse.every((reason) => reasons.includes(reason)));
     if (own.length <= sumOf(drops, reasons) || reasons.some((reason) => reported.has(reason))) continue;
     for (const reason of reasons) reported.add(reason);
-    const receivers = new Set(own.map(({ account }) => `${account.name} (${account.kind})`));
-    findings.push({ kind: `uncounted: ${reasons.join(' or ')}`, text: `${[...receivers].join(', ')} miss ${own.length} messages` });
+    const receivers = [...new Set(own.map(({ account }) => account))].map(
+      (one) => `${one.name} (${one.kind}: ${own.filter(({ account }) => account === one).length} of ${one.entries.length})`,
+    );
+    findings.push({ kind: `uncounted: ${reasons.join(' or ')}`, text: `${receivers.join(', ')} miss ${own.length} messages` });
   }
   return findings;
 }

@@ -25,8 +25,10 @@ async function readDrops({ broker }: RealMachine): Promise<Drops> {
 }
 
 /** Runs the events of the clients in real time until their work is done. */
-async function runInRealTime(scheduler: Scheduler, work: Promise<void>): Promise<void> {
+async function runInRealTime(scheduler: Scheduler, machine: RealMachine, work: Promise<void>): Promise<void> {
   const beganMs = performance.now();
+  // While this process waits for a core, a session can expire. A later acknowledgement must not seem to have come before that.
+  machine.clockLagMs = () => Math.max(0, performance.now() - beganMs - scheduler.monotonicMs());
   let isOver = false;
   const ended = Promise.allSettled([work]).then(() => {
     isOver = true;
@@ -77,7 +79,7 @@ test('ledger: on three shards with kills, every acknowledged message arrives or 
       context.diagnostic(`round ${number}: ${taken} messages arrived, and ${missed} did not`);
     }
   };
-  await runInRealTime(scheduler, playRounds());
+  await runInRealTime(scheduler, machine, playRounds());
   assert.deepEqual(
     machine.broker.log.filter(({ level }) => level === 'error' || level === 'fatal'),
     [],
