@@ -17,6 +17,7 @@ import { ShardIntake } from './streams/intake/shard-intake.js';
 import { serveReads } from './streams/records/serve-reads.js';
 import { ShardRecords } from './streams/records/shard-records.js';
 import { ShardStreams } from './streams/shard-streams.js';
+import { serveCatchUp } from './topics/catch-up.js';
 import { CAUSE } from './topics/cause.js';
 import { eachConnection } from './topics/clients/passes.js';
 import type { Protocol } from './topics/clients/protocol.js';
@@ -176,6 +177,7 @@ export class BrokerEngine {
     serveRepeated(context);
     serveWatches(context);
     leadQueues(context);
+    serveCatchUp(context);
     broker.queues.onStreamsChanged(); // Their parts in memory are new.
 
     this.streams = new ShardStreams(context, resolver, parts.registry);

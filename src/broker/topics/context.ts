@@ -27,6 +27,7 @@ import type { Session } from './clients/session.js';
 import type { TopicConnection } from './clients/topic-connection.js';
 import { EndedSessions } from './cursors/ended-sessions.js';
 import { LateProgress } from './cursors/late-progress.js';
+import { LeftoverCounts } from './cursors/leftover-counts.js';
 import { Pulls } from './cursors/pulls.js';
 import { type PushGap, startOfGaps } from './cursors/push-gap.js';
 import type { BacklogSurvey } from './cursors/survey.js';
@@ -242,6 +243,7 @@ export class ShardContext implements ShardCore {
   readonly features: Features;
   readonly retainedBatches: OutgoingBatches;
   readonly pulls: Pulls = new Pulls(this);
+  readonly leftoverCounts: LeftoverCounts = new LeftoverCounts(this);
   lastPushGap: PushGap = startOfGaps();
   /** The sessions that have a replay running. */
   readonly replaying: Set<Session> = new Set();

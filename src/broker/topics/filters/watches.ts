@@ -4,8 +4,9 @@ import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
-import type { GroupRequests } from '../../core/peers/ports.js';
+import type { FrontRequests, GroupRequests } from '../../core/peers/ports.js';
 import type { ShardLimits } from '../limits.js';
+import { type Ended, EndedWants } from './ended-wants.js';
 import type { ShardFilters } from './shard-filters.js';
 import { NOT_STORED, type Want, Wants } from './wants.js';
 import { LIST_WATCHED, UNWATCH } from './watch-requests.js';
@@ -13,18 +14,13 @@ import { pagesOf, WatchRound } from './watch-round.js';
 
 /** The number of ended wants that one turn deletes. */
 const UNWATCH_STEP = 512;
-/** An index outlives its last session by one to two periods of this many ticks, so that the session's front can count what waited in it. */
-export const GRACE_TICKS = 5;
 
 /** @param isComplete every group that may have records of the filter has answered, so the session may sleep. */
 export type OnPlaced = (positions: GroupPositions, round: WatchRound, isComplete: boolean) => void;
 
-/** A want whose end is committed, with its count of ends at that time. */
-type Ended = readonly [want: Want, ends: number];
-
 interface Host {
   readonly broker: { readonly filters: ShardFilters };
-  readonly peers: GroupRequests;
+  readonly peers: GroupRequests & FrontRequests;
   readonly leadership: Leads;
   readonly features: Features;
   readonly limits: Pick<ShardLimits, 'filterShapesFrom'>;
@@ -52,13 +48,12 @@ export class Watches {
   readonly #inFlight = new Set<WatchRound>();
   /** The wants that are to be unwatched. */
   #ended: Ended[] = [];
-  /** Those that are still in their first and second period of grace. */
-  #graced: [first: Ended[], second: Ended[]] = [[], []];
-  #ticks = 0;
+  readonly #uncounted: EndedWants;
 
   constructor(host: Host) {
     this.#host = host;
     this.wants = new Wants(host);
+    this.#uncounted = new EndedWants(host, (ended) => this.#onCounted(ended));
   }
 
   /** Whether new wants are stored, which they must be before their sessions can sleep. */
@@ -95,20 +90,19 @@ export class Watches {
   }
 
   onTick(): void {
-    this.#ticks += 1;
-    if (this.#ticks % GRACE_TICKS !== 0) return;
-    const [first, second] = this.#graced;
-    this.#graced = [[], first];
-    if (second.length === 0) return;
-    if (this.#ended.length === 0) this.#host.later(() => this.#unwatchEnded());
-    this.#ended = this.#ended.concat(second);
+    this.#uncounted.onTick();
   }
 
-  /** Unwatches a want without users after the home's next commit and the time of grace. */
+  #onCounted(ended: readonly Ended[]): void {
+    if (this.#ended.length === 0) this.#host.later(() => this.#unwatchEnded());
+    this.#ended = this.#ended.concat(ended);
+  }
+
+  /** Unwatches a want without users after the home's next commit, when the messages in its indexes have been counted. */
   #end(want: Want): void {
     want.ends += 1;
     const ended = [want, want.ends] as const;
-    const onCommitted = (): void => void this.#graced[0].push(ended);
+    const onCommitted = (): void => this.#uncounted.add(ended);
     // A change that is lost is written again in the turn of the loss.
     const wait = (): void => this.#host.leadership.whenCommitted(want.home, onCommitted, wait);
     wait();

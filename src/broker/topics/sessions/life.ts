@@ -1,10 +1,8 @@
-import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { countBacklog } from '../cursors/backlog.js';
 import { dropDowngraded } from '../cursors/downgraded.js';
-import { countLeftovers } from '../cursors/leftovers.js';
 import { forgetPulls } from '../cursors/pull.js';
 import { forgetReceivedOf } from '../cursors/received-ids.js';
 import { noteRecord } from '../cursors/turn.js';
@@ -123,11 +121,7 @@ export function endDurable(context: ShardContext, session: Session): void {
   if (durable === null) return;
   forgetPulls(context, durable);
   durable.goBehind();
-  if (!session.isMoving)
-    countLeftovers(context, durable, ({ waiting, lost }) => {
-      context.counts[DROP.sessionEnded] += waiting;
-      context.counts[DROP.retention] += lost;
-    });
+  if (!session.isMoving) context.leftoverCounts.add(durable);
   durable.filters.clear();
   context.holder.offline.delete(session);
   if (!session.isMoving) forgetReceivedOf(context, durable);

@@ -6,12 +6,13 @@ import { expiryOffsetOf, hasTopicAlias, readExpiry } from '../../../wire/frame/f
 import { FrameSink } from '../../../wire/frame/frame-sink.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
 import type { Front } from '../../core/peers/ports.js';
+import { whenFrontsCaughtUp } from '../catch-up.js';
 import type { ShardContext } from '../context.js';
 import { addMessage, addPlainRecord, isPlainRecord, readMessage } from '../messages/record.js';
 import type { SessionName } from './offers.js';
 import type { MissingPart, QueueDrop, SharedGiven, SharedQueueHost } from './ports.js';
 import { GIVEN } from './requests.js';
-import { recallOffers, whenFrontsCaughtUp, whenHomesServe } from './taking.js';
+import { recallOffers, whenHomesServe } from './taking.js';
 
 /** A message with a shorter expiry interval may have expired during a slow commit, and only its record shows that. */
 const EXPIRY_SECONDS_MIN = 60;
@@ -113,7 +114,7 @@ export class SessionQueueHost implements SharedQueueHost {
   }
 
   whenFrontsCaughtUp(fronts: readonly Front[], done: () => void): void {
-    whenFrontsCaughtUp(this.#context, fronts, done);
+    whenFrontsCaughtUp(this.#context.peers, fronts, done);
   }
 
   whenHomesServe(done: () => void): void {

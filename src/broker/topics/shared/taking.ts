@@ -1,9 +1,8 @@
-import { askAll } from '../../../base/ask-all.js';
 import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
-import type { Front, FrontKind, RequestKind } from '../../core/peers/ports.js';
+import type { FrontKind, RequestKind } from '../../core/peers/ports.js';
 import { afterLinksFlushed, afterRoundTrip } from '../../core/peers/round-trip.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -41,8 +40,6 @@ interface Recall {
 
 const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', feature: 'one-broker', whenLeadEnds: 'unknown' };
 const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front', feature: 'one-broker' };
-/** The answer proves that the front has read what was given to it before, and has sent back what it could not use. */
-const CATCH_UP: FrontKind<null, true> = { name: 'shared-catch-up', feature: 'one-broker' };
 
 /** Opens the queues of each group when its lead begins, drops them when it ends, and answers their requests. Once, before the shard starts. */
 export function leadQueues(context: ShardContext): void {
@@ -76,10 +73,6 @@ export function leadQueues(context: ShardContext): void {
   peers.serveFront(RECALL_AT_FRONT, (recall) =>
     afterLinksFlushed(peers, peers.isClustered ? [recall.group] : [], () => giveUpOffers(context, recall)),
   );
-  peers.serveFront(CATCH_UP, (_request, answer) => {
-    context.doneLines.flush();
-    answer(true);
-  });
 }
 
 function giveUpOffers(context: ShardContext, { session: [key, uid], group, ticket }: Recall): void {
@@ -105,11 +98,6 @@ export function takeShared(context: ShardContext, session: Session, place: numbe
 
 export function recallOffers({ peers, journal }: ShardContext, session: SessionName, group: GroupId, ticket: number): void {
   peers.tell(RECALL_AT_HOME, homeOf(journal, session[0]), { session, group, ticket });
-}
-
-/** `done` when each front has read what this shard sent it, or has died. */
-export function whenFrontsCaughtUp({ peers }: ShardContext, fronts: readonly Front[], done: () => void): void {
-  askAll(fronts, (front, settle) => peers.askFront(CATCH_UP, front, null, settle), done);
 }
 
 /** `done` when every home has a leader that serves, so that its sessions have joined their queues or soon will. */

@@ -3,14 +3,16 @@ import { test } from 'node:test';
 import { finishSteps } from '../../../../src/base/steps.js';
 import { Leadership } from '../../../../src/broker/core/leadership/leadership.js';
 import { Peers } from '../../../../src/broker/core/peers/peers.js';
+import { CATCH_UP } from '../../../../src/broker/topics/catch-up.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
+import { ANSWER_TICKS_MAX, ASK_TICKS } from '../../../../src/broker/topics/filters/ended-wants.js';
 import { filterRows } from '../../../../src/broker/topics/filters/filter-rows.js';
 import { serveWatches } from '../../../../src/broker/topics/filters/serve-watches.js';
 import { ShardFilters } from '../../../../src/broker/topics/filters/shard-filters.js';
 import { StreamChanges } from '../../../../src/broker/topics/filters/stream-changes.js';
 import type { Want } from '../../../../src/broker/topics/filters/wants.js';
 import { PAGE_FILTERS_MAX } from '../../../../src/broker/topics/filters/watch-requests.js';
-import { GRACE_TICKS, type OnPlaced, Watches } from '../../../../src/broker/topics/filters/watches.js';
+import { type OnPlaced, Watches } from '../../../../src/broker/topics/filters/watches.js';
 import { AWAIT_CATCH_UP } from '../../../../src/broker/topics/pushes/ports.js';
 import { PushDrain } from '../../../../src/broker/topics/pushes/push-drain.js';
 import type { StreamDefinition } from '../../../../src/broker/topics/streams/definition.js';
@@ -40,6 +42,8 @@ class FilterRig {
   readonly home: GroupLog;
   /** Set while a holder has not taken the starts of its sessions. */
   untold: (() => void)[] | null = null;
+  /** Set while the front is still counting the messages of ended sessions. */
+  uncounted: (() => void)[] | null = null;
   /** What the journal says of its disk. */
   hasReserve = true;
   readonly #resolver: StreamResolver;
@@ -64,6 +68,7 @@ class FilterRig {
     });
     new PushDrain(peers, []);
     peers.serveFront(AWAIT_CATCH_UP, (_groups, answer) => answer(true));
+    peers.serveFront(CATCH_UP, (_request, answer) => void (this.uncounted?.push(() => answer(true)) ?? answer(true)));
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
@@ -126,8 +131,8 @@ class FilterRig {
     return this.rig.journal.groups.map((log) => Array.from(filterRows(log), ([filter]) => filter));
   }
 
-  /** @param ticks how many pass in each step. By default they end the grace of unused indexes. */
-  async settle(ticks = 2 * GRACE_TICKS): Promise<void> {
+  /** @param ticks how many pass in each step. By default they are enough to ask the fronts about unused indexes. */
+  async settle(ticks = ASK_TICKS): Promise<void> {
     // One commit may cause the next. No conversation here has more steps than this.
     for (let step = 0; step < 10; step += 1) {
       for (let tick = 0; tick < ticks; tick += 1) this.watches.onTick();
@@ -186,6 +191,22 @@ test('watches: an index outlasts the commit of its last session, so that the mes
   assert.deepEqual([...log.indexKeys()], ['jobs']);
   await rig.settle();
   assert.deepEqual([...log.indexKeys()], []);
+});
+
+test('watches: an index stays while a front is counting, but a front that never answers does not keep it for good', async () => {
+  const rig = await FilterRig.start(new MemoryDisk(), BEFORE, 'jobs', 'orders');
+  const answers: (() => void)[] = [];
+  rig.uncounted = answers;
+  rig.watches.remove(rig.want('jobs'));
+  await rig.settle();
+  rig.watches.remove(rig.want('orders'));
+  await rig.settle();
+  assert.deepEqual([rig.rows[1], answers.length], [['jobs', 'orders'], 1]);
+  answers[0]();
+  await rig.settle();
+  assert.deepEqual([rig.rows[1], answers.length], [['orders'], 2]);
+  await rig.settle(ANSWER_TICKS_MAX / 5);
+  assert.deepEqual(rig.rows[1], []);
 });
 
 test('watches: a start removes the rows that no restored session has, however many there are', async () => {

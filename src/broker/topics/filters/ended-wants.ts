@@ -1,0 +1,52 @@
+import type { FrontRequests } from '../../core/peers/ports.js';
+import { whenLeftoversCounted } from '../catch-up.js';
+import type { Want } from './wants.js';
+
+/** The fronts are asked at most once in this number of ticks, because every shard with ended wants asks all of them. */
+export const ASK_TICKS = 5;
+/** A front that is stuck, or whose count waits for the remote store, keeps unused indexes for at most this number of ticks. */
+export const ANSWER_TICKS_MAX = 300;
+
+/** A want whose end is committed, with its count of ends at that time. */
+export type Ended = readonly [want: Want, ends: number];
+
+/** Holds ended wants back until the fronts of their last sessions have counted the messages that waited in their indexes. */
+export class EndedWants {
+  readonly #host: { readonly peers: FrontRequests };
+  readonly #onCounted: (ended: readonly Ended[]) => void;
+  #collected: Ended[] = [];
+  /** The wants for which the fronts have been asked. Null means that no request is open. */
+  #asked: readonly Ended[] | null = null;
+  #ticks = 0;
+
+  constructor(host: { readonly peers: FrontRequests }, onCounted: (ended: readonly Ended[]) => void) {
+    this.#host = host;
+    this.#onCounted = onCounted;
+  }
+
+  add(ended: Ended): void {
+    this.#collected.push(ended);
+  }
+
+  onTick(): void {
+    if (this.#asked === null && this.#collected.length === 0) return;
+    this.#ticks += 1;
+    if (this.#asked === null && this.#ticks >= ASK_TICKS) this.#ask();
+    else if (this.#asked !== null && this.#ticks >= ANSWER_TICKS_MAX) this.#release(this.#asked);
+  }
+
+  #ask(): void {
+    const asked = this.#collected;
+    this.#collected = [];
+    this.#asked = asked;
+    this.#ticks = 0;
+    whenLeftoversCounted(this.#host.peers, () => this.#release(asked));
+  }
+
+  #release(asked: readonly Ended[]): void {
+    if (this.#asked !== asked) return;
+    this.#asked = null;
+    this.#ticks = 0;
+    this.#onCounted(asked);
+  }
+}
