@@ -19,7 +19,7 @@ const TAIL = `
 A persistent session counts \`queue-full\`, \`expired\` and \`retention\` when it reads on or ends. These counts can be too high: after a
 crash or a reconnect, and when several filters of a session match one message. \`session-ended\` includes messages that were sent and not
 acknowledged, which the client may have got. \`in-doubt\` is an upper limit: a member that stays connected usually gets these messages.
-The drops of a shared subscription belong to no client, so \`explain\` does not show them.
+\`session show\` and \`explain\` show the drops of a shared subscription for each of its members, since its queue last got a leader.
 
 ## Losses that are not counted
 

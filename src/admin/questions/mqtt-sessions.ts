@@ -56,6 +56,10 @@ const sessionPage = openObject({
   ),
   will: openObject({ topic: z.string(), qos: z.int(), retain: z.boolean(), delaySeconds: z.number(), bytes: z.number() }).nullable(),
   counters: z.record(z.string(), z.number()),
+  sharedDrops: z
+    .array(openObject({ filter: z.string(), reason: z.string(), count: z.number(), lastAtMs: z.number() }))
+    .optional()
+    .describe("Messages that the session's shared subscriptions have given to no member; `drops` does not include them"),
 });
 export type SessionPage = Infer<typeof sessionPage>;
 

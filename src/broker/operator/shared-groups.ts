@@ -3,7 +3,7 @@ import { plainFilter, tenantOfFilter } from '../../base/tenant-names.js';
 import { matchesTenant } from '../../base/tenant-patterns.js';
 import type { ShardContext } from '../topics/context.js';
 import { parseShared } from '../topics/names/topic-syntax.js';
-import type { QueueView } from '../topics/shared/ports.js';
+import type { QueueDrops, QueueView } from '../topics/shared/ports.js';
 import { FirstKeys } from './first-keys.js';
 import type { SharedGroupFacts } from './ports.js';
 
@@ -16,15 +16,20 @@ export interface SharedGroupsAsk {
   readonly group: string;
   readonly filter: string;
   readonly tenant: string;
+  /** Asks for the drops of the shared subscriptions with these keys, in place of a page. Earlier releases ignore this. */
+  readonly dropsOf?: readonly string[];
 }
 
 export interface SharedGroupPage {
   readonly groups: readonly SharedGroupFacts[];
   readonly isCut: boolean;
+  /** The answer to `dropsOf`, in its order. */
+  readonly drops?: readonly (readonly QueueDrops[])[];
 }
 
-export function listSharedGroups(context: ShardContext, { afterKey, limit, ...wanted }: SharedGroupsAsk): SharedGroupPage {
+export function listSharedGroups(context: ShardContext, { afterKey, limit, dropsOf, ...wanted }: SharedGroupsAsk): SharedGroupPage {
   const { queues } = context.broker;
+  if (dropsOf !== undefined) return { groups: [], isCut: false, drops: dropsOf.map((key) => queues.dropsOf(key)) };
   const first = new FirstKeys(afterKey, limit);
   for (const key of queues.keys()) if (isWanted(key, wanted)) first.offer(key);
   return { groups: first.keys.flatMap((key) => factsOf(queues.view(key))), isCut: first.isCut };

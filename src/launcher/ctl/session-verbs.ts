@@ -147,7 +147,12 @@ function pageText(session: SessionPage): string {
     ['FILTER', '>QOS'],
     filters.map(({ filter, options }) => [filter, String(options.qos)]),
   );
-  return `${page}${filters.length === 0 ? '' : `\n${subscriptions}`}`;
+  const { sharedDrops = [] } = session;
+  const dropped = columns(
+    ['SHARED SUBSCRIPTION', 'REASON', '>DROPPED', 'LAST'],
+    sharedDrops.map(({ filter, reason, count, lastAtMs }) => [filter, reason, numberText(count), secondText(lastAtMs)]),
+  );
+  return `${page}${filters.length === 0 ? '' : `\n${subscriptions}`}${sharedDrops.length === 0 ? '' : `\n${dropped}`}`;
 }
 
 function stateText(state: string): string {

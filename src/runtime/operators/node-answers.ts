@@ -18,6 +18,7 @@ import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook } from 
 import type { AboutNode } from './about-node.js';
 import type { SampleSource } from './answers/all-samples.js';
 import type { AskedNode } from './answers/answerer.js';
+import { findSharedDrops } from './answers/shared-drops.js';
 import { BrokerShards } from './broker-shards.js';
 import { CatalogueChanges } from './catalogue-changes.js';
 import type { Enquiries } from './enquiries.js';
@@ -284,9 +285,12 @@ export class NodeAnswers {
       const { position: _, ...shown } = session;
       const cursors = shown.cursors.map(({ group, ...rest }) => ({ group, owner: this.#asked.shardOfGroup(group), ...rest }));
       const counters = { ...shown.counters, gap: shown.counters.gap + waiting.counts[0].drops - shown.drops };
+      const filters = shown.filters.map(({ filter }) => filter);
+      const shared = await findSharedDrops(this.#asked, shown.tenant, filters);
+      const sharedDrops = shared.drops.map(({ filter, reason, count, lastAtMs }) => ({ filter, reason, count, lastAtMs }));
       return {
-        session: { shard, ...this.#shards.nodeField(shard), ...shown, cursors, counters, ...waiting.counts[0] },
-        silent: waiting.silent,
+        session: { shard, ...this.#shards.nodeField(shard), ...shown, cursors, counters, ...waiting.counts[0], sharedDrops },
+        silent: [...new Set([...waiting.silent, ...shared.silent])],
       };
     }
     throw this.#noSession(clientId, silent);

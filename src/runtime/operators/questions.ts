@@ -1,5 +1,6 @@
 import type { ShardId } from '../../broker/core/model.js';
 import type { SessionDetails, SessionSummary, SessionsAsk } from '../../broker/operator/inspection.js';
+import type { SharedDropFacts } from '../../broker/topics/observe/session-drops.js';
 import type { StreamDefinition } from '../../broker/topics/streams/definition.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { StreamChanges, StreamSettings } from '../../settings/journal-schema.js';
@@ -71,4 +72,5 @@ export type SessionPage = Omit<SessionDetails, 'position' | 'cursors'> &
     readonly shard: ShardId;
     /** `owner` is the shard that leads the group. */
     readonly cursors: readonly (SessionDetails['cursors'][number] & { readonly owner: ShardId })[];
+    readonly sharedDrops: readonly Pick<SharedDropFacts, 'filter' | 'reason' | 'count' | 'lastAtMs'>[];
   };

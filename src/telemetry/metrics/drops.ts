@@ -84,7 +84,7 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
   queueFull: {
     reason: 'queue-full',
     of: 'delivery',
-    sentence: 'the queue of the session was full, because its client was offline or slower than the publishers',
+    sentence: 'the queue of the session or shared subscription was full, because its receivers were offline or slower than the publishers',
     settings: ['mqtt.queue_messages_max', 'mqtt.queue_bytes_max', 'mqtt.queue_overflow', 'mqtt.overload.memory_max'],
   },
   retention: {

@@ -2,6 +2,7 @@ import { KEEP_ALIVE_GRACE } from '../clients/keep-alive.js';
 import { type AbsenceAsk, absenceSentences, rivalSentences } from './absence-findings.js';
 import type { ExplainedSession, MatchingSubscription, RefusedFilter } from './explain.js';
 import { counted, secondsText, timeText } from './sentences.js';
+import type { DropFacts, SharedDropFacts } from './session-drops.js';
 
 /*
   What an explanation comes to, in sentences: first what keeps every message of the topic from the client, then what may keep some of them.
@@ -23,6 +24,8 @@ export interface FindingsAsk extends AbsenceAsk {
   readonly isRetained: boolean;
   /** Members of a shared subscription, on all shards. */
   readonly membersOf: (filter: string) => number;
+  /** The drops of the shared subscriptions that match. */
+  readonly sharedDrops: readonly SharedDropFacts[];
   readonly now: number;
 }
 
@@ -52,7 +55,11 @@ export function findingsOf(ask: FindingsAsk): Findings {
     return { verdict: 'no', sentences: [...renamed, ...matches, `Access rules withhold the messages from it: ${session.rule}.`] };
   const qosMax = Math.max(...matching.map(({ qos }) => qos));
   const state = session.state === 'connected' ? connectedFindings(session, qosMax, now) : awayFindings(session, qosMax, log);
-  const some = [...matching.flatMap((subscription) => partSentences(subscription, membersOf)), ...lossSentences(session)];
+  const some = [
+    ...matching.flatMap((subscription) => partSentences(subscription, membersOf)),
+    ...lossSentences(session),
+    ...ask.sharedDrops.map((drops) => dropSentence(`The shared subscription "${drops.filter}"`, drops)),
+  ];
   const isPart = some.length > 0 || rivals.length > 0;
   const verdict = state.verdict === 'yes' && isPart ? 'partly' : state.verdict;
   const past = isRetained ? matching.flatMap(retainedSentences) : [];
@@ -135,11 +142,13 @@ function retainedSentences({ filter, retainHandling }: MatchingSubscription): st
   return [`"${filter}" has Retain Handling ${retainHandling}: the retained message ${when}.`];
 }
 
+function dropSentence(subject: string, { count, sentence, lastAtMs, settings }: DropFacts): string {
+  const cure = settings.length === 0 ? '' : ` See ${settings.join(', ')}.`;
+  return `${subject} lost ${counted(count, 'message')}, the last at ${new Date(lastAtMs).toISOString()}: ${sentence}.${cure}`;
+}
+
 function lossSentences({ drops, gap }: ExplainedSession): string[] {
-  const lost = drops.map(({ count, sentence, lastAtMs, settings }) => {
-    const cure = settings.length === 0 ? '' : ` See ${settings.join(', ')}.`;
-    return `It lost ${counted(count, 'message')}, the last at ${new Date(lastAtMs).toISOString()}: ${sentence}.${cure}`;
-  });
+  const lost = drops.map((facts) => dropSentence('It', facts));
   if (gap > 0)
     lost.push(
       `${counted(gap, 'message')} were deleted from the log before it could receive them, by retention or the limits of its queue.`,

@@ -29,6 +29,11 @@ export interface DropFacts {
   readonly lastAtMs: number;
 }
 
+/** Messages that a shared subscription has given to none of its members. */
+export interface SharedDropFacts extends DropFacts {
+  readonly filter: string;
+}
+
 /** The most recent first. */
 export function dropsOf({ drops }: { readonly drops: SessionDrops | null }): DropFacts[] {
   if (drops === null) return [];

@@ -107,15 +107,33 @@ export interface SharedDone {
 /** A group that may get messages for a queue, and that another shard leads. `home` is a group that has a part of the queue. */
 export type MissingPart = readonly [home: GroupId, key: string, group: GroupId];
 
-/**
- * Why a queue gives a message to no further member. `full`: the queue is over its limit. `forbidden`: rules keep it from every member.
- * `ended`: nobody is left. `removed`: the log has lost it. `in-doubt`: it has QoS 2, and a clean member may have got it (offers.ts).
- */
-export type QueueDrop = 'full' | 'forbidden' | 'ended' | 'removed' | 'in-doubt';
+/** Why a queue gives a message to no further member. */
+export type QueueDrop =
+  /** The queue is over its limit. */
+  | 'full'
+  /** Access rules keep the message from every member. */
+  | 'forbidden'
+  /** The queue has ended. */
+  | 'ended'
+  /** The log has lost the message. */
+  | 'removed'
+  /** The Message Expiry Interval has passed. */
+  | 'expired'
+  /** The message has QoS 2, and a member with a clean session may have got it (offers.ts). */
+  | 'in-doubt';
+
+/** How many messages a queue has dropped for one reason, and when it dropped the last one, in milliseconds since the epoch. */
+export type QueueDrops = readonly [why: QueueDrop, count: number, lastAtMs: number];
+
+/** The result of `makeFrame` for a message that has expired. */
+export const EXPIRED = -2;
 
 /** What the protocol does for the queues of its shard. */
 export interface SharedQueueHost {
-  /** Makes the frame of a record, as members get it: `frameLength` bytes of `frame`, from `frameOffset` on. @returns its QoS; -1 if the message has expired. */
+  /**
+   * Makes the frame of a record, as members get it: `frameLength` bytes of `frame`, from `frameOffset` on.
+   * @returns its QoS, `EXPIRED`, or -1 if the record is no message.
+   */
   makeFrame(batch: RecordBatch): number;
   /** Like `makeFrame`, from a frame as it was published in this turn. @returns -1 if the record has to be read instead. */
   takeFrame(bytes: Uint8Array, offset: number, version: 4 | 5): number;
@@ -208,4 +226,6 @@ export interface SharedQueueOwner {
   /** Of all shared subscriptions, whether their messages are kept or not. */
   keys(): Iterable<string>;
   view(key: string): QueueView | null;
+  /** The drops of a queue since this shard opened it. */
+  dropsOf(key: string): readonly QueueDrops[];
 }

@@ -9,20 +9,14 @@ import type { Front } from '../../core/peers/ports.js';
 import { whenFrontsCaughtUp } from '../catch-up.js';
 import type { ShardContext } from '../context.js';
 import { addMessage, addPlainRecord, isPlainRecord, readMessage } from '../messages/record.js';
+import { DROP_NAMES } from './drop-names.js';
 import type { SessionName } from './offers.js';
-import type { MissingPart, QueueDrop, SharedGiven, SharedQueueHost } from './ports.js';
+import { EXPIRED, type MissingPart, type QueueDrop, type SharedGiven, type SharedQueueHost } from './ports.js';
 import { GIVEN } from './requests.js';
 import { recallOffers, whenHomesServe } from './taking.js';
 
 /** A message with a shorter expiry interval may have expired during a slow commit, and only its record shows that. */
 const EXPIRY_SECONDS_MIN = 60;
-const DROP_SLOTS: Readonly<Record<QueueDrop, number>> = {
-  full: DROP.queueFull,
-  forbidden: DROP.receiverDenied,
-  ended: DROP.sessionEnded,
-  removed: DROP.retention,
-  'in-doubt': DROP.inDoubt,
-};
 
 /** What the queues of shared subscriptions need of their shard: records become frames. */
 export class SessionQueueHost implements SharedQueueHost {
@@ -45,10 +39,7 @@ export class SessionQueueHost implements SharedQueueHost {
       const { nowMs } = this.#context;
       const message = readMessage(batch);
       if (message === null) return -1;
-      if (message.isExpired(nowMs)) {
-        this.#context.counts[DROP.expired] += 1;
-        return -1;
-      }
+      if (message.isExpired(nowMs)) return EXPIRED;
       addMessage(sink, batch, message, nowMs);
     }
     return this.#use(sink.bytes, 0, sink.length);
@@ -130,6 +121,6 @@ export class SessionQueueHost implements SharedQueueHost {
   }
 
   onDropped(count: number, why: QueueDrop): void {
-    this.#context.counts[DROP_SLOTS[why]] += count;
+    this.#context.counts[DROP[DROP_NAMES[why]]] += count;
   }
 }

@@ -4,7 +4,7 @@ import { ACTIVE_MS } from '../limits.js';
 import { isHashStrategy } from './affinity.js';
 import { CommittedFrames } from './committed-frames.js';
 import type { Given } from './given.js';
-import type { QueuedGroup, QueueView, SharedPolicy, SharedQueueHost } from './ports.js';
+import { EXPIRED, type QueueDrop, type QueuedGroup, type QueueView, type SharedPolicy, type SharedQueueHost } from './ports.js';
 import { BASE_WINDOW, type QueueMember } from './queue-member.js';
 import { QueueMembers } from './queue-members.js';
 import { NOBODY, oldestTimeOf, PAGE, QueuePart, RECALLING } from './queue-part.js';
@@ -52,6 +52,8 @@ export class SharedQueue implements QueuedGroup {
   isDirty = false;
   /** Who waits for its rows to be durable; null: they are. */
   beginning: (() => void)[] | null = null;
+  /** It is null until the first message is dropped. */
+  drops: Map<QueueDrop, { count: number; lastAtMs: number }> | null = null;
   readonly #desk: QueueDesk;
   /** The members that this turn gives messages to. */
   readonly #served: QueueMember[] = [];
@@ -132,11 +134,23 @@ export class SharedQueue implements QueuedGroup {
     return hasMore;
   }
 
+  /** Counts messages that no member will get, for the metrics and for this queue. */
+  countDrops(count: number, why: QueueDrop): void {
+    if (count === 0) return;
+    const { host } = this.#desk;
+    this.drops ??= new Map();
+    const drops = this.drops.get(why) ?? { count: 0, lastAtMs: 0 };
+    drops.count += count;
+    drops.lastAtMs = host.nowMs();
+    this.drops.set(why, drops);
+    host.onDropped(count, why);
+  }
+
   /** Rows of the open commit. */
   write(): void {
     for (const part of this.parts.values()) {
       if (part.isDirty) part.write();
-      if (part.lost > 0) this.#desk.host.onDropped(part.lost, 'removed');
+      this.countDrops(part.lost, 'removed');
       part.lost = 0;
     }
   }
@@ -172,7 +186,7 @@ export class SharedQueue implements QueuedGroup {
     const refusal = part.refusals.get(sequence);
     if (refusal !== undefined && this.members.isRefusedByAll(refusal)) {
       part.settle(sequence);
-      this.#desk.host.onDropped(1, 'forbidden');
+      this.countDrops(1, 'forbidden');
     } else part.release(sequence, member.consumer, this.#desk.host.nowMs());
   }
 
@@ -219,8 +233,8 @@ export class SharedQueue implements QueuedGroup {
       lost += part.lost + part.lostAhead;
     }
     this.parts.clear();
-    if (waiting > 0) this.#desk.host.onDropped(waiting, 'ended');
-    if (lost > 0) this.#desk.host.onDropped(lost, 'removed');
+    this.countDrops(waiting, 'ended');
+    this.countDrops(lost, 'removed');
   }
 
   /** Nothing waits and nobody has anything. */
@@ -311,6 +325,7 @@ export class SharedQueue implements QueuedGroup {
     // QoS 0 was for whoever was there; what has expired is for nobody.
     if (qos <= 0) {
       part.settle(sequence);
+      if (qos === EXPIRED) this.countDrops(1, 'expired');
       return;
     }
     const { strategy } = this.policy;
@@ -381,7 +396,7 @@ export class SharedQueue implements QueuedGroup {
     if (count <= 0) return;
     let dropped = 0;
     for (const { part, waiting } of lengths) dropped += part.drop(nowMs, Math.min(count - dropped, Math.ceil((count * waiting) / sum)));
-    if (dropped > 0) this.#desk.host.onDropped(dropped, 'full');
+    this.countDrops(dropped, 'full');
     this.#desk.noteDirty(this);
   }
 }

@@ -4,6 +4,7 @@ import type { Front } from '../../core/peers/ports.js';
 import { Given } from './given.js';
 import type {
   MissingPart,
+  QueueDrops,
   QueuedGroup,
   QueuePosition,
   QueueView,
@@ -13,6 +14,7 @@ import type {
   SharedQueueOrder,
   SharedQueueOwner,
 } from './ports.js';
+import { isNeeded, needsDurableQueue, needsQueue, QueueExpiry } from './queue-expiry.js';
 import { QueueMember } from './queue-member.js';
 import { NOBODY, QueuePart, RECALLING } from './queue-part.js';
 import { type QueueFilters, QueuePlacement } from './queue-placement.js';
@@ -21,8 +23,6 @@ import { RANGE_LENGTH_MAX } from './requests.js';
 import { partsOfShared } from './shared-keys.js';
 import { type QueueDesk, SharedQueue } from './shared-queue.js';
 
-/** So long nobody may want a queue before it ends: a session on its way to another shard is nobody's. */
-const UNWANTED_MS = 10_000;
 const TICKS_BETWEEN_LOOKS = 10;
 const SPARE_GIVEN_MAX = 64;
 const SPARE_BYTES_MAX = 1024 * 1024;
@@ -52,7 +52,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   readonly #recalls = new Recalls();
   #consumerLast = RECALLING;
   #dirty: SharedQueue[] = [];
-  #isAskingHomes = false;
+  readonly #expiry = new QueueExpiry((queue) => this.#end(queue));
   /** The queues that had a part in a group whose lead has ended and not begun again. */
   readonly #withoutLead = new Map<GroupId, readonly SharedQueue[]>();
   readonly #spare: Given[] = [];
@@ -70,7 +70,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (const [key, part] of QueuePart.restoreAll(log, filterOf, (damaged) => this.#onDamaged(damaged))) {
       const queue = this.#open(key);
       queue.parts.set(log.id, part);
-      if (part.inDoubt > 0) this.host.onDropped(part.inDoubt, 'in-doubt');
+      queue.countDrops(part.inDoubt, 'in-doubt');
       queues.add(queue);
     }
     // A part whose beginning was not committed begins now. Nothing was promised of it yet.
@@ -142,6 +142,10 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     return this.#byKey.get(key)?.view() ?? null;
   }
 
+  dropsOf(key: string): readonly QueueDrops[] {
+    return Array.from(this.#byKey.get(key)?.drops ?? [], ([why, { count, lastAtMs }]) => [why, count, lastAtMs] as const);
+  }
+
   takeGiven(): Given {
     return this.#spare.pop() ?? new Given();
   }
@@ -189,15 +193,12 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#recalls.onTick(this.host, nowMs);
     this.#ticks += 1;
     if (this.#ticks % TICKS_BETWEEN_LOOKS !== 0) return;
-    const unwanted: SharedQueue[] = [];
     for (const queue of this.#byKey.values()) {
       if (!queue.isQueued) continue;
       queue.onTick(nowMs);
-      if (isWanted(queue)) queue.unwantedSinceMs = 0;
-      else if (queue.unwantedSinceMs === 0) unwanted.push(queue);
-      else this.#maybeEnd(queue, nowMs);
+      this.#expiry.check(queue, nowMs);
     }
-    if (unwanted.length > 0 && !this.#isAskingHomes) this.#beginToEnd(unwanted);
+    this.#expiry.endRound(this.host);
   }
 
   onTaken(key: string, group: GroupId, uid: number, sequences: readonly Sequence[]): void {
@@ -216,8 +217,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     for (const { queue, member } of this.#members.get(front)?.values() ?? []) {
       // Only the link may have broken. The members then join again, so their queue must not end with them.
       queue.isTransient = false;
-      const inDoubt = this.#forget(queue, member);
-      if (inDoubt > 0) this.host.onDropped(inDoubt, 'in-doubt');
+      queue.countDrops(this.#forget(queue, member), 'in-doubt');
     }
     this.#members.delete(front);
   }
@@ -369,28 +369,9 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.host.extend(this.#placement.missingOf(queue), () => this.host.whenCommitted(queue.logs, onCommitted));
   }
 
-  /** A home without a leader may have sessions that want these queues, so their time begins when every home serves. */
-  #beginToEnd(queues: readonly SharedQueue[]): void {
-    this.#isAskingHomes = true;
-    for (const queue of queues) queue.unwantedSinceMs = Number.POSITIVE_INFINITY;
-    this.host.whenHomesServe(() => {
-      this.#isAskingHomes = false;
-      for (const queue of queues) if (queue.unwantedSinceMs !== 0) queue.unwantedSinceMs = this.host.nowMs();
-    });
-  }
-
-  /**
-   * A queue that nobody wants ends after its time: at once if nothing waits or nobody is there, else when its members have had all of it.
-   * If clean sessions still need it, it becomes theirs.
-   */
-  #maybeEnd(queue: SharedQueue, nowMs: number): void {
-    const { members, policy } = queue;
-    if (nowMs - queue.unwantedSinceMs < (policy.isDurable ? policy.keepMs : UNWANTED_MS)) return;
-    if (isNeeded(queue)) queue.isTransient = true;
-    if (isNeeded(queue) || (!members.isEmpty && !queue.isEmpty)) return;
+  #end(queue: SharedQueue): void {
     this.#placement.remove(queue);
-    queue.unwantedSinceMs = 0;
-    if (members.all.length === 0) this.#byKey.delete(queue.key);
+    if (queue.members.all.length === 0) this.#byKey.delete(queue.key);
   }
 
   #send(member: QueueMember, { groups, sequences }: Given, frames: Uint8Array): void {
@@ -400,23 +381,6 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   #onDamaged(key: string): void {
     this.#parts.log.error('shared.damaged', 'the state of a shared subscription cannot be read; its messages will be redelivered', { key });
   }
-}
-
-function isWanted(queue: SharedQueue): boolean {
-  const { members, policy, isTransient } = queue;
-  return isTransient ? isNeeded(queue) : members.all.some(({ isGone, isDurable }) => !isGone && (isDurable || policy.isDurable));
-}
-
-function isNeeded(queue: SharedQueue): boolean {
-  return queue.members.all.some((member) => !member.isGone && needsQueue(queue, member));
-}
-
-function needsQueue({ policy }: SharedQueue, { qos }: QueueMember): boolean {
-  return qos > 0 || policy.isDurable;
-}
-
-function needsDurableQueue({ policy }: SharedQueue, { isDurable, qos }: QueueMember): boolean {
-  return (isDurable && qos > 0) || policy.isDurable;
 }
 
 const NO_HOST: SharedQueueHost = {

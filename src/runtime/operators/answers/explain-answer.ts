@@ -15,6 +15,7 @@ import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { findClients } from './client-parts.js';
 import { explainAmqpClient } from './explain-amqp.js';
 import { explainStreamClient } from './explain-stream.js';
+import { findSharedDrops } from './shared-drops.js';
 
 /** @param protocol empty for any; a client with a session is then preferred. */
 async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Promise<ExplainAnswer> {
@@ -45,12 +46,14 @@ async function explain(node: AskedNode, ask: ExplainAsk, protocol: string): Prom
     const groups = explanations.flatMap(({ shared }) => shared.filter((group) => group.filter === filter));
     return groups.reduce((sum, { members }) => sum + members, 0);
   };
+  const shared = await findSharedDrops(node, ask.tenant, session?.matching.map(({ filter }) => filter) ?? []);
   return {
-    ...findingsOf({ ...ask, ...absence, session, log: stored, isRetained, membersOf, rewritten, now }),
+    ...findingsOf({ ...ask, ...absence, session, log: stored, isRetained, membersOf, sharedDrops: shared.drops, rewritten, now }),
     publishing: publisher === null ? null : publisherFindings(rewritten || ask.topic, publisher),
     shard: session === null ? null : shard,
     session: session === null ? null : { ...session },
     ...facts,
+    silent: [...new Set([...silent, ...shared.silent])],
   };
 }
 

@@ -29,7 +29,7 @@ const SESSION: ExplainedSession = {
 
 function found(session: Partial<ExplainedSession> | null, rewritten: string | null = null): Findings {
   const whole = session === null ? null : { ...SESSION, ...session };
-  const around = { ban: null, turnedAway: null, connectedAtMs: 0, isRetained: true, membersOf: () => 3 };
+  const around = { ban: null, turnedAway: null, connectedAtMs: 0, isRetained: true, membersOf: () => 3, sharedDrops: [] };
   return findingsOf({ clientId: 'c', topic: 'a/b', session: whole, rewritten, log: null, now: 1_000_000, ...around });
 }
 
