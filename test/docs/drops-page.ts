@@ -19,7 +19,8 @@ const TAIL = `
 A persistent session counts \`queue-full\`, \`expired\` and \`retention\` when it reads on or ends. These counts can be too high: after a
 crash or a reconnect, and when several filters of a session match one message. \`session-ended\` includes messages that were sent and not
 acknowledged, which the client may have got. \`in-doubt\` is an upper limit: a member that stays connected usually gets these messages.
-\`session show\` and \`explain\` show the drops of a shared subscription for each of its members, since its queue last got a leader.
+\`session show\` and \`explain\` show each member the drops of its whole shared subscription. Those figures are kept in memory: they
+fall when a shard restarts or a lane moves, and end with the subscription.
 
 ## Losses that are not counted
 

@@ -281,12 +281,14 @@ export class NodeAnswers {
     const { bodies, silent } = await this.#poll.all({ kind: 'session', clientId });
     for (const [shard, session] of bodies) {
       if (session === null) continue;
-      const waiting = await this.#waitingOf([session], BACKLOG_MAX);
+      const filters = session.filters.map(({ filter }) => filter);
+      const [waiting, shared] = await Promise.all([
+        this.#waitingOf([session], BACKLOG_MAX),
+        findSharedDrops(this.#asked, session.tenant, filters),
+      ]);
       const { position: _, ...shown } = session;
       const cursors = shown.cursors.map(({ group, ...rest }) => ({ group, owner: this.#asked.shardOfGroup(group), ...rest }));
       const counters = { ...shown.counters, gap: shown.counters.gap + waiting.counts[0].drops - shown.drops };
-      const filters = shown.filters.map(({ filter }) => filter);
-      const shared = await findSharedDrops(this.#asked, shown.tenant, filters);
       const sharedDrops = shared.drops.map(({ filter, reason, count, lastAtMs }) => ({ filter, reason, count, lastAtMs }));
       return {
         session: { shard, ...this.#shards.nodeField(shard), ...shown, cursors, counters, ...waiting.counts[0], sharedDrops },

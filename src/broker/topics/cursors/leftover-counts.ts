@@ -3,17 +3,22 @@ import type { ShardContext } from '../context.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { countLeftovers } from './leftovers.js';
 
+/** A count that waits for the remote store delays the answers about later sessions for no longer than this. */
+export const WAIT_MS_MAX = 20_000;
+
 /** The counts that began between two calls of `whenCounted`. */
 interface Period {
   open: number;
   done: () => void;
+  /** The monotonic time from which the period holds nobody up. */
+  overdueMs: number;
 }
 
 /** Counts the messages that still waited in the logs when sessions of this front ended. */
 export class LeftoverCounts {
   readonly #context: ShardContext;
   /** The oldest period comes first, and new counts join the last one. */
-  readonly #periods: Period[] = [{ open: 0, done: () => {} }];
+  readonly #periods: Period[] = [newPeriod()];
 
   constructor(context: ShardContext) {
     this.#context = context;
@@ -33,12 +38,20 @@ export class LeftoverCounts {
 
   /** Calls back when the leaders have answered for all sessions that have ended so far. Later sessions do not delay the call. */
   whenCounted(done: () => void): void {
-    this.#periods[this.#periods.length - 1].done = done;
-    this.#periods.push({ open: 0, done: () => {} });
+    const period = this.#periods[this.#periods.length - 1];
+    period.done = done;
+    period.overdueMs = this.#context.clock.monotonicMs() + WAIT_MS_MAX;
+    this.#periods.push(newPeriod());
     this.#advance();
   }
 
   #advance(): void {
-    while (this.#periods.length > 1 && this.#periods[0].open === 0) this.#periods.shift()?.done();
+    const periods = this.#periods;
+    while (periods.length > 1 && (periods[0].open === 0 || periods[0].overdueMs <= this.#context.clock.monotonicMs()))
+      periods.shift()?.done();
   }
+}
+
+function newPeriod(): Period {
+  return { open: 0, done: () => {}, overdueMs: Number.POSITIVE_INFINITY };
 }

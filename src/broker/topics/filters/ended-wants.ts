@@ -4,7 +4,7 @@ import type { Want } from './wants.js';
 
 /** The fronts are asked at most once in this number of ticks, because every shard with ended wants asks all of them. */
 export const ASK_TICKS = 5;
-/** A front that is stuck, or whose count waits for the remote store, keeps unused indexes for at most this number of ticks. */
+/** The wants are released after this number of ticks without all answers, because a front may be stuck. */
 export const ANSWER_TICKS_MAX = 300;
 
 /** A want whose end is committed, with its count of ends at that time. */
@@ -17,6 +17,7 @@ export class EndedWants {
   #collected: Ended[] = [];
   /** The wants for which the fronts have been asked. Null means that no request is open. */
   #asked: readonly Ended[] | null = null;
+  #requests = 0;
   #ticks = 0;
 
   constructor(host: { readonly peers: FrontRequests }, onCounted: (ended: readonly Ended[]) => void) {
@@ -32,19 +33,23 @@ export class EndedWants {
     if (this.#asked === null && this.#collected.length === 0) return;
     this.#ticks += 1;
     if (this.#asked === null && this.#ticks >= ASK_TICKS) this.#ask();
-    else if (this.#asked !== null && this.#ticks >= ANSWER_TICKS_MAX) this.#release(this.#asked);
+    else if (this.#asked !== null && this.#ticks >= ANSWER_TICKS_MAX) this.#release();
   }
 
   #ask(): void {
-    const asked = this.#collected;
+    this.#asked = this.#collected;
     this.#collected = [];
-    this.#asked = asked;
     this.#ticks = 0;
-    whenLeftoversCounted(this.#host.peers, () => this.#release(asked));
+    this.#requests += 1;
+    const request = this.#requests;
+    whenLeftoversCounted(this.#host.peers, () => {
+      if (request === this.#requests) this.#release();
+    });
   }
 
-  #release(asked: readonly Ended[]): void {
-    if (this.#asked !== asked) return;
+  #release(): void {
+    const asked = this.#asked;
+    if (asked === null) return;
     this.#asked = null;
     this.#ticks = 0;
     this.#onCounted(asked);

@@ -122,6 +122,7 @@ export const VERBS: Readonly<Record<Exclude<MqttMethod, 'ask'>, MqttVerb>> = {
     cursors: session.cursors,
     will: session.will ?? undefined,
     counters: session.counters,
+    sharedDrops: session.sharedDrops ?? [],
     silentShards: silent,
   })),
   deleteSession: verb(deleteSession, SESSION_DELETE, ({ clientId }) => ({ clientId })),

@@ -15,6 +15,8 @@ import {
   TraceKind,
 } from '../../../../src/metadata/grpc/generated/robustmq/v1/mqtt.js';
 import type { RunningNode } from '../../../../src/runtime/main/node.js';
+import { connectClient } from '../../../clients/running-broker.js';
+import { settlesAt } from '../../../dashboard/operator-tools.js';
 import { NO_ID, openClient } from '../../../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../../../metadata/grpc/raw-calls.js';
 import { clientsOn, nextMessage, open, settingsWithAllPorts, withNode } from '../../running-node.js';
@@ -33,6 +35,23 @@ function published(topic: string, changes: Partial<PublishRequest> = {}): Publis
     ...changes,
   };
 }
+
+test('mqtt api: a session shows the drops of its shared subscription', async (context) => {
+  const usual = settingsWithAllPorts('native', 3);
+  const settings = { ...usual, mqtt: { ...usual.mqtt, queue_messages_max: 1, limit_active_readers: 'always' as const } };
+  await withNode(settings, async (node) => {
+    const grpc = openClient(context, node.grpcAddress);
+    const member = await connectClient(context, urlOf(node), { clientId: 'worker', clean: false });
+    await member.subscribeAsync('$share/printers/jobs', { qos: 1 });
+    await member.endAsync();
+    for (let job = 0; job < 3; job += 1) await answerOf(grpc, M.publish, published('jobs'));
+    const readDrops = async () => (await answerOf(grpc, M.getSession, { clientId: 'worker', tenant: '' })).sharedDrops;
+    await settlesAt(
+      async () => (await readDrops()).map(({ filter, reason, count }) => `${filter} ${reason} ${count}`),
+      ['$share/printers/jobs queue-full 2'],
+    );
+  });
+});
 
 test('mqtt api: clients, sessions and subscriptions are listed, shown, made and ended over gRPC', async (context: TestContext) => {
   await withSharedNode(async (node) => {

@@ -269,6 +269,14 @@ export interface SessionWill {
   readonly bytes: number;
 }
 
+/** Messages that a shared subscription has given to none of its members, for one reason. */
+export interface SharedDrops {
+  readonly filter: string;
+  readonly reason: string;
+  readonly count: number;
+  readonly lastAtMs: number;
+}
+
 export interface GetSessionResponse {
   readonly session: SessionRow | undefined;
   readonly queuedBytes: number;
@@ -278,6 +286,7 @@ export interface GetSessionResponse {
   readonly will: SessionWill | undefined;
   readonly counters: { [key: string]: number };
   readonly silentShards: readonly number[];
+  readonly sharedDrops: readonly SharedDrops[];
 }
 
 export interface GetSessionResponse_CountersEntry {
@@ -2350,6 +2359,85 @@ export const SessionWill: MessageFns<SessionWill> = {
   },
 };
 
+function createBaseSharedDrops(): SharedDrops {
+  return { filter: "", reason: "", count: 0, lastAtMs: 0 };
+}
+
+export const SharedDrops: MessageFns<SharedDrops> = {
+  encode(message: SharedDrops, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.filter !== "") {
+      writer.uint32(10).string(message.filter);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.count !== 0) {
+      writer.uint32(24).uint64(message.count);
+    }
+    if (message.lastAtMs !== 0) {
+      writer.uint32(32).uint64(message.lastAtMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SharedDrops {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSharedDrops() as any;
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.filter = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.count = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.lastAtMs = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 function createBaseGetSessionResponse(): GetSessionResponse {
   return {
     session: undefined,
@@ -2359,6 +2447,7 @@ function createBaseGetSessionResponse(): GetSessionResponse {
     will: undefined,
     counters: {},
     silentShards: [],
+    sharedDrops: [],
   };
 }
 
@@ -2388,6 +2477,9 @@ export const GetSessionResponse: MessageFns<GetSessionResponse> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    for (const v of message.sharedDrops) {
+      SharedDrops.encode(v!, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -2473,6 +2565,14 @@ export const GetSessionResponse: MessageFns<GetSessionResponse> = {
             }
 
             break;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.sharedDrops.push(SharedDrops.decode(reader, reader.uint32()));
+            continue;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {
