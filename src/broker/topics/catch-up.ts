@@ -1,6 +1,5 @@
 import { askAll } from '../../base/ask-all.js';
 import type { Front, FrontKind, FrontRequests } from '../core/peers/ports.js';
-import type { ShardContext } from './context.js';
 
 /** Earlier releases ignore `awaitsCounts`. They do not count the messages of ended sessions either. */
 type CatchUp = { readonly awaitsCounts: true } | null;
@@ -8,7 +7,13 @@ type CatchUp = { readonly awaitsCounts: true } | null;
 /** The answer proves that the front has read what was sent to it before, and has given back the shared messages that it could not use. */
 export const CATCH_UP: FrontKind<CatchUp, true> = { name: 'shared-catch-up', feature: 'one-broker' };
 
-export function serveCatchUp(context: ShardContext): void {
+interface CatchingUpFront {
+  readonly peers: FrontRequests;
+  readonly doneLines: { flush(): void };
+  readonly leftoverCounts: { whenCounted(done: () => void): void };
+}
+
+export function serveCatchUp(context: CatchingUpFront): void {
   context.peers.serveFront(CATCH_UP, (request, answer) => {
     context.doneLines.flush();
     if (request === null) answer(true);

@@ -1,10 +1,17 @@
+import type { Clock } from '../../../base/clock.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
-import type { ShardContext } from '../context.js';
+import type { GroupRequests } from '../../core/peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { countLeftovers } from './leftovers.js';
 
 /** A count that waits for the remote store delays the answers about later sessions for no longer than this. */
 export const WAIT_MS_MAX = 20_000;
+
+interface CountingFront {
+  readonly peers: GroupRequests;
+  readonly counts: Float64Array;
+  readonly clock: Clock;
+}
 
 /** The counts that began between two calls of `whenCounted`. */
 interface Period {
@@ -16,11 +23,11 @@ interface Period {
 
 /** Counts the messages that still waited in the logs when sessions of this front ended. */
 export class LeftoverCounts {
-  readonly #context: ShardContext;
+  readonly #context: CountingFront;
   /** The oldest period comes first, and new counts join the last one. */
   readonly #periods: Period[] = [newPeriod()];
 
-  constructor(context: ShardContext) {
+  constructor(context: CountingFront) {
     this.#context = context;
   }
 

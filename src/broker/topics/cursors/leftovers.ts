@@ -1,5 +1,5 @@
 import { askAll } from '../../../base/ask-all.js';
-import type { ShardContext } from '../context.js';
+import type { GroupRequests } from '../../core/peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { COUNT_WAITING } from './requests.js';
 
@@ -10,7 +10,11 @@ export interface Leftovers {
 }
 
 /** Asks the leaders about a session that is not reading. The session may end as soon as this call returns. */
-export function countLeftovers({ peers }: ShardContext, durable: DurableSession, done: (leftovers: Leftovers) => void): void {
+export function countLeftovers(
+  { peers }: { readonly peers: GroupRequests },
+  durable: DurableSession,
+  done: (leftovers: Leftovers) => void,
+): void {
   const filters = [...new Map([...durable.coming, ...durable.positions()])];
   const cursors = filters.length === 0 ? [] : [...durable.cursors.values()];
   // These were delivered, or are in flight, although earlier ones were not.
