@@ -53,7 +53,8 @@ export async function amqpQueue(part: Part, limit: keyof typeof ARGUMENTS): Prom
   await part.ready();
   await Promise.all([consume(), produce()]);
   publisher.close();
-  consumer.close();
+  // A message that is held for a consumer of a dead node is still waiting, and arrives while the round waits for its counts.
+  if (!part.round.hasCrashed) consumer.close();
 }
 
 /** Channel 1 of an AMQP 0-9-1 connection, which acknowledges each delivery at once. Every body must fit in one frame. */

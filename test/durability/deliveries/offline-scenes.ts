@@ -13,6 +13,11 @@ const QUEUE_FULL = 'mqtt queue-full';
 const LIMITS_MS = 1200;
 const SHORT_EXPIRY_SECONDS = 2;
 
+/** A front repeats a QoS 1 publish whose leader has died, and each copy that is stored again takes a place in the receiver's queue. */
+function copiesOf({ round }: Part, { takes, takenMs }: Account): number {
+  return round.hasFaults ? takes - takenMs.size : 0;
+}
+
 /** Publishes 12 segments of telemetry that has no receiver, and waits until retention has seen it. */
 export async function flood(part: Part, stream: 'fleet' | 'brief'): Promise<void> {
   const { send, close } = mqttPublisher(part, {
@@ -40,7 +45,8 @@ export async function sleeper(part: Part, stream: 'fleet' | 'brief', isShared: b
   account.excuseOf = (entry) => {
     const isOld = account.ageWhenPassed(entry) >= AGE_MS;
     // The limit of a shared subscription also applies while its member reads, so the last message of `drain` may displace one more.
-    const reasons = (isShared ? account.entries.length : count) - entry.index > limits.queueMax ? [QUEUE_FULL] : [];
+    const queued = (isShared ? account.entries.length : count) + copiesOf(part, account);
+    const reasons = queued - entry.index > limits.queueMax ? [QUEUE_FULL] : [];
     if (isOld && expirySecondsOf(entry.index) > 0) reasons.push('mqtt expired');
     // Retention need not keep a message that the session would not get anyway.
     return reasons.length > 0 || (isOld && stream === 'brief') ? [...reasons, RETENTION] : [];
@@ -66,7 +72,7 @@ export async function cappedQueue(part: Part): Promise<void> {
   const topic = `work/${name}/jobs`;
   const account = part.open('shared subscription with its own queue limit');
   // The limit also applies while the member reads, so the last message of `drain` may displace one more.
-  account.excuseOf = ({ index }) => (account.entries.length - index > CAPPED.messagesMax ? [QUEUE_FULL] : []);
+  account.excuseOf = ({ index }) => (account.entries.length + copiesOf(part, account) - index > CAPPED.messagesMax ? [QUEUE_FULL] : []);
   const filter = `$share/${CAPPED.group}/${topic}`;
   const reader = new MqttReader(part, account, { clientId: name, filter, expirySeconds: HOUR_SECONDS, workMs: 5 });
   const { send, close } = mqttPublisher(part, { clientId: `${name}-publisher`, topicOf: () => topic });
