@@ -37,7 +37,7 @@ export const LEDGER_MUTANTS: readonly BrokerMutant[] = [
     name: 'clean members have no queue',
     rule: 4,
     breaks: 'a worker with a clean session takes its jobs along when it dies',
-    file: 'src/broker/topics/shared/shared-queues.js',
+    file: 'src/broker/topics/shared/queue-expiry.js',
     find: 'return qos > 0 || policy.isDurable;',
     replace: 'return (arguments[1].isDurable && qos > 0) || policy.isDurable;',
     faults: ['kill-shard'],
