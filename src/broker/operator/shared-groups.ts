@@ -64,4 +64,9 @@ function factsOf(view: QueueView | null): SharedGroupFacts[] {
   ];
 }
 
-export const SHARED_GROUP_QUERIES = [{ name: 'shared-groups', on: 'all', isRepeatable: true, run: listSharedGroups }] as const;
+/** In a cluster only the lanes have queues, so only they have drops. */
+function shardsOf({ dropsOf }: SharedGroupsAsk): 'all' | 'lanes' {
+  return dropsOf === undefined ? 'all' : 'lanes';
+}
+
+export const SHARED_GROUP_QUERIES = [{ name: 'shared-groups', on: shardsOf, isRepeatable: true, run: listSharedGroups }] as const;

@@ -4,7 +4,7 @@ import type { GroupRequests } from '../../core/peers/ports.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import { countLeftovers } from './leftovers.js';
 
-/** A count that waits for the remote store delays the answers about later sessions for no longer than this. */
+/** After this time, a count that still waits for the remote store no longer delays the next call of `whenCounted`. */
 export const WAIT_MS_MAX = 20_000;
 
 interface CountingFront {
@@ -17,7 +17,7 @@ interface CountingFront {
 interface Period {
   open: number;
   done: () => void;
-  /** The monotonic time from which the period holds nobody up. */
+  /** The deadline of the period's open counts, in monotonic time. */
   overdueMs: number;
 }
 

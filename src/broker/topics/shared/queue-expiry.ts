@@ -2,7 +2,7 @@ import type { SharedQueueHost } from './ports.js';
 import type { QueueMember } from './queue-member.js';
 import type { SharedQueue } from './shared-queue.js';
 
-/** A queue ends when nobody has wanted it for this time. A session on its way to another shard is no member meanwhile. */
+/** A queue without members expires after this time. The delay covers sessions that are moving to another shard. */
 const UNWANTED_MS = 10_000;
 
 /** Decides when a queue that no member wants any more ends. */
@@ -16,7 +16,7 @@ export class QueueExpiry {
     this.#end = end;
   }
 
-  /** Is called for every queue in each round. */
+  /** The owner calls this for every queue in each round. */
   check(queue: SharedQueue, nowMs: number): void {
     if (isWanted(queue)) queue.unwantedSinceMs = 0;
     else if (queue.unwantedSinceMs === 0) this.#found.push(queue);

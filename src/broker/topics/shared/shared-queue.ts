@@ -52,7 +52,7 @@ export class SharedQueue implements QueuedGroup {
   isDirty = false;
   /** Who waits for its rows to be durable; null: they are. */
   beginning: (() => void)[] | null = null;
-  /** It is null until the first message is dropped. */
+  /** The dropped messages by reason. The map is created at the first drop. */
   drops: Map<QueueDrop, { count: number; lastAtMs: number }> | null = null;
   readonly #desk: QueueDesk;
   /** The members that this turn gives messages to. */

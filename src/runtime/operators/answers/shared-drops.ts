@@ -1,4 +1,5 @@
 import { routingFilter } from '../../../base/tenant-names.js';
+import { parseShared } from '../../../broker/topics/names/topic-syntax.js';
 import type { SharedDropFacts } from '../../../broker/topics/observe/session-drops.js';
 import { DROP_NAMES } from '../../../broker/topics/shared/drop-names.js';
 import type { QueueDrop } from '../../../broker/topics/shared/ports.js';
@@ -12,7 +13,7 @@ export async function findSharedDrops(
   tenant: string,
   filters: readonly string[],
 ): Promise<Silent & { readonly drops: readonly SharedDropFacts[] }> {
-  const shared = filters.filter((filter) => filter.startsWith('$share/'));
+  const shared = filters.filter((filter) => parseShared(filter) !== null);
   if (shared.length === 0) return { drops: [], silent: [] };
   const dropsOf = shared.map((filter) => routingFilter(tenant, filter));
   const { bodies, silent } = await node.askAll('shared-groups', { afterKey: '', limit: 1, group: '', filter: '', tenant, dropsOf });
@@ -20,7 +21,8 @@ export async function findSharedDrops(
     const sums = new Map<QueueDrop, SharedDropFacts>();
     for (const [why, count, lastAtMs] of bodies.flatMap(([, page]) => page.drops?.[at] ?? [])) {
       const name = DROP_NAMES[why];
-      const { reason, sentence, settings } = DROP_REASONS[name];
+      const { reason, sentence, settings: general } = DROP_REASONS[name];
+      const settings = why === 'full' ? ['mqtt.shared_groups', ...general] : general;
       const known = sums.get(why) ?? { filter, name, reason, sentence, settings, count: 0, lastAtMs };
       sums.set(why, { ...known, count: known.count + count, lastAtMs: Math.max(known.lastAtMs, lastAtMs) });
     }

@@ -41,7 +41,7 @@ test('shared drops: session show and explain name what a full queue has dropped,
   const explain = async (clientId: string, topic: string) => (await tools.ask(CLIENT_EXPLAIN, { clientId, topic })).sentences.join('\n');
   assert.match(
     await explain('worker', 'jobs/print'),
-    /The shared subscription "\$share\/capped\/jobs\/print" lost 30 messages, .* was full/,
+    /The shared subscription "\$share\/capped\/jobs\/print" lost 30 messages, .* was full.* See mqtt\.shared_groups/,
   );
   assert.doesNotMatch((await explain('worker', 'jobs/scan')) + (await explain('auditor', 'jobs/print')), /lost \d/);
 });
