@@ -72,6 +72,11 @@ export function isFormerLaneGroup(group: GroupId): boolean {
   return group >= FORMER_GROUPS_FROM;
 }
 
+/** Whether the entries that a segment has of this group belong to the lane. */
+export function isInLane(group: GroupId, lane: number, laneCount: number): boolean {
+  return isFormerLaneGroup(group) ? group === formerGroupOfLane(lane) : group % laneCount === lane;
+}
+
 /** Groups of a shard whose records are in memory. */
 export function memoryGroupsOf(shard: number, shape: JournalShape, shardCount: number): GroupId[] {
   return Array.from({ length: shape.groups }, (_, id) => MEMORY_GROUPS_FROM + id).filter((id) => shardOf(id, shape, shardCount) === shard);

@@ -129,6 +129,7 @@ export const OVERVIEW = {
       'checkpoint-failing': 'Checkpoints are not written',
       'lane-no-leader': 'A lane has no leader',
       'lane-under-replicated': 'A lane has too few copies',
+      'copy-stalled': 'A copy does not catch up',
       'node-disk-full': 'A node has a full disk',
       'node-disk-slow': 'A node has a slow disk',
       'node-clock-wrong': 'A node has a wrong clock',

@@ -4,6 +4,7 @@ import { type SegmentEntry, type SegmentId, StoreError } from '../../storage/por
 import type { ReplicaLimits } from './limits.js';
 import type { LogMark } from './log-record.js';
 import type { Operation } from './operation.js';
+import { splitOf } from './split-row.js';
 import type { Splitter } from './splitter.js';
 
 /** A store that is full or out of descriptors is tried again after so long. */
@@ -55,6 +56,10 @@ export class Applier {
 
   get isIdle(): boolean {
     return this.#queue.length === 0;
+  }
+
+  get isWriting(): boolean {
+    return this.#state === 'writing';
   }
 
   add(mark: LogMark, operation: Operation | null, bytes: number): void {
@@ -140,10 +145,34 @@ export class Applier {
       this.#urgent = Math.max(0, this.#urgent - count);
       this.#events.onApplied(applied[count - 1].mark);
       this.resume();
-    } else if (error.fault === 'disk-full' || error.fault === 'busy') this.#hurryAfter(RETRY_MS);
-    else {
-      this.close();
-      this.#events.onFault(error, operation === null || operation.kind === 'table' ? null : operation.segment);
+    } else if (error.fault === 'disk-full' || error.fault === 'busy') {
+      this.#hurryAfter(RETRY_MS);
+      if (error.fault === 'disk-full') this.#removeEarly();
+    } else this.#fail(error, operation === null || operation.kind === 'table' ? null : operation.segment);
+  }
+
+  /**
+   * Applies the removals that wait behind a write without room, and drops the earlier operations on their segments. It stops at a split,
+   * because the new lanes need the segments as they were at that time.
+   */
+  #removeEarly(): void {
+    const queue = this.#queue;
+    const splitAt = queue.findIndex(({ operation }) => operation !== null && splitOf(operation) !== null);
+    const removed = new Set<SegmentId>();
+    for (let at = (splitAt < 0 ? queue.length : splitAt) - 1; at >= 0 && this.#state !== 'closed'; at -= 1) {
+      const { operation, mark } = queue[at];
+      if (operation === null || operation.kind === 'table') continue;
+      const { kind, segment } = operation;
+      if (removed.has(segment)) queue[at] = { ...queue[at], operation: null };
+      else if (kind === 'remove') {
+        removed.add(segment);
+        this.#copy.apply(operation, mark.configuration, (error) => error !== null && this.#fail(error, segment));
+      }
     }
+  }
+
+  #fail(error: StoreError, segment: SegmentId | null): void {
+    this.close();
+    this.#events.onFault(error, segment);
   }
 }

@@ -35,10 +35,9 @@ export class CopyGuard {
     return this.#log.inventory;
   }
 
-  /** Calls back when the stored inventory allows a fill to add to the store, and to remove the given segment. */
-  prepareFill(going: SegmentId | null, done: () => void): void {
-    const inventory = { ...this.takeInventory(), isFilling: true };
-    this.#log.inventory = going === null ? inventory : withoutSegment(inventory, going);
+  /** Calls back when the stored inventory allows a fill to add to the store, and to remove the given segments. */
+  prepareFill(going: readonly SegmentId[], done: () => void): void {
+    this.#log.inventory = going.reduce(withoutSegment, { ...this.takeInventory(), isFilling: true });
     this.#log.append([], done);
   }
 

@@ -7,6 +7,8 @@ const RANK_MS = 150;
 /** A campaign is repeated after this time and up to twice as much. A real vote needs the disk, and a pre-vote does not. */
 const PRE_VOTE_MS = 250;
 const VOTE_MS = 600;
+/** Restarted voters wait 3 s for a silent one (vote-guard.ts), and Raft's own timeout is 12 s. */
+const ABSTAIN_MS = 8000;
 
 /**
  * Decides when a copy campaigns. Links tell whether a leader is alive, not Raft's heartbeats: a thread that opens a large lane is busy for a
@@ -18,6 +20,7 @@ export class Elections {
   /** Null while a leader is known. */
   #campaignAtMs: number | null = null;
   #term: number;
+  #abstainsUntilMs = 0;
 
   constructor(host: ReplicaHost, node: RaftNode) {
     this.#host = host;
@@ -29,6 +32,11 @@ export class Elections {
     return 2 * this.#reachable(voters).length > voters.length;
   }
 
+  /** Leaves the next election to the other voters. */
+  abstain(): void {
+    this.#abstainsUntilMs = this.#host.clock.monotonicMs() + ABSTAIN_MS;
+  }
+
   /** @param isReluctant the copy would rather see another one lead. */
   maybeCampaign(configuration: ConfigurationState, isReluctant: boolean): void {
     const node = this.#node;
@@ -36,6 +44,8 @@ export class Elections {
     const nowMs = clock.monotonicMs();
     const isElectionRunning = node.term !== this.#term;
     this.#term = node.term;
+    if (node.leader !== 0) this.#abstainsUntilMs = 0;
+    if (nowMs < this.#abstainsUntilMs) return;
     if (node.leader !== 0 || !configuration.voters.includes(self) || !this.hasMajority(configuration) || network.isStopping(self)) {
       this.#campaignAtMs = null;
       return;

@@ -1,10 +1,12 @@
+import { GROUP_MAX } from '../../storage/memory-disk.js';
 import type { ReadableSegment, StateTableStore } from '../../storage/ports.js';
 import { isBusy, type SegmentEntry, type SegmentId, StoreError, type TableChange } from '../../storage/ports.js';
 import type { FooterRow } from '../keeper.js';
 import { checkEntry } from '../log/entry.js';
+import { isInLane } from '../placement.js';
 import type { LaneCopy } from './lane-copy.js';
 import { encodeOperation, type Operation } from './operation.js';
-import type { FillAnswer, FillRequest } from './ports.js';
+import type { EntriesRequest, FillAnswer, FillRequest } from './ports.js';
 
 /** What an item counts beside its bytes, so that a part of small ones is read in a short turn too. */
 const ITEM_BYTES = 256;
@@ -29,7 +31,8 @@ export function readPart(source: FillSource, request: Exclude<FillRequest, { kin
   }
 }
 
-function readOperation({ copy, partBytes, onDamage }: FillSource, request: Exclude<FillRequest, { kind: 'manifest' }>): Operation {
+function readOperation(source: FillSource, request: Exclude<FillRequest, { kind: 'manifest' }>): Operation {
+  const { copy, partBytes } = source;
   if (request.kind === 'rows') return { kind: 'table', changes: readRows(copy.store.table, request.from, partBytes) };
   const { segment } = request;
   if (request.kind === 'footers') {
@@ -37,6 +40,12 @@ function readOperation({ copy, partBytes, onDamage }: FillSource, request: Exclu
     copy.release(segment);
     return { kind: 'seal', segment, footers };
   }
+  return { kind: 'append', segment, entries: readEntries(source, request) };
+}
+
+function readEntries({ copy, partBytes, onDamage }: FillSource, request: EntriesRequest): SegmentEntry[] {
+  const { segment, share, only } = request;
+  const reader = copy.reader(segment);
   const entries: SegmentEntry[] = [];
   const hasRoomAfter = roomOf(partBytes);
   const take = (group: number, index: number, entry: Uint8Array): boolean => {
@@ -44,8 +53,22 @@ function readOperation({ copy, partBytes, onDamage }: FillSource, request: Exclu
     else if (!onDamage(segment)) throw new StoreError('busy', 'the lead moves to a copy that is not damaged');
     return entries.length === 0 || hasRoomAfter(entry.length);
   };
-  copy.reader(segment).scan(take, request.group, request.index);
-  return { kind: 'append', segment, entries };
+  if (only !== undefined) {
+    for (const [group, index] of only) {
+      const entry = reader.read(group, index);
+      if (entry !== null && !take(group, index, entry)) break;
+    }
+    return entries;
+  }
+  // The scan seeks past the groups of other lanes, so their size does not matter.
+  const starts = [{ group: request.group, index: request.index }];
+  const takeOwn = (group: number, index: number, entry: Uint8Array): boolean => {
+    if (share === undefined || isInLane(group, ...share)) return take(group, index, entry);
+    if (group < GROUP_MAX) starts.push({ group: group + 1, index: 0 });
+    return false;
+  };
+  for (const { group, index } of starts) reader.scan(takeOwn, group, index);
+  return entries;
 }
 
 /** Copies the rows of one part, from the given key on. @throws StoreError. */

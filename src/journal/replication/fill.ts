@@ -1,21 +1,26 @@
 import { decodeMark } from '../../raft/driver/snapshot-mark.js';
 import type { ConfigurationState, LogIndex } from '../../raft/messages.js';
-import type { SegmentId, TableChange } from '../../storage/ports.js';
+import type { SegmentEntry, SegmentId, TableChange } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
+import { groupOfFooter } from '../keeper.js';
+import { ForeignLinks } from '../log/value-links.js';
+import { isInLane } from '../placement.js';
 import { isIntact } from './checked-bytes.js';
 import { GapError, isInGap } from './gaps.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { LogMark } from './log-record.js';
 import { decodeOperation, type Operation } from './operation.js';
-import type { FillAnswer, FillRequest, Manifest, SplitPause } from './ports.js';
+import type { EntriesRequest, FillAnswer, FillRequest, LaneShare, Manifest, SplitPause } from './ports.js';
 import { readSplit, type SplitRow, splitOfRow, splitOperation } from './split-row.js';
 
 /** The last round may have so many sealed segments to copy. The leader keeps its Raft log for as long as that round takes. */
 const LAST_ROUND_SEGMENTS_MAX = 2;
+/** The number of linked entries that one request names. */
+const LINKS_PER_REQUEST = 256;
 const EVERYTHING = new Uint8Array(0);
 const FIRST_KEY = new Uint8Array(1);
 
-/** The leader has refused, or the fill was given up. The leader offers a new one if that is still needed. */
+/** The leader has refused, the disk has no room, or the fill was given up. The leader offers a new one if that is still needed. */
 export class FillEnded extends Error {}
 
 export interface FillResult {
@@ -30,6 +35,8 @@ export interface FillHost {
   ask(request: FillRequest): Promise<FillAnswer>;
   /** Rejects with FillEnded or a StoreError. */
   apply(operation: Operation): Promise<void>;
+  /** Whether the disk has room for so many bytes more. Without this function it always has. */
+  readonly hasRoom?: (bytes: number) => boolean;
   /** Takes a segment out of the copy, and keeps its file. Rejects like `apply`. */
   setAside(segment: SegmentId): Promise<void>;
   /**
@@ -46,7 +53,8 @@ export interface FillHost {
     rounds        remove the segments that the leader no longer has; copy the sealed ones that are missing
     last round    also the entries of unsealed segments, and the table. The log is replayed from this round's mark.
 
-  The lane changes meanwhile. lane-copy.ts says why that does no harm.
+  A round begins only if the disk has room for all of it. Of a segment from before a split, it copies only the lane's own entries and the
+  shared values that they link to. The lane changes meanwhile. lane-copy.ts says why that does no harm.
 */
 export class Fill {
   copiedBytes = 0;
@@ -57,6 +65,8 @@ export class Fill {
   #lanes = 0;
   /** A split that this copy has missed, and at whose start the leader still waits. */
   #missedSplit: SplitPause | null = null;
+  /** `Manifest.share` of the latest manifest. */
+  #share: LaneShare | undefined;
 
   constructor(copy: LaneCopy, host: FillHost) {
     this.#copy = copy;
@@ -85,6 +95,8 @@ export class Fill {
     const missing = segments.filter(([id]) => !copy.isSealed(id));
     const isLast = missing.filter(([, , isSealed]) => isSealed).length <= LAST_ROUND_SEGMENTS_MAX;
     this.totalBytes = missing.reduce((sum, [, bytes]) => sum + bytes, this.copiedBytes);
+    const presentBytes = copy.list().reduce((sum, { bytes, isSealed }) => sum + (isSealed ? 0 : bytes), 0);
+    this.#mustHaveRoom(Math.max(0, this.totalBytes - this.copiedBytes - presentBytes));
     for (const [id, bytes, isSealed] of missing) {
       if (!isSealed && !isLast) continue;
       const end = this.copiedBytes + bytes;
@@ -123,36 +135,71 @@ export class Fill {
     const manifest = await this.#host.ask({ kind: 'manifest' });
     if (manifest.kind !== 'manifest') throw new FillEnded();
     await this.#noteSplit(manifest);
+    this.#share = manifest.share;
     return manifest;
   }
 
   /** @param end the value of `copiedBytes` when the segment is done. @returns false if the leader has removed the segment. */
   async #copySegment(segment: SegmentId, isSealed: boolean, end: number): Promise<boolean> {
     const { apply } = this.#host;
+    const share = this.#share;
+    const isOwn = (group: number): boolean => share === undefined || isInLane(group, ...share);
+    const links = new ForeignLinks(isOwn);
     await apply({ kind: 'create', segment });
-    let next = this.#askPart({ kind: 'entries', segment, group: 0, index: 0 });
+    let next = this.#askEntries({ kind: 'entries', segment, group: 0, index: 0, share });
     for (;;) {
-      const part = await next;
-      if (part === null) return false;
-      if (part.kind !== 'append' || part.segment !== segment) throw new WireViolation('a part is not what was asked for');
-      const last = part.entries.at(-1);
+      const entries = await next;
+      if (entries === null) return false;
+      const last = entries.at(-1);
       if (last === undefined) break;
-      if (part.entries.some((entry) => isInGap(this.#copy, segment, entry))) throw new GapError(segment);
+      links.add(entries);
       // The next part travels while this one is written.
-      next = this.#askPart({ kind: 'entries', segment, group: last.group, index: last.index + 1 });
+      next = this.#askEntries({ kind: 'entries', segment, group: last.group, index: last.index + 1, share });
       next.catch(() => {}); // It is awaited above, unless the write fails first.
-      await apply(part);
-      this.copiedBytes = Math.min(
-        end,
-        part.entries.reduce((sum, { bytes }) => sum + bytes.length, this.copiedBytes),
-      );
+      await this.#append(segment, entries, end);
     }
+    if (!(await this.#copyLinked(segment, links, end))) return false;
     if (!isSealed) return true;
-    const footers = await this.#askPart({ kind: 'footers', segment });
-    if (footers === null) return false;
-    if (footers.kind !== 'seal' || footers.segment !== segment) throw new WireViolation('a part is not what was asked for');
-    await apply(footers);
+    const seal = await this.#askPart({ kind: 'footers', segment });
+    if (seal === null) return false;
+    if (seal.kind !== 'seal' || seal.segment !== segment) throw new WireViolation('a part is not what was asked for');
+    await apply({ ...seal, footers: seal.footers.filter(([key]) => isOwn(groupOfFooter(key))) });
     return true;
+  }
+
+  /** Copies the entries of other lanes that have shared values of this one. @returns false if the leader has removed the segment. */
+  async #copyLinked(segment: SegmentId, links: ForeignLinks, end: number): Promise<boolean> {
+    const wanted = links.sorted().map(({ group, index }) => [group, index] as const);
+    for (let at = 0; at < wanted.length; ) {
+      const only = wanted.slice(at, at + LINKS_PER_REQUEST);
+      const entries = await this.#askEntries({ kind: 'entries', segment, group: only[0][0], index: only[0][1], only });
+      if (entries === null) return false;
+      const last = entries.at(-1);
+      if (last !== undefined) await this.#append(segment, entries, end);
+      // The leader leaves out an entry that it does not have. The reader of the link reports that.
+      at += only.findIndex(([group, index]) => group === last?.group && index === last.index) + 1 || only.length;
+    }
+    return true;
+  }
+
+  async #append(segment: SegmentId, entries: readonly SegmentEntry[], end: number): Promise<void> {
+    if (entries.some((entry) => isInGap(this.#copy, segment, entry))) throw new GapError(segment);
+    const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0);
+    this.#mustHaveRoom(bytes);
+    await this.#host.apply({ kind: 'append', segment, entries });
+    this.copiedBytes = Math.min(end, this.copiedBytes + bytes);
+  }
+
+  #mustHaveRoom(bytes: number): void {
+    if (this.#host.hasRoom?.(bytes) === false) throw new FillEnded();
+  }
+
+  /** @returns null if the segment is gone. */
+  async #askEntries(request: EntriesRequest): Promise<readonly SegmentEntry[] | null> {
+    const part = await this.#askPart(request);
+    if (part === null) return null;
+    if (part.kind !== 'append' || part.segment !== request.segment) throw new WireViolation('a part is not what was asked for');
+    return part.entries;
   }
 
   async #copyTable(): Promise<void> {
@@ -163,6 +210,7 @@ export class Fill {
       const changes = this.#differences(part.changes, from, last).filter(
         ({ key, value }) => this.#missedSplit === null || value === null || splitOfRow(key, value) === null,
       );
+      this.#mustHaveRoom(changes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0));
       if (changes.length > 0) await this.#host.apply({ kind: 'table', changes });
       if (last === null) return;
       from = Uint8Array.of(...last, 0);

@@ -4,7 +4,7 @@ import type { SegmentId, StoreDone, StoreError } from '../../storage/ports.js';
 import { Fill, FillEnded, type FillHost, type FillResult } from './fill.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { Operation } from './operation.js';
-import type { FillAnswer, FillRequest, ReplicaNetwork } from './ports.js';
+import type { FillAnswer, FillPace, FillRequest, ReplicaNetwork } from './ports.js';
 import { splitOperation } from './split-row.js';
 import type { Splitter } from './splitter.js';
 
@@ -13,10 +13,10 @@ export interface FillerParts {
   readonly network: ReplicaNetwork;
   readonly splitter: Splitter;
   hasLog(): boolean;
-  /** Calls back when the copy may be changed by writes that are not in its Raft log. @param going a segment that it will lose. */
-  prepare(going: SegmentId | null, done: () => void): void;
-  /** Calls back when the speed limit allows more, after so many bytes were copied. */
-  pace(bytes: number, resume: () => void): void;
+  /** Calls back when the copy may be changed by writes that are not in its Raft log. @param going the segments that it will lose. */
+  prepare(going: readonly SegmentId[], done: () => void): void;
+  readonly pace: FillPace;
+  hasRoom(bytes: number): boolean;
 }
 
 /** Runs one fill at a time: its conversation with the leader, and its writes. */
@@ -26,6 +26,7 @@ export class Filler {
   #asked: { readonly ticket: number; readonly resolve: (answer: FillAnswer) => void } | null = null;
   #ticketLast: number;
   #lastBytes = 0;
+  #isTooSlow = false;
   #isWriting = false;
 
   /** @param firstTicket differs from that of an earlier process, whose answers may still come. */
@@ -46,15 +47,16 @@ export class Filler {
   /** Neither callback is called after `cancel`. */
   start(leader: NodeId, done: (result: FillResult) => void, failed: (error: unknown) => void): void {
     assert(this.#fill === null && !this.#isWriting, 'one fill runs at a time');
-    const { copy, splitter, hasLog } = this.#parts;
+    const { copy, splitter, hasLog, hasRoom } = this.#parts;
     const split: FillHost['split'] = (row, members) =>
       this.#write(fill, (onWritten) => splitter.apply(splitOperation(row), members, onWritten));
     const fill: Fill = new Fill(copy, {
       split: hasLog() ? split : undefined,
+      hasRoom,
       ask: (request) => this.#ask(fill, leader, request),
       apply: (operation) => this.#apply(fill, operation),
       setAside: async (segment) => {
-        await this.#prepare(fill, segment);
+        await this.#prepare(fill, [segment]);
         copy.setAside(segment, 'lost by the leader');
       },
     });
@@ -64,7 +66,7 @@ export class Filler {
       tell();
     };
     this.#fill = fill;
-    this.#prepare(fill, null)
+    this.#prepare(fill, [])
       .then(() => fill.run())
       .then(
         (result) => end(() => done(result)),
@@ -73,6 +75,8 @@ export class Filler {
   }
 
   cancel(): void {
+    if (this.#fill !== null) this.#parts.pace.end();
+    this.#isTooSlow = false;
     this.#fill = null;
     this.#asked?.resolve({ kind: 'refused' });
     this.#asked = null;
@@ -81,18 +85,20 @@ export class Filler {
   onAnswer(ticket: number, answer: FillAnswer): void {
     if (this.#asked?.ticket !== ticket) return;
     this.#lastBytes = answer.kind === 'part' ? answer.part.length : 0;
+    // The fill keeps its priority until it ends, or it would lose it as soon as it gains on its lane.
+    this.#isTooSlow ||= answer.isTooSlow === true;
     this.#asked.resolve(answer);
     this.#asked = null;
   }
 
-  async #prepare(fill: Fill, going: SegmentId | null): Promise<void> {
+  async #prepare(fill: Fill, going: readonly SegmentId[]): Promise<void> {
     if (this.#fill === fill) await new Promise<void>((resolve) => this.#parts.prepare(going, resolve));
     if (this.#fill !== fill) throw new FillEnded();
   }
 
   async #ask(fill: Fill, leader: NodeId, request: FillRequest): Promise<FillAnswer> {
     const { network, pace } = this.#parts;
-    await new Promise<void>((resolve) => pace(this.#lastBytes, resolve));
+    if (this.#fill === fill) await new Promise<void>((resolve) => pace.wait(this.#lastBytes, this.#isTooSlow, resolve));
     if (this.#fill !== fill) throw new FillEnded();
     this.#ticketLast += 1;
     const ticket = this.#ticketLast;
@@ -105,7 +111,7 @@ export class Filler {
   }
 
   async #apply(fill: Fill, operation: Operation): Promise<void> {
-    if (operation.kind === 'remove') await this.#prepare(fill, operation.segment);
+    if (operation.kind === 'remove') await this.#prepare(fill, [operation.segment]);
     await this.#write(fill, (done) => this.#parts.copy.apply(operation, done));
   }
 

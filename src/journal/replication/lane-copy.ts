@@ -35,6 +35,8 @@ export class LaneCopy {
   readonly #isSealed = new Map<SegmentId, boolean>();
   readonly #unsealed = new Map<SegmentId, Unsealed>();
   readonly #readers = new Map<SegmentId, ReadableSegment>();
+  /** The sealed segments that no other lane has a link to. Counting the links takes a system call. */
+  readonly #unshared = new Set<SegmentId>();
   /** Cached for inventories; null after a segment was sealed or removed. */
   #sealedRanges: readonly SegmentRange[] | null = null;
 
@@ -50,6 +52,19 @@ export class LaneCopy {
   /** Segments that were set aside are this node's own affair, and are left out. */
   list(): SegmentListing[] {
     return this.store.list().filter(({ isQuarantined }) => !isQuarantined);
+  }
+
+  /** Estimates what a fill of the segment writes. Lanes that share a file since a split count equal parts of it. */
+  ownBytesOf({ id, bytes, isSealed }: SegmentListing): number {
+    if (!isSealed || this.#unshared.has(id)) return bytes;
+    const links = this.store.linksOf?.(id) ?? 1;
+    if (links <= 1) this.#unshared.add(id);
+    return Math.ceil(bytes / Math.max(1, links));
+  }
+
+  /** The lane has split, so its segments are shared now. */
+  onSplit(): void {
+    this.#unshared.clear();
   }
 
   /** Lists the sealed segments, and the unsealed ones that have been opened. It does not read the disk. */
@@ -205,6 +220,7 @@ export class LaneCopy {
     this.#unsealed.get(id)?.segment.close();
     this.#unsealed.delete(id);
     this.#isSealed.delete(id);
+    this.#unshared.delete(id);
     this.#sealedRanges = null;
   }
 }

@@ -1,24 +1,25 @@
 import { assert } from '../../base/assert.js';
 import { decodeChange } from '../../raft/change-codec.js';
 import { membersOf } from '../../raft/configuration-change.js';
-import { decodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
+import { decodeMark } from '../../raft/driver/snapshot-mark.js';
 import type { ConfigurationState, Message, NodeId } from '../../raft/messages.js';
 import { RaftNode } from '../../raft/raft-node.js';
 import type { Ready } from '../../raft/ready.js';
 import { type SegmentId, StoreError } from '../../storage/ports.js';
-import { WireViolation } from '../../wire/violation.js';
 import { Applier } from './applier.js';
 import { CopyGuard } from './copy-guard.js';
+import { CopyRoom } from './copy-room.js';
 import { Damage } from './damage.js';
 import { Elections } from './elections.js';
-import { FillEnded, type FillResult } from './fill.js';
-import { Filler } from './filler.js';
+import { FillOffers } from './fill-offers.js';
+import type { Filler } from './filler.js';
 import { GapError, GapWatch } from './gaps.js';
 import type { LaneCopy } from './lane-copy.js';
 import { Lead } from './lead.js';
 import type { LogMark } from './log-record.js';
 import { MessageOutbox } from './message-outbox.js';
 import type { ReplicaHost, ReplicaNote } from './ports.js';
+import { Pruner } from './pruner.js';
 import { raftOptions } from './raft-options.js';
 import type { ReplicaFiles } from './replica-files.js';
 import type { ReplicaLog } from './replica-log.js';
@@ -43,6 +44,7 @@ export class LaneReplica {
   readonly copy: LaneCopy;
   readonly damage: Damage;
   readonly rest: RestWatch;
+  readonly room: CopyRoom;
   readonly writes: WriteWatch = new WriteWatch();
   /** Null unless this node leads. */
   lead: Lead | null = null;
@@ -51,7 +53,9 @@ export class LaneReplica {
   readonly #node: RaftNode;
   readonly #applier: Applier;
   readonly #splitter: Splitter;
+  readonly #fills: FillOffers;
   readonly #filler: Filler;
+  readonly #pruner: Pruner;
   readonly #copyGuard: CopyGuard;
   readonly #gaps: GapWatch;
   readonly #elections: Elections;
@@ -59,8 +63,6 @@ export class LaneReplica {
   readonly #outbox: MessageOutbox;
   /** The members as of the last committed entry that the core has handed out. */
   #configuration: ConfigurationState;
-  /** The leader's offer of a fill, until the fill ends. */
-  #offer: Message | null = null;
   /** Answers to the core that wait until the applier has room for more. */
   readonly #heldResponses: Message[] = [];
   #isScheduled = false;
@@ -94,17 +96,23 @@ export class LaneReplica {
       onApplied: (mark) => this.#onApplied(mark),
       onFault: (error, segment) => this.#onCopyFault(error, segment),
     });
-    this.#filler = new Filler(
-      {
-        copy: this.copy,
-        network,
-        splitter: this.#splitter,
-        hasLog: () => !this.#log.isEmpty,
-        prepare: (going, done) => this.#copyGuard.prepareFill(going, done),
-        pace: (bytes, resume) => host.pace(bytes, resume),
-      },
-      host.random.nextU32(),
-    );
+    this.room = new CopyRoom(host, () => this.#configuration.voters);
+    const shared = { host, copy, log, onFault: (error: StoreError) => this.#onCopyFault(error, null) };
+    this.#fills = new FillOffers({
+      ...shared,
+      node: this.#node,
+      splitter: this.#splitter,
+      copyGuard: this.#copyGuard,
+      room: this.room,
+      guard: (work) => this.#guard(work),
+    });
+    this.#filler = this.#fills.filler;
+    this.#pruner = new Pruner({
+      ...shared,
+      guard: this.#copyGuard,
+      isQuiet: () => !(this.#isStopped || this.lead !== null || this.damage.isFound || this.#isCopyInUse),
+      onRemoved: () => this.#gaps.onFill(),
+    });
     this.rest = new RestWatch(this.#node);
     this.#elections = new Elections(host, this.#node);
     this.#voteGuard = new VoteGuard(host, this.#log, () => this.#configuration.voters);
@@ -132,6 +140,10 @@ export class LaneReplica {
     return voters.length === 1 && voters[0] === this.#host.self;
   }
 
+  get #isCopyInUse(): boolean {
+    return this.#applier.isWriting || this.#filler.isRunning || this.#filler.isWriting;
+  }
+
   receive(messages: readonly Message[]): void {
     this.#guard(() => {
       for (const message of messages) this.#step(message);
@@ -141,8 +153,10 @@ export class LaneReplica {
   onNote(from: NodeId, note: ReplicaNote): void {
     this.#guard(() => {
       if (note.kind === 'resigned') this.#forget(from);
-      else if (note.kind === 'filled') this.#filler.onAnswer(note.ticket, note.answer);
-      else
+      else if (note.kind === 'filled') {
+        this.#filler.onAnswer(note.ticket, note.answer);
+        this.#pruner.onAnswer(note.ticket, note.answer);
+      } else
         this.#host.network.tell(from, {
           kind: 'filled',
           ticket: note.ticket,
@@ -170,12 +184,33 @@ export class LaneReplica {
       this.#watchLeader();
       this.writes.onTick(this.#applier.bytes > limits.unappliedBytesMax);
       this.lead?.onTick();
-      const isSettled = this.lead === null ? this.#offer === null : this.lead.isServing && this.lead.followers.areSettled;
+      this.#watchRoom();
+      const isSettled =
+        this.lead === null ? !this.#fills.isPending && !this.room.isOutOfRoom : this.lead.isServing && this.lead.followers.areSettled;
       this.rest.onTick(isSettled && this.#applier.isIdle && !this.damage.isFound && this.writes.pace !== 'late');
-      const followers = this.lead?.followers;
-      const segmentsMax = followers?.isAnyFilling === true ? limits.logSegmentsWhileFilling : limits.logSegmentsMax;
-      if (!this.#isStopped) this.#log.trim(followers?.wantedFrom ?? Number.POSITIVE_INFINITY, segmentsMax);
+      if (!this.#isStopped) this.#trimLog();
     });
+  }
+
+  #watchRoom(): void {
+    const node = this.#node;
+    this.room.onTick();
+    if (this.lead?.room.isBlocked(node.commitIndex, node.lastIndex) === true) {
+      this.#host.log.warn('lane.blocked', 'this node gives up the lead of a lane, because most copies have no room for its last entries');
+      this.#elections.abstain();
+      node.stepDown();
+    }
+    const needsRoom = this.room.isOutOfRoom || this.#applier.isStalled;
+    if (needsRoom && node.role === 'follower' && node.leader !== 0 && !this.#filler.isRunning) this.#pruner.maybeAsk(node.leader);
+  }
+
+  #trimLog(): void {
+    const { limits } = this.#host;
+    const { isDiskLow } = this.room;
+    const followers = this.lead?.followers;
+    const wantedFrom = (isDiskLow ? followers?.wantedSoonFrom : followers?.wantedFrom) ?? Number.POSITIVE_INFINITY;
+    const keepsMore = followers?.isAnyFilling === true && !isDiskLow;
+    this.#log.trim(wantedFrom, keepsMore ? limits.logSegmentsWhileFilling : limits.logSegmentsMax, isDiskLow);
   }
 
   /** Stops the copy, voids its Raft log and sets its damaged segments aside. Opened again, it is filled. Its term and vote stay. */
@@ -246,6 +281,7 @@ export class LaneReplica {
     const { type, from, term, commit, snapshot } = message;
     if (VOTING.has(type) && !this.#mayVote) return;
     if (!this.#voteGuard.admits(message, this.#node.term)) return;
+    if (type === 'append' && term >= this.#node.term && !this.room.admits(message)) return;
     if (type === 'heartbeat-response' || message.isReject) this.#outbox.expectProbe(from);
     this.lead?.followers.onHeard(from);
     this.rest.onHeard(from);
@@ -257,15 +293,11 @@ export class LaneReplica {
     }
     // The core must not hear of a snapshot before the lane's store has it.
     if (snapshot === null || snapshot.index <= this.#node.commitIndex) this.#node.step(message);
-    else {
-      // A fill from another leader would wait forever if the link to that leader broke.
-      if (this.#offer?.term !== term) this.#endFill();
-      this.#offer = message;
-    }
+    else this.#fills.take(message);
   }
 
   #forget(node: NodeId): void {
-    if (this.#offer?.from === node) this.#endFill();
+    this.#fills.onLeaderGone(node);
     if (this.#node.leader === node) this.#node.forgetLeader();
     this.#watchLeader();
   }
@@ -334,7 +366,8 @@ export class LaneReplica {
     this.#outbox.flush();
     if (this.#filler.isWriting) return;
     this.#applier.resume();
-    this.#maybeFill();
+    // A fill and the applier never write side by side: an older row from the log would replace a newer one from the leader.
+    if (this.#fills.maybeStart(this.#applier.isIdle && !this.damage.isFound)) this.#gaps.onFill();
   }
 
   #onReady({ messages, storageAppend, storageApply, mustSync }: Ready): void {
@@ -344,7 +377,8 @@ export class LaneReplica {
       // A candidate that asks for votes in a term that it could forget may lead in that term twice.
       if (message.type === 'vote' && storageAppend !== null) late.push(message);
       // The followers of a leader that has resigned must not hear from it again.
-      else if (this.lead !== null || (message.type !== 'append' && message.type !== 'heartbeat')) this.#outbox.add(message);
+      else if (this.lead?.followers.isWorthSending(message) ?? (message.type !== 'append' && message.type !== 'heartbeat'))
+        this.#outbox.add(message);
     }
     if (storageAppend !== null) this.#store(storageAppend, mustSync, late);
     if (storageApply !== null) this.#apply(storageApply);
@@ -364,7 +398,7 @@ export class LaneReplica {
   }
 
   #apply({ entries, responses }: Message): void {
-    this.#endFill();
+    this.#fills.end();
     for (const { index, term, type, data } of entries) {
       if (type === 'configuration') {
         this.#configuration = this.#node.applyChange(decodeChange(data), index);
@@ -387,44 +421,5 @@ export class LaneReplica {
       else this.#outbox.add(response);
     }
     this.#followRole();
-  }
-
-  /** A fill and the applier never write side by side: an older row from the log would replace a newer one from the leader. */
-  #maybeFill(): void {
-    const offer = this.#offer;
-    if (offer === null) return;
-    if (offer.term < this.#node.term || (offer.snapshot?.index ?? 0) <= this.#node.commitIndex) this.#endFill();
-    else if (!this.#filler.isRunning && this.#applier.isIdle && !this.damage.isFound) {
-      this.#host.log.info('lane.filling', "this node's copy of a lane is being filled from the leader", { leader: offer.from });
-      this.#gaps.onFill();
-      this.#filler.start(
-        offer.from,
-        (result) => this.#guard(() => this.#onFilled(offer, result)),
-        (error) => this.#onFillFailed(error),
-      );
-    }
-  }
-
-  #onFilled(offer: Message, { mark, commit }: FillResult): void {
-    this.#offer = null;
-    if (offer.term < this.#node.term) return;
-    this.#copyGuard.takeInventory();
-    if (this.#log.isEmpty) this.#log.votesFrom = Math.max(this.#log.votesFrom, commit);
-    this.#host.log.info('lane.filled', "this node's copy of a lane is filled, and catches up from the log", { index: mark.index });
-    this.#node.step({ ...offer, snapshot: snapshotOf({ ...mark, chunkCount: 0, bytes: 0, checksum: 0 }) });
-  }
-
-  #onFillFailed(error: unknown): void {
-    this.#offer = null;
-    if (error instanceof FillEnded) return;
-    if (!(error instanceof StoreError || error instanceof WireViolation)) throw error;
-    if (error instanceof WireViolation || error.fault === 'disk-full' || error.fault === 'busy')
-      this.#host.log.warn('lane.fill-failed', 'a copy of a lane could not be filled, and will be tried again', { why: error.message });
-    else this.#onCopyFault(error, null);
-  }
-
-  #endFill(): void {
-    this.#offer = null;
-    this.#filler.cancel();
   }
 }

@@ -10,11 +10,12 @@ import { Followers } from './followers.js';
 import type { LaneCopy } from './lane-copy.js';
 import { LeaderStore } from './leader-store.js';
 import { encodeLogMark } from './log-record.js';
+import { MajorityRoom } from './majority-room.js';
 import { nextMemberStep } from './member-steps.js';
 import { encodeOperation } from './operation.js';
 import type { FillAnswer, LaneServer, ReplicaHost, ReplicaNote } from './ports.js';
 import type { ReplicaLog } from './replica-log.js';
-import { readSplit, type SplitRow, splitOperation } from './split-row.js';
+import { readSplit, type SplitRow, splitInCluster, splitOperation } from './split-row.js';
 import { nextSplitStep, pauseOf } from './split-steps.js';
 import { Successors } from './successors.js';
 
@@ -56,8 +57,7 @@ type Phase =
 export class Lead {
   readonly term: number;
   readonly followers: Followers;
-  /** The size of the operations that were proposed in this term. */
-  writtenBytes = 0;
+  readonly room: MajorityRoom;
   readonly #parts: LeadParts;
   readonly #successors: Successors;
   readonly #beganMs: number;
@@ -74,6 +74,7 @@ export class Lead {
     this.#parts = parts;
     this.term = parts.node.term;
     this.followers = new Followers(parts.host, parts.node);
+    this.room = new MajorityRoom(parts.host, () => this.followers.copies);
     this.#beganMs = parts.host.clock.monotonicMs();
     this.#phaseMs = this.#beganMs;
     this.#successors = new Successors(parts.host, this.followers, parts.damage);
@@ -137,24 +138,28 @@ export class Lead {
     const split = this.#readSplit();
     if (split === null) return { kind: 'refused' };
     const { log, damage } = this.#parts;
-    const content = this.#readForFill(from, note);
-    return { ...content, lanes: split.to, paused: damage.isFound ? undefined : pauseOf(split, log) };
+    const content = this.#readForFill(from, note, split);
+    const paused = damage.isFound ? undefined : pauseOf(split, log);
+    return { ...content, lanes: split.to, paused, isTooSlow: this.followers.isTooSlow(from) };
   }
 
-  #readForFill(from: NodeId, { request, copiedBytes, totalBytes }: Extract<ReplicaNote, { kind: 'fill' }>): FillAnswer {
+  #readForFill(from: NodeId, { request, copiedBytes, totalBytes }: Extract<ReplicaNote, { kind: 'fill' }>, split: SplitRow): FillAnswer {
     const { copy, log, node, host, damage } = this.#parts;
     if (damage.isBlocking) return { kind: 'refused' };
     if (request.kind !== 'manifest') {
-      this.followers.onFill(from, { copiedBytes, totalBytes });
-      return readPart({ copy, partBytes: host.limits.partBytes, onDamage: (segment) => this.#onDamage(segment) }, request);
+      const answer = readPart({ copy, partBytes: host.limits.partBytes, onDamage: (segment) => this.#onDamage(segment) }, request);
+      this.followers.onFill(from, { copiedBytes, totalBytes }, answer.kind === 'part' ? answer.part.length : 0);
+      return answer;
     }
     this.followers.onFill(from, { markIndex: log.applied.index });
-    const segments = copy.list().map(({ id, bytes, isSealed }) => [id, bytes, isSealed] as const);
+    const segments = copy.list().map((listing) => [listing.id, copy.ownBytesOf(listing), listing.isSealed] as const);
     // A follower deletes segments that are not listed. It must keep its sealed copy of one that only this node has lost.
     for (const id of damage.segments) if (!copy.has(id)) segments.push([id, 0, false]);
     // A new leader does not know yet what is committed, but its log has all of it.
     const commit = log.termAt(node.commitIndex) === this.term ? node.commitIndex : node.lastIndex;
-    return { kind: 'manifest', mark: encodeLogMark(log.applied), commit, segments };
+    // Until a split is complete, a copy needs the log groups of the new lanes too.
+    const share = [host.lane, splitInCluster(split, host.laneCounts().first).from] as const;
+    return { kind: 'manifest', mark: encodeLogMark(log.applied), commit, segments, share };
   }
 
   end(): void {
@@ -246,10 +251,11 @@ export class Lead {
       propose: (data) => {
         const outcome = node.propose(data);
         assert(outcome.kind === 'accepted', 'a lane is served only while its leader takes proposals');
-        this.writtenBytes += data.length;
+        this.followers.writtenBytes += data.length;
         wantTurn();
         return outcome.index;
       },
+      majorityFreeBytes: () => this.room.freeBytes,
       onDamage: (segment, extent) => {
         if (extent === 'all' && log.configuration.voters.length === 1 && !damage.writtenOff.has(segment)) damage.noteLost(segment);
         const isTolerated = this.#onDamage(segment);

@@ -23,6 +23,8 @@ export interface LeaderStoreHost {
    * @returns true if it should go on without what is lost, because no other copy can serve.
    */
   onDamage(segment: SegmentId, extent: 'part' | 'all'): boolean;
+  /** The free space of the other voters that a commit needs. */
+  majorityFreeBytes(): number;
 }
 
 /** An operation that this node's copy does not have yet. */
@@ -150,7 +152,7 @@ export class LeaderStore implements SegmentStore {
   }
 
   freeBytes(): number {
-    return this.#copy.store.freeBytes();
+    return Math.min(this.#copy.store.freeBytes(), this.#host.majorityFreeBytes());
   }
 
   /** The lead has ended. No write is answered any more. */

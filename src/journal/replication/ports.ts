@@ -11,11 +11,25 @@ import type { NodeFault } from './node-faults.js';
 /** What a copy that is being filled asks the leader for. */
 export type FillRequest =
   | { readonly kind: 'manifest' }
-  /** The entries of a segment from a group and index on. */
-  | { readonly kind: 'entries'; readonly segment: SegmentId; readonly group: number; readonly index: number }
+  | EntriesRequest
   | { readonly kind: 'footers'; readonly segment: SegmentId }
   /** The rows of the table from a key on. */
   | { readonly kind: 'rows'; readonly from: Uint8Array };
+
+/** Asks for the entries of a segment from a group and index on. Versions before 0.11 ignore the optional fields, and send all entries. */
+export interface EntriesRequest {
+  readonly kind: 'entries';
+  readonly segment: SegmentId;
+  readonly group: number;
+  readonly index: number;
+  /** `Manifest.share`. The entries of other lanes are left out. */
+  readonly share?: LaneShare | undefined;
+  /** Only these entries are wanted, in ascending order. */
+  readonly only?: readonly (readonly [group: number, index: number])[] | undefined;
+}
+
+/** The log groups whose number is `lane` modulo `lanes`. */
+export type LaneShare = readonly [lane: number, lanes: number];
 
 export interface Manifest {
   readonly kind: 'manifest';
@@ -23,6 +37,8 @@ export interface Manifest {
   readonly mark: Uint8Array;
   readonly commit: LogIndex;
   readonly segments: readonly (readonly [id: SegmentId, bytes: number, isSealed: boolean])[];
+  /** The log groups that a copy needs. Segments from before a split have others too. Versions before 0.11 do not send it. */
+  readonly share?: LaneShare | undefined;
 }
 
 export interface SplitPause {
@@ -37,6 +53,8 @@ export type FillAnswer = FillContent & {
   readonly lanes?: number;
   /** Set while the lane and its members have not changed since the start of that split. */
   readonly paused?: SplitPause | undefined;
+  /** The lane is written faster than this copy is filled. */
+  readonly isTooSlow?: boolean | undefined;
 };
 
 type FillContent =
@@ -78,6 +96,30 @@ export interface ReplicaNetwork {
   knowsAllClocks(): boolean;
 }
 
+/** What one copy of a lane knows about the disks. */
+export interface ReplicaDisks {
+  /** `journal.free_space_min` of this node. */
+  reserveBytes(): number;
+  /** The free space of this node's disk. @param comingBytes the size of a write that may follow. */
+  ownFreeBytes(comingBytes: number): number;
+  /** The free space that a node has announced; infinite if it has not. */
+  announcedFreeBytes(node: NodeId): number;
+  /** A cautious estimate of another node's free space. It is below `reserveBytes` while that node uses its own reserve. */
+  usableBytes(node: NodeId): number;
+  /** The node has announced that its copy of this lane lacks the room for what the leader sends. */
+  isOutOfRoom(node: NodeId): boolean;
+  /** False if the lane's leader has announced that the node's copy is not in sync. */
+  mayBeInSync(node: NodeId): boolean;
+}
+
+/** Keeps the fills of a node within `cluster.copy_rate`. */
+export interface FillPace {
+  /** Calls back when the limit allows more, after so many bytes. @param isTooSlow see `FillAnswer`. */
+  wait(bytes: number, isTooSlow: boolean, resume: () => void): void;
+  /** The fill has ended. */
+  end(): void;
+}
+
 /** Where the copies of a lane should be, and which of them should lead. */
 export interface Placement {
   readonly replicas: readonly NodeId[];
@@ -92,7 +134,12 @@ export interface CopyStatus {
   readonly lagEntries: number;
   readonly copiedBytes: number;
   readonly totalBytes: number;
+  /** Why the copy does not catch up. */
+  readonly obstacle?: CopyObstacle | undefined;
 }
+
+/** `no-room`: its disk is too full. `too-slow`: the lane is written faster than the copy is filled. */
+export type CopyObstacle = 'no-room' | 'too-slow';
 
 /** The journal and the broker that serve a lane while this node leads it. */
 export interface LaneServer {
@@ -131,8 +178,8 @@ export interface ReplicaHost {
   readonly stage: StageLane;
   /** Whether the operator allows the leader to skip damaged entries when no other copy can take over. */
   acceptsLoss(): boolean;
-  /** Calls back when the speed limit of fills allows more, after so many bytes. */
-  pace(bytes: number, resume: () => void): void;
+  readonly disks: ReplicaDisks;
+  readonly pace: FillPace;
   /**
    * Opens the journal on the store, and calls its `begin`. @throws StoreError.
    * @param onLateEnd is called if the opening goes on after the return, when it has ended: with its error, or with null.

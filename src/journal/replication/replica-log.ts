@@ -14,8 +14,8 @@ import type { LogReader } from '../../raft/ports.js';
 import {
   type AppendDone,
   type FilePosition,
-  isBusy,
   type SegmentEntry,
+  type SegmentId,
   type SegmentStore,
   type StoredVersion,
   StoreError,
@@ -25,9 +25,10 @@ import type { Inventory } from './inventory.js';
 import type { ReplicaLimits } from './limits.js';
 import { type EntrySlot, LogEntries } from './log-entries.js';
 import { encodeLogRecord, type LogMark, type LogRecord, NO_MARK, type RecordedEntry, readLogRecord } from './log-record.js';
-import { decodeOperation, isIntactOperation, type Operation, segmentOf } from './operation.js';
+import { LogSegments } from './log-segments.js';
+import { decodeOperation, isIntactOperation, type Operation } from './operation.js';
 import { scanInSteps } from './scan-in-steps.js';
-import { decodeWritten, fileFor, type Lender, largeLendersOf } from './write-once.js';
+import { decodeWritten, fileFor, type Lender } from './write-once.js';
 
 /*
   The Raft log of a lane is a store of its own that is only appended to. A tail that a new leader replaces stays on the disk, and a later
@@ -46,6 +47,8 @@ const RECORD_BYTES_MIN = 1024;
 const OVERLAP_BYTES = 256 * 1024;
 const FLIGHTS_MAX = 4;
 const READ_STEP = 256;
+/** The free space that a new segment with one record needs. */
+const EMPTYING_BYTES = 256 * 1024;
 
 interface Write {
   readonly hardState: HardState;
@@ -54,6 +57,8 @@ interface Write {
   readonly reset: LogMark | null;
   /** False if nothing is written, and `done` only waits for the writes before it. */
   readonly isWritten: boolean;
+  /** The write begins a new segment. */
+  readonly endsSegment?: true;
   readonly done: () => void;
 }
 
@@ -76,9 +81,11 @@ export class ReplicaLog implements LogReader {
   readonly #limits: ReplicaLimits;
   readonly #lender: Lender | null;
   readonly #entries = new LogEntries();
-  /** Oldest first. */
-  readonly #segments: WritableSegment[] = [];
-  #activeBytes = 0;
+  readonly #segments: LogSegments;
+  /** The segment of the latest durable reset. The segments before it have nothing that is still valid. */
+  #resetSegment: SegmentId = 0;
+  /** The applied index at which the log was last emptied to free space. */
+  #emptiedAt: LogIndex = 0;
   /** The inventory that this instance last wrote to the active segment. */
   #inventoryWritten: Inventory | null = null;
   #recordLast = 0;
@@ -111,6 +118,7 @@ export class ReplicaLog implements LogReader {
     this.#version = version;
     this.#store = store;
     this.#limits = limits;
+    this.#segments = new LogSegments(store, limits, lender);
     if (!isReadLater) finishSteps(this.read());
   }
 
@@ -203,22 +211,26 @@ export class ReplicaLog implements LogReader {
    * Frees memory and segments.
    * @param wantedFrom the first entry that another copy still needs.
    * @param segmentsMax the number of segments beyond which that copy's need does not count.
+   * @param isDiskLow keeps nothing that no copy needs now.
    */
-  trim(wantedFrom: LogIndex, segmentsMax: number): void {
+  trim(wantedFrom: LogIndex, segmentsMax: number, isDiskLow = false): void {
     const entries = this.#entries;
+    const segments = this.#segments;
+    segments.isDiskLow = isDiskLow;
     entries.shrink(Math.min(wantedFrom - 1, this.applied.index), this.#limits.cacheBytes);
     // An idle lane writes no record by itself, and only a stored mark lets the segments go.
-    if (this.#flights === 0 && this.#appliedDurably < this.applied.index && this.#holdsRemovedFile()) this.append([], () => {});
+    if (this.#flights === 0 && this.#appliedDurably < this.applied.index && segments.holdsRemovedFile) this.append([], () => {});
     // The segment before the active one stays for a copy that is a little behind when the lead moves here.
-    while (this.#segments.length > 2 || this.#holdsRemovedFile()) {
-      const { id } = this.#segments[0];
-      const last = entries.lastIn(this.#segments[0].id);
-      // A start takes the first entry that it finds for the one before the first, so that one must be applied too.
-      if (last >= this.#appliedDurably || (last + 1 >= wantedFrom && this.#segments.length <= segmentsMax)) return;
-      entries.dropThrough(last);
-      this.#segments.shift();
-      this.#store.remove(id);
+    while (segments.count > (isDiskLow ? 1 : 2) || segments.holdsRemovedFile) {
+      if (segments.oldest >= this.#resetSegment) {
+        const last = entries.lastIn(segments.oldest);
+        // A start takes the first entry that it finds for the one before the first, so that one must be applied too.
+        if (last >= this.#appliedDurably || (last + 1 >= wantedFrom && segments.count <= segmentsMax)) break;
+        entries.dropThrough(last);
+      }
+      segments.removeOldest();
     }
+    if (isDiskLow && wantedFrom > this.lastIndex) this.#maybeEmpty();
   }
 
   close(): Promise<void> {
@@ -227,20 +239,13 @@ export class ReplicaLog implements LogReader {
     return this.#store.close();
   }
 
-  /** Whether a segment before the active one keeps a large data file on the disk that the lane's store has removed. */
-  #holdsRemovedFile(): boolean {
-    return this.#segments
-      .slice(0, -1)
-      .some((segment) => largeLendersOf(segment, this.#limits.logSegmentBytes).some((id) => this.#lender?.has(id) === false));
-  }
-
-  /** Whether the writes remove a large data file that the active segment has borrowed. That segment must end, so that it can go too. */
-  #removesBorrowedFile(writes: readonly Write[]): boolean {
-    const removes = ({ data }: Entry): boolean => {
-      const id = segmentOf('remove', data);
-      return id !== null && largeLendersOf(this.#segments.at(-1), this.#limits.logSegmentBytes).includes(id);
-    };
-    return writes.some(({ entries }) => entries.some(removes));
+  /** Once all entries are applied, a reset in a new segment lets all other segments go. */
+  #maybeEmpty(): void {
+    const { applied, hardState } = this;
+    const isSettled = this.#flights === 0 && this.#waiting.length === 0 && applied.index === this.lastIndex;
+    if (!isSettled || applied.index <= this.#emptiedAt || !this.#segments.hasWaste || this.#store.freeBytes() < EMPTYING_BYTES) return;
+    this.#emptiedAt = applied.index;
+    this.#add({ hardState, entries: [], reset: applied, isWritten: true, endsSegment: true, done: () => {} });
   }
 
   #add(write: Write): void {
@@ -258,7 +263,7 @@ export class ReplicaLog implements LogReader {
       for (const { done } of writes) done();
       return;
     }
-    const segment = this.#activeSegment(this.#removesBorrowedFile(writes));
+    const segment = this.#activeSegment(writes);
     if (segment === null) return;
     const rows: SegmentEntry[] = [];
     const operationFirst = this.#operationLast + 1;
@@ -286,7 +291,7 @@ export class ReplicaLog implements LogReader {
     const recorded = entries.map(({ term, type, data }): RecordedEntry => {
       if (type === 'configuration' || data.length === 0) return { term, type, stored: 0, inline: data };
       this.#operationLast += 1;
-      this.#activeBytes += data.length;
+      this.#segments.activeBytes += data.length;
       rows.push({ group: OPERATIONS, index: this.#operationLast, bytes: data });
       return { term, type, stored: this.#operationLast, inline: NO_BYTES };
     });
@@ -304,7 +309,7 @@ export class ReplicaLog implements LogReader {
     this.#recordLast += 1;
     this.#inventoryWritten = inventory;
     const bytes = encodeLogRecord(record);
-    this.#activeBytes += Math.max(RECORD_BYTES_MIN, bytes.length);
+    this.#segments.activeBytes += Math.max(RECORD_BYTES_MIN, bytes.length);
     rows.push({ group: RECORDS, index: this.#recordLast, bytes });
     return record;
   }
@@ -317,7 +322,10 @@ export class ReplicaLog implements LogReader {
     positionOf: (stored: number) => FilePosition | null,
   ): void {
     this.#appliedDurably = applied.index;
-    if (isReset) this.#entries.reset(applied.index, applied.term);
+    if (isReset) {
+      this.#entries.reset(applied.index, applied.term);
+      this.#resetSegment = segment;
+    }
     if (entries.length === 0) return;
     const dataOf = ({ stored, inline }: RecordedEntry, at: number): Uint8Array | null => given?.[at].data ?? (stored === 0 ? inline : null);
     this.#entries.put(
@@ -335,27 +343,24 @@ export class ReplicaLog implements LogReader {
     );
   }
 
-  /** @param endsEarly asks for a new segment although the active one has room. */
-  #activeSegment(endsEarly: boolean): WritableSegment | null {
-    const last = this.#segments.at(-1);
-    const hasRoom = this.#activeBytes < this.#limits.logSegmentBytes;
-    if (last !== undefined && hasRoom && !endsEarly) return last;
+  #activeSegment(writes: readonly Write[]): WritableSegment | null {
+    const segments = this.#segments;
+    const endsEarly = writes.some(
+      ({ entries, endsSegment }) => endsSegment ?? entries.some((entry) => segments.removesBorrowedFile(entry)),
+    );
     try {
-      const segment = this.#store.create((last?.id ?? 0) + 1);
-      this.#segments.push(segment);
-      this.#activeBytes = 0;
-      this.#inventoryWritten = null;
+      const segment = segments.active(endsEarly);
+      if (segments.activeBytes === 0) this.#inventoryWritten = null;
       return segment;
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
-      if ((isBusy(error) || (hasRoom && error.fault === 'disk-full')) && last !== undefined) return last;
       this.#fail(error);
       return null;
     }
   }
 
   #read({ segment, stored }: EntrySlot): Uint8Array {
-    const data = this.#segments.find(({ id }) => id === segment)?.read(OPERATIONS, stored) ?? null;
+    const data = this.#segments.find(segment)?.read(OPERATIONS, stored) ?? null;
     if (data === null || !isIntactOperation(data))
       throw new StoreError('corrupt', `an entry in segment ${segment} of the Raft log is damaged`);
     return data;
@@ -368,8 +373,7 @@ export class ReplicaLog implements LogReader {
   }
 
   *#load(segment: WritableSegment): Steps {
-    this.#segments.push(segment);
-    this.#activeBytes = segment.bytes;
+    this.#segments.add(segment);
     this.#operationLast = Math.max(this.#operationLast, segment.lastIndexOf(OPERATIONS));
     yield* scanInSteps(segment.scan.bind(segment), READ_STEP, (group, number, bytes) => {
       if (group === RECORDS) this.#loadRecord(segment, number, bytes);

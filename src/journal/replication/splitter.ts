@@ -51,6 +51,7 @@ export class Splitter {
       for (const result of results) if (result.status === 'rejected') throw result.reason;
     }
     await writeSplit(copy.store, split);
+    copy.onSplit();
   }
 
   /** Stages one of `count` lanes with its log groups from this copy, and with a new Raft log. @throws StoreError. */

@@ -11,7 +11,7 @@ import {
   TABLE_FILE,
 } from '../../storage/lmdb/names.js';
 import type { SegmentId } from '../../storage/ports.js';
-import { formerGroupOfLane, isFormerLaneGroup } from '../placement.js';
+import { isInLane } from '../placement.js';
 import type { GroupId } from '../ports.js';
 import { joinRuns, readAheadFile } from './ahead-file.js';
 import { type Finding, isDamage, type LaneVerdict, type Report, type UncompactedName } from './findings.js';
@@ -94,10 +94,6 @@ export async function verifyLane(
   // What a damaged file has is not known, so it would be reported a second time, as missing.
   if (damaged.size === 0) findLosses(lane, nameOf, report);
   return { segments: files.size, sealed, entries, footers, bytes, damaged };
-}
-
-function isInLane(group: GroupId, lane: number, laneCount: number): boolean {
-  return isFormerLaneGroup(group) ? group === formerGroupOfLane(lane) : group % laneCount === lane;
 }
 
 /** Reports a missing table and the files that were set aside. @returns the ids of the segments among these. */

@@ -27,6 +27,8 @@ export interface Vitals {
   readonly speed: 'normal' | 'strained' | 'slow';
   /** The free space above `journal.free_space_min`, so 0 on a full disk. Null from all threads but the first. */
   readonly roomBytes: number | null;
+  /** All of the free space. Only the first thread sends it, from version 0.11 on. */
+  readonly freeBytes?: number | undefined;
 }
 
 /** All that other threads need to know of one thread. It is sent whole when a link opens, and after each change. */
@@ -45,6 +47,10 @@ export interface ThreadState {
   readonly laneCount?: number;
   /** The lanes whose copies on this thread wait for a repair. Main threads and versions before 0.10 do not send it. */
   readonly damaged?: readonly number[];
+  /** The lanes whose copies on this thread lack the room for what their leaders send. Versions before 0.11 do not send it. */
+  readonly outOfRoom?: readonly number[];
+  /** The lanes whose copies this thread is filling, and whether each fill is slower than its lane. Only its own node reads it. */
+  readonly fills?: readonly (readonly [lane: number, isTooSlow: boolean])[];
   /** The thread's arrival clock. */
   readonly clockUs: number;
   /** Only the shard threads of journal nodes send it, from version 0.10 on. */
@@ -79,6 +85,7 @@ function objectOf(fields: Readonly<Record<string, Check>>): Check {
   return (value) => typeof value === 'object' && value !== null && checks.every(([name, check]) => check(Reflect.get(value, name)));
 }
 
+const optional = (check: Check): Check => oneOf(is(undefined), check);
 const isLaneCount: Check = (value) => value === undefined || (isCount(value) && (value as number) <= JOURNAL_GROUPS_MAX);
 const NODES = listOf(isCount);
 const LANE = objectOf({
@@ -90,7 +97,12 @@ const LANE = objectOf({
   learners: NODES,
   inSync: NODES,
 });
-const VITALS = objectOf({ wallMs: Number.isFinite, speed: is('normal', 'strained', 'slow'), roomBytes: oneOf(is(null), Number.isFinite) });
+const VITALS = objectOf({
+  wallMs: Number.isFinite,
+  speed: is('normal', 'strained', 'slow'),
+  roomBytes: oneOf(is(null), Number.isFinite),
+  freeBytes: optional(Number.isFinite),
+});
 const STATE = objectOf({
   incarnation: isCount,
   threads: isCount,
@@ -101,6 +113,8 @@ const STATE = objectOf({
   lanes: listOf(LANE),
   laneCount: isLaneCount,
   damaged: oneOf(is(undefined), listOf(isCount)),
+  outOfRoom: optional(listOf(isCount)),
+  fills: optional(listOf(tupleOf(isCount, isFlag))),
   clockUs: isCount,
   vitals: oneOf(is(undefined), VITALS),
 });
@@ -112,6 +126,7 @@ const COPY = objectOf({
   lagEntries: isCount,
   copiedBytes: isCount,
   totalBytes: isCount,
+  obstacle: optional(isText),
 });
 const REPORTS = listOf(
   objectOf({
@@ -125,14 +140,23 @@ const REPORTS = listOf(
   }),
 );
 
+const isGroup: Check = (value) => isCount(value) && (value as number) <= 0xffff;
+const SHARE = optional(tupleOf(isCount, (value) => isCount(value) && value !== 0));
 const FILL_REQUEST = oneOf(
   objectOf({ kind: is('manifest') }),
-  objectOf({ kind: is('entries'), segment: isCount, group: (value) => isCount(value) && (value as number) <= 0xffff, index: isCount }),
+  objectOf({
+    kind: is('entries'),
+    segment: isCount,
+    group: isGroup,
+    index: isCount,
+    share: SHARE,
+    only: optional(listOf(tupleOf(isGroup, isCount))),
+  }),
   objectOf({ kind: is('footers'), segment: isCount }),
   objectOf({ kind: is('rows'), from: isBytes }),
 );
 const FILL_ANSWER = oneOf(
-  objectOf({ kind: is('manifest'), mark: isBytes, commit: isCount, segments: listOf(tupleOf(isCount, isCount, isFlag)) }),
+  objectOf({ kind: is('manifest'), mark: isBytes, commit: isCount, segments: listOf(tupleOf(isCount, isCount, isFlag)), share: SHARE }),
   objectOf({ kind: is('part'), part: isBytes }),
   objectOf({ kind: is('gone', 'refused') }),
 );

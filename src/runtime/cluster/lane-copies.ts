@@ -1,14 +1,8 @@
-import type { Clock } from '../../base/clock.js';
-import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
-import type { Random } from '../../base/random.js';
 import { finishSteps, type Steps } from '../../base/steps.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
 import { type CopyFacts, factsOf, isOutdated, recoverCopy } from '../../journal/replication/forced-recovery.js';
 import { LaneReplica } from '../../journal/replication/lane-replica.js';
-import type { LeaderStore } from '../../journal/replication/leader-store.js';
-import type { ReplicaLimits } from '../../journal/replication/limits.js';
-import type { LaneServer, ReplicaHost } from '../../journal/replication/ports.js';
 import { TableBehind } from '../../journal/replication/table-check.js';
 import type { WritePace } from '../../journal/replication/write-watch.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';
@@ -16,13 +10,12 @@ import { decodeMessages } from '../../raft/codec/message-codec.js';
 import type { NodeId } from '../../raft/messages.js';
 import { type SegmentStore, StoreError } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
-import { readNote } from './forms.js';
+import { readNote, type ThreadState } from './forms.js';
 import { FRAME, type Frame } from './frames.js';
 import { GenerationFence } from './generation-fence.js';
-import type { LaneDisks } from './lane-disks.js';
 import { NewCopy } from './new-copy.js';
 import { type OpenedCopy, openCopy } from './open-copy.js';
-import { type NetworkParts, networkOf } from './replica-network.js';
+import { ReplicaHosts, type ReplicaHostsParts } from './replica-hosts.js';
 
 /** A copy that could not be opened or written is opened again after so long. */
 const REOPEN_MS = 1000;
@@ -31,21 +24,10 @@ const UNWANTED_MS = 3000;
 /** Nodes whose repairs become safe at the same moment begin them this far apart, so that each sees that the one before is out of sync. */
 const REPAIR_STEP_MS = 3000;
 
-export interface LaneCopiesParts extends NetworkParts {
-  readonly thread: number;
+export interface LaneCopiesParts extends ReplicaHostsParts {
   readonly threads: number;
-  readonly disks: LaneDisks;
-  readonly limits: ReplicaLimits;
-  readonly clock: Clock;
-  readonly loop: EventLoop;
-  readonly random: Random;
   readonly log: Logger;
   isPlanConfirmed(): boolean;
-  /** Bytes per second that the node may pull; 0 for no limit. */
-  copyRate(): number;
-  /** Whether `cluster.accept_data_loss` names the lane. */
-  acceptsLoss(lane: number): boolean;
-  serve(lane: number, store: LeaderStore, onLateEnd: (error: unknown) => void): LaneServer;
   /** Called at each tick while this node's copy of a lane waits for its repair. */
   onDamaged(lane: number, why: string): void;
   /** What is on the disk is not known any more, so the node must end. */
@@ -71,6 +53,8 @@ interface Slot {
   /** Null for a lane that did not come from a split. */
   readonly newCopy: NewCopy | null;
   notBeforeMs: number;
+  /** The disk has refused a write, so the copy counts as out of room until then. */
+  fullUntilMs: number;
   wantedMs: number;
 }
 
@@ -79,13 +63,13 @@ export class LaneCopies {
   readonly #parts: LaneCopiesParts;
   readonly #fence: GenerationFence;
   readonly #slots = new Map<number, Slot>();
-  /** The speed limit of fills allows the next part then. */
-  #paceMs = 0;
+  readonly #hosts: ReplicaHosts;
   #isClosed = false;
 
   constructor(parts: LaneCopiesParts) {
     this.#parts = parts;
     this.#fence = new GenerationFence(parts);
+    this.#hosts = new ReplicaHosts(parts);
     this.followPlan();
   }
 
@@ -119,6 +103,7 @@ export class LaneCopies {
         newCopy: lane < firstLanes ? null : new NewCopy(lane, disks.staged, clock),
         unreadable: null,
         notBeforeMs: 0,
+        fullUntilMs: 0,
         wantedMs: clock.monotonicMs(),
       });
     }
@@ -133,6 +118,17 @@ export class LaneCopies {
   /** The copies that are open, by lane. */
   *replicas(): Generator<[lane: number, replica: LaneReplica]> {
     for (const { lane, replica } of this.#slots.values()) if (replica !== null) yield [lane, replica];
+  }
+
+  /** What the thread announces about its copies. */
+  get conditions(): Pick<ThreadState, 'damaged' | 'outOfRoom' | 'fills'> {
+    const nowMs = this.#parts.clock.monotonicMs();
+    const lanesWith = (isMeant: (slot: Slot) => boolean): number[] => [...this.#slots.values()].filter(isMeant).map(({ lane }) => lane);
+    return {
+      damaged: lanesWith(({ replica }) => replica?.damage.isFound === true),
+      outOfRoom: lanesWith(({ replica, fullUntilMs }) => replica?.room.isOutOfRoom === true || nowMs < fullUntilMs),
+      fills: this.#hosts.fillRates.running,
+    };
   }
 
   /** The worst pace among the open copies. */
@@ -245,7 +241,8 @@ export class LaneCopies {
       return;
     }
     try {
-      slot.replica = new LaneReplica(this.#hostOf(slot), opened.files);
+      const host = this.#hosts.of(slot.lane, slot.log, (error, part) => this.#onFault(slot, error, part));
+      slot.replica = new LaneReplica(host, opened.files);
       slot.logStore = opened.logStore;
       if (slot.replica.hasLostLog) this.#reportLostLog(slot);
       if (slot.outdated === undefined) this.#closeIfOutdated(slot);
@@ -327,6 +324,7 @@ export class LaneCopies {
       this.#parts.onFailed();
     }
     slot.notBeforeMs = this.#parts.clock.monotonicMs() + REOPEN_MS;
+    if (fault === 'disk-full') slot.fullUntilMs = slot.notBeforeMs + REOPEN_MS;
     this.#close(slot, () => {});
   }
 
@@ -396,42 +394,5 @@ export class LaneCopies {
       }
       slot.closing = null;
     });
-  }
-
-  #hostOf(slot: Slot): ReplicaHost {
-    const { lane, log } = slot;
-    const { limits, clock, loop, random, plan, serve, disks, directory } = this.#parts;
-    return {
-      self: plan().self,
-      lane,
-      network: networkOf(lane, this.#parts),
-      limits,
-      clock,
-      loop,
-      random,
-      log,
-      placement: () => plan().lanes[lane],
-      laneCounts: () => ({
-        first: plan().firstLanes,
-        planned: plan().lanes.length,
-        hasServed: (other) => directory.lastVotersOf(other) !== null,
-      }),
-      stage: disks.staged.stage,
-      acceptsLoss: () => this.#parts.acceptsLoss(lane),
-      pace: (bytes, resume) => this.#pace(bytes, resume),
-      serve: (store, onLateEnd) => serve(lane, store, onLateEnd),
-      onFault: (error, part) => this.#onFault(slot, error, part),
-    };
-  }
-
-  /** The node's rate is shared among the threads that can have copies. */
-  #pace(bytes: number, resume: () => void): void {
-    const { clock, loop, threads, plan, copyRate } = this.#parts;
-    const bytesPerMs = copyRate() / Math.min(threads, plan().lanes.length) / 1000;
-    const nowMs = clock.monotonicMs();
-    // The time that the last part took counts, up to a second.
-    this.#paceMs = bytesPerMs === 0 ? nowMs : Math.max(this.#paceMs, nowMs - 1000) + bytes / bytesPerMs;
-    if (this.#paceMs > nowMs) loop.after(this.#paceMs - nowMs, resume);
-    else resume();
   }
 }

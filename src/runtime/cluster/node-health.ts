@@ -12,6 +12,7 @@ interface Heard {
   /** The node's wall clock minus this thread's monotonic clock. It outlasts the link, so that a node which is down still has a say. */
   zeroMs: number;
   roomBytes: number | null;
+  freeBytes: number | null;
   /** The threads whose writes are late. */
   readonly speeds: Map<number, Vitals['speed']>;
 }
@@ -27,11 +28,12 @@ export class NodeHealth {
     this.#plan = plan;
   }
 
-  onVitals(node: NodeId, thread: number, { wallMs, speed, roomBytes }: Vitals): void {
-    const heard: Heard = this.#heard.get(node) ?? { zeroMs: 0, roomBytes: null, speeds: new Map() };
+  onVitals(node: NodeId, thread: number, { wallMs, speed, roomBytes, freeBytes }: Vitals): void {
+    const heard: Heard = this.#heard.get(node) ?? { zeroMs: 0, roomBytes: null, freeBytes: null, speeds: new Map() };
     this.#heard.set(node, heard);
     heard.zeroMs = wallMs - this.#clock.monotonicMs();
     heard.roomBytes = roomBytes ?? heard.roomBytes;
+    if (roomBytes !== null) heard.freeBytes = freeBytes ?? null;
     if (speed === 'normal') heard.speeds.delete(thread);
     else heard.speeds.set(thread, speed);
   }
@@ -49,6 +51,11 @@ export class NodeHealth {
   /** The bytes that the node can store before its disk counts as full; null if it has not said. */
   roomOf(node: NodeId): number | null {
     return this.#heard.get(node)?.roomBytes ?? null;
+  }
+
+  /** All of the node's free space; null if it has not said. */
+  freeBytesOf(node: NodeId): number | null {
+    return this.#heard.get(node)?.freeBytes ?? null;
   }
 
   /** The worst fault of a node. There is none before the feature level, because an older leader would hand the lead straight back. */

@@ -3,6 +3,12 @@ import type { WritePace } from '../../journal/replication/write-watch.js';
 import type { Vitals } from './forms.js';
 
 const MEASURE_MS = 1000;
+/** With less room than this, the free space is measured at every tick, because leaders must stop before the reserve is used up. */
+const NEARLY_FULL_BYTES = 2 ** 31;
+/** The free space is announced when it has changed by this share of the room, and at least by the second share of the reserve. */
+const ROOM_CHANGE_SHARE = 1 / 8;
+const RESERVE_CHANGE_SHARE = 1 / 32;
+const CHANGE_BYTES_MIN = 4096;
 /** The first thread repeats its vitals at this interval, because clocks drift and disks fill. */
 const REPEAT_MS = 30_000;
 /** A wall clock that has moved this far against the monotonic clock was set. */
@@ -31,6 +37,8 @@ export class OwnVitals {
   #speed: Vitals['speed'] = 'normal';
   #strain = 0;
   #roomBytes: number | null = null;
+  #freeBytes: number | undefined;
+  #announcedFreeBytes = 0;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #repeatedMs: number;
   /** The wall clock minus the monotonic clock at `#repeatedMs`. */
@@ -41,10 +49,11 @@ export class OwnVitals {
     this.#repeatedMs = parts.clock.monotonicMs();
     this.#zeroMs = parts.clock.nowMs() - this.#repeatedMs;
     if (parts.isFirstThread) this.#maybeMeasure();
+    this.#announcedFreeBytes = this.#freeBytes ?? 0;
   }
 
   read(): Vitals {
-    return { wallMs: this.#parts.clock.nowMs(), speed: this.#speed, roomBytes: this.#roomBytes };
+    return { wallMs: this.#parts.clock.nowMs(), speed: this.#speed, roomBytes: this.#roomBytes, freeBytes: this.#freeBytes };
   }
 
   /** Every 100 ms. @param pace the worst among the copies of this thread. @returns true if the vitals must be announced. */
@@ -62,17 +71,24 @@ export class OwnVitals {
     const nowMs = clock.monotonicMs();
     const zeroMs = clock.nowMs() - nowMs;
     const hasChanged = speed !== this.#speed || wasFull !== (this.#roomBytes === 0) || Math.abs(zeroMs - this.#zeroMs) >= CLOCK_STEP_MS;
-    if (!hasChanged && nowMs - this.#repeatedMs < REPEAT_MS) return false;
+    if (!hasChanged && !this.#hasSpaceChanged && nowMs - this.#repeatedMs < REPEAT_MS) return false;
     this.#repeatedMs = nowMs;
     this.#zeroMs = zeroMs;
+    this.#announcedFreeBytes = this.#freeBytes ?? 0;
     return true;
+  }
+
+  get #hasSpaceChanged(): boolean {
+    const step = Math.max((this.#roomBytes ?? 0) * ROOM_CHANGE_SHARE, this.#parts.freeBytesMin() * RESERVE_CHANGE_SHARE, CHANGE_BYTES_MIN);
+    return Math.abs((this.#freeBytes ?? 0) - this.#announcedFreeBytes) >= step;
   }
 
   #maybeMeasure(): void {
     const { clock, freeBytes, freeBytesMin } = this.#parts;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#measuredMs < MEASURE_MS) return;
+    if (nowMs - this.#measuredMs < MEASURE_MS && (this.#roomBytes ?? 0) >= NEARLY_FULL_BYTES) return;
     this.#measuredMs = nowMs;
-    this.#roomBytes = Math.max(0, freeBytes() - freeBytesMin() * (this.#roomBytes === 0 ? FREE_SPACE_MARGIN : 1));
+    this.#freeBytes = freeBytes();
+    this.#roomBytes = Math.max(0, this.#freeBytes - freeBytesMin() * (this.#roomBytes === 0 ? FREE_SPACE_MARGIN : 1));
   }
 }

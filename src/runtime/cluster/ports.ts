@@ -1,3 +1,4 @@
+import type { CopyObstacle } from '../../journal/replication/ports.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { ShardAnswer } from '../shard/orders.js';
@@ -16,6 +17,8 @@ export interface CopyReport {
   /** The progress of a copy that is being filled; both are 0 for any other. */
   readonly copiedBytes: number;
   readonly totalBytes: number;
+  /** Why the copy does not catch up. Versions before 0.11 do not report it. */
+  readonly obstacle?: CopyObstacle | undefined;
 }
 
 /** What the leader of a lane reports about once a second. */

@@ -26,7 +26,8 @@ export interface StoreOpeners {
   openLog(laneDirectory: string): SegmentStore;
 }
 
-const STAGING = /^staging-\d+$/;
+/** A new lane that was being made, or a moved copy that was being deleted. */
+const INCOMPLETE = /^(staging-\d+|removed-(all|log)-\d+-\d+)$/;
 
 export function openStagedLanes(journalPath: string, openers: StoreOpeners): StagedLanes {
   const pathOf = (state: 'staging' | 'staged' | 'lane', lane: number): string => join(journalPath, `${state}-${lane}`);
@@ -66,7 +67,7 @@ export function openStagedLanes(journalPath: string, openers: StoreOpeners): Sta
 /** Deletes the incomplete copies that a crash has left. No shard may be running. @throws StoreError. */
 export function removeIncompleteLanes(dataPath: string): void {
   const journalPath = join(dataPath, 'journal');
-  for (const name of readdirSync(journalPath)) if (STAGING.test(name)) removeTree(join(journalPath, name));
+  for (const name of readdirSync(journalPath)) if (INCOMPLETE.test(name)) removeTree(join(journalPath, name));
 }
 
 async function withStore(open: () => SegmentStore, use: (store: SegmentStore) => Promise<void>): Promise<void> {

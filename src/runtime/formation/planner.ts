@@ -124,7 +124,14 @@ function repairCopies(lane: DraftLane, hosts: readonly DraftHost[], count: numbe
     if (!mustGo && (lane.isPinned || lane.copiesInZoneOf(from, from) === 0)) continue;
     const to = bestNewHost(lane, hosts, from);
     if (to?.accepts(lane) === true && (mustGo || lane.zoneCost(from, to) < 0)) lane.replace(from, to);
+    else if (lacksRoom) giveUpMove(lane, hosts, from);
   }
+}
+
+/** Leaves a copy where it is now, because the node that it should move to has no room for it. That node deletes what it has copied. */
+function giveUpMove(lane: DraftLane, hosts: readonly DraftHost[], target: DraftHost): void {
+  const origin = hosts.find(({ id, state, copies }) => lane.filled.includes(id) && !copies.has(lane) && state !== 'lost');
+  if (origin !== undefined) lane.replace(target, origin);
 }
 
 function bestNewHost(lane: DraftLane, hosts: readonly DraftHost[], replaced: DraftHost | null): DraftHost | null {

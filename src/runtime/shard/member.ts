@@ -130,6 +130,7 @@ export class Member implements ClusterDirectory {
       plan: () => this.plan,
       isPlanConfirmed: () => parts.catalogue.isConfirmed,
       copyRate: () => handOver.settings.cluster.copy_rate,
+      reserveBytes: () => handOver.settings.journal.free_space_min,
       acceptsLoss: (lane) => handOver.settings.cluster.accept_data_loss.includes(lane),
       isStopping: () => this.#isStopping,
       serve: (lane, store, onLateEnd) => this.#open(lane, store, onLateEnd),
@@ -379,7 +380,7 @@ export class Member implements ClusterDirectory {
       incarnation: this.frontLinks.incarnation,
       threads: peers.length,
       laneCount: this.#directory.laneCount,
-      damaged: [...this.#copies.replicas()].flatMap(([lane, { damage }]) => (damage.isFound ? [lane] : [])),
+      ...this.#copies.conditions,
       isStopping: this.#isStopping,
       takesClients: settings.roles.includes('broker') && this.#availability.reason === null && !this.#isStopping,
       linked: this.#channel.nodes.sort((left, right) => left - right),
@@ -417,7 +418,7 @@ export class Member implements ClusterDirectory {
     const reports: LaneReport[] = [];
     for (const [lane, { lead, copy }] of this.#copies.replicas()) {
       if (lead === null) continue;
-      const bytes = copy.list().reduce((sum, listing) => sum + listing.bytes, 0);
+      const bytes = copy.list().reduce((sum, listing) => sum + copy.ownBytesOf(listing), 0);
       const isServing = this.#lanes.get(lane)?.state === 'serving';
       reports.push({
         lane,
@@ -425,7 +426,7 @@ export class Member implements ClusterDirectory {
         term: lead.term,
         isServing,
         bytes,
-        writtenBytes: lead.writtenBytes,
+        writtenBytes: lead.followers.writtenBytes,
         copies: lead.followers.copies,
       });
     }

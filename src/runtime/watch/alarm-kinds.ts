@@ -29,6 +29,7 @@ export type AlarmName =
   | 'connector-gap'
   | 'lane-no-leader'
   | 'lane-under-replicated'
+  | 'copy-stalled'
   | 'node-disk-full'
   | 'node-disk-slow'
   | 'node-clock-wrong'
@@ -180,6 +181,13 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
       'Run `robust-ctl cluster groups`. Start a node that is down, and check the disk and network of one that stays behind. ' +
       'A copy that is being filled needs only time. Stop no other node until the alarm is resolved.',
   },
+  'copy-stalled': {
+    summary:
+      'The copy of a lane does not catch up, because its node has no room for it, or because the lane is written faster than it is filled.',
+    advice:
+      'The message names the node and the cause. Free space on that node or enlarge its disk. ' +
+      'For a slow fill, raise `cluster.copy_rate` there and run `robust-server reload`, or check its disk and network.',
+  },
   'node-disk-full': {
     summary: 'A journal node has less free space than `journal.free_space_min`. Other nodes lead its lanes if they can.',
     advice: 'Free space on that node, enlarge its disk, or add a journal node. Its leads return by themselves.',
@@ -204,6 +212,7 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
 export const CLUSTER_ALARMS: ReadonlySet<string> = new Set<AlarmName>([
   'lane-no-leader',
   'lane-under-replicated',
+  'copy-stalled',
   'node-disk-full',
   'node-disk-slow',
   'node-clock-wrong',

@@ -1,6 +1,7 @@
 import type { NodeFault } from '../../journal/replication/node-faults.js';
+import type { CopyObstacle } from '../../journal/replication/ports.js';
 import type { NodeId } from '../../raft/messages.js';
-import type { ClusterView } from '../cluster/ports.js';
+import type { ClusterView, CopyReport } from '../cluster/ports.js';
 import { type LaneHealth, laneHealth } from '../formation/lane-health.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { AlarmName } from './alarm-kinds.js';
@@ -26,13 +27,19 @@ const NODE_PROBLEMS: Readonly<Record<NodeFault | 'unreachable', NodeProblem>> = 
 };
 const NODE_ALARMS = new Set(Object.values(NODE_PROBLEMS).map(({ alarm }) => alarm));
 
+const OBSTACLE_TEXTS: Readonly<Record<CopyObstacle, string>> = {
+  'no-room': 'no room on',
+  'too-slow': 'written faster than it is copied to',
+};
+
 /** Raises the alarms about lanes and nodes, as this node sees them. One alarm covers all lanes, because a lost node affects most of them. */
 export class ClusterAlarms {
   readonly #alarms: Alarms;
   readonly #cluster: ClusterView;
-  /** The time since which each lane has been without a leader, or short of copies. */
+  /** The time since which each lane has been without a leader, short of copies, or with a copy that does not catch up. */
   #leaderless = new Map<number, number>();
   #short = new Map<number, number>();
+  #stalled = new Map<number, number>();
   /** The same for the nodes that each alarm is about. */
   readonly #nodes = new Map<AlarmName, Map<NodeId, number>>();
   /** The subjects that may have an alarm. A node that has left the cluster stays here until its alarms are resolved. */
@@ -55,7 +62,22 @@ export class ClusterAlarms {
     const shortText = (lanes: readonly number[]): string =>
       `${lanesText(lanes)} too few copies in sync${plan === null ? '' : causesText(plan, health, lanes)}`;
     this.#judge('lane-under-replicated', '', this.#short, shortText, nowMs);
+    this.#lookAtObstacles(plan, nowMs);
     this.#lookAtNodes(plan, nowMs);
+  }
+
+  #lookAtObstacles(plan: ClusterPlan | null, nowMs: number): void {
+    const copiesOf = (lane: number): readonly CopyReport[] => this.#cluster.reportOf(lane)?.copies ?? [];
+    const stalled = (plan?.lanes ?? []).flatMap((_, lane) => (copiesOf(lane).some(({ obstacle }) => obstacle !== undefined) ? [lane] : []));
+    this.#stalled = renewed(this.#stalled, stalled, nowMs);
+    const message = (lanes: readonly number[]): string => {
+      const causes = Object.entries(OBSTACLE_TEXTS).flatMap(([wanted, text]) => {
+        const nodes = new Set(lanes.flatMap(copiesOf).flatMap(({ node, obstacle }) => (obstacle === wanted ? [node] : [])));
+        return plan === null || nodes.size === 0 ? [] : [`${text} ${[...nodes].map((node) => nameOfNode(plan, node)).join(', ')}`];
+      });
+      return `${lanesText(lanes)} a copy that does not catch up (${causes.join('; ')})`;
+    };
+    this.#judge('copy-stalled', '', this.#stalled, message, nowMs);
   }
 
   #lookAtNodes(plan: ClusterPlan | null, nowMs: number): void {

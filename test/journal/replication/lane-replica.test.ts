@@ -16,6 +16,7 @@ import type { Message } from '../../../src/raft/messages.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { eventually } from '../../resilience/deadline.js';
+import { AMPLE_ROOM } from './ample-room.js';
 import { NO_SPLIT } from './no-split.js';
 
 const [LEADER, SELF, CANDIDATE] = [1, 2, 3];
@@ -54,7 +55,7 @@ function openReplica(logDisk: MemoryDisk, sent: Message[], told: number[] = []):
       log: SILENT_LOGGER,
       placement: () => ({ replicas: [LEADER, SELF, CANDIDATE], leader: LEADER }),
       acceptsLoss: () => false,
-      pace: (_bytes, resume) => resume(),
+      ...AMPLE_ROOM,
       serve: () => assert.fail('this copy does not lead'),
       onFault: (error) => assert.fail(error),
     },

@@ -8,6 +8,7 @@ import type { ReplicaHost } from '../../../src/journal/replication/ports.js';
 import { type LaneDisks, openLaneDisks } from '../../../src/runtime/cluster/lane-disks.js';
 import { writeShape } from '../../../src/runtime/data-directory/journal-shape.js';
 import type { Settings } from '../../../src/settings/schema.js';
+import { AMPLE_ROOM } from './ample-room.js';
 import { NO_SPLIT } from './no-split.js';
 
 export function setFormat(dataPath: string, format: number): void {
@@ -41,7 +42,7 @@ export const HOST: ReplicaHost = {
   log: SILENT_LOGGER,
   placement: () => ({ replicas: [SELF], leader: SELF }),
   acceptsLoss: () => false,
-  pace: (_bytes, resume) => resume(),
+  ...AMPLE_ROOM,
   serve: () => ({ beginClosing: () => {}, isQuiet: true, end: () => {} }),
   onFault: (error) => assert.fail(error),
 };

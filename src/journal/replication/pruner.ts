@@ -1,0 +1,82 @@
+import { decodeMark } from '../../raft/driver/snapshot-mark.js';
+import type { NodeId } from '../../raft/messages.js';
+import type { SegmentId, StoreError } from '../../storage/ports.js';
+import type { CopyGuard } from './copy-guard.js';
+import type { LaneCopy } from './lane-copy.js';
+import type { FillAnswer, ReplicaHost } from './ports.js';
+import type { ReplicaLog } from './replica-log.js';
+import { readSplit } from './split-row.js';
+
+const ASK_MS = 1000;
+/** With less free space, a record of the Raft log may not fit until something has been removed. */
+const RECORD_ROOM_BYTES = 256 * 1024;
+
+export interface PrunerParts {
+  readonly host: Pick<ReplicaHost, 'network' | 'disks' | 'clock' | 'random' | 'log'>;
+  readonly copy: LaneCopy;
+  readonly log: ReplicaLog;
+  readonly guard: CopyGuard;
+  /** Neither the applier nor a fill is writing to the copy, and it is not damaged. */
+  isQuiet(): boolean;
+  /** The store is ahead of the Raft log now. */
+  onRemoved(): void;
+  onFault(error: StoreError): void;
+}
+
+/**
+ * Frees the space of removed segments on a copy that is out of room. Their removals are in the leader's Raft log, but behind entries that
+ * this copy cannot take. So it asks for the leader's list of segments, as a fill does, and removes the others ahead of its log.
+ */
+export class Pruner {
+  readonly #parts: PrunerParts;
+  #ticket: number | null = null;
+  #askedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: PrunerParts) {
+    this.#parts = parts;
+  }
+
+  /** Call it at each tick while the copy is out of room. */
+  maybeAsk(leader: NodeId): void {
+    const { network, clock, random } = this.#parts.host;
+    if (clock.monotonicMs() - this.#askedMs < ASK_MS) return;
+    this.#askedMs = clock.monotonicMs();
+    this.#ticket = random.nextU32();
+    network.tell(leader, { kind: 'fill', ticket: this.#ticket, request: { kind: 'manifest' }, copiedBytes: 0, totalBytes: 0 });
+  }
+
+  /** @throws StoreError. */
+  onAnswer(ticket: number, answer: FillAnswer): void {
+    const { copy, log, guard, host, isQuiet } = this.#parts;
+    if (ticket !== this.#ticket || answer.kind !== 'manifest' || !isQuiet()) return;
+    this.#ticket = null;
+    const { applied } = log;
+    // A new leader may not have applied the creation of a segment yet. After a split, the new lanes need segments that this one has removed.
+    if (decodeMark(answer.mark).index < applied.index || (answer.lanes ?? 0) !== readSplit(copy.store.table).to) return;
+    const listed = new Set(answer.segments.map(([id]) => id));
+    const going = copy.list().flatMap(({ id }) => (listed.has(id) ? [] : [id]));
+    if (going.length === 0) return;
+    // Without the record, a crash makes the copy look damaged, and it is filled again.
+    if (host.disks.ownFreeBytes(0) < RECORD_ROOM_BYTES) this.#remove(going);
+    else
+      guard.prepareFill(going, () => {
+        if (log.applied === applied && isQuiet()) this.#remove(going);
+      });
+  }
+
+  #remove(segments: readonly SegmentId[]): void {
+    const { copy, log, guard, host, onRemoved, onFault } = this.#parts;
+    const faults: StoreError[] = [];
+    onRemoved();
+    for (const segment of segments) copy.apply({ kind: 'remove', segment }, (error) => error !== null && faults.push(error));
+    if (faults.length > 0) {
+      onFault(faults[0]);
+      return;
+    }
+    guard.takeInventory();
+    log.append([], () => {});
+    host.log.info('lane.pruned', 'a copy that is out of room has deleted the segments that its lane has removed', {
+      segments: segments.length,
+    });
+  }
+}
