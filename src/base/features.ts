@@ -27,6 +27,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 11], firstBuild: 3, format: 18 },
   { firstVersion: [0, 11], firstBuild: 4, format: 19 },
   { firstVersion: [0, 11], firstBuild: 5, format: 20 },
+  { firstVersion: [0, 11], firstBuild: 6, format: 21 },
 ];
 
 /** The highest level that this build supports. */
@@ -135,6 +136,8 @@ const RULES = {
   'bridge-ids': { level: 11 },
   /** The queue of a shared subscription hears when a clean member moves to another place among the members of its front. */
   'member-seats': { level: 11 },
+  /** The lanes of a cluster split one after another, and the others go on serving. */
+  'rolling-splits': { level: 12, needsCluster: true },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -396,9 +396,9 @@ export class BrokerEngine {
     this.context.broker.onLaneDown(lane);
   }
 
-  /** Log groups have moved to new lanes. `onPeerReplaced` follows for every lane. */
+  /** Log groups have moved to new lanes. `onPeerReplaced` follows for those, and for the lanes that they came from. */
   onSplit(): void {
-    this.context.peers.onSplit();
+    this.context.broker.awaitLanes(this.context.peers.onSplit());
     divideReplays(this.context);
   }
 

@@ -6,7 +6,7 @@ import type { GroupId, StreamId } from './ports.js';
 
     group    0 ..            records on the disk                    of streams 1 ..
              0x4000 ..       records in memory                      of streams 0x4000_0000 ..
-    lane     group mod `groupLanes`
+    lane     group mod `groupLanes`, or mod `split.from` if the lane with that number has not begun to split
     shard    lane mod shards
 */
 
@@ -14,11 +14,25 @@ export const MEMORY_STREAMS_FROM = 0x4000_0000;
 const MEMORY_GROUPS_FROM = 0x4000;
 const FORMER_GROUPS_FROM = 0x8000;
 
-export interface JournalShape {
-  /** Groups of records on the disk, and as many in memory. */
-  readonly groups: number;
+/** The lanes of a cluster split one after another, in the order of their numbers. */
+export interface SplitProgress {
+  /** The number of lanes before the split. */
+  readonly from: number;
+  /** The lanes below this number have begun to split. The others still have all their log groups, and their new lanes do not exist. */
+  readonly begun: number;
+}
+
+/** What decides the lane of each log group. */
+export interface LaneLayout {
   /** Lanes that the groups of records are spread over. */
   readonly groupLanes: number;
+  /** Set until the last lane of a cluster has begun to split. */
+  readonly split?: SplitProgress | undefined;
+}
+
+export interface JournalShape extends LaneLayout {
+  /** Groups of records on the disk, and as many in memory. */
+  readonly groups: number;
   /** All lanes on the disk: also those of shards beyond the others. */
   readonly lanes: number;
 }
@@ -28,6 +42,41 @@ export function shapeOfLanes(groups: number, lanes: number): JournalShape {
   return { groups, groupLanes: lanes, lanes };
 }
 
+/** The shape that the plan of a cluster asks for. */
+export function shapeOfPlan(plan: Pick<JournalShape, 'groups' | 'split'> & { readonly lanes: { readonly length: number } }): JournalShape {
+  const shape = shapeOfLanes(plan.groups, plan.lanes.length);
+  return plan.split === undefined ? shape : { ...shape, split: plan.split };
+}
+
+/** The number of lanes as the lane of this log group counts them. A lane has the number of its first group. */
+export function laneCountAt(group: GroupId, { groupLanes, split }: LaneLayout): number {
+  return split !== undefined && group % split.from >= split.begun ? split.from : groupLanes;
+}
+
+export function laneOfGroup(group: GroupId, layout: LaneLayout): number {
+  const onDisk = group % MEMORY_GROUPS_FROM;
+  return onDisk % laneCountAt(onDisk, layout);
+}
+
+export function hasLane(lane: number, layout: LaneLayout): boolean {
+  return lane < laneCountAt(lane, layout);
+}
+
+/** The numbers of the lanes that have log groups, in rising order. They have gaps during a split. */
+export function laneNumbersOf(layout: LaneLayout): number[] {
+  return Array.from({ length: layout.groupLanes }, (_, lane) => lane).filter((lane) => hasLane(lane, layout));
+}
+
+export function lanesOfPlan(plan: Parameters<typeof shapeOfPlan>[0]): number[] {
+  return laneNumbersOf(shapeOfPlan(plan));
+}
+
+/** Layouts only ever advance, so of any two one is the later. */
+export function isLaterLayout(left: LaneLayout, right: LaneLayout): boolean {
+  const progressOf = ({ split, groupLanes }: LaneLayout): number => split?.begun ?? groupLanes;
+  return left.groupLanes === right.groupLanes ? progressOf(left) > progressOf(right) : left.groupLanes > right.groupLanes;
+}
+
 /** The log group of a partition. Consecutive partitions, or blocks of them (base/stream-ids.ts), are in consecutive groups. */
 export function groupOf(stream: StreamId, partition: number, { groups }: JournalShape): GroupId {
   const block = Math.floor(partition / blockLengthOf(stream));
@@ -35,8 +84,8 @@ export function groupOf(stream: StreamId, partition: number, { groups }: Journal
   return stream >= MEMORY_STREAMS_FROM ? MEMORY_GROUPS_FROM + group : group;
 }
 
-export function shardOf(group: GroupId, { groupLanes }: JournalShape, shardCount: number): number {
-  return ((group % MEMORY_GROUPS_FROM) % groupLanes) % shardCount;
+export function shardOf(group: GroupId, layout: LaneLayout, shardCount: number): number {
+  return laneOfGroup(group, layout) % shardCount;
 }
 
 export function isMemoryGroup(group: GroupId): boolean {
@@ -59,8 +108,8 @@ export function lanesOf(shard: number, { lanes }: JournalShape, shardCount: numb
 }
 
 /** The groups of a lane on the disk. Lanes that were added for later shards have none. */
-export function groupsOfLane(lane: number, { groups, groupLanes }: JournalShape): GroupId[] {
-  return Array.from({ length: groups }, (_, id) => id).filter((id) => id % groupLanes === lane);
+export function groupsOfLane(lane: number, shape: JournalShape): GroupId[] {
+  return Array.from({ length: shape.groups }, (_, id) => id).filter((id) => laneOfGroup(id, shape) === lane);
 }
 
 /** Up to format 8 each lane had a group for the sessions of its shard. Only the migration opens it, but old segments keep its entries. */

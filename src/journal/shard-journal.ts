@@ -19,7 +19,7 @@ import type { PendingBytes } from './log/pending-batch.js';
 import { RecordKeeper } from './log/record-keeper.js';
 import { Retention } from './log/retention.js';
 import { partitionOf, streamOf } from './partition-key.js';
-import { groupOf, isMemoryGroup, type JournalShape, recordGroupsOf, shardOf } from './placement.js';
+import { groupOf, isMemoryGroup, type JournalShape, laneCountAt, laneOfGroup, recordGroupsOf, shardOf } from './placement.js';
 import type { CommitNumber, GroupId, Journal, JournalState, Loan, Offset, PartitionKey, PartitionSettings, StreamId } from './ports.js';
 import { RemoteReader } from './remote/remote-reader.js';
 import { JournalTiering } from './tiering/journal-tiering.js';
@@ -154,7 +154,7 @@ export class ShardJournal implements Journal {
         lanes: this.#lanes.filter(({ groups }) => groups.some(({ id }) => !isMemoryGroup(id))),
         limits: () => this.#options.tiering ?? TIERING_LIMITS_DEFAULT,
         groupCount: shape.groups,
-        laneCount: Math.min(shape.groups, shape.groupLanes),
+        laneCount: Math.min(shape.groups, laneCountAt(this.groups.at(0)?.id ?? 0, shape)),
         checkpointTarget: options.checkpointTarget,
         isClosed: () => this.isClosed || this.state === 'failed',
       },
@@ -192,9 +192,10 @@ export class ShardJournal implements Journal {
     for (const lane of this.#lanes) lane.takeLimits(limits);
   }
 
-  /** The lanes of the cluster have split. Only the journal of a front outlives that. */
+  /** The lanes of the cluster have split. The journal of a lane outlives only the split of another lane. */
   takeShape(shape: JournalShape): void {
-    assert(this.groups.length === 0, 'a front has no log groups');
+    const keeps = ({ id }: Group): boolean => laneOfGroup(id, shape) === laneOfGroup(id, this.shape);
+    assert(this.groups.every(keeps), 'an open journal keeps its log groups');
     this.shape = shape;
     this.#options = { ...this.#options, shape, shardCount: shape.groupLanes };
   }

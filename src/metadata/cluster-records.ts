@@ -47,6 +47,8 @@ export interface Layout {
 export interface Union extends Layout {
   /** The number of lanes before the first split; absent until then. */
   readonly firstLanes?: number;
+  /** Set while the lanes split one after another to reach `lanes`. It needs feature level 12. */
+  readonly split?: { readonly from: number; readonly begun: number } | undefined;
   /** The node whose journal became that of the cluster. */
   readonly founder: number;
   /** `founding` until the founder has prepared its lanes. No other node is a member before that. */
@@ -86,14 +88,16 @@ export function unionOf(reader: CatalogueReader): (Union & Revised) | null {
   const { cluster, founder, state, revision } = fields;
   if (layout === null || cluster !== clusterIdOf(reader) || typeof founder !== 'number' || typeof revision !== 'number') return null;
   const split = isCount(fields.firstLanes, layout.lanes) ? { firstLanes: fields.firstLanes } : {};
-  if (state === 'founded') return { ...layout, ...split, founder, state, revision };
+  const { from, begun } = objectOf(fields.split);
+  const progress = isCount(from, layout.lanes) && isCount(begun, from) ? { split: { from, begun } } : {};
+  if (state === 'founded') return { ...layout, ...split, ...progress, founder, state, revision };
   return reader.get('node', { id: founder })?.state === 'removed' ? null : { ...layout, founder, state: 'founding', revision };
 }
 
 /** The command is refused if another node has written the record meanwhile. */
-export function putUnion(reader: CatalogueReader, { groups, lanes, firstLanes, replicas, founder, state }: Union): Command {
+export function putUnion(reader: CatalogueReader, { groups, lanes, firstLanes, split, replicas, founder, state }: Union): Command {
   const expected = reader.get('setting', UNION_KEY)?.revision ?? 0;
-  return put(UNION_KEY, { cluster: clusterIdOf(reader), state, founder, groups, lanes, firstLanes, replicas }, expected);
+  return put(UNION_KEY, { cluster: clusterIdOf(reader), state, founder, groups, lanes, firstLanes, split, replicas }, expected);
 }
 
 /** Null until the node has published one in this cluster. */

@@ -190,6 +190,8 @@ export interface TableChange {
 export interface StateTableStore {
   /** Rises with each durable `apply` and is stored with the rows, so a lost or rolled-back table has a lower version. */
   readonly version?: number;
+  /** The size of the table's file, if it has one. */
+  readonly bytesSeen?: number;
   get(key: Uint8Array): Uint8Array | null;
   /** Ascending; both arrays are valid during the call. Ends when `visit` returns false. @param from the least key; it begins with the prefix. */
   scan(prefix: Uint8Array, visit: (key: Uint8Array, value: Uint8Array) => boolean, from?: Uint8Array): void;

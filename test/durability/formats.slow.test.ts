@@ -56,7 +56,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   assert.deepEqual(broker.alarms(), []);
   const shape = JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8'));
   if (shape.member === undefined) assert.ok(shape.groupLanes > 1, 'the one lane was split');
-  assert.equal(shape.format, 20, 'older versions keep their hands off');
+  assert.equal(shape.format, 21, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))

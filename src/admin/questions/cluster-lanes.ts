@@ -54,6 +54,7 @@ export const CLUSTER_LANES = defineQuestion({
     isReplicated: z.boolean().describe('False for a standalone broker, for which both lists are empty'),
     replicas: z.int().describe('The number of copies that each lane gets once there are enough journal nodes'),
     isSplitDue: z.boolean().optional().describe('True if the lanes will split as soon as all copies are in sync'),
+    isSplitPostponed: z.boolean().optional().describe('True if the lanes should split, and a node has no room for that'),
     isPlanning: z.boolean().optional().describe('Whether the placement has yet to follow the latest change of the cluster'),
     nodes: z.array(node),
     lanes: z.array(lane),

@@ -142,6 +142,8 @@ export interface Broker<S> {
   readonly knowsLiveInterest: boolean;
   /** Subscriptions stop waiting for the lane. See `GroupRequests.isDown`. */
   onLaneDown(lane: ShardId): void;
+  /** A split has added these lanes. The interest is incomplete until they have told the filters of the sessions that they took over. */
+  awaitLanes(lanes: readonly ShardId[]): void;
   /** Shared subscriptions whose messages are kept, where this shard has the logs. */
   readonly queues: SharedQueueOwner;
   /** Set once by the engine. */

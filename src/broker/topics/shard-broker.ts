@@ -286,6 +286,11 @@ export class ShardBroker<S> implements Broker<S> {
     this.#noteLiveInterest();
   }
 
+  awaitLanes(lanes: readonly ShardId[]): void {
+    for (const lane of lanes) this.#interest.forget(lane);
+    this.onAllFiltersChanged();
+  }
+
   sendRequestMessage(to: ShardId, message: PeerRequestMessage): void {
     this.#post(to, message);
   }

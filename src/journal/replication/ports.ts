@@ -155,6 +155,7 @@ export interface LaneServer {
 export interface LaneCounts {
   /** When the cluster formed. */
   readonly first: number;
+  /** As this lane should count them. It rises when the lane's turn to split has come. */
   readonly planned: number;
   /** Whether this thread has seen a leader serve the lane. */
   hasServed(lane: number): boolean;

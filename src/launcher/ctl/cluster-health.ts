@@ -8,7 +8,7 @@ import type { NodeClient } from './node-client.js';
 export interface ClusterHealth {
   readonly membership: Membership;
   /** Both lists are empty unless the node is a member. */
-  readonly placement: Pick<ClusterLanes, 'nodes' | 'lanes' | 'isSplitDue' | 'isPlanning'>;
+  readonly placement: Pick<ClusterLanes, 'nodes' | 'lanes' | 'isSplitDue' | 'isSplitPostponed' | 'isPlanning'>;
 }
 
 /** @throws as `NodeClient.ask`. */

@@ -87,7 +87,8 @@ export function joinProgress({ membership, placement }: ClusterHealth): Progress
   // A split waits for all copies, so it is not waited for while a node is down.
   if (placement.isSplitDue === true && placement.nodes.every(({ isLinked, copies }) => isLinked || copies === 0))
     return { isDone: false, text: 'splitting the lanes' };
-  return { isDone: true, text: `this node is a member${self.copies === 0 ? '' : ', and its copies are in sync'}` };
+  const split = placement.isSplitPostponed === true ? '; the lanes will split when all nodes have room for that' : '';
+  return { isDone: true, text: `this node is a member${self.copies === 0 ? '' : ', and its copies are in sync'}${split}` };
 }
 
 /** A departure is complete when the catalogue has removed the node. */
@@ -106,7 +107,8 @@ export function placementProgress({ placement }: ClusterHealth, lane: number | n
   const open = placement.lanes.filter((row) => (lane === null || row.lane === lane) && !isInPlace(row, placement.nodes));
   if (open.length > 0) return { isDone: false, text: placingText(open) };
   if (lane === null) return { isDone: true, text: `copies of each lane: ${placement.lanes[0].copiesWanted}` };
-  const { leader, copies } = placement.lanes[lane];
+  const { leader, copies } = placement.lanes.find((row) => row.lane === lane) ?? {};
+  if (copies === undefined) return { isDone: false, text: 'splitting the lanes' };
   return { isDone: true, text: `lane ${lane} is led by ${leader}, with copies on ${copies.map(({ node }) => node).join(', ')}` };
 }
 

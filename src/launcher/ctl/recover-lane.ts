@@ -65,7 +65,7 @@ async function recoverLanes(call: RunCall, wanted: string, flags: RecoverFlags):
 
 function awaitLeaders(call: RunCall, lanes: readonly LostLane[]): Promise<string> {
   return follow(call, ({ placement }) => {
-    const open = lanes.filter(({ lane }) => (placement.lanes.at(lane)?.state ?? 'no-leader') === 'no-leader');
+    const open = lanes.filter(({ lane }) => (placement.lanes.find((row) => row.lane === lane)?.state ?? 'no-leader') === 'no-leader');
     if (open.length > 0) return { isDone: false, text: `waiting for a leader of ${lanesText(open)}` };
     return { isDone: true, text: 'recovered; remove the lost nodes with `robust-ctl cluster leave`, so that their copies are rebuilt' };
   });

@@ -129,9 +129,10 @@ export class Peers {
       return;
     }
     const { spread } = route;
-    const leadersAtStart = broker.peers.leaders;
+    const { splits } = broker.peers;
     // After a split, a part may name groups that its leader no longer has. Only a Fetch answers that with an error that clients expect.
-    const isCurrent = (): boolean => broker.peers.leaders === leadersAtStart || FETCH_PARTS.includes(route.api.definition.key);
+    const isCurrent = (leader: Leader): boolean =>
+      leader === HERE || !broker.peers.hasSplitSince(leader, splits) || FETCH_PARTS.includes(route.api.definition.key);
     // Answers are joined in the order of the parts, whichever leader is faster.
     const answers: Response[] = [];
     const leaders = [...parts.keys()];
@@ -150,12 +151,12 @@ export class Peers {
         if (answered === parts.size) step(() => exchange.answer(spread.join(answers, leaders)));
         for (const hurry of hurries.splice(0)) hurry();
       };
-      if (!isCurrent()) settle(null);
+      if (!isCurrent(leader)) settle(null);
       else if (leader === HERE) {
         const own: Exchange<Response> = { ...exchange, answer: settle, isKept: true, answerNothing: () => {}, onHurry: () => {} };
         hurries.push(() => own.onHurry());
         route.serve(part, own);
-      } else hurries.push(this.#ask(leader, route, part, exchange, settle, isCurrent));
+      } else hurries.push(this.#ask(leader, route, part, exchange, settle, () => isCurrent(leader)));
       if (answered > 0) for (const hurry of hurries.splice(0)) hurry();
     };
     for (const [leader, part] of parts) step(() => start(leader, part));

@@ -54,6 +54,7 @@ export class BrokerSnapshot {
   async take(
     held: HeldData | null = null,
   ): Promise<{ readonly extents: readonly SnapshotExtent[]; readonly catalogue: CatalogueSnapshot }> {
+    if (this.shape.split !== undefined) throw new SnapshotLost('the lanes are being split');
     await this.#until('pin', 'a checkpoint or a compaction');
     this.#renewal = setInterval(() => void this.#tryAll('renew'), RENEW_MS).unref();
     if (held !== null) await this.#sendHeld(held);

@@ -1,4 +1,5 @@
 import { levelHas } from '../../base/features.js';
+import { lanesOfPlan } from '../../journal/placement.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Directory } from './directory.js';
 import { LaneOutages, reachesMajority } from './lane-outages.js';
@@ -52,11 +53,12 @@ export class Availability {
     outages.look(directory, plan, nowMs);
     const { leaderless } = outages;
     const down = leaderless.filter((lane) => outages.isDown(lane));
+    const laneCount = down.length === 0 ? plan.lanes.length : lanesOfPlan(plan).length;
     const failsByLane = levelHas(plan.level, 'lane-outages');
     const lacksMajority = leaderless.some((lane) => !reachesMajority(directory, plan, lane));
     const isMinority = lacksMajority && (!failsByLane || isCutOff(directory, plan));
     this.#minoritySinceMs = isMinority ? (this.#minoritySinceMs ?? nowMs) : null;
-    if (down.length === plan.lanes.length) this.#allDownMs = nowMs;
+    if (down.length === laneCount) this.#allDownMs = nowMs;
     this.#firstLookMs ??= nowMs;
     const isStarting = !this.#hasServed && nowMs - Math.max(this.#firstLookMs, this.#allDownMs) < FIRST_RETURN_MS_MAX;
     const isOpening = isStarting && down.some((lane) => reachesMajority(directory, plan, lane));
@@ -65,10 +67,10 @@ export class Availability {
     if (this.#wasLeftBehind(directory, plan, nowMs)) this.reason = PAUSED;
     else if (this.#minoritySinceMs !== null && nowMs - this.#minoritySinceMs >= MINORITY_MS_MAX) this.reason = MINORITY;
     else if (down.length > 0 && !failsByLane) this.reason = LEADERLESS;
-    else if (down.length === plan.lanes.length) this.reason = NO_LANE;
+    else if (down.length === laneCount) this.reason = NO_LANE;
     else if (down.length === leaderless.length && !isMinority && !isReturning) this.reason = null;
     this.#hasServed ||= this.reason === null;
-    this.downLanes = failsByLane && !isMinority && down.length < plan.lanes.length ? down : NO_LANES;
+    this.downLanes = failsByLane && !isMinority && down.length < laneCount ? down : NO_LANES;
     return this.reason !== before;
   }
 
@@ -88,5 +90,5 @@ export class Availability {
 function isCutOff(directory: Directory, plan: ClusterPlan): boolean {
   const nodes = [...new Set(plan.lanes.flatMap(({ replicas }) => replicas))];
   const reached = nodes.filter((node) => directory.threadsOf(node).length > 0);
-  return 2 * reached.length < nodes.length || !plan.lanes.some((_, lane) => reachesMajority(directory, plan, lane));
+  return 2 * reached.length < nodes.length || !lanesOfPlan(plan).some((lane) => reachesMajority(directory, plan, lane));
 }

@@ -16,6 +16,7 @@ import {
 import type { PeerMessage } from '../../broker/topics/peer-messages.js';
 import { NOT_LOGGED } from '../../broker/topics/ports.js';
 import { APPENDED, type Appended } from '../../broker/topics/publish/appended.js';
+import { hasLane, type LaneLayout, laneNumbersOf } from '../../journal/placement.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { SpaceId } from '../../transport/ports.js';
 import { topicBytesOf } from '../../wire/frame/frame.js';
@@ -41,7 +42,7 @@ const OLDER_HEAD_BYTES = new Uint8Array(OLDER_HEAD.buffer);
 export interface ClusterLinksOptions {
   readonly self: ShardId;
   readonly incarnation: number;
-  readonly lanes: number;
+  readonly layout: LaneLayout;
   readonly channel: Channel;
   /** The shards that can be reached at the start. */
   readonly shards: ReadonlyMap<ShardId, ShardAddress>;
@@ -71,7 +72,6 @@ interface HeldFrame {
 export class ClusterLinks implements ShardLinks {
   readonly self: ShardId;
   readonly incarnation: number;
-  shardCount: number;
   members: readonly ShardId[] = [];
   readonly buffers: BufferPool = new BufferPool();
   droppedMessages = 0;
@@ -102,13 +102,14 @@ export class ClusterLinks implements ShardLinks {
   #held: HeldFrame[] | null = null;
   /** The peers whose links ended while frames were held, and of which `setPeer` has not told yet. */
   readonly #unlinked = new Set<ShardId>();
+  #layout: LaneLayout;
   #isClosed = false;
 
-  constructor({ self, incarnation, lanes, channel, shards, limits, features }: ClusterLinksOptions) {
+  constructor({ self, incarnation, layout, channel, shards, limits, features }: ClusterLinksOptions) {
     this.#features = features;
     this.self = self;
     this.incarnation = incarnation;
-    this.shardCount = lanes;
+    this.#layout = layout;
     this.#channel = channel;
     this.#limits = limits;
     this.#head = { thread: 0, kind: 0, from: self, to: 0, incarnation: 0, extra: 0 };
@@ -116,6 +117,10 @@ export class ClusterLinks implements ShardLinks {
       if (shard !== self) this.#peers.set(shard, { address, answers: new AnswerRanges(), knowsOfDrops: false });
     for (const [shard, { incarnation: linked }] of shards) if (!isClusterFront(shard)) this.#laneIncarnations.set(shard, linked);
     this.#listMembers();
+  }
+
+  get shardCount(): number {
+    return this.#layout.groupLanes;
   }
 
   get bytesWaiting(): number {
@@ -155,9 +160,9 @@ export class ClusterLinks implements ShardLinks {
     for (const { node, head, body } of held) if (!this.#isClosed && !this.#unlinked.has(head.to)) this.#channel.send(node, head, [body]);
   }
 
-  /** The lanes have split. None of them is linked. */
-  setLaneCount(count: number): void {
-    this.shardCount = count;
+  /** Some lanes have split. Neither they nor their new lanes are linked. */
+  setLayout(layout: LaneLayout): void {
+    this.#layout = layout;
     this.#listMembers();
   }
 
@@ -179,7 +184,7 @@ export class ClusterLinks implements ShardLinks {
   /** The lane counts as down until it is linked again. @returns whether that is new. */
   markDown(lane: ShardId): boolean {
     if (lane === this.self || this.#isClosed || this.#peers.has(lane) || this.#down.has(lane)) return false;
-    if (lane >= this.shardCount) return false; // The plan has a split that has not happened yet.
+    if (!hasLane(lane, this.#layout)) return false; // The plan has a split that has not happened yet.
     this.#down.add(lane);
     return true;
   }
@@ -386,7 +391,7 @@ export class ClusterLinks implements ShardLinks {
   }
 
   #listMembers(): void {
-    const lanes = Array.from({ length: this.shardCount }, (_, lane) => lane);
+    const lanes = laneNumbersOf(this.#layout);
     this.members = [...new Set([...lanes, this.self, ...this.#peers.keys()])].sort((left, right) => left - right);
   }
 }

@@ -1,6 +1,7 @@
 import { frontNumber } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
+import { hasLane, isLaterLayout, type LaneLayout, laneCountAt } from '../../journal/placement.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import { ALL_THREADS } from '../hub/packet.js';
@@ -26,8 +27,8 @@ export interface DirectoryEvents {
   /** A thread has ended, or the link to its node has. */
   onThreadGone(node: NodeId, thread: number, state: ThreadState): void;
   onClock(stampUs: number): void;
-  /** The number of lanes has risen. No lane can be reached during the call. */
-  onSplit(laneCount: number): void;
+  /** @param hasSplit selects the lanes that have lost log groups. Neither they nor their new lanes can be reached during the call. */
+  onSplit(layout: LaneLayout, hasSplit: (lane: number) => boolean): void;
   readonly health: Pick<NodeHealth, 'onVitals' | 'onThreadGone'>;
 }
 
@@ -45,7 +46,7 @@ export class Directory {
   readonly shards: Map<ShardId, ShardAddress> = new Map();
   readonly lanes: Map<number, AnnouncedLane> = new Map();
   readonly #channel: Channel;
-  #laneCount: number;
+  #layout: LaneLayout;
   readonly #events: DirectoryEvents;
   /** By node and thread. */
   readonly #states = new Map<NodeId, Map<number, ThreadState>>();
@@ -54,22 +55,23 @@ export class Directory {
   /** The generations that the plan names, by lane. */
   readonly #fences = new Map<number, number>();
 
-  constructor(channel: Channel, laneCount: number, events: DirectoryEvents) {
+  constructor(channel: Channel, layout: LaneLayout, events: DirectoryEvents) {
     this.#channel = channel;
-    this.#laneCount = laneCount;
+    this.#layout = layout;
     this.#events = events;
   }
 
-  get laneCount(): number {
-    return this.#laneCount;
+  get layout(): LaneLayout {
+    return this.#layout;
   }
 
-  /** Shards that were made for fewer lanes no longer count, because they would disagree about the lane of a log group. */
-  raiseLaneCount(count: number): void {
-    if (count <= this.#laneCount) return;
-    this.#laneCount = count;
+  /** Takes a later layout. The shard of a lane that has split no longer counts, because it claims log groups that it has lost. */
+  advanceLayout(layout: LaneLayout): void {
+    const before = this.#layout;
+    if (!isLaterLayout(layout, before)) return;
+    this.#layout = layout;
     this.#chooseLeaders();
-    this.#events.onSplit(count);
+    this.#events.onSplit(layout, (lane) => laneCountAt(lane, before) !== laneCountAt(lane, layout));
   }
 
   /** The states of a node's shard threads, by thread. */
@@ -117,7 +119,7 @@ export class Directory {
   onState(frame: Frame): void {
     const { node, source: thread } = frame;
     const state = readState(frame);
-    this.raiseLaneCount(state.laneCount ?? 0);
+    this.advanceLayout({ groupLanes: state.laneCount ?? 0, split: state.split });
     const states = this.#states.get(node) ?? new Map<number, ThreadState>();
     const before = states.get(thread);
     const isNew = before?.incarnation !== state.incarnation;
@@ -144,17 +146,19 @@ export class Directory {
   }
 
   #chooseLeaders(): void {
+    const layout = this.#layout;
     this.lanes.clear();
     for (const [node, states] of this.#states)
-      for (const [thread, { lanes, laneCount = this.#laneCount }] of states)
+      for (const [thread, { lanes, laneCount = layout.groupLanes, split }] of states)
         for (const announced of lanes) {
           const { lane, term } = announced;
           if (generationOfTerm(term) < (this.#fences.get(lane) ?? 0)) continue;
-          if (laneCount < this.#laneCount || lane >= this.#laneCount || term < (this.#latest.get(lane)?.term ?? 0)) continue;
+          if (laneCountAt(lane, { groupLanes: laneCount, split }) < laneCountAt(lane, layout) || !hasLane(lane, layout)) continue;
+          if (term < (this.#latest.get(lane)?.term ?? 0)) continue;
           this.#latest.set(lane, announced);
           this.lanes.set(lane, { ...announced, node, thread });
         }
-    for (let lane = 0; lane < this.#laneCount; lane += 1) {
+    for (let lane = 0; lane < layout.groupLanes; lane += 1) {
       const leader = this.lanes.get(lane);
       const known = this.shards.get(lane);
       if (leader === undefined) this.#set(lane, null);

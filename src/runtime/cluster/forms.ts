@@ -1,3 +1,4 @@
+import type { SplitProgress } from '../../journal/placement.js';
 import type { ReplicaNote } from '../../journal/replication/ports.js';
 import { JOURNAL_GROUPS_MAX } from '../../metadata/catalogue/limits.js';
 import { WireViolation } from '../../wire/violation.js';
@@ -45,6 +46,8 @@ export interface ThreadState {
   readonly lanes: readonly LaneAnnouncement[];
   /** The number of lanes by which its shards find the log groups. Main threads and versions before 0.10 do not send it. */
   readonly laneCount?: number;
+  /** How far the split to `laneCount` has got; absent once every lane has begun. */
+  readonly split?: SplitProgress | undefined;
   /** The lanes whose copies on this thread wait for a repair. Main threads and versions before 0.10 do not send it. */
   readonly damaged?: readonly number[];
   /** The lanes whose copies on this thread lack the room for what their leaders send. Versions before 0.11 do not send it. */
@@ -112,6 +115,7 @@ const STATE = objectOf({
   addresses: listOf(tupleOf(isText, isText, isCount)),
   lanes: listOf(LANE),
   laneCount: isLaneCount,
+  split: optional(objectOf({ from: (value) => isCount(value) && value !== 0, begun: isCount })),
   damaged: oneOf(is(undefined), listOf(isCount)),
   outOfRoom: optional(listOf(isCount)),
   fills: optional(listOf(tupleOf(isCount, isFlag))),
@@ -135,6 +139,7 @@ const REPORTS = listOf(
     term: isCount,
     isServing: isFlag,
     bytes: isCount,
+    openBytes: optional(isCount),
     writtenBytes: oneOf(is(undefined), isCount),
     copies: listOf(COPY),
   }),

@@ -1,6 +1,7 @@
 import type { Logger } from '../../base/logger.js';
 import { finishSteps, type Steps } from '../../base/steps.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
+import { hasLane, shapeOfPlan } from '../../journal/placement.js';
 import { type CopyFacts, factsOf, isOutdated, recoverCopy } from '../../journal/replication/forced-recovery.js';
 import { LaneReplica } from '../../journal/replication/lane-replica.js';
 import { TableBehind } from '../../journal/replication/table-check.js';
@@ -89,7 +90,7 @@ export class LaneCopies {
     const { self, nodes, lanes, firstLanes } = plan();
     if (nodes.find(({ id }) => id === self)?.roles.includes('journal') !== true) return;
     for (let lane = thread; lane < lanes.length; lane += threads) {
-      if (this.#slots.has(lane)) continue;
+      if (this.#slots.has(lane) || !hasLane(lane, shapeOfPlan(plan()))) continue;
       const log = this.#parts.log.child({ lane });
       const isStored = disks.has(lane);
       this.#slots.set(lane, {

@@ -1,3 +1,4 @@
+import { lanesOfPlan } from '../../journal/placement.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Directory } from './directory.js';
 
@@ -31,7 +32,7 @@ export class LaneOutages {
   }
 
   look(directory: Directory, plan: ClusterPlan, nowMs: number): void {
-    for (let lane = 0; lane < plan.lanes.length; lane += 1) {
+    for (const lane of lanesOfPlan(plan)) {
       if (directory.lanes.has(lane)) {
         this.#outages.delete(lane);
         continue;

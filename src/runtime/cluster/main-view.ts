@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { EventLoop } from '../../base/event-loop.js';
 import type { Random } from '../../base/random.js';
 import { isClusterFront } from '../../base/shard-numbers.js';
+import { hasLane, lanesOfPlan, shapeOfPlan } from '../../journal/placement.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import { MAIN_THREAD } from '../hub/packet.js';
@@ -16,7 +17,7 @@ import { FRAME, type Frame, packValue, unpackValue } from './frames.js';
 import { LaneOutages } from './lane-outages.js';
 import { NodeHealth } from './node-health.js';
 import type { ClusterView, LaneReport } from './ports.js';
-import { withLaneCount } from './wider-plan.js';
+import { withLayout } from './wider-plan.js';
 
 /** A leader reports each second, or every three while its lanes rest. */
 const REPORT_MS_MAX = 5000;
@@ -63,7 +64,7 @@ export class MainView implements ClusterView {
 
   /** Whether every lane has a leader that serves. */
   get hasAllLanes(): boolean {
-    return this.plan?.lanes.every((_, lane) => this.isServing(lane)) === true;
+    return this.plan !== null && lanesOfPlan(this.plan).every((lane) => this.isServing(lane));
   }
 
   get isAvailable(): boolean {
@@ -84,7 +85,7 @@ export class MainView implements ClusterView {
     this.#availability = new Availability(hasServed);
     this.#hadOpenFronts = false;
     const incarnation = this.#incarnation;
-    this.#directory = new Directory(this.#channel, plan.lanes.length, {
+    this.#directory = new Directory(this.#channel, shapeOfPlan(plan), {
       ownState: () => ({
         incarnation,
         threads: 0,
@@ -98,9 +99,9 @@ export class MainView implements ClusterView {
       onShard: (shard) => this.#giveUp((asked) => asked.shard === shard),
       onThreadGone: (node, thread) => this.#giveUp((asked) => asked.node === node && asked.thread === thread),
       onClock: () => {},
-      onSplit: (count) => {
-        this.#reports.clear();
-        if (this.plan !== null) this.plan = withLaneCount(this.plan, count);
+      onSplit: (layout, hasSplit) => {
+        for (const lane of this.#reports.keys()) if (hasSplit(lane)) this.#reports.delete(lane);
+        if (this.plan !== null) this.plan = withLayout(this.plan, layout);
       },
       health: this.health,
     });
@@ -108,8 +109,8 @@ export class MainView implements ClusterView {
   }
 
   takePlan(plan: ClusterPlan): void {
-    this.plan = withLaneCount(plan, this.#directory?.laneCount ?? 0);
-    this.#directory?.raiseLaneCount(plan.lanes.length);
+    this.plan = this.#directory === null ? plan : withLayout(plan, this.#directory.layout);
+    this.#directory?.advanceLayout(shapeOfPlan(plan));
     this.#noteOpenFronts();
   }
 
@@ -208,7 +209,8 @@ export class MainView implements ClusterView {
   }
 
   #onReport(report: LaneReport): void {
-    if (report.lane >= (this.plan?.lanes.length ?? 0) || report.term < (this.reportOf(report.lane)?.term ?? 0)) return;
+    if (this.plan === null || !hasLane(report.lane, shapeOfPlan(this.plan))) return;
+    if (report.term < (this.reportOf(report.lane)?.term ?? 0)) return;
     this.#reports.set(report.lane, { report, atMs: this.#clock.monotonicMs() });
   }
 

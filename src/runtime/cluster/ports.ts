@@ -31,6 +31,8 @@ export interface LaneReport {
   readonly isServing: boolean;
   /** The size of the lane's segments on the leader. */
   readonly bytes: number;
+  /** The size of its open segments and its table, which a split copies. Versions before 0.11 do not report it. */
+  readonly openBytes?: number | undefined;
   /** The bytes that the leader has written in this term. Versions before 0.10 do not report them. */
   readonly writtenBytes?: number | undefined;
   readonly copies: readonly CopyReport[];

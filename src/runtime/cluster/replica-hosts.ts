@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.js';
 import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
+import { laneCountAt, shapeOfPlan } from '../../journal/placement.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
 import type { ReplicaLimits } from '../../journal/replication/limits.js';
 import type { LaneServer, ReplicaHost } from '../../journal/replication/ports.js';
@@ -56,7 +57,7 @@ export class ReplicaHosts {
       placement: () => plan().lanes[lane],
       laneCounts: () => ({
         first: plan().firstLanes,
-        planned: plan().lanes.length,
+        planned: laneCountAt(lane, shapeOfPlan(plan())),
         hasServed: (other) => directory.lastVotersOf(other) !== null,
       }),
       stage: disks.staged.stage,

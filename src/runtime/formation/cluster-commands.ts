@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
+import { lanesOfPlan } from '../../journal/placement.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ClusterView } from '../cluster/ports.js';
 import { hasLanes } from '../data-directory/journal-shape.js';
@@ -44,7 +45,7 @@ export class ClusterCommands {
   get unreachableLanes(): number[] {
     const { formation, cluster } = this.#options;
     const { mode } = formation;
-    return mode.kind === 'member' ? mode.plan.lanes.flatMap((_, lane) => (cluster().isServing(lane) ? [] : [lane])) : [];
+    return mode.kind === 'member' ? lanesOfPlan(mode.plan).filter((lane) => !cluster().isServing(lane)) : [];
   }
 
   /** Every 100 ms. */

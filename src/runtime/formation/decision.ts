@@ -80,6 +80,7 @@ function decideInUnion(reader: CatalogueReader, self: OwnFacts, union: Union): D
     groups: union.groups,
     splitsLanes: self.splitsLanes,
     firstLanes: union.firstLanes ?? union.lanes,
+    ...(union.split === undefined ? {} : { split: union.split }),
     nodes,
     lanes,
     replicas: union.replicas,

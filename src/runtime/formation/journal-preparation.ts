@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.js';
 import type { Logger } from '../../base/logger.js';
-import { type JournalShape, shapeOfLanes } from '../../journal/placement.js';
+import { type JournalShape, shapeOfLanes, shapeOfPlan } from '../../journal/placement.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { Settings } from '../../settings/schema.js';
@@ -50,7 +50,7 @@ export class JournalPreparation {
     const settings = this.#settings();
     const { data_path: dataPath, roles } = settings;
     const lanes = plan.lanes.length;
-    const shape = { groups: plan.groups, groupLanes: lanes, lanes };
+    const shape = shapeOfPlan(plan);
     const state = journalStateOf(dataPath, identity);
     if (state === 'member') {
       removeIncompleteLanes(dataPath);

@@ -1,7 +1,8 @@
 import { levelHas } from '../../base/features.js';
+import { lanesOfPlan } from '../../journal/placement.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { CopyReport, LaneReport } from '../cluster/ports.js';
-import { isSplitDue } from './lane-splits.js';
+import { isSplitDue, type SplitState } from './lane-splits.js';
 import { takesCopies } from './placement.js';
 import type { ClusterPlan } from './ports.js';
 
@@ -31,12 +32,13 @@ export interface LaneHealth {
   readonly sharedZones: readonly string[];
 }
 
-/** Judges each lane of the plan by the latest report of its leader. */
-export function laneHealth(plan: ClusterPlan, reportOf: (lane: number) => LaneReport | null): LaneHealth[] {
+/** Judges each lane that exists by the latest report of its leader. @param split without it, a split that is due has room. */
+export function laneHealth(plan: ClusterPlan, reportOf: (lane: number) => LaneReport | null, split?: SplitState): LaneHealth[] {
   const zones = new Map(plan.nodes.filter(takesCopies).map(({ id, zone }) => [id, zone]));
   const hasZones = new Set(zones.values()).size > 1;
-  const willChange = isSplitDue(plan) || plan.isPlanning === true;
-  return plan.lanes.map(({ replicas, leader, next }, lane): LaneHealth => {
+  const willChange = (split === undefined ? isSplitDue(plan) : split === 'due') || plan.isPlanning === true;
+  return lanesOfPlan(plan).map((lane): LaneHealth => {
+    const { replicas, leader, next } = plan.lanes[lane];
     const report = reportOf(lane);
     const copies = report?.copies ?? [];
     const nodesIn = (wanted: CopyReport['state']): NodeId[] => copies.filter(({ state }) => state === wanted).map(({ node }) => node);

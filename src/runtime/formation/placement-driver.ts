@@ -17,6 +17,8 @@ import type { ClusterPlan } from './ports.js';
 const LOOK_MS = 1000;
 /** The planner also runs without a cause in the catalogue, because the room on the disks changes and lanes regain their leaders. */
 const REPLAN_MS = 30_000;
+/** Moves would pause further lanes during a split. They wait for it, unless it has made no step in this time and may need their room. */
+const SPLIT_WAIT_MS = 10_000;
 
 export interface PlacementDriverOptions {
   /** The plan that follows from `reader` as it is now; null unless this node is a member. */
@@ -41,6 +43,7 @@ export class PlacementDriver {
   #lookedMs = 0;
   #plannedMs = 0;
   #isProposing = false;
+  #splitStep = { begun: 0, sinceMs: 0 };
 
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
@@ -68,8 +71,15 @@ export class PlacementDriver {
     this.#loads.observe(reports, nowMs);
     const well = running.filter((id) => sightings.get(id) === 'well');
     if (Math.min(...(well.length > 0 ? well : running)) !== plan.self) return;
+    if (this.#waitsForSplit(plan, nowMs)) return;
     const next = this.#next(plan, stored, reports, nowMs);
     if (!isDeepStrictEqual(next, stored)) void this.#store(stored, next);
+  }
+
+  #waitsForSplit({ split }: ClusterPlan, nowMs: number): boolean {
+    const begun = split?.begun ?? 0;
+    if (begun !== this.#splitStep.begun) this.#splitStep = { begun, sinceMs: nowMs };
+    return begun > 0 && nowMs - this.#splitStep.sinceMs < SPLIT_WAIT_MS;
   }
 
   /** A node counts as running if this node or any leader reaches it. */

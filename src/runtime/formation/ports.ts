@@ -1,3 +1,4 @@
+import type { SplitProgress } from '../../journal/placement.js';
 import type { NodeRole, NodeState } from '../../metadata/catalogue/resources.js';
 import type { LaneRecovery } from '../../metadata/lane-recoveries.js';
 import type { NodeId } from '../../raft/messages.js';
@@ -34,12 +35,14 @@ export interface ClusterPlan {
   readonly recoveries?: readonly LaneRecovery[];
   /** The feature level of the cluster. It can rise while the node runs, and nodes learn that at different times. */
   readonly level: number;
-  /** The number of log groups. Group `g` is in lane `g % lanes.length`. */
+  /** The number of log groups. `shapeOfPlan` says which lane each one is in. */
   readonly groups: number;
   readonly nodes: readonly PlanNode[];
   readonly lanes: readonly LanePlacement[];
   /** The number of lanes when the cluster formed. The others came from splits. */
   readonly firstLanes: number;
+  /** Set while the lanes split one after another. `lanes` then has the places of lanes that do not exist yet. */
+  readonly split?: SplitProgress | undefined;
   /** `cluster.split_lanes` of this node. */
   readonly splitsLanes?: boolean;
   /** The number of copies that each lane should have once there are enough journal nodes. */

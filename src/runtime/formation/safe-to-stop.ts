@@ -1,3 +1,4 @@
+import { lanesOfPlan } from '../../journal/placement.js';
 import type { NodeStatus } from '../../metadata/node-status.js';
 import type { ClusterView } from '../cluster/ports.js';
 
@@ -15,7 +16,8 @@ export function riskOfStopping(
   const { self, nodes, lanes } = cluster.plan;
   if (status === null) return 'the state of the catalogue is not known yet';
 
-  for (const [lane, { replicas }] of lanes.entries()) {
+  for (const lane of lanesOfPlan(cluster.plan)) {
+    const { replicas } = lanes[lane];
     const report = cluster.reportOf(lane);
     const copies = report?.copies ?? [];
     const holders = new Set([...replicas, ...copies.filter(({ isVoter }) => isVoter).map(({ node }) => node)]);

@@ -1,6 +1,7 @@
 import { FEATURES, levelHas } from '../../base/features.js';
 import { frontNumber, nodeOfFront } from '../../base/shard-numbers.js';
 import { generationOfTerm } from '../../journal/log/generation.js';
+import { laneCountAt, lanesOfPlan, shapeOfPlan } from '../../journal/placement.js';
 import type { CopyFacts } from '../../journal/replication/forced-recovery.js';
 import { newLanesOf } from '../../journal/replication/split-row.js';
 import type { NodeId } from '../../raft/messages.js';
@@ -62,7 +63,7 @@ export function obstacleToRecovery(plan: ClusterPlan, survey: CopySurvey, lane: 
 
 /** The lanes that the copy still has to split off. They begin in its generation. */
 export function unbornLanesOf(plan: ClusterPlan, copy: SurvivingCopy): number[] {
-  return newLanesOf(copy.lane, { from: Math.max(copy.lanes, plan.firstLanes), to: plan.lanes.length });
+  return newLanesOf(copy.lane, { from: Math.max(copy.lanes, plan.firstLanes), to: laneCountAt(copy.lane, shapeOfPlan(plan)) });
 }
 
 /** Generations count through the whole cluster, because a lane inherits the generation of the lane that it was split from. */
@@ -71,8 +72,10 @@ export function nextGeneration(known: readonly { readonly generation: number }[]
 }
 
 /** The lanes of which this node has no intact copy while another reachable node has a better one. A silent node counts as planned. */
-export function lanesKeptElsewhere({ self, lanes }: ClusterPlan, { copies, silent }: CopySurvey): { lane: number; node: NodeId }[] {
-  return lanes.flatMap(({ replicas }, lane) => {
+export function lanesKeptElsewhere(plan: ClusterPlan, { copies, silent }: CopySurvey): { lane: number; node: NodeId }[] {
+  const { self } = plan;
+  return lanesOfPlan(plan).flatMap((lane) => {
+    const { replicas } = plan.lanes[lane];
     const found = copies.filter((copy) => copy.lane === lane);
     const presumed = replicas.filter((node) => silent.includes(node));
     if (presumed.includes(self) || found.some(({ node, isIntact }) => node === self && isIntact)) return [];

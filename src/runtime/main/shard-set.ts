@@ -6,7 +6,7 @@ import type { EventLoop } from '../../base/event-loop.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import type { ShardId } from '../../broker/core/model.js';
-import { type JournalShape, shapeOfLanes } from '../../journal/placement.js';
+import { type JournalShape, shapeOfPlan } from '../../journal/placement.js';
 import { usableLevel } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import type { AuditTrail } from '../audit/audit-trail.js';
@@ -257,7 +257,7 @@ export class ShardSet {
     ) {
       this.#mode = mode;
       this.cluster.takePlan(mode.plan);
-      this.shape = shapeOfLanes(mode.plan.groups, mode.plan.lanes.length);
+      this.shape = shapeOfPlan(mode.plan);
       membership?.hub.takePlan(mode.plan);
       this.supervisor.postToAll({ kind: 'plan', plan: mode.plan });
       return;

@@ -1,6 +1,6 @@
 import { frontNumber, isClusterFront, nodeOfFront, threadOfFront } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/core/model.js';
-import { groupOf, type JournalShape, shardOf } from '../../journal/placement.js';
+import { groupOf, type JournalShape, lanesOfPlan, shapeOfPlan, shardOf } from '../../journal/placement.js';
 import type { GroupId, StreamId } from '../../journal/ports.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterView } from '../cluster/ports.js';
@@ -40,7 +40,7 @@ export class BrokerShards {
 
   /** The shards that lead log groups. */
   get withLogs(): readonly ShardId[] {
-    return this.plan?.lanes.map((_, lane) => lane) ?? this.threads;
+    return this.plan === null ? this.threads : lanesOfPlan(this.plan);
   }
 
   /** The shards of this node that have connections. */
@@ -112,6 +112,6 @@ export class BrokerShards {
 
   get shape(): JournalShape {
     const { plan } = this;
-    return plan === null ? this.#shapeAlone() : { groups: plan.groups, groupLanes: plan.lanes.length, lanes: plan.lanes.length };
+    return plan === null ? this.#shapeAlone() : shapeOfPlan(plan);
   }
 }

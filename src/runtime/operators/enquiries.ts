@@ -1,6 +1,7 @@
 import { BrokerError } from '../../base/errors.js';
 import { isClusterFront } from '../../base/shard-numbers.js';
 import type { ShardId } from '../../broker/core/model.js';
+import { laneCountAt, shapeOfPlan } from '../../journal/placement.js';
 import type { ClusterView } from '../cluster/ports.js';
 import type { ShardAnswer, ShardOrder } from '../shard/orders.js';
 import type { ShardAnswers, ShardQuestion } from '../shard/questions.js';
@@ -83,7 +84,7 @@ export class Enquiries {
     return this.#cluster === null || this.#cluster.plan === null ? null : this.#cluster;
   }
 
-  #askInCluster(cluster: ClusterView, shard: ShardId, question: ShardQuestion, ticket: number, lanes = cluster.plan?.lanes.length): void {
+  #askInCluster(cluster: ClusterView, shard: ShardId, question: ShardQuestion, ticket: number, lanes = laneCountOf(cluster, shard)): void {
     // A change must not be made after its caller has heard that the deadline passed.
     if (!this.#open.has(ticket)) return;
     const retry = (): void => void setTimeout(() => this.#askInCluster(cluster, shard, question, ticket, lanes), RETRY_MS);
@@ -92,7 +93,7 @@ export class Enquiries {
       else void isRepeatable(question).then((mayRepeat) => (mayRepeat ? retry() : this.#close(ticket, null)));
     };
     // After a split, the lane's answer would silently lack the log groups that have left it.
-    if (cluster.plan?.lanes.length !== lanes) this.#close(ticket, null);
+    if (laneCountOf(cluster, shard) !== lanes) this.#close(ticket, null);
     else if (cluster.awaitsLeader(shard)) retry();
     else if (cluster.isServing(shard)) cluster.askShard(shard, question, onAnswer);
     else this.#close(ticket, null);
@@ -130,4 +131,9 @@ function isRepeatable(question: ShardQuestion): Promise<boolean> {
     ({ findQuery }) => findQuery(question)?.isRepeatable === true,
     () => false,
   );
+}
+
+/** It changes when the lane splits. */
+function laneCountOf({ plan }: ClusterView, shard: ShardId): number | null {
+  return plan === null ? null : isClusterFront(shard) ? 0 : laneCountAt(shard, shapeOfPlan(plan));
 }

@@ -1,3 +1,4 @@
+import { laneOfGroup, shapeOfPlan } from '../../journal/placement.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { ClusterDirectory } from '../cluster/directory-port.js';
 
@@ -12,7 +13,7 @@ export function bridgeHostOf(
   home: GroupId,
   hasBridge: (node: number) => boolean | undefined = () => true,
 ): number | null {
-  const lane = directory.laneOf(home % directory.plan.lanes.length);
+  const lane = directory.laneOf(laneOfGroup(home, shapeOfPlan(directory.plan)));
   const brokers = directory.brokers().map(({ node }) => node);
   if (lane === null) return null;
   const first = brokers.includes(lane.leader) ? lane.leader : (brokers[0] ?? null);

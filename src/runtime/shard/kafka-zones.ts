@@ -1,15 +1,16 @@
 import { levelHas } from '../../base/features.js';
-import { durableSiblingOf } from '../../journal/placement.js';
+import { laneOfGroup, shapeOfPlan } from '../../journal/placement.js';
 import type { KafkaCluster, ReadSource, ZoneReads } from '../../protocols/kafka/ports.js';
 import type { ClusterDirectory } from '../cluster/directory-port.js';
 
 export function zoneReadsOf(directory: ClusterDirectory, clusterFor: (listener: number) => KafkaCluster): ZoneReads {
   return {
     sourcesFor: (listener, rack) => {
-      const { level, nodes, lanes } = directory.plan;
+      const { level, nodes } = directory.plan;
       if (!levelHas(level, 'zones') || !nodes.some(({ zone }) => zone === rack)) return null;
       const cluster = clusterFor(listener);
-      return (group) => sourceOf(directory, cluster, durableSiblingOf(group) % lanes.length, rack);
+      const shape = shapeOfPlan(directory.plan);
+      return (group) => sourceOf(directory, cluster, laneOfGroup(group, shape), rack);
     },
     frontOf: (group) => directory.localCopies?.frontOf(group) ?? null,
     read: async (places) => (await directory.localCopies?.reader.read(places)) ?? null,

@@ -53,11 +53,12 @@ export class LinkedShard {
     for (const [node, why] of violations) onViolation(node, why);
   }
 
-  /** Makes a front find the log groups in the lanes of a split. */
+  /** Makes the shard find the log groups in the new lanes of a split. */
   takeShape(shape: JournalShape): void {
+    this.onActivity();
     this.turns.run(() => {
       this.parts.journal.takeShape(shape);
-      this.links.setLaneCount(shape.lanes);
+      this.links.setLayout(shape);
       this.parts.engine.onSplit();
     });
   }

@@ -5,12 +5,11 @@ import { frontNumber } from '../../base/shard-numbers.js';
 import type { Steps } from '../../base/steps.js';
 import type { ShardId } from '../../broker/core/model.js';
 import type { EventWants } from '../../broker/topics/observe/live-events.js';
-import { shapeOfLanes } from '../../journal/placement.js';
+import { isLaterLayout, type LaneLayout, shapeOfPlan } from '../../journal/placement.js';
 import type { LeaderStore } from '../../journal/replication/leader-store.js';
-import type { CopyStatus, LaneServer } from '../../journal/replication/ports.js';
+import type { LaneServer } from '../../journal/replication/ports.js';
 import type { ShardJournal } from '../../journal/shard-journal.js';
 import type { ScrubTarget } from '../../journal/verify/scrub.js';
-import type { NodeId } from '../../raft/messages.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { Availability } from '../cluster/availability.js';
 import { Channel, type ChannelEvents } from '../cluster/channel.js';
@@ -18,15 +17,15 @@ import { ClusterLinks } from '../cluster/cluster-links.js';
 import { pipeAddressOf } from '../cluster/direct-steps.js';
 import { Directory, type ShardAddress } from '../cluster/directory.js';
 import type { ClusterDirectory, LocalCopies } from '../cluster/directory-port.js';
-import type { LaneAnnouncement, ThreadState } from '../cluster/forms.js';
+import type { ThreadState } from '../cluster/forms.js';
 import { FRAME, type Frame, packValue, unpackValue } from '../cluster/frames.js';
 import { LaneCopies } from '../cluster/lane-copies.js';
+import { announcementOf, laneReportsOf } from '../cluster/lane-reports.js';
 import { localCopiesOf } from '../cluster/local-copies.js';
 import { MemberPace } from '../cluster/member-pace.js';
 import { NodeHealth } from '../cluster/node-health.js';
 import { OwnVitals } from '../cluster/own-vitals.js';
-import type { LaneReport } from '../cluster/ports.js';
-import { withLaneCount } from '../cluster/wider-plan.js';
+import { withLayout } from '../cluster/wider-plan.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import { MAIN_THREAD } from '../hub/packet.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
@@ -102,8 +101,8 @@ export class Member implements ClusterDirectory {
       },
     };
     this.#channel = new Channel(handOver.shard, loop, events, { self: plan.self, addressOf: (node) => pipeAddressOf(this.plan, node) });
-    this.#directory = new Directory(this.#channel, plan.lanes.length, {
-      onSplit: (count) => this.#onSplit(count),
+    this.#directory = new Directory(this.#channel, shapeOfPlan(plan), {
+      onSplit: (layout, hasSplit) => this.#onSplit(layout, hasSplit),
       ownState: () => ({
         ...this.#ownState(),
         clockUs: this.#front?.parts.engine.context.arrivals.next() ?? 0,
@@ -165,9 +164,9 @@ export class Member implements ClusterDirectory {
     this.#copies.onTick();
   }
 
-  /** If the plan has more lanes, the leaders close theirs and split them. The front follows when the first of them serves again. */
+  /** If the plan splits a lane, its leader closes it and splits it. The other shards follow when the first of the new lanes serves. */
   takePlan(plan: ClusterPlan): void {
-    this.plan = withLaneCount(plan, this.#directory.laneCount);
+    this.plan = withLayout(plan, this.#directory.layout);
     this.#copies.followPlan();
   }
 
@@ -206,7 +205,7 @@ export class Member implements ClusterDirectory {
   onTick(): void {
     if (this.#front === null) return;
     const pace = this.#pace;
-    const isSteady = !this.#isStopping && this.#directory.lanes.size === this.plan.lanes.length;
+    const isSteady = !this.#isStopping && this.plan.split === undefined && this.#directory.lanes.size === this.plan.lanes.length;
     // After the clock was set, the leads must end before their lanes get another tick and expire sessions.
     pace.onTick(isSteady && this.#copies.areResting && this.#health.faultOf(this.plan.self) === null);
     if (pace.isCheckDue) this.#copies.onTick();
@@ -239,7 +238,7 @@ export class Member implements ClusterDirectory {
     return new ClusterLinks({
       self,
       incarnation: random.nextU32() >>> 1,
-      lanes: this.#directory.laneCount,
+      layout: this.#directory.layout,
       channel: this.#channel,
       shards,
       limits,
@@ -247,21 +246,22 @@ export class Member implements ClusterDirectory {
     });
   }
 
-  #onSplit(count: number): void {
-    const shape = shapeOfLanes(this.plan.groups, count);
+  #onSplit({ groupLanes, split }: LaneLayout, hasSplit: (lane: number) => boolean): void {
+    const shape = shapeOfPlan({ groups: this.plan.groups, lanes: { length: groupLanes }, split });
     this.#parts.handOver.shape = shape;
     this.takePlan(this.plan);
-    this.#lanes.clear(); // They must not be announced with the new count.
-    for (const [, { lead }] of this.#copies.replicas()) lead?.stopServing();
-    this.#front?.takeShape(shape);
+    for (const lane of this.#lanes.keys()) if (hasSplit(lane)) this.#lanes.delete(lane); // It must not be announced with the new layout.
+    // A lane that is still loading begins again, because its journal was opened with the former layout.
+    for (const [lane, { lead }] of this.#copies.replicas()) if (!this.#lanes.has(lane)) lead?.stopServing();
+    for (const shard of this.#shards()) shard.takeShape(shape);
     this.#maybeAnnounce();
   }
 
   #open(lane: number, store: LeaderStore, onLateEnd: (error: unknown) => void): LaneServer {
     const { handOver, catalogue, platform, log } = this.#parts;
     const { clock, loop, loadPauseMs } = platform;
-    const { length } = this.plan.lanes;
-    if (length > this.#directory.laneCount) this.#inOrder(() => this.#directory.raiseLaneCount(length));
+    const shape = shapeOfPlan(this.plan);
+    if (isLaterLayout(shape, this.#directory.layout)) this.#inOrder(() => this.#directory.advanceLayout(shape));
     const startMs = clock.monotonicMs();
     const site = {
       clock,
@@ -379,28 +379,16 @@ export class Member implements ClusterDirectory {
     return {
       incarnation: this.frontLinks.incarnation,
       threads: peers.length,
-      laneCount: this.#directory.laneCount,
+      laneCount: this.#directory.layout.groupLanes,
+      split: this.#directory.layout.split,
       ...this.#copies.conditions,
       isStopping: this.#isStopping,
       takesClients: settings.roles.includes('broker') && this.#availability.reason === null && !this.#isStopping,
       linked: this.#channel.nodes.sort((left, right) => left - right),
       addresses: this.#front?.parts.kafkaNode.addresses() ?? [],
-      lanes: Array.from(this.#lanes, ([lane, shard]) => this.#announcementOf(lane, shard)),
-    };
-  }
-
-  #announcementOf(lane: number, { linked, state }: LaneShard): LaneAnnouncement {
-    const lead = this.#copies.replicaOf(lane)?.lead;
-    const nodes = (isMeant: (copy: CopyStatus) => boolean): NodeId[] =>
-      lead?.followers.copies.filter(isMeant).map(({ node }) => node) ?? [];
-    return {
-      lane,
-      term: lead?.term ?? 0,
-      incarnation: linked.links.incarnation,
-      isClosing: state === 'closing',
-      voters: nodes(({ isVoter }) => isVoter),
-      learners: nodes(({ isVoter }) => !isVoter),
-      inSync: nodes((copy) => copy.state === 'in-sync'),
+      lanes: Array.from(this.#lanes, ([lane, { linked, state }]) =>
+        announcementOf(this.#copies, lane, linked.links.incarnation, state === 'closing'),
+      ),
     };
   }
 
@@ -415,21 +403,7 @@ export class Member implements ClusterDirectory {
   }
 
   #report(): void {
-    const reports: LaneReport[] = [];
-    for (const [lane, { lead, copy }] of this.#copies.replicas()) {
-      if (lead === null) continue;
-      const bytes = copy.list().reduce((sum, listing) => sum + copy.ownBytesOf(listing), 0);
-      const isServing = this.#lanes.get(lane)?.state === 'serving';
-      reports.push({
-        lane,
-        leader: this.plan.self,
-        term: lead.term,
-        isServing,
-        bytes,
-        writtenBytes: lead.followers.writtenBytes,
-        copies: lead.followers.copies,
-      });
-    }
+    const reports = laneReportsOf(this.#copies, this.plan.self, (lane) => this.#lanes.get(lane)?.state === 'serving');
     if (reports.length === 0) return;
     const body = [packValue(reports)];
     for (const node of this.#channel.nodes)

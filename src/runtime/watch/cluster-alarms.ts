@@ -123,7 +123,9 @@ function lanesText(lanes: readonly number[]): string {
 
 function causesText(plan: ClusterPlan, health: readonly LaneHealth[], lanes: readonly number[]): string {
   const causes = (['unreachable', 'behind', 'filling'] as const).flatMap((cause) => {
-    const nodes = [...new Set(lanes.flatMap((lane) => health[lane][cause]))].map((node) => nameOfNode(plan, node));
+    const nodes = [...new Set(health.flatMap((found) => (lanes.includes(found.lane) ? found[cause] : [])))].map((node) =>
+      nameOfNode(plan, node),
+    );
     return nodes.length === 0 ? [] : [`${cause}: ${nodes.join(', ')}`];
   });
   return causes.length === 0 ? '' : ` (${causes.join('; ')})`;

@@ -1,6 +1,7 @@
 import type { NodeSample } from '../../admin/ports.js';
 import type { ClusterView, CopyReport, LaneReport } from '../cluster/ports.js';
 import { laneHealth } from '../formation/lane-health.js';
+import { splitStateOf } from '../formation/lane-splits.js';
 import { nameOfNode } from './node-calls.js';
 import { one } from './process-samples.js';
 
@@ -28,7 +29,7 @@ export class ClusterSamples {
     const cluster = this.#cluster;
     const { plan } = cluster;
     if (plan === null) return [];
-    const verdicts = laneHealth(plan, (lane) => cluster.reportOf(lane)).map(({ verdict }) => verdict);
+    const verdicts = laneHealth(plan, (lane) => cluster.reportOf(lane), splitStateOf(cluster)).map(({ verdict }) => verdict);
     const lanesWith = (wanted: (typeof verdicts)[number]): number => verdicts.filter((verdict) => verdict === wanted).length;
     const led = this.#reports().filter(({ leader }) => leader === plan.self);
     const byLane = (value: (report: LaneReport) => number): NodeSample['samples'] =>
@@ -44,7 +45,7 @@ export class ClusterSamples {
         '1 if this node has a link to that node, or is that node',
         plan.nodes.map(({ id, name }) => [{ node: name }, cluster.isLinked(id) ? 1 : 0]),
       ),
-      one('robustmq_cluster_lanes', 'gauge', 'Lanes of the cluster', plan.lanes.length),
+      one('robustmq_cluster_lanes', 'gauge', 'Lanes of the cluster', verdicts.length),
       one('robustmq_cluster_lanes_led', 'gauge', 'Lanes that this node leads', led.length),
       one('robustmq_cluster_lanes_without_leader', 'gauge', 'Lanes whose leader this node cannot reach', lanesWith('no-leader')),
       one(

@@ -225,16 +225,17 @@ test('feature level: it follows from the version, and a version below the level 
       '0.11.0-dev.3',
       '0.11.0-dev.4',
       '0.11.0-dev.5',
+      '0.11.0-dev.6',
       '0.11.0',
       '0.12.0-dev',
       '1.0.0-rc.1',
       'test',
     ].map(levelOfVersion),
-    [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 11, 11, 11, 0],
+    [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 12, 12, 12, 0],
   );
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
-  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 11, and version 0\.3\.0 supports only level 0/);
+  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 12, and version 0\.3\.0 supports only level 0/);
 });
 
 test('feature level: a stream with blocks of partitions keeps out every older node, also before the level is recorded', (context) => {

@@ -90,8 +90,7 @@ export class LaneFences implements Fences {
   }
 
   /** The lanes that come from a fenced lane are fenced too, and those that come from an owner share its promises. */
-  onSplit(formerCount: number): void {
-    const partsOf = (lane: number): GroupId[] => this.#peers.leaders.filter((leader) => leader % formerCount === lane);
+  onSplit(partsOf: (lane: GroupId) => readonly GroupId[]): void {
     for (const { owner, lane } of [...this.#obeyed])
       for (const heir of isClusterFront(owner) ? [owner] : partsOf(owner)) for (const part of partsOf(lane)) this.#obey(heir, part);
   }

@@ -88,7 +88,12 @@ export class Peers implements GroupRequests, FrontRequests {
   readonly self: Front;
   readonly fences: LaneFences;
   leaders: readonly GroupId[] = [];
+  splits = 0;
   readonly #parts: PeersParts;
+  /** The value of `splits` after each lane last lost log groups, by its first group. */
+  readonly #splitAt = new Map<GroupId, number>();
+  /** The result of `leaderOf` for each group, as of the latest split. */
+  #leaderOfGroup = new Map<GroupId, GroupId>();
   readonly #knownKinds: KnownKinds;
   /** The unknown kinds that were reported, so that a sender which repeats one does not fill the log. */
   readonly #unknownKinds = new Set<string>();
@@ -292,13 +297,21 @@ export class Peers implements GroupRequests, FrontRequests {
     for (const ticket of givenUp) this.#settle(ticket, null);
   }
 
-  /** Log groups have moved to new lanes. Unanswered requests follow their groups. */
-  onSplit(): void {
-    const formerCount = this.leaders.length;
+  hasSplitSince(group: GroupId, splits: number): boolean {
+    return (this.#splitAt.get(this.leaderOf(group)) ?? 0) > splits;
+  }
+
+  /** Log groups have moved to new lanes. Unanswered requests follow their groups. @returns the new lanes. */
+  onSplit(): GroupId[] {
+    const former = this.#leaderOfGroup;
     this.#listLeaders();
-    this.fences.onSplit(formerCount);
+    this.splits += 1;
+    const added = this.leaders.filter((leader) => former.get(leader) !== leader);
+    for (const lane of added) for (const part of [lane, former.get(lane) ?? lane]) this.#splitAt.set(part, this.splits);
+    this.fences.onSplit((lane) => this.leaders.filter((leader) => former.get(leader) === lane));
     for (const [ticket, asked] of this.#asked)
       if (asked.message.kind === 'request') this.#asked.set(ticket, { ...asked, leader: this.#parts.journal.ownerOf(asked.message.group) });
+    return added;
   }
 
   onLaneDown(lane: ShardId): void {
@@ -328,6 +341,7 @@ export class Peers implements GroupRequests, FrontRequests {
       if (!this.#firstGroups.has(shard)) this.#firstGroups.set(shard, group);
     }
     this.leaders = [...this.#firstGroups.values()];
+    this.#leaderOfGroup = new Map(journal.allGroups.map((group) => [group, this.leaderOf(group)]));
   }
 
   #groupsOf(shard: ShardId): GroupId[] {

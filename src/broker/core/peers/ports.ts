@@ -78,6 +78,10 @@ export interface GroupRequests {
   readonly leaders: readonly GroupId[];
   /** The one of `leaders` that has the same leader as the group. */
   leaderOf(group: GroupId): GroupId;
+  /** The number of splits that this shard has seen. */
+  readonly splits: number;
+  /** Whether the group's lane has split, or has come from a split, since `splits` had that value. */
+  hasSplitSince(group: GroupId, splits: number): boolean;
   /** Whether a request to the group is served within the call. */
   isLedHere(group: GroupId): boolean;
   /** False if a request to the group would certainly be dropped now. Such a request is safe to repeat, whatever its kind. */

@@ -23,24 +23,30 @@ export function countLeftovers(
   const counted = new Map(cursors.map(({ group, countedAhead }) => [group, countedAhead]));
   let waiting = 0;
   let lost = 0;
-  askAll(
-    peers.byLeader(from, ([group]) => group),
-    (ofLeader, settle) =>
-      peers.ask(
-        COUNT_WAITING,
-        ofLeader[0][0],
-        { filters, from: ofLeader, isExact: true, skipsBytes: true },
-        (groups) => {
-          for (const [group, count, , , gone = 0] of groups ?? []) {
-            // A loss is still among the entries of its index until its segment has gone.
-            const known = counted.get(group) ?? 0;
-            waiting += Math.max(0, count - Math.max(0, known - gone));
-            lost += Math.max(0, gone - known);
-          }
-          settle();
-        },
-        () => true,
-      ),
-    () => done({ waiting: Math.max(0, waiting - taken), lost: Math.max(0, lost - Math.max(0, taken - waiting)) }),
-  );
+  const countAt = (places: typeof from, onCounted: () => void): void =>
+    askAll(
+      peers.byLeader(places, ([group]) => group),
+      (ofLeader, settle) => {
+        const { splits } = peers;
+        peers.ask(
+          COUNT_WAITING,
+          ofLeader[0][0],
+          { filters, from: ofLeader, isExact: true, skipsBytes: true },
+          (groups) => {
+            // The answer would lack the groups that have left the lane.
+            if (peers.hasSplitSince(ofLeader[0][0], splits)) return countAt(ofLeader, settle);
+            for (const [group, count, , , gone = 0] of groups ?? []) {
+              // A loss is still among the entries of its index until its segment has gone.
+              const known = counted.get(group) ?? 0;
+              waiting += Math.max(0, count - Math.max(0, known - gone));
+              lost += Math.max(0, gone - known);
+            }
+            settle();
+          },
+          () => true,
+        );
+      },
+      onCounted,
+    );
+  countAt(from, () => done({ waiting: Math.max(0, waiting - taken), lost: Math.max(0, lost - Math.max(0, taken - waiting)) }));
 }

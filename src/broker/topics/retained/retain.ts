@@ -1,4 +1,3 @@
-import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import type { Steps } from '../../../base/steps.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
@@ -7,6 +6,7 @@ import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-
 import type { LogTarget, RetainStatus, StoredMessage } from '../../core/model.js';
 import { mayAppend } from '../../core/outbox/may-append.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
+import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import { stepInTurns } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
@@ -134,8 +134,8 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
 
 /** Calls `done` when the stores have the acknowledged messages of the matching topics, which any leader may still be collecting. */
 export function afterCollected({ peers, features }: ShardContext, filter: string, done: () => void): void {
-  const leaders = features.has('retained-references') ? peers.leaders : [];
-  askAll(leaders, (leader, settle) => peers.ask(AWAIT_WRITES, leader, filter, settle), done);
+  if (features.has('retained-references')) askAllLeaders(peers, (leader, settle) => peers.ask(AWAIT_WRITES, leader, filter, settle), done);
+  else done();
 }
 
 /** Asks whether the limits allow a message of the topic, once the store has the earlier ones. `done` gets null if its lane is down. */

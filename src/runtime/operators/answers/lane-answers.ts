@@ -1,8 +1,8 @@
 import { CLUSTER_LANES, type ClusterLanes, type LaneCopyRow, type LaneRow } from '../../../admin/questions/cluster-lanes.js';
-import { groupsOfLane } from '../../../journal/placement.js';
+import { groupsOfLane, shapeOfPlan } from '../../../journal/placement.js';
 import type { ClusterView, LaneReport } from '../../cluster/ports.js';
 import { type LaneHealth, laneHealth } from '../../formation/lane-health.js';
-import { isSplitDue } from '../../formation/lane-splits.js';
+import { splitStateOf } from '../../formation/lane-splits.js';
 import type { ClusterPlan } from '../../formation/ports.js';
 import { nameOfNode } from '../../watch/node-calls.js';
 import { type Answerer, answerer } from './answerer.js';
@@ -11,7 +11,10 @@ import { type Answerer, answerer } from './answerer.js';
 export function describeLanes(cluster: ClusterView | null): ClusterLanes {
   const plan = cluster?.plan ?? null;
   if (cluster === null || plan === null) return { isReplicated: false, replicas: 1, nodes: [], lanes: [] };
-  const lanes = laneHealth(plan, (lane) => cluster.reportOf(lane)).map((health) => laneRow(plan, health, cluster.reportOf(health.lane)));
+  const split = splitStateOf(cluster);
+  const lanes = laneHealth(plan, (lane) => cluster.reportOf(lane), split).map((health) =>
+    laneRow(plan, health, cluster.reportOf(health.lane)),
+  );
   const nodes = plan.nodes.map(({ id, name, roles, state, zone }) => ({
     id,
     name,
@@ -27,7 +30,8 @@ export function describeLanes(cluster: ClusterView | null): ClusterLanes {
   }));
   return {
     isReplicated: true,
-    ...(isSplitDue(plan) ? { isSplitDue: true } : {}),
+    ...(split === 'due' ? { isSplitDue: true } : {}),
+    ...(split === 'postponed' ? { isSplitPostponed: true } : {}),
     replicas: plan.replicas,
     isPlanning: plan.isPlanning === true,
     nodes,
@@ -37,10 +41,9 @@ export function describeLanes(cluster: ClusterView | null): ClusterLanes {
 
 function laneRow(plan: ClusterPlan, health: LaneHealth, report: LaneReport | null): LaneRow {
   const { lane, verdict, copiesWanted, copiesInSync, sharedZones } = health;
-  const count = plan.lanes.length;
   return {
     lane,
-    groups: groupsOfLane(lane, { groups: plan.groups, groupLanes: count, lanes: count }),
+    groups: groupsOfLane(lane, shapeOfPlan(plan)),
     state: verdict,
     leader: report === null ? null : nameOfNode(plan, report.leader),
     term: report?.term ?? null,

@@ -1,7 +1,7 @@
 import { CLUSTER_LOST_LANES, CLUSTER_RECOVER_LANE, type LostLane } from '../../../admin/questions/lane-recovery.js';
 import { BrokerError } from '../../../base/errors.js';
 import { GENERATION_MAX } from '../../../journal/log/generation.js';
-import { groupsOfLane } from '../../../journal/placement.js';
+import { groupsOfLane, hasLane, lanesOfPlan, shapeOfPlan } from '../../../journal/placement.js';
 import { putRecovery, recoveriesOf } from '../../../metadata/lane-recoveries.js';
 import type { ClusterPlan } from '../../formation/ports.js';
 import { type CopySurvey, nextGeneration, obstacleToRecovery, surveyCopies, unbornLanesOf } from '../../formation/surviving-copies.js';
@@ -13,7 +13,7 @@ export const RECOVERY_ANSWERS: readonly Answerer[] = [
     const plan = cluster?.plan ?? null;
     if (cluster === null || plan === null) return { lanes: [] };
     const survey = await surveyCopies(cluster, plan);
-    const lost = plan.lanes.flatMap((_, lane) => (cluster.isServing(lane) ? [] : [lostLane(plan, survey, lane)]));
+    const lost = lanesOfPlan(plan).flatMap((lane) => (cluster.isServing(lane) ? [] : [lostLane(plan, survey, lane)]));
     // A lane that a split has not made yet comes back with the lane that has its log groups.
     const unborn = new Set(survey.copies.flatMap((copy) => unbornLanesOf(plan, copy)));
     return { lanes: lost.filter(({ lane, copies }) => copies.length > 0 || !unborn.has(lane)) };
@@ -27,6 +27,7 @@ export const RECOVERY_ANSWERS: readonly Answerer[] = [
     if (cluster === null || plan === null)
       throw refusal('this node has no lanes of a cluster; ask a member with the role broker or journal');
     if (lane >= plan.lanes.length) throw refusal(`the cluster has the lanes 0 to ${plan.lanes.length - 1}`);
+    if (!hasLane(lane, shapeOfPlan(plan))) throw refusal('a split has not made it yet');
     if (!acceptDataLoss) throw refusal('acknowledged messages may be lost, and acceptDataLoss is not set');
     const survey = await surveyCopies(cluster, plan);
     const isWanted = (node: number): boolean => wanted === undefined || wanted === String(node) || wanted === nameOfNode(plan, node);
@@ -47,10 +48,9 @@ export const RECOVERY_ANSWERS: readonly Answerer[] = [
 function lostLane(plan: ClusterPlan, survey: CopySurvey, lane: number): LostLane {
   const copies = survey.copies.filter((copy) => copy.lane === lane);
   const voters = copies.at(0)?.voters ?? plan.lanes[lane].replicas;
-  const count = plan.lanes.length;
   return {
     lane,
-    groups: groupsOfLane(lane, { groups: plan.groups, groupLanes: count, lanes: count }),
+    groups: groupsOfLane(lane, shapeOfPlan(plan)),
     copies: copies.map(({ node, lastTerm, lastIndex, isIntact }) => ({ node: nameOfNode(plan, node), lastTerm, lastIndex, isIntact })),
     missing: voters.filter((voter) => !copies.some(({ node }) => node === voter)).map((voter) => nameOfNode(plan, voter)),
     obstacle: obstacleToRecovery(plan, survey, lane),

@@ -1,5 +1,6 @@
 import { BrokerError } from '../../../../src/base/errors.js';
 import { LEVEL_MAX } from '../../../../src/base/features.js';
+import { isInLane } from '../../../../src/journal/placement.js';
 import type { LaneRecovery } from '../../../../src/metadata/lane-recoveries.js';
 import { laneHealth } from '../../../../src/runtime/formation/lane-health.js';
 import { takesCopies } from '../../../../src/runtime/formation/placement.js';
@@ -224,7 +225,11 @@ export class Cluster {
         const stray = this.nodes.find(({ id, lanes }) => lanes.has(`lane-${lane}`) !== replicas.includes(id));
         if (stray !== undefined) return `n${stray.id} has a copy or lacks one, against the plan`;
         const [first, ...rest] = this.nodes.flatMap(({ lanes }) => lanes.get(`lane-${lane}`) ?? []);
-        return rest.map((other) => differenceOf(first, other)).find((difference) => difference !== null) ?? null;
+        return (
+          rest
+            .map((other) => differenceOf(first, other, (group) => isInLane(group, lane, this.#splits.lanes)))
+            .find((difference) => difference !== null) ?? null
+        );
       };
       for (let tries = 0; tries < 50 && look() !== null; tries += 1) await this.#actor.sleep(130);
       const difference = look();
@@ -266,6 +271,7 @@ export class Cluster {
       recoveries: this.#recoveries,
       level: this.#level,
       firstLanes: this.#setup.lanes,
+      split: this.#splits.split,
       groups: GROUPS,
       nodes: this.#planned,
       lanes,

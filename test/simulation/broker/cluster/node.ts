@@ -1,5 +1,5 @@
 import type { MessagePort } from 'node:worker_threads';
-import { type JournalShape, shapeOfLanes } from '../../../../src/journal/placement.js';
+import { type JournalShape, shapeOfPlan } from '../../../../src/journal/placement.js';
 import { foundLane } from '../../../../src/journal/replication/founding.js';
 import type { Formation, NodeMode, PlanNode } from '../../../../src/runtime/formation/ports.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
@@ -154,7 +154,7 @@ export class ClusterNode {
       prepare: async (mode: NodeMode): Promise<JournalShape> => {
         if (mode.kind === 'member' && this.#mustFound) await this.#found(main, shape);
         for (const name of this.lanes.keys()) if (name.startsWith('staging ')) this.lanes.delete(name);
-        return mode.kind === 'member' ? shapeOfLanes(GROUPS, mode.plan.lanes.length) : shape;
+        return mode.kind === 'member' ? shapeOfPlan(mode.plan) : shape;
       },
       publishLinkAddress: (): void => {},
     };

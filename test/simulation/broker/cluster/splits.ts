@@ -1,5 +1,7 @@
 import { SeededRandom } from '../../../../src/base/random.js';
-import { canSplit } from '../../../../src/runtime/formation/lane-splits.js';
+import type { SplitProgress } from '../../../../src/journal/placement.js';
+import { canSplit, firstStepOf, nextStepOf, type SplitStep, STEP_MS } from '../../../../src/runtime/formation/lane-splits.js';
+import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
 import type { History } from '../history.js';
 import { GROUPS, type Plan, type Step } from '../plan.js';
 import type { Actor } from '../scheduler.js';
@@ -31,6 +33,7 @@ interface SplitCluster {
 /** The number of lanes that the simulated catalogue has. */
 export class Splits {
   lanes: number;
+  split: SplitProgress | undefined;
   /** The number of splits that have not happened yet. */
   waiting = 0;
   readonly #actor: Actor;
@@ -49,24 +52,40 @@ export class Splits {
     this.waiting += 1;
     for (let tries = 0; tries < TRIES && !this.#canSplit(); tries += 1) await actor.sleep(50);
     if (this.#canSplit() && 2 * this.lanes <= LANES_MAX) {
-      this.lanes = Math.min(GROUPS, this.lanes * (factor * this.lanes > LANES_MAX ? 2 : factor));
-      actor.scheduler.trace?.(`the lanes split into ${this.lanes}`);
-      this.#history.faults.push({ kind: kills > 0 ? 'kill-node' : 'move-leads', fromMs: actor.nowMs, toMs: actor.nowMs + AFTERMATH_MS });
+      const plan = this.#cluster.nodes()[0].process.shards.cluster.plan as ClusterPlan;
       this.#history.splits += 1;
-      this.#cluster.replan();
-      const nodes = this.#cluster.nodes();
-      for (let kill = 0; kill < kills; kill += 1)
-        actor.after(actor.random.below(SPLIT_MS), () => nodes[actor.random.below(nodes.length)].kill(true, 0));
-      await actor.sleep(SPLIT_MS);
+      await this.#step(firstStepOf(plan, Math.min(GROUPS, this.lanes * (factor * this.lanes > LANES_MAX ? 2 : factor))), kills);
+      while (this.split !== undefined) {
+        await actor.sleep(STEP_MS);
+        const view = this.#cluster.nodes().find(({ isServing }) => isServing)?.process.shards.cluster;
+        const step = view?.plan?.split?.begun === this.split.begun ? nextStepOf(view) : null;
+        if (step !== null) await this.#step(step, actor.random.below(2) * kills);
+      }
     }
     this.waiting -= 1;
   }
 
+  async #step({ lanes, split }: SplitStep, kills: number): Promise<void> {
+    const actor = this.#actor;
+    this.lanes = lanes;
+    this.split = split;
+    actor.scheduler.trace?.(`the lanes split into ${lanes}${split === undefined ? '' : `; ${split.begun} of ${split.from} have begun`}`);
+    this.#history.faults.push({ kind: kills > 0 ? 'kill-node' : 'move-leads', fromMs: actor.nowMs, toMs: actor.nowMs + AFTERMATH_MS });
+    this.#cluster.replan();
+    const nodes = this.#cluster.nodes();
+    for (let kill = 0; kill < kills; kill += 1)
+      actor.after(actor.random.below(SPLIT_MS), () => nodes[actor.random.below(nodes.length)].kill(true, 0));
+    await actor.sleep(SPLIT_MS);
+  }
+
   #canSplit(): boolean {
-    return this.#cluster
-      .nodes()
-      .every(
-        ({ isServing, process: { shards } }) => isServing && shards.cluster.plan?.lanes.length === this.lanes && canSplit(shards.cluster),
-      );
+    return (
+      this.split === undefined &&
+      this.#cluster
+        .nodes()
+        .every(
+          ({ isServing, process: { shards } }) => isServing && shards.cluster.plan?.lanes.length === this.lanes && canSplit(shards.cluster),
+        )
+    );
   }
 }
