@@ -37,6 +37,7 @@ const BROKER_SEEDS = {
     '--nodes 3': 8,
     '--damage': 8,
     '--damage --splits': 8,
+    '--room': 5,
     ...Object.fromEntries([...FEATURES, '--splits', '--shares'].map((flags) => [`${flags} --nodes 3`, 1])),
   },
 };

@@ -21,6 +21,7 @@ const HUNTS = [
   'crossing',
   'shares',
   'rocketmq',
+  'room',
   'ledger',
 ];
 const SEEDS_FACTOR = 4;

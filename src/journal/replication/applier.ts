@@ -142,6 +142,7 @@ export class Applier {
     if (error === null) {
       const applied = this.#queue.splice(0, count);
       for (const { bytes } of applied) this.bytes -= bytes;
+      assert(this.bytes >= 0 && (this.bytes === 0 || !this.isIdle), 'the size of the queue is that of its operations');
       this.#urgent = Math.max(0, this.#urgent - count);
       this.#events.onApplied(applied[count - 1].mark);
       this.resume();

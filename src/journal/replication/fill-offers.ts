@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import { snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import type { Message, NodeId } from '../../raft/messages.js';
 import type { RaftNode } from '../../raft/raft-node.js';
@@ -90,6 +91,7 @@ export class FillOffers {
     const { host, node, log, copyGuard } = this.#parts;
     this.#offer = null;
     if (offer.term < node.term) return;
+    assert(node.role !== 'leader', 'a leader is never filled');
     copyGuard.takeInventory();
     if (log.isEmpty) log.votesFrom = Math.max(log.votesFrom, commit);
     host.log.info('lane.filled', "this node's copy of a lane is filled, and catches up from the log", { index: mark.index });

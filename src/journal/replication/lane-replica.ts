@@ -389,6 +389,7 @@ export class LaneReplica {
     const done = (): void => this.#guard(() => this.#respond([...late, ...responses]));
     for (const { type, index, data } of entries) if (type === 'configuration' || isSplitData(data)) this.#outbox.expectChange(index);
     assert(term === 0 || term >= log.hardState.term, 'the stored term never decreases');
+    assert(entries.length === 0 || snapshot !== null || entries[0].index > log.applied.index, 'an applied entry is never replaced');
     if (term > 0) log.hardState = { term, vote, commit };
     if (snapshot !== null) {
       this.#configuration = snapshot.configuration;

@@ -247,6 +247,8 @@ export class Lead {
     const planned = host.placement().replicas.length;
     const lacksVoters = planned >= 3 && this.followers.copies.filter(({ isVoter }) => isVoter).length < planned;
     if (copy.isEmpty && lacksVoters && nowMs - this.#beganMs < FIRST_COPIES_MS_MAX) return;
+    assert(node.term === this.term && log.applied.index === node.lastIndex, 'a leader serves only when its copy has its whole log');
+    assert(log.termAt(log.applied.index) === this.term, 'a leader serves only after it has committed an entry of its own term');
     const store: LeaderStore = new LeaderStore(copy, {
       propose: (data) => {
         const outcome = node.propose(data);
@@ -311,6 +313,7 @@ export class Lead {
     if (to === null) {
       // A damaged leader must not remove or demote a copy, which may be the last intact one.
       if (step?.kind !== 'change' || (damage.isBlocking && (step.type === 'remove' || step.type === 'demote'))) return false;
+      assert(step.node !== self, 'a leader never changes its own membership');
       const changes = [{ type: step.type === 'demote' ? 'add-learner' : step.type, node: step.node }];
       if (node.proposeChange({ transition: 'auto', changes, context: NO_BYTES }).kind !== 'accepted') return false;
       if (step.type === 'add-learner') this.#newcomers.add(step.node);
@@ -343,6 +346,7 @@ export class Lead {
 
   #transfer(to: NodeId): void {
     const { host, node, damage, wantTurn } = this.#parts;
+    assert(to !== host.self, 'a lead is handed to another node');
     if (damage.isBlocking) damage.successors.add(to);
     host.log.info('lane.handing-over', 'the lead of a lane moves to another node', { to });
     this.#enter({ kind: 'transferring', to });

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { Entry } from '../../raft/messages.js';
 import { isBusy, type SegmentId, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
 import type { ReplicaLimits } from './limits.js';
@@ -55,6 +56,7 @@ export class LogSegments {
   }
 
   removeOldest(): void {
+    assert(this.#all.length > 1, 'the active segment of a Raft log is never removed');
     this.#store.remove((this.#all.shift() as WritableSegment).id);
   }
 

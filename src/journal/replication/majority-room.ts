@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { LogIndex } from '../../raft/messages.js';
 import type { CopyStatus, ReplicaHost } from './ports.js';
 
@@ -26,6 +27,7 @@ export class MajorityRoom {
     // The room of a copy that is behind helps no commit. After an election it is not known yet which copies are in sync.
     const inSync = others.filter(({ state }) => state === 'in-sync');
     const able = inSync.length >= needed ? inSync : others;
+    assert(able.length >= needed, 'the other voters can make a majority with the leader');
     const sizes = able.map(({ node }) => disks.usableBytes(node)).sort((left, right) => right - left);
     return needed === 0 ? Number.POSITIVE_INFINITY : sizes[needed - 1];
   }

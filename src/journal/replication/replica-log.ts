@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import { finishSteps, type Steps } from '../../base/steps.js';
 import { snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import { NO_BYTES } from '../../raft/make-message.js';
@@ -229,6 +230,7 @@ export class ReplicaLog implements LogReader {
         entries.dropThrough(last);
       }
       segments.removeOldest();
+      assert(entries.baseIndex <= this.applied.index || this.isEmpty, 'the log keeps every entry that is not applied');
     }
     if (isDiskLow && wantedFrom > this.lastIndex) this.#maybeEmpty();
   }

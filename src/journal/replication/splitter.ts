@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { ConfigurationState } from '../../raft/messages.js';
 import { type SegmentStore, type StoreDone, StoreError } from '../../storage/ports.js';
 import { firstTermOf, storedGeneration } from '../log/generation.js';
@@ -57,6 +58,7 @@ export class Splitter {
   /** Stages one of `count` lanes with its log groups from this copy, and with a new Raft log. @throws StoreError. */
   #makeLane(lane: number, count: number, members: ConfigurationState): Promise<void> {
     const { copy, stage } = this.#parts;
+    assert(lane > this.#parts.lane && lane < count, 'a new lane has a higher number than the lane that it comes from');
     return stage(lane, async (store, logStore) => {
       await forkStore(copy.store, store, (group) => group % count === lane);
       await writeSplit(store, { from: count, to: count });

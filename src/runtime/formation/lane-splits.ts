@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import { levelHas } from '../../base/features.js';
@@ -62,16 +63,16 @@ export function splitStateOf(view: Omit<View, 'isServing'>): SplitState {
  * The nodes whose reserve the split would have to use. Before a split this counts all lanes, so that it rarely has to stop halfway.
  * During a split it counts the next lane.
  */
-function nodesWithoutRoom({ reportOf, health }: Omit<View, 'isServing'>, plan: ClusterPlan): NodeId[] {
+export function nodesWithoutRoom(view: Omit<View, 'isServing'>, plan: ClusterPlan, to: number = nextLaneCount(plan)): NodeId[] {
   const { split, lanes } = plan;
-  const row = split === undefined ? { from: lanes.length, to: nextLaneCount(plan) } : { from: split.from, to: lanes.length };
+  const row = split === undefined ? { from: lanes.length, to } : { from: split.from, to: lanes.length };
   const needs = new Map<NodeId, number>();
   for (const lane of split === undefined ? lanesOfPlan(plan) : [split.begun]) {
-    const { copies = [], openBytes = 0 } = reportOf(lane) ?? {};
+    const { copies = [], openBytes = 0 } = view.reportOf(lane) ?? {};
     const bytes = openBytes + newLanesOf(lane, row).length * NEW_LANE_BYTES;
     for (const { node, state } of copies) if (state !== 'unreachable') needs.set(node, (needs.get(node) ?? 0) + bytes);
   }
-  return [...needs].flatMap(([node, bytes]) => (bytes > (health.roomOf(node) ?? bytes) ? [node] : []));
+  return [...needs].flatMap(([node, bytes]) => (bytes > (view.health.roomOf(node) ?? bytes) ? [node] : []));
 }
 
 /** The first step of a split to so many lanes. Below feature level 12 all lanes split at once. */
@@ -88,6 +89,7 @@ export function nextStepOf(view: View): SplitStep | null {
 }
 
 function stepOf(from: number, to: number, begun: number): SplitStep {
+  assert(from < to && begun >= 1 && begun <= from, 'a split adds lanes, and takes each former lane once');
   return { lanes: to, split: begun < from ? { from, begun } : undefined };
 }
 

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { NodeCondition } from './placement-record.js';
 import type { PlanNode } from './ports.js';
@@ -62,12 +63,14 @@ export class DraftLane {
   }
 
   add(host: DraftHost): void {
+    assert(!host.copies.has(this), 'a node has at most one copy of a lane');
     this.hosts = [...this.hosts, host];
     host.copies.add(this);
     this.#countCopy(host, 1);
   }
 
   remove(host: DraftHost): void {
+    assert(host.copies.has(this), 'only a copy that is planned can be removed');
     if (this.leader === host) this.setLeader(null);
     this.hosts = this.hosts.filter((other) => other !== host);
     host.copies.delete(this);

@@ -40,6 +40,7 @@ export function planPlacement(placement: StoredPlacement, facts: PlannerFacts): 
   for (const host of hosts) if (host.state === 'sick' && facts.roomOf(host.id) === 0) relieveDisk(host, hosts, lanes);
   for (const lane of lanes) repairLeader(lane, isPair);
   if (!isPair) balance(hosts);
+  for (const lane of lanes) assertPlaced(lane, count);
 
   const planned: StoredPlacement = {
     ...placement,
@@ -99,6 +100,16 @@ function draftOf(placement: StoredPlacement, facts: PlannerFacts): { hosts: Draf
     return lane;
   });
   return { hosts, lanes };
+}
+
+function assertPlaced(lane: DraftLane, count: number): void {
+  const { hosts, leader } = lane;
+  assert(hosts.length === count && new Set(hosts).size === count, 'each lane has its number of copies, on different nodes');
+  assert(leader !== null && hosts.includes(leader), 'the planned leader of a lane has a copy of it');
+  assert(
+    hosts.every((host) => host.copies.has(lane) && host.leads.has(lane) === (host === leader)),
+    'nodes and lanes agree about copies and leads',
+  );
 }
 
 function placementOfDraft({ hosts, leader }: DraftLane): LanePlacement {

@@ -232,8 +232,12 @@ export class ShardSet {
 
   /** The shards hear of a higher feature level only after this. A failure is no reason to end: the level keeps older versions out too. */
   #followLevel(): void {
+    if (this.#mode !== null) this.#tryToMarkLevel();
+  }
+
+  #tryToMarkLevel(): void {
     try {
-      if (this.#mode !== null) this.#markLevel();
+      this.#markLevel();
     } catch (error) {
       this.#options.log.warn('journal.format-not-noted', `the new format of the data directory was not noted: ${describeError(error)}`);
     }
@@ -283,7 +287,9 @@ export class ShardSet {
     const { membership, metadata, cells, loop } = this.#options;
     if (membership !== undefined) this.shape = await membership.formation.prepare(mode);
     this.#markedLevel = 0;
-    this.#markLevel();
+    // A member starts on a full disk too. The level of its cluster keeps older versions out.
+    if (mode.kind === 'member') this.#tryToMarkLevel();
+    else this.#markLevel();
     if (membership !== undefined && mode.kind === 'member') {
       membership.formation.publishLinkAddress(await membership.hub.start(mode.plan));
       this.#openView(membership, mode.plan);

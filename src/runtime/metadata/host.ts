@@ -195,7 +195,8 @@ export class MetadataHost {
           isFounding = false;
         });
       }
-      if (store.queue.isFull) {
+      // A member that has the catalogue starts with it, because it can serve reads and free space.
+      if (store.queue.isFull && (node.isAlone || !this.#isComplete)) {
         // The operator hears why, and not that it waits for others.
         if (waitedMs > FULL_MS_MAX && !isRefused) this.#refuseToStart();
         isRefused ||= waitedMs > FULL_MS_MAX;

@@ -164,6 +164,8 @@ export class History {
   readonly unfinished: string[] = [];
   /** The lanes whose copies did not become equal. */
   readonly unequalCopies: string[] = [];
+  /** What was still wrong with a cluster long after its last fault. Each text begins with its kind, before a colon. */
+  readonly unrecovered: string[] = [];
   /** Empty if no stream is tiered. */
   readonly store: StoreHistory = new StoreHistory();
   /** Empty if the run has no queues. */

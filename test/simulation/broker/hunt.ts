@@ -10,7 +10,7 @@ import { planOf, readOptions } from './run-options.js';
 /*
   node dist/test/simulation/broker/hunt.js [--seeds N] [--all-faults]
     [--broker | --cluster | --damage | --splits | --tiering | --queues | --topology | --crossing | --rocketmq | --connectors | --shares |
-    --ledger] [WORD...]
+    --ledger | --room] [WORD...]
 
   Plants each bug in turn (or those with a WORD in their names), and plays seeds until one fails: first the known one, then N from 1 on.
   Fails if a bug survives. --all-faults draws from all faults, as a normal run does, and not only from those that the bug needs.

@@ -7,6 +7,7 @@ import { LEDGER_MUTANTS } from './ledger/mutants.js';
 import { type BrokerMutant, MUTANTS } from './mutants.js';
 import { QUEUE_MUTANTS } from './queues/mutants.js';
 import { ROCKETMQ_MUTANTS } from './rocketmq/mutants.js';
+import { ROOM_MUTANTS } from './room/mutants.js';
 import { SHARE_MUTANTS } from './shares/mutants.js';
 import { TIERING_MUTANTS } from './store/mutants.js';
 import { TOPOLOGY_MUTANTS } from './topology/mutants.js';
@@ -30,5 +31,6 @@ export const HUNTS: Readonly<Record<string, Hunt>> = {
   crossing: { mutants: CROSSING_MUTANTS, flags: ['--crossing'] },
   shares: { mutants: SHARE_MUTANTS, flags: ['--shares'] },
   rocketmq: { mutants: ROCKETMQ_MUTANTS, flags: ['--rocketmq'] },
+  room: { mutants: ROOM_MUTANTS, flags: ['--room'] },
   ledger: { mutants: LEDGER_MUTANTS, flags: ['--ledger'] },
 };

@@ -72,6 +72,21 @@ export interface TierSetup {
   readonly segmentAgeMs: number;
 }
 
+export const ROOM_SCENES = ['delete', 'retention', 'grow', 'tight-split', 'refill'] as const;
+
+/** The finite disks and links of a run with `--room`. */
+export interface RoomSetup {
+  /** See room/room-scenes.ts. */
+  readonly scene: (typeof ROOM_SCENES)[number];
+  /** `journal.free_space_min`. */
+  readonly reserveBytes: number;
+  /** The size of each node's disk, by id from 1. Further nodes have ample disks. */
+  readonly diskBytes: readonly number[];
+  /** The speed of each node's link, by id from 1. A connection is as fast as its slower end. */
+  readonly linkBytesPerMs: readonly number[];
+  readonly copyRate: number;
+}
+
 export interface Setup {
   readonly shards: number;
   /** Lanes that the groups are spread over. Lanes commit independently, also within one shard. */
@@ -116,6 +131,7 @@ export interface Setup {
   readonly hasShares?: boolean;
   /** The limits of a run of the ledger; absent in other runs. */
   readonly ledger?: Limits;
+  readonly room?: RoomSetup;
 }
 
 export interface MqttProfile {

@@ -17,6 +17,7 @@ import {
   TIERS,
   type Tier,
 } from './plan.js';
+import { drawRoomPlan } from './room/draw-room.js';
 
 /* The command line of run.js, and the plan that it describes. */
 
@@ -40,6 +41,7 @@ export const HELP = `${PROGRAM} [options]
   --shares         members of a Kafka share group accept, release and reject records
   --rocketmq       RocketMQ clients send, delay, transact and pop
   --ledger         only the scenes of the ledger, with tiny limits: every loss must be allowed and counted. Also with --nodes
+  --room           three nodes with small, unequal disks and links, which fill up, split and are filled again
   --shards N       shards at the first start; otherwise the seed decides
   --shrink N       plays that may go into shrinking the first failure (80); 0 turns it off
   --only TEXT      only findings whose kind has this text are failures
@@ -66,6 +68,7 @@ const OPTIONS = {
   shares: { type: 'boolean', default: false },
   rocketmq: { type: 'boolean', default: false },
   ledger: { type: 'boolean', default: false },
+  room: { type: 'boolean', default: false },
   topology: { type: 'boolean', default: false },
   shards: { type: 'string' },
   shrink: { type: 'string', default: '80' },
@@ -83,6 +86,7 @@ export function readOptions(args: readonly string[]) {
 }
 
 export function planOf(seed: number, values: RunOptions): Plan {
+  if (values.room) return drawRoomPlan(seed, readChoices({ ...values, nodes: '3' }));
   if (values.ledger) return drawLedgerPlan(seed, readChoices(values));
   const usual = drawPlan(seed, readChoices(values));
   const plain = values.outage ? withLaneOutage(usual) : usual;

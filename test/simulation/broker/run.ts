@@ -20,7 +20,9 @@ function commandOf(seed: number, values: RunOptions): string {
   const flags = (['nodes', 'tiers', 'faults', 'file', 'shards', 'only'] as const).flatMap((flag) =>
     values[flag] === undefined ? [] : [`--${flag} '${values[flag]}'`],
   );
-  const switches = (['damage', 'splits', 'outage', 'queues', 'topology', 'crossing', 'rocketmq', 'shares', 'connectors', 'ledger'] as const)
+  const switches = (
+    ['damage', 'splits', 'outage', 'queues', 'topology', 'crossing', 'rocketmq', 'shares', 'connectors', 'ledger', 'room'] as const
+  )
     .filter((flag) => values[flag])
     .map((flag) => `--${flag}`);
   return [PROGRAM, '--seed', seed, ...flags, ...switches].join(' ');

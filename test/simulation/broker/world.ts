@@ -13,6 +13,7 @@ import { ORDERS } from './machine/settings.js';
 import { describeStep, isFault, type Plan, type Step } from './plan.js';
 import { QueueCrowd } from './queues/queue-clients.js';
 import { simulatedLoad } from './rocketmq/rocketmq-clients.js';
+import { RoomScene } from './room/room-scenes.js';
 import { Actor, type Scheduler } from './scheduler.js';
 import { startShareLoad } from './shares/share-clients.js';
 import { TieredWorld } from './store/tiered-world.js';
@@ -64,6 +65,10 @@ export class World implements Stage {
     if (rocketMq !== null) await rocketMq.start();
     const shares = this.#plan.setup.hasShares === true ? await startShareLoad(this, machine, this.#plan) : null;
     const ledger = await beginLedger(this, machine, this.#plan);
+    const { setup, steps } = this.#plan;
+    const room = setup.room !== undefined && machine instanceof Cluster ? new RoomScene(this, machine, setup.room) : null;
+    if (room !== null) await room.prepare();
+    const roomPlayed = room?.play(Math.max(0, ...steps.map((step) => step.atMs + ('forMs' in step ? step.forMs : 0) + 1)));
     // A cluster takes a while to form, and connectors and the ledger take a while to start.
     const startMs = machine instanceof Cluster || connectors !== null || ledger !== null ? director.nowMs : 0;
     const aftermathMs = machine instanceof Cluster ? FAIL_OVER_MS : 0;
@@ -80,6 +85,8 @@ export class World implements Stage {
       else if (machine instanceof Machine) this.#take(machine, step);
       else if (!machine.take(step)) this.#crowd.take(step);
     }
+    if (roomPlayed !== undefined) await roomPlayed;
+    if (this.history.unrecovered.length > 0) return;
     this.history.queues.isEnding = true;
     rocketMq?.stopProducing();
     shares?.stopProducing();
@@ -96,7 +103,7 @@ export class World implements Stage {
     if (connectors !== null && this.history.unfinished.length === 0) await connectors.audit(director);
     await this.#crowd.inspect();
     if (tiered !== null && this.history.unfinished.length === 0) await tiered.finish();
-    if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.compareCopies();
+    if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.checkRecovery();
   }
 
   #take(machine: Machine, step: Step): void {

@@ -16,6 +16,7 @@ import { checkOffsets } from './offsets.js';
 import { checkProgress } from './progress.js';
 import { checkPublishes } from './publishes.js';
 import { checkQueues } from './queues.js';
+import { checkRecovery } from './recovery.js';
 import { checkRefusals } from './refusals.js';
 import { checkResumption } from './resumption.js';
 import { checkRetained } from './retained.js';
@@ -31,6 +32,7 @@ import { checkWills } from './wills.js';
 export const CHECKERS: readonly Checker[] = [
   checkComplaints,
   checkStore,
+  checkRecovery,
   checkProgress,
   checkProbes,
   checkLinkResets,

@@ -1,6 +1,5 @@
 import { BrokerError } from '../../../../src/base/errors.js';
 import { LEVEL_MAX } from '../../../../src/base/features.js';
-import { isInLane } from '../../../../src/journal/placement.js';
 import type { LaneRecovery } from '../../../../src/metadata/lane-recoveries.js';
 import { laneHealth } from '../../../../src/runtime/formation/lane-health.js';
 import { takesCopies } from '../../../../src/runtime/formation/placement.js';
@@ -14,10 +13,11 @@ import type { Endpoint, Link } from '../machine/network.js';
 import { ORDERS } from '../machine/settings.js';
 import { GROUPS, type Setup, type Step } from '../plan.js';
 import { Actor, type Scheduler } from '../scheduler.js';
-import { damageEntry, differenceOf } from './copies.js';
+import { damageEntry } from './copies.js';
 import { ClusterNetwork } from './network.js';
 import { ClusterNode, type NodeSurroundings } from './node.js';
 import { SimulatedPlacement } from './placement.js';
+import { checkRecovery } from './recovery-watch.js';
 import { Splits } from './splits.js';
 
 /** After a fault in a cluster, it may take so long until silence is noticed, a leader is elected and the leads are balanced again. */
@@ -63,7 +63,7 @@ export class Cluster {
 
   constructor(scheduler: Scheduler, setup: Setup, history: History, tiered: NodeSurroundings['tiered'] = null) {
     const count = setup.beginsAlone === true ? 1 : (setup.nodes ?? 1);
-    this.network = new ClusterNetwork(scheduler);
+    this.network = new ClusterNetwork(scheduler, setup.room?.linkBytesPerMs);
     this.#actor = new Actor(scheduler, 'cluster');
     this.#setup = setup;
     this.#history = history;
@@ -86,6 +86,7 @@ export class Cluster {
       this.#removeDeparted();
       this.#beginMoves();
     });
+    if (setup.room !== undefined) this.#actor.every(1000, () => this.#placement.review(this.#planned, this.#actor.nowMs) && this.#replan());
   }
 
   /** Every node serves, and every lane has its planned copies in sync and its planned leader. */
@@ -217,24 +218,9 @@ export class Cluster {
     this.#replan();
   }
 
-  /** Waits until the copies of each lane are equal, and notes those that do not become so. */
-  async compareCopies(): Promise<void> {
-    if (this.#planned.length === 1) return;
-    for (const [lane, { replicas }] of this.#planOf(0).lanes.entries()) {
-      const look = (): string | null => {
-        const stray = this.nodes.find(({ id, lanes }) => lanes.has(`lane-${lane}`) !== replicas.includes(id));
-        if (stray !== undefined) return `n${stray.id} has a copy or lacks one, against the plan`;
-        const [first, ...rest] = this.nodes.flatMap(({ lanes }) => lanes.get(`lane-${lane}`) ?? []);
-        return (
-          rest
-            .map((other) => differenceOf(first, other, (group) => isInLane(group, lane, this.#splits.lanes)))
-            .find((difference) => difference !== null) ?? null
-        );
-      };
-      for (let tries = 0; tries < 50 && look() !== null; tries += 1) await this.#actor.sleep(130);
-      const difference = look();
-      if (difference !== null) this.#history.unequalCopies.push(`lane ${lane}: ${difference}`);
-    }
+  /** Waits until the cluster has come to rest and the copies of each lane are equal, and notes what does not become so. */
+  async checkRecovery(): Promise<void> {
+    if (this.#planned.length > 1) await checkRecovery(this, () => this.#planOf(0), this.#actor, this.#history);
   }
 
   #nodeAt(number: number): ClusterNode {

@@ -11,6 +11,7 @@ const LOOK_MS = 100;
 const SILENCE_MS_MAX = 1500;
 const THREAD_MS = 0.05;
 const WIRE_MS = 0.3;
+const PACKET_HEAD_BYTES = 40;
 const CREDIT_BYTES = 64 * 1024;
 
 /** One node's end of a session. */
@@ -42,9 +43,14 @@ export class ClusterNetwork {
   /** Until when nothing passes between two nodes, and until when it passes only in bursts. */
   readonly #cutUntilMs = new Map<string, number>();
   readonly #slowUntilMs = new Map<string, number>();
+  readonly #bytesPerMs: readonly number[];
+  /** The time at which each direction between two nodes has carried what it was given. */
+  readonly #busyUntilMs = new Map<string, number>();
   #sessionLast = 0;
 
-  constructor(scheduler: Scheduler) {
+  /** @param bytesPerMs see `RoomSetup.linkBytesPerMs`. Without them, links have no limit. */
+  constructor(scheduler: Scheduler, bytesPerMs: readonly number[] = []) {
+    this.#bytesPerMs = bytesPerMs;
     this.#actor = new Actor(scheduler, 'network');
     this.#actor.every(LOOK_MS, () => this.#look());
   }
@@ -73,10 +79,25 @@ export class ClusterNetwork {
     if (left !== right) right.link(left.node, other);
   }
 
-  transmit(from: End, arrive: () => void): void {
+  transmit(from: End, arrive: () => void, bytes = 0): void {
     const to = from.other;
-    if (to.held.length > 0 || this.isBlocked(from.hub.node, to.hub.node)) to.held.push(arrive);
-    else to.wire.send(arrive);
+    this.carry(from.hub.node, to.hub.node, bytes, () => {
+      if (to.held.length > 0 || this.isBlocked(from.hub.node, to.hub.node)) to.held.push(arrive);
+      else to.wire.send(arrive);
+    });
+  }
+
+  /** Calls back, in order, when the link has had the time for so many bytes. */
+  carry(from: number, to: number, bytes: number, then: () => void): void {
+    const bytesPerMs = Math.min(...[from, to].map((node) => this.#bytesPerMs[node - 1] ?? Number.POSITIVE_INFINITY));
+    if (from === to || bytesPerMs === Number.POSITIVE_INFINITY) {
+      then();
+      return;
+    }
+    const { nowMs } = this.#actor;
+    const untilMs = Math.max(nowMs, this.#busyUntilMs.get(`${from}>${to}`) ?? 0) + (bytes + PACKET_HEAD_BYTES) / bytesPerMs;
+    this.#busyUntilMs.set(`${from}>${to}`, untilMs);
+    this.#actor.after(untilMs - nowMs, then);
   }
 
   #look(): void {
@@ -236,7 +257,7 @@ export class SimulatedHub implements Hub<MessagePort> {
     }
     this.#network.traffic.packets += 1;
     this.#network.traffic.bytes += bytes.length;
-    this.#network.transmit(end, () => other.isOpen && other.hub.#receive(this.node, bytes));
+    this.#network.transmit(end, () => other.isOpen && other.hub.#receive(this.node, bytes), bytes.length);
   }
 
   #receive(node: number, packet: Uint8Array): void {

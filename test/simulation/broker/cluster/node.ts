@@ -5,6 +5,7 @@ import type { Formation, NodeMode, PlanNode } from '../../../../src/runtime/form
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import type { History } from '../history.js';
 import { BrokerProcess } from '../machine/broker-process.js';
+import { FiniteDisk } from '../machine/finite-disk.js';
 import { type DiskState, LaneStore } from '../machine/lane-store.js';
 import type { StoredCatalogue } from '../machine/metadata.js';
 import { settingsOf } from '../machine/settings.js';
@@ -15,6 +16,7 @@ import { type ClusterNetwork, SimulatedHub, SimulatedPort } from './network.js';
 
 const RESTART_MS = 30;
 const PLAN_MS = 10;
+const AMPLE_BYTES = 2 ** 27;
 
 export interface NodeSurroundings extends Pick<Surroundings, 'tiered'> {
   readonly scheduler: Scheduler;
@@ -56,7 +58,9 @@ export class ClusterNode {
     this.id = id;
     this.roles = roles;
     this.shards = around.setup.shards;
-    this.disk = { space: 'free', flushMs: around.setup.flushMs, logVersions: this.logVersions };
+    const { flushMs, room } = around.setup;
+    const finite = room && new FiniteDisk(room.diskBytes[id - 1] ?? AMPLE_BYTES, this.lanes);
+    this.disk = { space: 'free', flushMs, finite, logVersions: this.logVersions };
     this.#around = around;
     this.#actor = new Actor(around.scheduler, `n${id} machine`);
     this.#mustFound = id === 1;
@@ -115,7 +119,8 @@ export class ClusterNode {
       settings: {
         ...settings,
         roles: [...this.roles],
-        cluster: { ...settings.cluster, copy_rate: 2 ** 20, accept_data_loss: setup.acceptedLosses ?? [] },
+        journal: { ...settings.journal, free_space_min: setup.room?.reserveBytes ?? settings.journal.free_space_min },
+        cluster: { ...settings.cluster, copy_rate: setup.room?.copyRate ?? 2 ** 20, accept_data_loss: setup.acceptedLosses ?? [] },
       },
       shape,
       catalogue,

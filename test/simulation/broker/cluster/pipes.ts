@@ -13,6 +13,7 @@ export interface PipeNetwork {
   readonly pipes: SimulatedPipe[];
   readonly traffic: { packets: number; bytes: number };
   isBlocked(left: number, right: number): boolean;
+  carry(from: number, to: number, bytes: number, then: () => void): void;
 }
 
 interface ReaderEnd {
@@ -68,8 +69,10 @@ export class SimulatedPipe implements PipeWriter {
       this.#network.traffic.packets += 1;
       this.#network.traffic.bytes += packet.length;
     }
-    this.#held.push(() => reader.isOpen && reader.events.onPacket(copy));
-    if (this.#held.length === 1) this.release((left, right) => this.#network.isBlocked(left, right));
+    this.#network.carry(this.#node, reader.node, packet.length, () => {
+      this.#held.push(() => reader.isOpen && reader.events.onPacket(copy));
+      if (this.#held.length === 1) this.release((left, right) => this.#network.isBlocked(left, right));
+    });
   }
 
   /** Lets the held packets go, unless the way between the two nodes is blocked. */

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterView } from '../../../../src/runtime/cluster/ports.js';
+import { NodeConditions } from '../../../../src/runtime/formation/node-conditions.js';
 import {
   basisOf,
   firstPlacement,
@@ -10,12 +11,17 @@ import {
 import { beginMoves, planPlacement } from '../../../../src/runtime/formation/planner.js';
 import type { LanePlacement, PlanNode } from '../../../../src/runtime/formation/ports.js';
 
+/** The conditions of nodes change this many times faster than in the product. */
+const CONDITION_SPEED = 15;
+
 /** The placement in the simulated catalogue, which the product's planner changes. */
 export class SimulatedPlacement {
   readonly #groups: number;
   readonly #replicas: number;
   readonly #view: () => ClusterView | undefined;
+  readonly #conditions = new NodeConditions();
   #stored: StoredPlacement | null = null;
+  #knowsRoom = false;
 
   /** @param view that of a node which serves, if there is one. */
   constructor(groups: number, replicas: number, view: () => ClusterView | undefined) {
@@ -29,8 +35,22 @@ export class SimulatedPlacement {
     const replicas = this.#replicas;
     if (this.#stored?.basis === basisOf(nodes, lanes, replicas)) return this.#stored.lanes;
     const before = withLaneCount(this.#stored ?? firstPlacement(nodes, lanes, replicas), lanes);
-    this.#stored = planPlacement(before, { nodes, groups: this.#groups, replicas, reportOf: this.#reportOf, roomOf: () => null });
+    this.#stored = planPlacement(before, { nodes, groups: this.#groups, replicas, reportOf: this.#reportOf, roomOf: this.#roomOf });
     return this.#stored.lanes;
+  }
+
+  /** Plans again with the room and the faults of the disks, as the product does from time to time. @returns whether the plan has changed. */
+  review(nodes: readonly PlanNode[], nowMs: number): boolean {
+    const before = this.#stored;
+    const view = this.#view();
+    if (before === null || view === undefined || before.lanes.every((_, lane) => view.reportOf(lane) === null)) return false;
+    this.#knowsRoom = true;
+    const sightings = hostsOf(nodes).map(({ id }) => [id, view.health.faultOf(id) === 'disk-full' ? 'sick' : 'well'] as const);
+    this.#conditions.observe(new Map(sightings), nowMs * CONDITION_SPEED);
+    const conditions = this.#conditions.update(before.conditions, 0, nowMs * CONDITION_SPEED);
+    const facts = { nodes, groups: this.#groups, replicas: this.#replicas, reportOf: this.#reportOf, roomOf: this.#roomOf };
+    this.#stored = planPlacement({ ...before, conditions }, facts);
+    return !isDeepStrictEqual(before.lanes, this.#stored.lanes);
   }
 
   /** Drains a node in place of the last one, if the others can take its copies. */
@@ -46,5 +66,6 @@ export class SimulatedPlacement {
     return !isDeepStrictEqual(before, this.#stored);
   }
 
+  readonly #roomOf = (node: number): number | null => (this.#knowsRoom ? (this.#view()?.health.roomOf(node) ?? null) : null);
   readonly #reportOf: ClusterView['reportOf'] = (lane) => this.#view()?.reportOf(lane) ?? null;
 }

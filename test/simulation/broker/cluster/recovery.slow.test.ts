@@ -78,7 +78,7 @@ class Scene {
     for (const node of lost) node.restart(0);
     await this.#publish(1);
     await this.#crowd.settle();
-    await machine.compareCopies();
+    await machine.checkRecovery();
     assert.deepEqual([history.unfinished, history.unequalCopies, checkComplaints(history)], [[], [], []]);
     // A session that began in the lost commits of its own home is gone.
     const gone = history.lostSessions.map(({ client }) => client);
@@ -105,7 +105,7 @@ class Scene {
     await this.#recover(survivor);
     await this.#publish(1);
     await this.#crowd.settle();
-    await machine.compareCopies();
+    await machine.checkRecovery();
     assert.deepEqual([history.unfinished, history.unequalCopies, checkComplaints(history), checkDelivery(history)], [[], [], [], []]);
   }
 

@@ -1,6 +1,13 @@
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { SplitProgress } from '../../../../src/journal/placement.js';
-import { canSplit, firstStepOf, nextStepOf, type SplitStep, STEP_MS } from '../../../../src/runtime/formation/lane-splits.js';
+import {
+  canSplit,
+  firstStepOf,
+  nextStepOf,
+  nodesWithoutRoom,
+  type SplitStep,
+  STEP_MS,
+} from '../../../../src/runtime/formation/lane-splits.js';
 import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
 import type { History } from '../history.js';
 import { GROUPS, type Plan, type Step } from '../plan.js';
@@ -50,11 +57,12 @@ export class Splits {
   async take({ factor, kills }: Extract<Step, { kind: 'split-lanes' }>): Promise<void> {
     const actor = this.#actor;
     this.waiting += 1;
-    for (let tries = 0; tries < TRIES && !this.#canSplit(); tries += 1) await actor.sleep(50);
-    if (this.#canSplit() && 2 * this.lanes <= LANES_MAX) {
+    const target = (): number => Math.min(GROUPS, this.lanes * (factor * this.lanes > LANES_MAX ? 2 : factor));
+    for (let tries = 0; tries < TRIES && !this.#canSplit(target()); tries += 1) await actor.sleep(50);
+    if (this.#canSplit(target()) && 2 * this.lanes <= LANES_MAX) {
       const plan = this.#cluster.nodes()[0].process.shards.cluster.plan as ClusterPlan;
       this.#history.splits += 1;
-      await this.#step(firstStepOf(plan, Math.min(GROUPS, this.lanes * (factor * this.lanes > LANES_MAX ? 2 : factor))), kills);
+      await this.#step(firstStepOf(plan, target()), kills);
       while (this.split !== undefined) {
         await actor.sleep(STEP_MS);
         const view = this.#cluster.nodes().find(({ isServing }) => isServing)?.process.shards.cluster;
@@ -78,14 +86,11 @@ export class Splits {
     await actor.sleep(SPLIT_MS);
   }
 
-  #canSplit(): boolean {
-    return (
-      this.split === undefined &&
-      this.#cluster
-        .nodes()
-        .every(
-          ({ isServing, process: { shards } }) => isServing && shards.cluster.plan?.lanes.length === this.lanes && canSplit(shards.cluster),
-        )
-    );
+  #canSplit(to: number): boolean {
+    const isReady = ({ isServing, process }: ClusterNode): boolean => {
+      const view = process.shards.cluster;
+      return isServing && view.plan?.lanes.length === this.lanes && canSplit(view) && nodesWithoutRoom(view, view.plan, to).length === 0;
+    };
+    return this.split === undefined && this.#cluster.nodes().every(isReady);
   }
 }

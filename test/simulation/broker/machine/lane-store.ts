@@ -15,12 +15,15 @@ import {
   type WritableSegment,
 } from '../../../../src/storage/ports.js';
 import { type Actor, around } from '../scheduler.js';
+import type { FiniteDisk } from './finite-disk.js';
 
 /** The disk that all lanes share. */
 export interface DiskState {
   /** `low`: less is free than the broker wants, but writes succeed. `quota`: writes are refused, although there seems to be room. */
   space: 'free' | 'low' | 'full' | 'quota';
   flushMs: number;
+  /** Absent if only `space` limits the disk. */
+  readonly finite?: FiniteDisk | undefined;
   /** Stored entries have been damaged. */
   isDamaged?: boolean;
   /** The version files of the Raft logs, by lane. A broker by itself has none. */
@@ -31,6 +34,7 @@ interface Write {
   readonly start: (done: StoreDone) => void;
   readonly done: StoreDone;
   readonly isAppend: boolean;
+  readonly bytes: number;
   /** An append before it was refused. */
   isRefused: boolean;
 }
@@ -45,6 +49,7 @@ export class LaneStore implements SegmentStore {
   readonly kind = 'lmdb';
   readonly table: StateTableStore;
   readonly #inner: SegmentStore;
+  readonly #content: MemoryDisk;
   readonly #disk: DiskState;
   readonly #thread: Actor;
   readonly #random: Random;
@@ -53,6 +58,7 @@ export class LaneStore implements SegmentStore {
   #finishInner: () => void = () => {};
 
   constructor(content: MemoryDisk, disk: DiskState, thread: Actor) {
+    this.#content = content;
     this.#disk = disk;
     this.#thread = thread;
     this.#random = thread.scheduler.randomFor(`a lane of ${thread.name}`);
@@ -68,7 +74,8 @@ export class LaneStore implements SegmentStore {
       },
       get: (key) => table.get(key),
       scan: (prefix, visit, from) => table.scan(prefix, visit, from),
-      apply: (changes, done) => this.#add(this.#tableWrites, (answer) => table.apply(changes, answer), done),
+      apply: (changes, done) =>
+        this.#add(this.#tableWrites, (answer) => table.apply(changes, answer), done, false, sizeOf(changes.map(({ value }) => value))),
     };
   }
 
@@ -76,7 +83,7 @@ export class LaneStore implements SegmentStore {
   abandon(): void {
     for (const writes of [this.#segmentWrites, this.#tableWrites]) {
       const kept = this.#refuses ? 0 : this.#random.below(writes.length + 1);
-      for (const write of writes.splice(0).slice(0, kept)) if (!write.isRefused) this.#store(write, () => {});
+      for (const write of writes.splice(0).slice(0, kept)) if (!write.isRefused && this.#fits(write.bytes)) this.#store(write, () => {});
     }
   }
 
@@ -85,7 +92,7 @@ export class LaneStore implements SegmentStore {
   }
 
   create(id: SegmentId): WritableSegment {
-    if (this.#refuses) throw new StoreError('disk-full', 'no room for a segment');
+    if (this.#refuses || !this.#fits(0)) throw new StoreError('disk-full', 'no room for a segment');
     return this.#delayed(this.#inner.create(id));
   }
 
@@ -109,6 +116,11 @@ export class LaneStore implements SegmentStore {
   async link(segments: readonly SharedSegment[]): Promise<void> {
     if (this.#refuses) throw new StoreError('disk-full', 'no room for a link');
     await this.#inner.link?.(segments);
+  }
+
+  linksOf(id: SegmentId): number {
+    const segment = this.#content.segments.get(id);
+    return segment === undefined ? 1 : (this.#disk.finite?.linksOf(segment) ?? 1);
   }
 
   flushRemoved(): boolean {
@@ -135,16 +147,20 @@ export class LaneStore implements SegmentStore {
     return this.#disk.space === 'full' || this.#disk.space === 'quota';
   }
 
-  #add(writes: Write[], start: Write['start'], done: StoreDone, isAppend = false): void {
+  #fits(bytes: number): boolean {
+    return bytes < (this.#disk.finite?.freeBytes ?? Number.POSITIVE_INFINITY);
+  }
+
+  #add(writes: Write[], start: Write['start'], done: StoreDone, isAppend = false, bytes = 0): void {
     const isRefused = isAppend && writes.some((write) => write.isRefused);
-    if (writes.push({ start, done, isAppend, isRefused }) === 1) this.#flushFirst(writes);
+    if (writes.push({ start, done, isAppend, bytes, isRefused }) === 1) this.#flushFirst(writes);
   }
 
   #flushFirst(writes: Write[]): void {
     this.#thread.after(around(this.#random, this.#disk.flushMs), () => {
       const [write] = writes.splice(0, 1);
       if (writes.length > 0) this.#flushFirst(writes);
-      if (!this.#refuses && !write.isRefused) {
+      if (!this.#refuses && !write.isRefused && this.#fits(write.bytes)) {
         this.#store(write, write.done);
         return;
       }
@@ -170,7 +186,7 @@ export class LaneStore implements SegmentStore {
           inner.append(entries, answer);
           this.onStored(entries);
         };
-        this.#add(writes, start, done, true);
+        this.#add(writes, start, done, true, sizeOf(entries.map(({ bytes }) => bytes)));
       },
       truncate: (group, fromIndex, done) => this.#add(writes, (answer) => inner.truncate(group, fromIndex, answer), done),
       seal: (footers, done) => this.#add(writes, (answer) => inner.seal(footers, answer), done),
@@ -186,7 +202,12 @@ export class LaneStore implements SegmentStore {
   }
 }
 
-export function freeBytesOf({ space }: DiskState): number {
+function sizeOf(values: readonly (Uint8Array | null)[]): number {
+  return values.reduce((sum, value) => sum + (value?.length ?? 0), 0);
+}
+
+export function freeBytesOf({ space, finite }: DiskState): number {
+  if (finite !== undefined) return finite.freeBytes;
   if (space === 'full') return 0;
   return space === 'low' ? 2 ** 24 : 2 ** 40;
 }

@@ -18,6 +18,7 @@ import { UnreadableDisk } from '../damage/files.js';
 import { Actor, Channel } from '../scheduler.js';
 import type { TieredWorld } from '../store/tiered-world.js';
 import type { Doorbells } from './doorbells.js';
+import { STORE_BYTES } from './finite-disk.js';
 import { type DiskState, freeBytesOf, LaneStore } from './lane-store.js';
 import { SimulatedTransport } from './network.js';
 import { stagedLanesOf } from './staged-lanes.js';
@@ -140,6 +141,8 @@ export class ShardThread implements Thread<ShardOrder> {
     const open = (name: string): LaneStore => {
       const content = lanes.get(name) ?? new MemoryDisk();
       if (content instanceof UnreadableDisk) throw new StoreError('corrupt', `${name} cannot be read`);
+      if (!lanes.has(name) && disk.finite !== undefined && disk.finite.freeBytes < STORE_BYTES)
+        throw new StoreError('disk-full', `no room for ${name}`);
       lanes.set(name, content);
       const store = new LaneStore(content, disk, actor);
       if (tiered !== null && name.startsWith('lane-')) store.onStored = (entries) => tiered.watch.onStored(entries);

@@ -15,8 +15,8 @@ export function stagedLanesOf(disks: Map<string, MemoryDisk>, open: (name: strin
     stage: async (lane, write) => {
       if (disks.has(`staged lane-${lane}`) || disks.has(`lane-${lane}`)) return;
       move(lane, 'staging ', null);
-      const stores = [open(`staging lane-${lane}`), open(`staging raft-${lane}`)] as const;
       try {
+        const stores = [open(`staging lane-${lane}`), open(`staging raft-${lane}`)] as const;
         await write(...stores).finally(() => Promise.all(stores.map((store) => store.close())));
         move(lane, 'staging ', 'staged ');
       } finally {
