@@ -76,7 +76,7 @@ test('formats: an archive of this version can be made, and opens', async (contex
     MAIN,
     archive,
   ]);
-  await expectWhole(context, archive, 20);
+  await expectWhole(context, archive, 21);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -23,6 +23,8 @@ interface ChangeFlags {
 
 type LeaveFlags = YesFlag & ChangeFlags & { readonly cancel?: boolean };
 
+const JOIN_WARNING = 'Lanes that split or move to this node pause briefly, and their streams in memory lose their records';
+
 export const CLUSTER: VerbGroup = {
   topic: 'cluster',
   summary: 'Nodes of the cluster, and the copies of its messages',
@@ -61,7 +63,7 @@ export const CLUSTER: VerbGroup = {
       summary: 'Join the cluster of another node',
       description:
         'Join the cluster of another node, and wait until the copies on this node are filled. This node gives up its own metadata and messages, ' +
-        'so it must not have streams, users or rules',
+        `so it must not have streams, users or rules. ${JOIN_WARNING}`,
       args: ['<address>'],
       options: [
         new Option('--token <token>', 'token of the cluster (metadata.token)').conflicts('tokenFile'),
@@ -81,6 +83,7 @@ export const CLUSTER: VerbGroup = {
       run: (call, [address], { token: given = '', tokenFile, discardMessages, wait }) => {
         const token = tokenFile === undefined ? given : firstLine(tokenFile).trim();
         const question = { verb: 'cluster-join', address, token, discardsMessages: discardMessages === true } as const;
+        if (call.form !== 'json') call.terminal.err(`${JOIN_WARNING}.\n`);
         return change(call, question, wait ? () => follow(call, joinProgress) : null);
       },
     }),

@@ -127,3 +127,25 @@ test('founding: a lane that is released has every entry of its log, committed or
   for (const operation of life) await applyTo(wanted, operation);
   assert.deepEqual(contentOf(new LaneCopy(store)), contentOf(wanted));
 });
+
+test('replica log: a low disk gets back all segments of a log that is applied, and the log goes on after a restart', async (t) => {
+  const open = storesOnDisk(t);
+  const store = open();
+  const log = new ReplicaLog(store, LIMITS);
+  for (const entry of range(1, 30, 1)) await append(log, [entry]);
+  log.hardState = { term: 1, vote: 2, commit: 30 };
+  log.applied = { ...NO_MARK, index: 30, term: 1 };
+  const trim = async (wantedFrom: number): Promise<void> => {
+    log.trim(wantedFrom, 8, true);
+    await new Promise<void>((resolve) => log.afterWrites(resolve));
+    log.trim(wantedFrom, 8, true);
+  };
+  await trim(30);
+  assert.deepEqual(log.entries(30, 31, 0), range(30, 30, 1), 'a copy still needs the last entry');
+  await trim(31);
+  assert.deepEqual([store.list().length, log.firstIndex, log.lastIndex], [1, 31, 30]);
+  await append(log, range(31, 32, 1));
+  await log.close();
+  const again = new ReplicaLog(open(), LIMITS);
+  assert.deepEqual([all(again), again.termAt(30), again.hardState], [range(31, 32, 1), 1, { term: 1, vote: 2, commit: 30 }]);
+});

@@ -138,3 +138,13 @@ test('planner: of two nodes the first leads all lanes, unless it is sick or drai
   assert.equal(leadsOf(plan({ ...pair, drained: [1] }, nodesOf(2)), 2), 6);
   assert.equal(leadsOf(plan({ ...pair, conditions: { 1: 'sick' } }, nodesOf(2)), 2), 6);
 });
+
+test('planner: a move is given up when its node runs out of room, and the copy stays where it is', () => {
+  const nodes = nodesOf(4);
+  const moving = { ...firstPlacement(nodes, 1, 3), lanes: [{ replicas: [1, 2, 4], leader: 1 }], conditions: { 3: 'sick' } } as const;
+  const report = reportOf(1, { 1: 'in-sync', 2: 'in-sync', 3: 'in-sync', 4: 'filling' });
+  const replicasWith = (roomBytes: number) =>
+    plan(moving, nodes, { reportOf: () => report, roomOf: (id) => (id === 4 ? roomBytes : 1) }).lanes[0].replicas;
+  assert.deepEqual(replicasWith(4096), [1, 2, 4]);
+  assert.deepEqual(replicasWith(1024), [1, 2, 3]);
+});

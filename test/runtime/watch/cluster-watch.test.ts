@@ -67,6 +67,20 @@ test('cluster alarms: a fault of a disk or a clock names the node, and ends with
   assert.deepEqual(messagesOf(members[0]), []);
 });
 
+test('cluster alarms: a copy that does not catch up raises one that says why', async (context) => {
+  const { views, members, pass } = await fakeMembers(context);
+  const copies = [copyOf(1), copyOf(2), copyOf(3)];
+  views.change(0, { copies: [...copies, copyOf(2, { state: 'filling', isVoter: false, obstacle: 'too-slow' })] });
+  views.change(2, { copies: [...copies, copyOf(3, { state: 'behind', isVoter: false, obstacle: 'no-room' })] });
+  pass(11);
+  assert.deepEqual(messagesOf(members[0]), [
+    'copy-stalled: lanes 0, 2 have a copy that does not catch up (no room on n3; written faster than it is copied to n2)',
+  ]);
+  for (const lane of [0, 2]) views.change(lane, { copies });
+  pass(11);
+  assert.deepEqual(messagesOf(members[0]), []);
+});
+
 test('cluster alarms: the list has the alarms of all nodes, and those about the cluster once', async (context) => {
   const { views, members, pass } = await fakeMembers(context);
   loseThirdNode(views);

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { SplitProgress } from '../../../../src/journal/placement.js';
 import {
@@ -66,7 +67,7 @@ export class Splits {
       while (this.split !== undefined) {
         await actor.sleep(STEP_MS);
         const view = this.#cluster.nodes().find(({ isServing }) => isServing)?.process.shards.cluster;
-        const step = view?.plan?.split?.begun === this.split.begun ? nextStepOf(view) : null;
+        const step = view !== undefined && isDeepStrictEqual(view.plan?.split, this.split) ? nextStepOf(view) : null;
         if (step !== null) await this.#step(step, actor.random.below(2) * kills);
       }
     }
