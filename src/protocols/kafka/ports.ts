@@ -38,6 +38,8 @@ export interface KafkaCluster {
   readonly self: number;
   /** The live brokers by rising id, including this one. The first counts as the controller. */
   readonly brokers: readonly KafkaBroker[];
+  /** The brokers that have just died or stopped. Only Metadata lists them, and never as a leader or the controller. */
+  readonly departed: readonly KafkaBroker[];
   /** All nodes, including those that are down or take no clients. */
   readonly nodes: readonly number[];
   /** The number of copies of every partition. */

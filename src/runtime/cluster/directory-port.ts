@@ -5,6 +5,11 @@ import type { ClusterPlan } from '../formation/ports.js';
 /** The address that a Kafka listener of a node advertises. */
 export type ListenerAddress = readonly [listener: string, host: string, port: number];
 
+export interface BrokerAddresses {
+  readonly node: number;
+  readonly addresses: readonly ListenerAddress[];
+}
+
 export interface LocalCopies {
   /** Reads the copies of this thread. */
   readonly reader: CopyReader;
@@ -20,7 +25,9 @@ export interface ClusterDirectory {
   /** The copies of lanes on this node. */
   readonly localCopies?: LocalCopies;
   /** The linked nodes whose fronts take clients, in rising order, with the addresses of their Kafka listeners. */
-  brokers(): readonly { readonly node: number; readonly addresses: readonly ListenerAddress[] }[];
+  brokers(): readonly BrokerAddresses[];
+  /** The nodes that were among `brokers` until a few seconds ago. See departed-brokers.ts. */
+  departedBrokers(): readonly BrokerAddresses[];
   /** The node that leads a lane, the nodes with a copy that votes, and those of them that are in sync. Null while no leader is reachable. */
   laneOf(lane: number): { readonly leader: number; readonly replicas: readonly number[]; readonly inSync: readonly number[] } | null;
 }

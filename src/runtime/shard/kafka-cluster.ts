@@ -1,7 +1,7 @@
 import { durableSiblingOf } from '../../journal/placement.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { KafkaAddress, KafkaBroker, KafkaCluster, Placement } from '../../protocols/kafka/ports.js';
-import type { ClusterDirectory } from '../cluster/directory-port.js';
+import type { BrokerAddresses, ClusterDirectory } from '../cluster/directory-port.js';
 
 /** The id of a node that is a broker by itself. */
 const ALONE = 0;
@@ -12,6 +12,7 @@ export function clusterOfOne(address: KafkaAddress): KafkaCluster {
   return {
     self: ALONE,
     brokers: [{ nodeId: ALONE, ...address, rack: null }],
+    departed: [],
     nodes: [ALONE],
     replicationFactor: 1,
     inSyncMin: null,
@@ -23,12 +24,15 @@ export function clusterOfOne(address: KafkaAddress): KafkaCluster {
 /** The cluster at one moment, as the clients of one listener see it. A node without a listener of that name is no broker to them. */
 export function clusterOfNodes(directory: ClusterDirectory, listener: string, own: KafkaAddress): KafkaCluster {
   const { self, nodes, lanes } = directory.plan;
-  const addresses = new Map([[self, own]]);
   const linked = directory.brokers();
-  for (const { node, addresses: listeners } of linked)
-    for (const [name, host, port] of listeners) if (name === listener && node !== self) addresses.set(node, { host, port });
+  const addresses = addressesOf(linked, listener).set(self, own);
   const rackOf = (node: number): string | null => nodes.find(({ id }) => id === node)?.zone || null;
-  const brokers = Array.from(addresses, ([nodeId, address]): KafkaBroker => ({ nodeId, ...address, rack: rackOf(nodeId) }));
+  const brokerOf = ([nodeId, address]: [number, KafkaAddress]): KafkaBroker => ({ nodeId, ...address, rack: rackOf(nodeId) });
+  const brokers = Array.from(addresses, brokerOf).sort((left, right) => left.nodeId - right.nodeId);
+  // If a new node has taken over the address, admin clients would ask it twice, and list its consumer groups twice.
+  const departed = Array.from(addressesOf(directory.departedBrokers(), listener), brokerOf).filter(
+    ({ nodeId, host, port }) => !brokers.some((live) => live.nodeId === nodeId || (live.host === host && live.port === port)),
+  );
   // Only of a broker is it known here whether it is down.
   const down = nodes.filter(({ id, roles }) => roles.includes('broker') && id !== self && !linked.some(({ node }) => node === id));
   // A leaving broker does not name itself for a lane without a leader. If the leader of a partition changes and at once changes back,
@@ -55,11 +59,20 @@ export function clusterOfNodes(directory: ClusterDirectory, listener: string, ow
   const copies = Math.max(1, ...lanes.map(({ replicas }) => replicas.length));
   return {
     self,
-    brokers: brokers.sort((left, right) => left.nodeId - right.nodeId),
+    brokers,
+    departed,
     nodes: nodes.map(({ id }) => id),
     replicationFactor: copies,
     inSyncMin: copies === 2 ? 1 : Math.floor(copies / 2) + 1, // The second of two copies does not vote.
     placementOfAll: null,
     placementOf,
   };
+}
+
+/** The addresses of one listener, by node. */
+function addressesOf(brokers: readonly BrokerAddresses[], listener: string): Map<number, KafkaAddress> {
+  const found = new Map<number, KafkaAddress>();
+  for (const { node, addresses } of brokers)
+    for (const [name, host, port] of addresses) if (name === listener) found.set(node, { host, port });
+  return found;
 }

@@ -14,6 +14,7 @@ import { COUNT } from '../../telemetry/metrics/slots.js';
 import { Availability } from '../cluster/availability.js';
 import { Channel, type ChannelEvents } from '../cluster/channel.js';
 import { ClusterLinks } from '../cluster/cluster-links.js';
+import { DepartedBrokers } from '../cluster/departed-brokers.js';
 import { pipeAddressOf } from '../cluster/direct-steps.js';
 import { Directory, type ShardAddress } from '../cluster/directory.js';
 import type { ClusterDirectory, LocalCopies } from '../cluster/directory-port.js';
@@ -64,6 +65,7 @@ export class Member implements ClusterDirectory {
   /** Null on a node without the role journal. */
   readonly #vitals: OwnVitals | null = null;
   readonly #availability: Availability;
+  readonly #departed: DepartedBrokers;
   readonly #lanes = new Map<number, LaneShard>();
   /** The shards of lanes that are not announced yet, because they are reading their stored data. */
   readonly #loading = new Set<LaneShard>();
@@ -81,6 +83,7 @@ export class Member implements ClusterDirectory {
     this.plan = plan;
     this.#parts = parts;
     this.#availability = new Availability(handOver.replacesDead);
+    this.#departed = new DepartedBrokers(clock);
     const disks = platform.openLaneDisks(handOver.settings, log);
     const health = new NodeHealth(clock, () => this.plan);
     this.#health = health;
@@ -107,6 +110,7 @@ export class Member implements ClusterDirectory {
         ...this.#ownState(),
         clockUs: this.#front?.parts.engine.context.arrivals.next() ?? 0,
         vitals: this.#vitals?.read(),
+        departed: this.#departed.list(),
       }),
       onShard: (shard, address) => this.#onShard(shard, address),
       onThreadGone: (node, thread, { threads }) => this.#copies.onThreadGone(node, thread, threads),
@@ -192,6 +196,10 @@ export class Member implements ClusterDirectory {
         const serving = this.#directory.threadsOf(node).find(([, { takesClients }]) => takesClients);
         return serving === undefined ? [] : [{ node, addresses: serving[1].addresses }];
       });
+  }
+
+  departedBrokers(): ReturnType<ClusterDirectory['departedBrokers']> {
+    return this.#departed.list().map(([node, addresses]) => ({ node, addresses }));
   }
 
   laneOf(lane: number): ReturnType<ClusterDirectory['laneOf']> {
@@ -303,7 +311,7 @@ export class Member implements ClusterDirectory {
     if (this.#front !== null) this.#front.parts.metrics.counts[COUNT.clusterBytesReceived] += frame.end - frame.at;
     switch (frame.kind) {
       case FRAME.state:
-        this.#inOrder(() => this.#directory.onState(frame));
+        this.#onState(frame);
         return;
       case FRAME.raft:
       case FRAME.note:
@@ -326,6 +334,12 @@ export class Member implements ClusterDirectory {
     }
   }
 
+  #onState(frame: Frame): void {
+    this.#inOrder(() => this.#directory.onState(frame));
+    const state = this.#directory.threadsOf(frame.node).find(([thread]) => thread === frame.source)?.[1];
+    if (state !== undefined && 'departed' in state) this.#departed.onAnnounced(state.departed);
+  }
+
   #shardOf(shard: ShardId): LinkedShard | null {
     return shard === this.frontLinks.self ? this.#front : (this.#lanes.get(shard)?.linked ?? null);
   }
@@ -335,6 +349,7 @@ export class Member implements ClusterDirectory {
     this.#deliver();
     this.#directory.fence(this.plan.recoveries);
     change();
+    this.#departed.onBrokers(this.brokers());
     this.#lookAtAvailability();
   }
 

@@ -23,6 +23,7 @@ function directoryOf(replicas: readonly number[] = [1, 3, 4]): ClusterDirectory 
       { node: 1, addresses: [['kafka.tcp', 'one', 9092]] },
       { node: 2, addresses: [['kafka.tcp', 'two', 9092]] },
     ],
+    departedBrokers: () => [],
     laneOf: (lane) => (lane === 2 ? null : { leader: lane === 0 ? 1 : 4, replicas, inSync: [1, 4] }),
   };
 }
@@ -47,6 +48,21 @@ test('kafka cluster: a leaving broker names a broker that stays for a group whos
   const { placementOf } = clusterOfNodes(leaving, 'kafka.tcp', OWN);
   assert.deepEqual([placementOf(1).leader, placementOf(2).leader], [1, 1]);
   assert.equal(clusterOfNodes(leaving, 'kafka.tls', OWN).placementOf(2).leader, 2, 'no other broker has the listener');
+});
+
+test('kafka cluster: a departed broker is listed apart from the live ones and leads nothing, unless a live broker has its address', () => {
+  const departedAt = (node: number, host: string): ClusterDirectory => ({
+    ...directoryOf(),
+    departedBrokers: () => [{ node, addresses: [['kafka.tcp', host, 9092]] }],
+    laneOf: () => ({ leader: 3, replicas: [1, 3, 4], inSync: [1, 3, 4] }),
+  });
+  const { brokers, departed, placementOf } = clusterOfNodes(departedAt(3, 'three'), 'kafka.tcp', OWN);
+  assert.deepEqual(departed, [{ nodeId: 3, host: 'three', port: 9092, rack: null }]);
+  assert.deepEqual([brokers.map(({ nodeId }) => nodeId), placementOf(0).offline], [[1, 2], [3]]);
+  for (let group = 0; group < 6; group += 1) assert.ok(placementOf(group).leader < 3 && placementOf(group).listedBy < 3);
+  assert.deepEqual(clusterOfNodes(departedAt(3, 'three'), 'kafka.tls', OWN).departed, []);
+  assert.deepEqual(clusterOfNodes(departedAt(3, 'one'), 'kafka.tcp', OWN).departed, []);
+  assert.deepEqual(clusterOfNodes(departedAt(2, 'old-two'), 'kafka.tcp', OWN).departed, [], 'this node is listed once');
 });
 
 test('kafka cluster: a client is not sent to a node that lacks its listener', () => {

@@ -22,6 +22,7 @@ function sourceAt(
   const directory: ClusterDirectory = {
     plan: { clusterId: 'id', self, level, groups: 1, firstLanes: 1, nodes, lanes: [{ replicas: ALL, leader: 1 }], replicas: 3 },
     brokers: () => brokers.map((node) => ({ node, addresses: [['kafka.tcp', `n${node}`, 9092]] })),
+    departedBrokers: () => [],
     laneOf: () => ({ leader: 1, replicas: ALL, inSync }),
   };
   return zoneReadsOf(directory, () => clusterOfNodes(directory, 'kafka.tcp', { host: 'own', port: 9092 })).sourcesFor(0, rack)?.(0) ?? null;

@@ -67,7 +67,7 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
   return {
     throttleTimeMs: 0,
     errorCode: ERROR.none,
-    brokers: cluster.brokers,
+    brokers: [...cluster.brokers, ...cluster.departed],
     clusterId: kafka.node.clusterId,
     controllerId: cluster.brokers[0].nodeId,
     topics,
