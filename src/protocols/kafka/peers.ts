@@ -265,7 +265,7 @@ export class Peers {
       return broker.peers.leaders.filter((group) => isMeant(placementOf(group), self)).map((group) => this.#leaderOf(group));
     };
     return {
-      listedHere: () => leadersWhere(({ listedBy }, self) => listedBy === self),
+      listedHere: () => leadersWhere(({ leader }, self) => leader === self),
       withCopyHere: () => leadersWhere(({ replicas }, self) => replicas.includes(self)),
       ofGroup: (groupId) => this.#leaderOf(homeOf(broker.journal, sessionKey(tenantName, groupId))),
       ofPartition: ({ name, topicId }, partition) => {

@@ -25,10 +25,11 @@ export interface KafkaBroker extends KafkaAddress {
 
 /** Where the partitions and coordinators of one log group are. */
 export interface Placement {
-  /** The broker that clients should ask. Any other would serve them too, by passing their requests on. */
+  /**
+   * The broker that clients should ask, and that lists the consumer groups and transactions. All brokers name the same one. Any other would
+   * serve the clients too, by passing their requests on.
+   */
   readonly leader: number;
-  /** The one broker that lists its consumer groups and transactions. All brokers name the same, which they may not do for `leader`. */
-  readonly listedBy: number;
   readonly replicas: readonly number[];
   readonly inSync: readonly number[];
   readonly offline: readonly number[];

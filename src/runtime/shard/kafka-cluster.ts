@@ -6,7 +6,7 @@ import type { BrokerAddresses, ClusterDirectory } from '../cluster/directory-por
 /** The id of a node that is a broker by itself. */
 const ALONE = 0;
 const NO_LEADER = -1;
-const ON_THIS_NODE: Placement = { leader: ALONE, listedBy: ALONE, replicas: [ALONE], inSync: [ALONE], offline: [] };
+const ON_THIS_NODE: Placement = { leader: ALONE, replicas: [ALONE], inSync: [ALONE], offline: [] };
 
 export function clusterOfOne(address: KafkaAddress): KafkaCluster {
   return {
@@ -38,22 +38,23 @@ export function clusterOfNodes(directory: ClusterDirectory, listener: string, ow
   // A leaving broker does not name itself for a lane without a leader. If the leader of a partition changes and at once changes back,
   // librdkafka 2.0 can stay with the broker in between, which does no harm only as long as that broker passes requests on.
   const staying = nodes.filter(({ id, state }) => state !== 'leaving' && addresses.has(id)).map(({ id }) => id);
-  const standIn = staying.length === 0 || staying.includes(self) ? self : staying[0];
-  const placements = new Map<number, Placement>();
+  const standIns = staying.length === 0 ? brokers.map(({ nodeId }) => nodeId) : staying.sort((left, right) => left - right);
+  const placements = new Map<GroupId, Placement>();
   const placementOf = (group: GroupId): Placement => {
-    const lane = durableSiblingOf(group) % lanes.length;
-    const known = placements.get(lane);
+    const durable = durableSiblingOf(group);
+    const known = placements.get(durable);
     if (known !== undefined) return known;
+    const lane = durable % lanes.length;
     const { leader, replicas, inSync } = directory.laneOf(lane) ?? { leader: NO_LEADER, replicas: lanes[lane].replicas, inSync: [] };
     const offline = replicas.filter((node) => down.some(({ id }) => id === node));
     const placement: Placement = {
-      leader: addresses.has(leader) ? leader : standIn,
-      listedBy: addresses.has(leader) ? leader : Math.min(...addresses.keys()),
+      // All brokers choose the same stand-in. They choose it by log group, because there can be more brokers than lanes.
+      leader: addresses.has(leader) ? leader : standIns[durable % standIns.length],
       replicas,
       inSync: inSync.filter((node) => !offline.includes(node)),
       offline,
     };
-    placements.set(lane, placement);
+    placements.set(durable, placement);
     return placement;
   };
   const copies = Math.max(1, ...lanes.map(({ replicas }) => replicas.length));

@@ -34,11 +34,11 @@ test('kafka cluster: the live brokers are listed, and the leader of a group is a
     { nodeId: 1, host: 'one', port: 9092, rack: 'east' },
     { nodeId: 2, ...OWN, rack: null },
   ]);
-  const copies = { listedBy: 1, replicas: [1, 3, 4], inSync: [1, 4], offline: [3] };
+  const copies = { replicas: [1, 3, 4], inSync: [1, 4], offline: [3] };
   for (const group of [0, 3, ...memoryGroupsOf(0, { groups: 6, groupLanes: 3, lanes: 3 }, 3)])
     assert.deepEqual(placementOf(group), { leader: 1, ...copies });
   assert.deepEqual(placementOf(1), { leader: 2, ...copies });
-  assert.deepEqual(placementOf(2), { leader: 2, ...copies, inSync: [] });
+  assert.deepEqual(placementOf(2), { leader: 1, ...copies, inSync: [] });
 });
 
 test('kafka cluster: a leaving broker names a broker that stays for a group whose leader is no broker or is unknown', () => {
@@ -59,10 +59,27 @@ test('kafka cluster: a departed broker is listed apart from the live ones and le
   const { brokers, departed, placementOf } = clusterOfNodes(departedAt(3, 'three'), 'kafka.tcp', OWN);
   assert.deepEqual(departed, [{ nodeId: 3, host: 'three', port: 9092, rack: null }]);
   assert.deepEqual([brokers.map(({ nodeId }) => nodeId), placementOf(0).offline], [[1, 2], [3]]);
-  for (let group = 0; group < 6; group += 1) assert.ok(placementOf(group).leader < 3 && placementOf(group).listedBy < 3);
+  for (let group = 0; group < 6; group += 1) assert.ok(placementOf(group).leader < 3);
   assert.deepEqual(clusterOfNodes(departedAt(3, 'three'), 'kafka.tls', OWN).departed, []);
   assert.deepEqual(clusterOfNodes(departedAt(3, 'one'), 'kafka.tcp', OWN).departed, []);
   assert.deepEqual(clusterOfNodes(departedAt(2, 'old-two'), 'kafka.tcp', OWN).departed, [], 'this node is listed once');
+});
+
+test('kafka cluster: brokers without state give one answer, which spreads the log groups evenly and outlasts an election', () => {
+  const brokers = [7, 4, 6, 5];
+  const nodes = [nodeOf(1, 'journal'), ...brokers.map((id) => nodeOf(id, 'broker'))];
+  const leadersAt = (self: number, isElecting: boolean): number[] => {
+    const directory: ClusterDirectory = {
+      plan: { ...directoryOf([1]).plan, self, nodes, groups: 12 },
+      brokers: () => brokers.map((node) => ({ node, addresses: [['kafka.tcp', `n${node}`, 9092]] })),
+      departedBrokers: () => [],
+      laneOf: () => (isElecting ? null : { leader: 1, replicas: [1], inSync: [1] }),
+    };
+    const { placementOf } = clusterOfNodes(directory, 'kafka.tcp', OWN);
+    return Array.from({ length: 12 }, (_, group) => placementOf(group).leader);
+  };
+  for (const self of brokers)
+    for (const isElecting of [false, true]) assert.deepEqual(leadersAt(self, isElecting), [4, 5, 6, 7, 4, 5, 6, 7, 4, 5, 6, 7]);
 });
 
 test('kafka cluster: a client is not sent to a node that lacks its listener', () => {
