@@ -187,6 +187,7 @@ export class TopologyHome implements GroupRole {
   *#change(request: ChangeRequest, call: Call<ChangeAnswer>): Job {
     const { vhost } = request;
     const change = withArguments(JSON.parse(request.change), decodeTable(request.arguments));
+    yield* this.#maybeDeleteAbandoned(vhost, change);
     const verdict = this.#judge(vhost, change);
     if (this.#addsDeclarer(vhost, change)) {
       // The queue exists, so its declaration succeeds even without room for the declarer.
@@ -207,6 +208,14 @@ export class TopologyHome implements GroupRole {
     if (verdict === 'needed') yield* this.#edits.apply(vhost, change);
     const answer = this.#edits.revision === before ? 'unchanged' : 'changed';
     return ['answer', () => call.answer(answer)];
+  }
+
+  /** Makes way for a client whose node has died, and which declares its exclusive queue again on another node. */
+  *#maybeDeleteAbandoned(vhost: VhostFacts, change: Change): Steps {
+    if (change.kind !== 'declare-queue' || !change.queue.isExclusive || change.owner === null) return;
+    const queue = this.#edits.state.graphs.get(vhost.id)?.queues.get(change.queue.name);
+    if (queue === undefined || queue.entry.owner === null) return;
+    if (this.#owners.isReplaceable(queue.entry.owner) && this.#canStore(change)) yield* this.#edits.deleteQueue(queue);
   }
 
   #judge(vhost: VhostFacts, change: Change): Verdict {

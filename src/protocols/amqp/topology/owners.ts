@@ -4,11 +4,20 @@ import { INCARNATION, type TopologyHost } from './requests.js';
 
 /* An owner's id is `front.incarnation.number`. The incarnation is random, and tells a front from its successor. */
 
-/** A front that is cut off from its cluster has closed its connections by this time. */
+/** The exclusive queues of a front without a link are deleted after this time. */
 const ABSENT_MS_MAX = 10_000;
+/**
+ * After this time another connection can take such a queue's name. A link that was only reset is open again sooner, and a front that is cut
+ * off from its cluster has closed its connections (runtime/cluster/availability.ts). MQTT sessions wait as long.
+ */
+const CONTESTED_MS_MAX = 2000;
 
 export function ownerId(front: Front, incarnation: string, number: number): OwnerId {
   return `${front}.${incarnation}.${number}`;
+}
+
+export function frontOfOwner(owner: OwnerId): Front {
+  return Number.parseInt(owner, 10);
 }
 
 /** Finds the connections that have ended with their fronts, and so will never release their exclusive queues. */
@@ -26,7 +35,7 @@ export class OwnerWatch {
   }
 
   checkAll(): void {
-    for (const front of new Set(Array.from(this.#owners.keys(), (owner) => Number.parseInt(owner, 10)))) this.check(front);
+    for (const front of new Set(Array.from(this.#owners.keys(), frontOfOwner))) this.check(front);
   }
 
   /** The front's link has ended or begun. */
@@ -43,6 +52,14 @@ export class OwnerWatch {
       // Without an answer the link has ended again, which causes another check.
       if (incarnation !== null) this.#onDead(owners.filter((owner) => !owner.startsWith(`${front}.${incarnation}.`)));
     });
+  }
+
+  /** Whether the owner's front has been absent for so long that another connection may replace the owner's queue. */
+  isReplaceable(owner: OwnerId): boolean {
+    const { peers, clock } = this.#host;
+    const front = frontOfOwner(owner);
+    const sinceMs = this.#absent.get(front);
+    return sinceMs !== undefined && clock.monotonicMs() - sinceMs >= CONTESTED_MS_MAX && !peers.fronts.includes(front);
   }
 
   onTick(): void {

@@ -10,7 +10,7 @@ import { TopologyCopy } from './copy.js';
 import { judge, type Verdict } from './declarations.js';
 import { TopologyHome } from './home.js';
 import { checkSizes } from './limits.js';
-import { ownerId } from './owners.js';
+import { frontOfOwner, ownerId } from './owners.js';
 import { checkPolicy } from './policies.js';
 import type { Change, OwnerId, QueueEntry, Topology, VhostView } from './ports.js';
 import { argumentsOf, CHANGE, INCARNATION, LOAD, SETTLED, type TopologyHost, UPDATE, withArguments } from './requests.js';
@@ -23,7 +23,14 @@ import { CopyView } from './view.js';
 export const HOME_KEY = 'amqp-topology';
 
 const HOME_DOWN = new Refusal('RESOURCE_LOCKED', 'cannot change declarations: the nodes that store them are down or inaccessible');
+/** A declaration that meets the exclusive queue of an absent front is repeated at this interval, until the home lets it replace the queue. */
+const CONTEST_PAUSE_MS = 250;
+/** The refusal stands after this time. The home may have a link to a front that this one lacks. */
+const CONTEST_MS_MAX = 5000;
 const NO_ROLE: GroupRole = { end: () => {} };
+
+type OnResult = (result: 'changed' | 'unchanged' | Refusal) => void;
+type QueueDeclaration = Extract<Change, { kind: 'declare-queue' }>;
 
 /** The copy of one shard, and the home while this shard leads it. Every shard must open it before it starts. */
 export class ShardTopology implements Topology {
@@ -36,6 +43,8 @@ export class ShardTopology implements Topology {
   readonly #owners = new Set<OwnerId>();
   /** The fences that wait until a lane that was down has its new queues. */
   readonly #lifting: (() => void)[] = [];
+  /** The declarations that wait to be repeated, oldest first. The times are monotonic. */
+  readonly #contests = new Set<{ readonly dueMs: number; readonly repeat: () => void }>();
   #home: TopologyHome | null = null;
   #waiting: (() => void)[] = [];
   #incarnation = '';
@@ -87,6 +96,11 @@ export class ShardTopology implements Topology {
     this.#home?.onTick();
     if (this.#lifting.length > 0 && this.#home?.hasOverdueOrders !== true) for (const done of this.#lifting.splice(0)) done();
     this.#copy.onTick();
+    for (const contest of this.#contests) {
+      if (contest.dueMs > this.#host.clock.monotonicMs()) break;
+      this.#contests.delete(contest);
+      contest.repeat();
+    }
     this.#wake();
   }
 
@@ -110,7 +124,42 @@ export class ShardTopology implements Topology {
     return ownerId(peers.self, this.#incarnation, this.#ownerCount);
   }
 
-  change(vhost: Vhost, change: Change, done: (result: 'changed' | 'unchanged' | Refusal) => void): void {
+  change(vhost: Vhost, change: Change, done: OnResult): void {
+    if (change.kind === 'declare-queue' && this.#meetsAbsentOwner(vhost, change))
+      this.#contest(vhost, change, this.#host.clock.monotonicMs() + CONTEST_MS_MAX, done);
+    else this.#change(vhost, change, done);
+  }
+
+  onChanged(hook: () => void): void {
+    this.#hooks.push(hook);
+  }
+
+  /** Whether the change declares an exclusive queue whose name belongs to a connection of a front without a link. */
+  #meetsAbsentOwner(vhost: Vhost, change: Change): boolean {
+    if (change.kind !== 'declare-queue' || !change.queue.isExclusive || change.owner === null) return false;
+    const owner = this.#copy.state.graphs.get(vhost.id)?.queues.get(change.queue.name)?.entry.owner ?? null;
+    return owner !== null && !this.#host.peers.fronts.includes(frontOfOwner(owner));
+  }
+
+  /**
+   * Clients restore their queues only once after a reconnection, so the answer waits until it is known whether the owner's front returns.
+   * The wait is here and not in the home, where the release of a connection that closes meanwhile would overtake its declaration.
+   */
+  #contest(vhost: Vhost, change: QueueDeclaration, untilMs: number, done: OnResult): void {
+    const { clock } = this.#host;
+    this.#change(vhost, change, (result) => {
+      const isLocked = result instanceof Refusal && result.reply === 'RESOURCE_LOCKED' && result !== HOME_DOWN;
+      if (!isLocked || clock.monotonicMs() >= untilMs) return done(result);
+      const repeat = (): void => {
+        if (change.owner === null || !this.#owners.has(change.owner)) done(result);
+        else if (this.#meetsAbsentOwner(vhost, change)) this.#contest(vhost, change, untilMs, done);
+        else this.#change(vhost, change, done);
+      };
+      this.#contests.add({ dueMs: clock.monotonicMs() + CONTEST_PAUSE_MS, repeat });
+    });
+  }
+
+  #change(vhost: Vhost, change: Change, done: OnResult): void {
     const encoded = encodeArguments(vhost, change);
     if (encoded instanceof Refusal) {
       done(encoded);
@@ -140,17 +189,13 @@ export class ShardTopology implements Topology {
     });
   }
 
-  onChanged(hook: () => void): void {
-    this.#hooks.push(hook);
-  }
-
   /** `needed`: the home has to decide. */
   #judgeHere(vhost: Vhost, change: Change): Verdict {
     if (change.kind === 'release-owner') return this.#owners.delete(change.owner) ? 'needed' : 'unchanged';
     // A change of policies takes several updates, so only the home knows whether it is complete.
     if (change.kind === 'put-policy') return checkPolicy(change.policy) ?? 'needed';
     const isSettled = this.#copy.isSettled || this.#host.peers.isDown(this.#group);
-    if (change.kind === 'delete-policy' || !this.isReady || !isSettled) return 'needed';
+    if (change.kind === 'delete-policy' || !this.isReady || !isSettled || this.#meetsAbsentOwner(vhost, change)) return 'needed';
     return judge(this.#copy.state, vhost, change);
   }
 
