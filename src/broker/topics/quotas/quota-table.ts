@@ -33,6 +33,8 @@ const WINDOW = 16;
 /** Another thread writes ten words meanwhile, but may have to wait for a core. */
 const WRITING_MS_MAX = 200;
 const TICKS_PER_SECOND = 10;
+/** A thread's tick can lag behind another's by a long turn. A greater step back means that the clock was set or corrected. */
+const LAG_TICKS_MAX = 50;
 /** The largest number that a token counter has to hold: a second's worth, and as much owed. */
 const RATE_MAX: number = 2 ** 30;
 
@@ -222,6 +224,7 @@ export class QuotaTable implements QuotaRows {
     const cells = this.#cells;
     const last = Atomics.load(cells, base + REFILLED);
     const ticks = nowTick - last;
+    if (ticks < -LAG_TICKS_MAX) Atomics.compareExchange(cells, base + REFILLED, last, nowTick);
     if (ticks <= 0 || Atomics.compareExchange(cells, base + REFILLED, last, nowTick) !== last) return;
     for (let meter = 0; meter < METERS_COUNT; meter += 1) {
       const rate = cells[base + RATES + meter];

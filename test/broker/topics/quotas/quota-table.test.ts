@@ -41,6 +41,14 @@ test('quota table: a bucket holds a second of its rate, owes what was taken beyo
   assert.equal(shards[0].take(row, METER.messagesIn, 1000, 5000), 0);
 });
 
+test('quota table: a bucket goes on filling after the clock was set back, and gains nothing from a thread that lags', () => {
+  const [shard] = open().shards;
+  const row = shard.hold('a', [0, 100, 0, 0, 0], 73_000);
+  assert.equal(shard.take(row, METER.messagesIn, 150, 1000), 500);
+  assert.equal(shard.take(row, METER.messagesIn, 0, 990), 500);
+  assert.equal(shard.take(row, METER.messagesIn, 0, 1004), 100);
+});
+
 test('quota table: a row is free when nobody held it between two looks of main, and not before', () => {
   const { shards, main } = open();
   const row = shards[0].hold('a', NO_RATES, 0);
