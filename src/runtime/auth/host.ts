@@ -7,10 +7,11 @@ import { testSource } from '../../auth/chain/test-source.js';
 import { Watchlist } from '../../auth/chain/watchlist.js';
 import { PasswordChecker } from '../../auth/passwords/password-checker.js';
 import { UserBook } from '../../auth/user-book.js';
-import { SystemClock } from '../../base/clock.js';
+import type { Clock } from '../../base/clock.js';
 import { CatalogueView } from '../../metadata/catalogue/view.js';
 import type { Settings } from '../../settings/schema.js';
 import { collectSoon } from '../threads/collector.js';
+import { CorrectedClock } from '../threads/corrected-clock.js';
 import { faultOf } from '../threads/fault.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
@@ -25,7 +26,7 @@ const STATUS_MS = 1000;
 const WAIT_SHARE = 0.75;
 
 interface AuthParts {
-  readonly clock: SystemClock;
+  readonly clock: Clock;
   readonly view: CatalogueView;
   readonly users: UserBook;
   readonly hashes: HashThreads;
@@ -56,8 +57,9 @@ export class AuthHost {
   /** @throws BrokerError if a source cannot be opened; main has heard why. */
   static async open(handOver: AuthHandOver, post: (notice: AuthNotice) => void): Promise<AuthHost> {
     const { auth } = handOver.settings;
-    const log = new PortLogger(post, new ThreadCells(handOver.cells));
-    const clock = new SystemClock();
+    const cells = new ThreadCells(handOver.cells);
+    const log = new PortLogger(post, cells);
+    const clock = new CorrectedClock(cells);
     const view = new CatalogueView();
     view.onMemoryReleased = collectSoon;
     const users = new UserBook(() => view.reader);

@@ -11,6 +11,7 @@ import type { ShardAnswer } from '../shard/orders.js';
 import type { ShardQuestion } from '../shard/questions.js';
 import { Availability } from './availability.js';
 import { Channel } from './channel.js';
+import { ClusterClock, withClock } from './cluster-clock.js';
 import { Directory } from './directory.js';
 import { readReports } from './forms.js';
 import { FRAME, type Frame, packValue, unpackValue } from './frames.js';
@@ -37,7 +38,7 @@ interface Asked {
 export class MainView implements ClusterView {
   plan: ClusterPlan | null = null;
   readonly health: NodeHealth;
-  readonly #clock: Clock;
+  readonly clock: ClusterClock;
   readonly #channel: Channel;
   readonly #incarnation: number;
   readonly #reports = new Map<number, { readonly report: LaneReport; readonly atMs: number }>();
@@ -50,7 +51,7 @@ export class MainView implements ClusterView {
   #ticketLast = 0;
 
   constructor(clock: Clock, loop: EventLoop, random: Random) {
-    this.#clock = clock;
+    this.clock = new ClusterClock(clock);
     this.health = new NodeHealth(clock, () => this.plan);
     this.#incarnation = random.nextU32() >>> 1;
     this.#channel = new Channel(MAIN_THREAD, loop, {
@@ -103,7 +104,7 @@ export class MainView implements ClusterView {
         for (const lane of this.#reports.keys()) if (hasSplit(lane)) this.#reports.delete(lane);
         if (this.plan !== null) this.plan = withLayout(this.plan, layout);
       },
-      health: this.health,
+      health: withClock(this.health, this.clock, () => this.plan ?? plan),
     });
     this.#noteOpenFronts();
   }
@@ -116,12 +117,13 @@ export class MainView implements ClusterView {
 
   close(): void {
     this.#channel.attach(null);
+    this.clock.reset();
     this.#directory = null;
     this.plan = null;
   }
 
   onTick(): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.clock.monotonicMs();
     if (this.#directory !== null && this.plan !== null) {
       this.#outages.look(this.#directory, this.plan, nowMs);
       this.#availability.look(this.#directory, this.plan, nowMs);
@@ -148,7 +150,7 @@ export class MainView implements ClusterView {
 
   reportOf(lane: number): LaneReport | null {
     const known = this.#reports.get(lane);
-    return known === undefined || this.#clock.monotonicMs() - known.atMs > REPORT_MS_MAX ? null : known.report;
+    return known === undefined || this.clock.monotonicMs() - known.atMs > REPORT_MS_MAX ? null : known.report;
   }
 
   askShard(shard: number, question: ShardQuestion, done: (answer: ShardAnswer | null) => void): void {
@@ -171,7 +173,7 @@ export class MainView implements ClusterView {
 
   #ask(asked: Omit<Asked, 'untilMs'>, incarnation: number, question: unknown): void {
     this.#ticketLast = (this.#ticketLast % 0x7fff_ffff) + 1;
-    this.#asked.set(this.#ticketLast, { ...asked, untilMs: this.#clock.monotonicMs() + ANSWER_MS_MAX });
+    this.#asked.set(this.#ticketLast, { ...asked, untilMs: this.clock.monotonicMs() + ANSWER_MS_MAX });
     const head = {
       thread: asked.thread,
       kind: FRAME.query,
@@ -211,7 +213,7 @@ export class MainView implements ClusterView {
   #onReport(report: LaneReport): void {
     if (this.plan === null || !hasLane(report.lane, shapeOfPlan(this.plan))) return;
     if (report.term < (this.reportOf(report.lane)?.term ?? 0)) return;
-    this.#reports.set(report.lane, { report, atMs: this.#clock.monotonicMs() });
+    this.#reports.set(report.lane, { report, atMs: this.clock.monotonicMs() });
   }
 
   async #serve({ node, from, extra }: Frame, question: unknown): Promise<void> {

@@ -4,7 +4,7 @@ import { HEADER_BYTES_MAX } from '../../admin/http/request-limits.js';
 import type { Sessions } from '../../admin/http/sessions.js';
 import type { AdminAccess } from '../../admin/ports.js';
 import { authorityOf } from '../../base/authority.js';
-import { SystemClock } from '../../base/clock.js';
+import { type Clock, SystemClock } from '../../base/clock.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { type Logger, SILENT_LOGGER } from '../../base/logger.js';
 import type { HttpSettings } from '../../settings/http-schema.js';
@@ -21,6 +21,8 @@ export interface Served {
   readonly access: AdminAccess;
   readonly dataPath: string;
   readonly log: Logger;
+  /** The clock by which the sessions of operators end. By default it is the machine's. */
+  readonly clock?: Clock;
 }
 
 /**
@@ -172,12 +174,9 @@ export class HttpPort {
     await app?.close();
   }
 
-  #openSessions({ access, dataPath, log }: Served): Promise<Sessions> {
+  #openSessions({ access, dataPath, log, clock = new SystemClock() }: Served): Promise<Sessions> {
     this.#sessions ??= Promise.all([import('../../admin/http/sessions.js'), import('./session-file.js')])
-      .then(
-        ([{ Sessions: NodeSessions }, { SessionFile }]) =>
-          new NodeSessions(new SystemClock(), new SessionFile(dataPath, log), access.sessions),
-      )
+      .then(([{ Sessions: NodeSessions }, { SessionFile }]) => new NodeSessions(clock, new SessionFile(dataPath, log), access.sessions))
       .catch((error: unknown) => {
         this.#sessions = null; // The next load tries again.
         throw error;

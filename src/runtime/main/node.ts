@@ -1,5 +1,4 @@
 import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
-import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { isPausedByRestore } from '../../metadata/restore-pause.js';
@@ -67,7 +66,7 @@ export class RunningNode {
       setLegacyStreamsAside(dataPath);
       setImmediate(() => listeners.certificates.provideDevelopment(Date.now())); // Behind the start: clients that come before it is there wait.
       await definitions?.apply(node.#facts);
-      listeners.http?.serve({ access: adminAccess(node.#facts), dataPath, log });
+      listeners.http?.serve({ access: adminAccess(node.#facts), dataPath, log, clock: node.#parts.shards.cluster.clock });
       listeners.management.serve(async () => (await import('./management-options.js')).managementOptions(node.#facts, log));
     } catch (error) {
       await node.stop();
@@ -153,7 +152,7 @@ export class RunningNode {
       catalogue: () => metadata.snapshot(true),
       reader: metadata.catalogue.reader,
       remote: storage?.remote ?? null,
-      clock: new SystemClock(),
+      clock: shards.cluster.clock,
       storeUrl: this.#parts.storageConfig?.store.url ?? '',
       history: await this.#parts.backups(),
       note: (event, fields) => {

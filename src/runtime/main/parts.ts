@@ -89,7 +89,7 @@ export interface NodeParts extends OpenedParts {
 export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
   const { settings, log, transportKind, cells, shape, metadata, listeners } = opened;
   const shardCount = cells.shardCount;
-  const clock = new SystemClock();
+  const machineClock = new SystemClock();
   const inForce = (): Settings => settings.inForce;
   const propose: Propose = (commands) => metadata.propose(commands);
   const membership: Membership = new Membership({
@@ -98,7 +98,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     cluster: () => shards.cluster,
     areShardsServing: () => shards.supervisor.areAllServing,
     holdings: () => holdingsOfShards(enquiries, shardCount),
-    clock,
+    clock: machineClock,
     log,
   });
   const shards: ShardSet = new ShardSet({
@@ -113,7 +113,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     changes: () => answers.changes,
     markLevel: (level) => markLevel(inForce().data_path, level),
     membership,
-    clock,
+    clock: machineClock,
     clockAnchor: anchorClock(),
     random: new SystemRandom(),
     loop: SYSTEM_LOOP,
@@ -121,6 +121,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     ...watching,
   });
   const { topology, counters, supervisor, catalogue, cluster } = shards;
+  const { clock } = cluster;
   const auth = new AuthSupervisor({
     handOver: { settings: inForce(), cells: cells.memory },
     spawn: spawnAuth,

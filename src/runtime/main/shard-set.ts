@@ -212,6 +212,17 @@ export class ShardSet {
     this.quotas.tick();
     this.supervisor.tick();
     this.cluster.onTick();
+    this.#publishClockCorrection();
+  }
+
+  #publishClockCorrection(): void {
+    const { cells, log } = this.#options;
+    const { correctionMs } = this.cluster.clock;
+    if (correctionMs !== 0 && cells.clockCorrectionMs === 0)
+      log.warn('cluster.clock-corrected', "this machine's clock is wrong, so the node uses the cluster's time; synchronise the clock", {
+        correctionMs,
+      });
+    cells.clockCorrectionMs = correctionMs;
   }
 
   /** Tells clients, waits up to 5 s until they are gone, their sessions are saved and the leads have moved, and ends the shards. */

@@ -69,7 +69,7 @@ export class MetadataHost {
       const isAudited = handOver.settings.roles.some((role) => role !== 'meta'); // Others have no audit log. Whether it is written now main knows.
       const witnessed = new WitnessedAccess(
         access,
-        parts.clock,
+        parts.clusterClock,
         isAudited ? (changes) => post({ kind: 'changed', changes }) : null,
         handOver.settings.storage.remote.url,
         new TenantClears(access, confirmations, (requestId) => access.node.catalogue.hasAnswered(requestId)),

@@ -16,6 +16,7 @@ import type { MetadataSettings } from '../../settings/metadata-schema.js';
 import { peersOf, VOTERS_MAX } from '../../settings/peers.js';
 import { StoreError } from '../../storage/ports.js';
 import { withJoinToken } from '../data-directory/join-token.js';
+import { CorrectedClock } from '../threads/corrected-clock.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import { type PeerFiles, readPeerFiles } from '../tls/read-material.js';
@@ -34,7 +35,10 @@ const FOUNDING_INDEX = 1;
 export interface MetadataParts {
   readonly store: MetadataStore;
   readonly log: PortLogger;
+  /** The machine's clock, for gRPC. */
   readonly clock: SystemClock;
+  /** The clock for times that are stored in the catalogue, or compared with those. */
+  readonly clusterClock: CorrectedClock;
   /** The current certificates: files are renewed. */
   tls: PeerTls | null;
   /** The members of the cluster that the node joined at this start, by `metadata.join`; null if it did not. */
@@ -52,7 +56,7 @@ export async function openMetadata(handOver: MetadataHandOver, post: (notice: Me
     if (isFull) log.error('metadata.full', 'the metadata disk is full; this node commits nothing until there is space');
     else log.info('metadata.room', 'the metadata disk has space again');
   };
-  const parts = { store, log, clock: new SystemClock(), tls };
+  const parts = { store, log, clock: new SystemClock(), clusterClock: new CorrectedClock(new ThreadCells(cells)), tls };
   const mayJoin = settings.metadata.join.length > 0 && legacy === null && !handOver.hasJournal;
   const joinedPeers = mayJoin && (await isBlank(store)) ? await joinAtStart(parts, handOver) : null;
   if (store.identity === null) {
@@ -99,7 +103,7 @@ async function joinAtStart(
 
 /** @param firstPeers nodes that are known before the catalogue is there. @throws BrokerError RMQ-1018, RMQ-1027. */
 export function buildNode(
-  { store, log, clock, tls }: MetadataParts,
+  { store, log, clusterClock: clock, tls }: MetadataParts,
   handOver: MetadataHandOver,
   firstPeers: ReadonlyMap<NodeId, string>,
 ): MetadataNode {

@@ -13,6 +13,7 @@ import type { ScrubTarget } from '../../journal/verify/scrub.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { Availability } from '../cluster/availability.js';
 import { Channel, type ChannelEvents } from '../cluster/channel.js';
+import { type ClusterClock, withClock } from '../cluster/cluster-clock.js';
 import { ClusterLinks } from '../cluster/cluster-links.js';
 import { DepartedBrokers } from '../cluster/departed-brokers.js';
 import { pipeAddressOf } from '../cluster/direct-steps.js';
@@ -77,7 +78,7 @@ export class Member implements ClusterDirectory {
   #isStopping = false;
   readonly #pace = new MemberPace();
 
-  constructor(parts: MemberParts, plan: ClusterPlan) {
+  constructor(parts: MemberParts, plan: ClusterPlan, clusterClock: ClusterClock) {
     const { handOver, platform, log, post } = parts;
     const { loop, clock, random } = platform;
     this.plan = plan;
@@ -85,11 +86,11 @@ export class Member implements ClusterDirectory {
     this.#availability = new Availability(handOver.replacesDead);
     this.#departed = new DepartedBrokers(clock);
     const disks = platform.openLaneDisks(handOver.settings, log);
-    const health = new NodeHealth(clock, () => this.plan);
+    const health = new NodeHealth(clusterClock.machine, () => this.plan);
     this.#health = health;
     if (handOver.settings.roles.includes('journal'))
       this.#vitals = new OwnVitals({
-        clock,
+        clock: clusterClock.machine,
         isFirstThread: handOver.shard === 0,
         freeBytes: () => disks.freeBytes(),
         freeBytesMin: () => handOver.settings.journal.free_space_min,
@@ -115,7 +116,7 @@ export class Member implements ClusterDirectory {
       onShard: (shard, address) => this.#onShard(shard, address),
       onThreadGone: (node, thread, { threads }) => this.#copies.onThreadGone(node, thread, threads),
       onClock: (stampUs) => this.#front?.parts.engine.context.arrivals.raiseTo(stampUs),
-      health,
+      health: withClock(health, clusterClock, () => this.plan),
     });
     this.frontLinks = this.#openLinks(frontNumber(plan.self, handOver.shard));
     this.#copies = new LaneCopies({

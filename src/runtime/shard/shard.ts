@@ -4,6 +4,7 @@ import type { GroupId } from '../../journal/ports.js';
 import type { Settings } from '../../settings/schema.js';
 import { SpareTime } from '../../storage/wal/spare-time.js';
 import { COUNTER, type ConnectionId } from '../../transport/ports.js';
+import { ClusterClock } from '../cluster/cluster-clock.js';
 import { PortLogger } from '../threads/port-logger.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
 import { ThreadCells } from '../threads/thread-cells.js';
@@ -67,10 +68,11 @@ export class Shard {
     handOver: ShardHandOver,
     catalogue: ThreadCatalogue,
     port: ShardPort,
-    platform: ShardPlatform,
+    machine: ShardPlatform,
     protocols: readonly OpenProtocol[],
     membership: Membership | null = null,
   ): Promise<Shard> {
+    const platform = { ...machine, clock: new ClusterClock(machine.clock) };
     const post = (notice: ShardNotice): void => port.post(notice);
     const cells = new ThreadCells(handOver.cells);
     const log = new PortLogger(post, cells);
@@ -92,7 +94,7 @@ export class Shard {
     handOver: ShardHandOver,
     catalogue: ThreadCatalogue,
     post: (notice: ShardNotice) => void,
-    platform: ShardPlatform,
+    platform: ShardPlatform & { readonly clock: ClusterClock },
     protocols: readonly OpenProtocol[],
     membership: Membership | null,
     opened: Pick<ShardParts, 'journal' | 'spareTime'>,
@@ -102,7 +104,8 @@ export class Shard {
     this.#post = post;
     const log = new PortLogger(post, new ThreadCells(handOver.cells));
     const onDamaged = (lane: number, why: string): void => this.#damageWatch.note(`lane ${lane}`, why);
-    const member = membership && new Member({ handOver, catalogue, platform, post, protocols, log, onDamaged }, membership.plan);
+    const member =
+      membership && new Member({ handOver, catalogue, platform, post, protocols, log, onDamaged }, membership.plan, platform.clock);
     const parts = buildShard(
       handOver,
       catalogue,

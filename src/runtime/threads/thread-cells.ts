@@ -8,7 +8,7 @@ import { DOORBELL_CELLS } from '../../ring/doorbell.js';
             +32 heartbeat   +33 connections   +34 adopted   +35 must close
             +36 sheds for memory   +37 seconds in which its memory budgets were short
     node:   +0 log level   +1 the process ends   +2 the shard, plus 1, that reads an oversize frame   +3 holds accepted sockets
-            +32 send stamps (a line pair of its own)
+            +4 the correction of the wall clock in seconds   +32 send stamps (a line pair of its own)
 
   heartbeat, connections and must close are written by the shard, and read by main.
   adopted counts, modulo 2^32, the descriptors the shard took from main: what main dealt less this is still on its way.
@@ -25,6 +25,7 @@ const LOG_LEVEL = 0;
 const PROCESS_ENDS = 1;
 const OVERSIZE_READER = 2;
 const HOLDS_ACCEPTED = 3;
+const CLOCK_CORRECTION = 4;
 const SEND_STAMPS = DOORBELL_CELLS;
 
 export class ThreadCells {
@@ -177,6 +178,16 @@ export class ThreadCells {
 
   get logLevel(): number {
     return Atomics.load(this.cells, this.#node() + LOG_LEVEL);
+  }
+
+  /** The amount by which the cluster's time is ahead of this machine's. It is kept in whole seconds, up to 68 years. */
+  set clockCorrectionMs(correctionMs: number) {
+    const seconds = Math.max(-(2 ** 31), Math.min(2 ** 31 - 1, Math.round(correctionMs / 1000)));
+    Atomics.store(this.cells, this.#node() + CLOCK_CORRECTION, seconds);
+  }
+
+  get clockCorrectionMs(): number {
+    return 1000 * Atomics.load(this.cells, this.#node() + CLOCK_CORRECTION);
   }
 
   #block(shard: number): number {
