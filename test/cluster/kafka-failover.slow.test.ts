@@ -27,6 +27,7 @@ test(
   },
   () =>
     Cluster.use('loopback', async (cluster) => {
+      // One shard: three nodes share one machine.
       await cluster.startThree(undefined, () => ['runtime.shards=1']);
       const [victim, witness, restarted] = cluster.members;
       const deadPort = victim.ports.kafka;
