@@ -2,9 +2,8 @@ import type { Clock } from '../../base/clock.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { DirectoryEvents } from './directory.js';
+import { CLOCK_TOLERANCE_MS } from './node-health.js';
 
-/** Clocks that differ by no more than this agree, as in node-health.ts. A smaller difference may be the delay of an announcement. */
-const TOLERANCE_MS = 15_000;
 /** A correction ends only below this difference, so that the time does not jump back and forth near the tolerance. */
 const RECOVERED_MS = 10_000;
 
@@ -48,7 +47,8 @@ export class ClusterClock implements Clock {
     const voters = nodes.filter(({ roles }) => roles.includes('journal'));
     const zerosMs = voters.flatMap(({ id }) => this.#zerosMs.get(id) ?? []).sort((left, right) => left - right);
     const medianMs = zerosMs[zerosMs.length >> 1];
-    if (2 * zerosMs.filter((zeroMs) => Math.abs(zeroMs - medianMs) <= TOLERANCE_MS).length > voters.length) this.#agreedZeroMs = medianMs;
+    if (2 * zerosMs.filter((zeroMs) => Math.abs(zeroMs - medianMs) <= CLOCK_TOLERANCE_MS).length > voters.length)
+      this.#agreedZeroMs = medianMs;
   }
 
   /** The node is no longer a member, so its own clock counts. */
@@ -62,7 +62,7 @@ export class ClusterClock implements Clock {
   #correctionAt(machineMs: number): number {
     if (this.#agreedZeroMs === null) return 0;
     const correctionMs = Math.floor(this.#agreedZeroMs + this.machine.monotonicMs()) - machineMs;
-    this.#isCorrecting = Math.abs(correctionMs) > (this.#isCorrecting ? RECOVERED_MS : TOLERANCE_MS);
+    this.#isCorrecting = Math.abs(correctionMs) > (this.#isCorrecting ? RECOVERED_MS : CLOCK_TOLERANCE_MS);
     return this.#isCorrecting ? correctionMs : 0;
   }
 }

@@ -54,6 +54,8 @@ export interface ThreadState {
   readonly outOfRoom?: readonly number[];
   /** The lanes whose copies this thread is filling, and whether each fill is slower than its lane. Only its own node reads it. */
   readonly fills?: readonly (readonly [lane: number, isTooSlow: boolean])[];
+  /** The brokers that have just departed. departed-brokers.ts checks its form. */
+  readonly departed?: unknown;
   /** The thread's arrival clock. */
   readonly clockUs: number;
   /** Only the shard threads of journal nodes send it, from version 0.10 on. */

@@ -6,7 +6,7 @@ import type { ClusterPlan } from '../formation/ports.js';
 import type { Vitals } from './forms.js';
 
 /** Clocks that differ by no more than this agree. An announcement is never this late: its link or its thread is replaced sooner. */
-const CLOCK_TOLERANCE_MS = 15_000;
+export const CLOCK_TOLERANCE_MS = 15_000;
 
 interface Heard {
   /** The node's wall clock minus this thread's monotonic clock. It outlasts the link, so that a node which is down still has a say. */

@@ -1,4 +1,4 @@
-import { durableSiblingOf } from '../../journal/placement.js';
+import { durableSiblingOf, laneOfGroup, shapeOfPlan } from '../../journal/placement.js';
 import type { GroupId } from '../../journal/ports.js';
 import type { KafkaAddress, KafkaBroker, KafkaCluster, Placement } from '../../protocols/kafka/ports.js';
 import type { BrokerAddresses, ClusterDirectory } from '../cluster/directory-port.js';
@@ -39,12 +39,13 @@ export function clusterOfNodes(directory: ClusterDirectory, listener: string, ow
   // librdkafka 2.0 can stay with the broker in between, which does no harm only as long as that broker passes requests on.
   const staying = nodes.filter(({ id, state }) => state !== 'leaving' && addresses.has(id)).map(({ id }) => id);
   const standIns = staying.length === 0 ? brokers.map(({ nodeId }) => nodeId) : staying.sort((left, right) => left - right);
+  const shape = shapeOfPlan(directory.plan);
   const placements = new Map<GroupId, Placement>();
   const placementOf = (group: GroupId): Placement => {
     const durable = durableSiblingOf(group);
     const known = placements.get(durable);
     if (known !== undefined) return known;
-    const lane = durable % lanes.length;
+    const lane = laneOfGroup(durable, shape);
     const { leader, replicas, inSync } = directory.laneOf(lane) ?? { leader: NO_LEADER, replicas: lanes[lane].replicas, inSync: [] };
     const offline = replicas.filter((node) => down.some(({ id }) => id === node));
     const placement: Placement = {

@@ -338,7 +338,7 @@ export class Member implements ClusterDirectory {
   #onState(frame: Frame): void {
     this.#inOrder(() => this.#directory.onState(frame));
     const state = this.#directory.threadsOf(frame.node).find(([thread]) => thread === frame.source)?.[1];
-    if (state !== undefined && 'departed' in state) this.#departed.onAnnounced(state.departed);
+    this.#departed.onAnnounced(state?.departed);
   }
 
   #shardOf(shard: ShardId): LinkedShard | null {
