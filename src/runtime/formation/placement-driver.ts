@@ -43,7 +43,8 @@ export class PlacementDriver {
   #lookedMs = 0;
   #plannedMs = 0;
   #isProposing = false;
-  #splitStep = { begun: 0, sinceMs: 0 };
+  /** The latest step of a split that is under way. */
+  #splitStep: { readonly begun: number | undefined; readonly sinceMs: number } | null = null;
 
   constructor(options: PlacementDriverOptions) {
     this.#options = options;
@@ -71,15 +72,17 @@ export class PlacementDriver {
     this.#loads.observe(reports, nowMs);
     const well = running.filter((id) => sightings.get(id) === 'well');
     if (Math.min(...(well.length > 0 ? well : running)) !== plan.self) return;
-    if (this.#waitsForSplit(plan, nowMs)) return;
+    if (this.#waitsForSplit(plan, reports, nowMs)) return;
     const next = this.#next(plan, stored, reports, nowMs);
     if (!isDeepStrictEqual(next, stored)) void this.#store(stored, next);
   }
 
-  #waitsForSplit({ split }: ClusterPlan, nowMs: number): boolean {
-    const begun = split?.begun ?? 0;
-    if (begun !== this.#splitStep.begun) this.#splitStep = { begun, sinceMs: nowMs };
-    return begun > 0 && nowMs - this.#splitStep.sinceMs < SPLIT_WAIT_MS;
+  #waitsForSplit({ split }: ClusterPlan, reports: readonly (LaneReport | null)[], nowMs: number): boolean {
+    const step = this.#splitStep;
+    // The catalogue no longer has the progress while the last lane splits.
+    if (split === undefined && (step === null || reports.every((report) => report?.isServing === true))) this.#splitStep = null;
+    else if (step === null || step.begun !== split?.begun) this.#splitStep = { begun: split?.begun, sinceMs: nowMs };
+    return this.#splitStep !== null && nowMs - this.#splitStep.sinceMs < SPLIT_WAIT_MS;
   }
 
   /** A node counts as running if this node or any leader reaches it. */

@@ -246,11 +246,13 @@ export class Cluster {
   }
 
   #planOf(self: number): ClusterPlan {
-    const lanes = this.#placement.lanesOf(this.#planned, this.#splits.lanes).map(({ replicas, leader, ...waiting }) => ({
-      ...waiting,
-      replicas,
-      leader: replicas.length < REPLICAS ? leader : replicas[(replicas.indexOf(leader) + this.#leadShift) % replicas.length],
-    }));
+    const lanes = this.#placement
+      .lanesOf(this.#planned, this.#splits.lanes, this.#splits.isUnderWay)
+      .map(({ replicas, leader, ...waiting }) => ({
+        ...waiting,
+        replicas,
+        leader: replicas.length < REPLICAS ? leader : replicas[(replicas.indexOf(leader) + this.#leadShift) % replicas.length],
+      }));
     return {
       clusterId: 'simulated',
       self,

@@ -30,11 +30,12 @@ export class SimulatedPlacement {
     this.#view = view;
   }
 
-  /** Runs the planner if the nodes or the number of lanes have changed. */
-  lanesOf(nodes: readonly PlanNode[], lanes: number): readonly LanePlacement[] {
+  /** Runs the planner if the nodes or the number of lanes have changed. @param isSplitting it waits for the split, unless the nodes change. */
+  lanesOf(nodes: readonly PlanNode[], lanes: number, isSplitting: boolean): readonly LanePlacement[] {
     const replicas = this.#replicas;
     if (this.#stored?.basis === basisOf(nodes, lanes, replicas)) return this.#stored.lanes;
     const before = withLaneCount(this.#stored ?? firstPlacement(nodes, lanes, replicas), lanes);
+    if (isSplitting && before.basis === basisOf(nodes, this.#stored?.lanes.length ?? lanes, replicas)) return before.lanes;
     this.#stored = planPlacement(before, { nodes, groups: this.#groups, replicas, reportOf: this.#reportOf, roomOf: this.#roomOf });
     return this.#stored.lanes;
   }

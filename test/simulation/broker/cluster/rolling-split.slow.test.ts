@@ -6,6 +6,8 @@ import { Actor, Scheduler } from '../scheduler.js';
 import { Cluster } from './cluster.js';
 
 const LANES = 3;
+/** A lead that moves to its planned node is without a leader for a few milliseconds. A split takes several ticks. */
+const HAND_OVER_MS_MAX = 50;
 
 /** Splits three lanes into six. @returns the highest number of the former lanes that were paused at the same time. */
 async function pausedAtOnce(level: number): Promise<number> {
@@ -15,12 +17,14 @@ async function pausedAtOnce(level: number): Promise<number> {
   const observer = new Actor(scheduler, 'observer');
   let pausedMax = 0;
   let isOver = false;
+  const servedMs = new Map<number, number>();
   const observe = async (): Promise<void> => {
     while (!cluster.isHealthy) await observer.sleep(10);
     const view = cluster.nodes[0].process.shards.cluster;
     cluster.take({ kind: 'split-lanes', factor: 2, kills: 0, atMs: 0 });
     while (view.plan !== null && (lanesOfPlan(view.plan).length < 2 * LANES || !view.hasAllLanes)) {
-      const paused = lanesOfPlan(view.plan).filter((lane) => !view.isServing(lane));
+      for (const lane of lanesOfPlan(view.plan)) if (view.isServing(lane) || !servedMs.has(lane)) servedMs.set(lane, observer.nowMs);
+      const paused = [...servedMs].flatMap(([lane, atMs]) => (observer.nowMs - atMs > HAND_OVER_MS_MAX ? [lane] : []));
       pausedMax = Math.max(pausedMax, new Set(paused.map((lane) => lane % LANES)).size);
       await observer.sleep(2);
     }

@@ -42,6 +42,7 @@ interface SplitCluster {
 export class Splits {
   lanes: number;
   split: SplitProgress | undefined;
+  isUnderWay = false;
   /** The number of splits that have not happened yet. */
   waiting = 0;
   readonly #actor: Actor;
@@ -63,6 +64,8 @@ export class Splits {
     if (this.#canSplit(target()) && 2 * this.lanes <= LANES_MAX) {
       const plan = this.#cluster.nodes()[0].process.shards.cluster.plan as ClusterPlan;
       this.#history.splits += 1;
+      // After a kill a split may take long, and the planner then moves lanes meanwhile.
+      this.isUnderWay = kills === 0;
       await this.#step(firstStepOf(plan, target()), kills);
       while (this.split !== undefined) {
         await actor.sleep(STEP_MS);
@@ -70,6 +73,8 @@ export class Splits {
         const step = view !== undefined && isDeepStrictEqual(view.plan?.split, this.split) ? nextStepOf(view) : null;
         if (step !== null) await this.#step(step, actor.random.below(2) * kills);
       }
+      this.isUnderWay = false;
+      this.#cluster.replan();
     }
     this.waiting -= 1;
   }
@@ -92,6 +97,6 @@ export class Splits {
       const view = process.shards.cluster;
       return isServing && view.plan?.lanes.length === this.lanes && canSplit(view) && nodesWithoutRoom(view, view.plan, to).length === 0;
     };
-    return this.split === undefined && this.#cluster.nodes().every(isReady);
+    return this.split === undefined && !this.isUnderWay && this.#cluster.nodes().every(isReady);
   }
 }
