@@ -13,6 +13,7 @@ import type { CatalogueReader } from './ports.js';
                       formation.census     `cluster unite` asks what the nodes have stored
                       formation.bridges    the node ids that bridges keep in their client identifiers
                       formation.session.*  the dashboard's sessions; see runtime/operators/session-table.ts
+                      formation.store-claims  the claims to the remote store; see runtime/storage/claim-record.ts
     of a node         formation.profile    what the node says of itself
                       formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more
@@ -28,6 +29,7 @@ export const SESSION_PREFIX: string = `${PREFIX}session.`;
 export const LEVEL_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}level` };
 export const CENSUS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}census` };
 export const PLACEMENT_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}placement` };
+export const STORE_CLAIMS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}store-claims` };
 const UNION_KEY = { scope: 0, key: `${PREFIX}union` };
 const BRIDGES_KEY = { scope: 0, key: `${PREFIX}bridges` };
 const profileKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}profile` });

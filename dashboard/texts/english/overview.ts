@@ -121,7 +121,7 @@ export const OVERVIEW = {
       'encryption-key-missing': 'An encryption key is missing',
       'authentication-source-down': 'Authentication source is down',
       'store-failing': 'Remote store is failing',
-      'store-foreign': 'Remote store belongs to another cluster',
+      'store-foreign': 'Remote store belongs to another broker',
       'store-not-configured': 'Remote store is not configured',
       'journal-damaged': 'Stored data is damaged',
       'object-unreadable': 'An object is missing or damaged',

@@ -1,3 +1,4 @@
+import type { RemoteStorage } from '../../storage/objects/ports.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { scanIndexes } from '../index/footer-rows.js';
 import type { SealedPart } from '../log/batch-rows.js';
@@ -25,15 +26,15 @@ interface Indexed {
 export class Eviction {
   evictedBytes = 0;
   readonly #tools: TieringTools;
-  readonly #settleMs: () => number;
+  readonly #store: Pick<RemoteStorage, 'settleMs' | 'mayEvict'>;
   /** Partitions whose new local start may not be on the disk yet. Their segments stay until it is. */
   readonly #moved = new Set<Partition>();
   readonly #indexed = new WeakMap<Lane, Map<SegmentId, Indexed>>();
   #pressedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(tools: TieringTools, settleMs: () => number) {
+  constructor(tools: TieringTools, store: Pick<RemoteStorage, 'settleMs' | 'mayEvict'>) {
     this.#tools = tools;
-    this.#settleMs = settleMs;
+    this.#store = store;
   }
 
   onTick(): void {
@@ -50,7 +51,7 @@ export class Eviction {
     for (const partition of tiered) {
       const { localTimeMs = 0, localBytes: bytesMax = 0 } = partition.settings.tier ?? {};
       let bytes = partition.sealed.reduce((rest, part) => rest - (part.end <= partition.localStart ? part.bytes : 0), partition.localBytes);
-      for (const part of this.#evictable(partition, nowMs - this.#settleMs())) {
+      for (const part of this.#evictable(partition, nowMs - this.#store.settleMs)) {
         const isOld = localTimeMs > 0 && part.maxTimestamp < nowMs - localTimeMs;
         if (!isOld && !(bytesMax > 0 && bytes - part.bytes >= bytesMax)) break;
         this.evictBelow(partition, part.end);
@@ -64,7 +65,7 @@ export class Eviction {
   evictAll(partitions: readonly Partition[], isDryRun: boolean): number {
     let bytes = 0;
     for (const partition of partitions)
-      for (const part of this.#evictable(partition, this.#tools.clock.nowMs() - this.#settleMs())) {
+      for (const part of this.#evictable(partition, this.#tools.clock.nowMs() - this.#store.settleMs)) {
         if (!isDryRun) this.evictBelow(partition, part.end);
         bytes += part.bytes;
       }
@@ -124,7 +125,7 @@ export class Eviction {
   /** The sealed parts that are still read locally, as far as the committed manifest has them in objects that were uploaded by this time. */
   #evictable({ remote, sealed, localStart, group }: Partition, uploadedMs: number): SealedPart[] {
     const parts: SealedPart[] = [];
-    if (remote === null) return parts;
+    if (remote === null || this.#store.mayEvict === false) return parts;
     for (const part of sealed) {
       if (part.end <= localStart) continue;
       if (part.end > remote.end) break;

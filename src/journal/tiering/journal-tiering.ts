@@ -38,7 +38,7 @@ export class JournalTiering implements Tiering {
     this.#tools = tools;
     this.#groups = tools.lanes.flatMap(({ groups }) => groups);
     this.#uploader = new Uploader(tools, remote);
-    this.#eviction = new Eviction(tools, () => remote?.settleMs ?? 0);
+    this.#eviction = new Eviction(tools, remote ?? { settleMs: 0 });
     this.#checkpoints = remote && new GroupCheckpoints(tools, remote);
     this.#collector = remote && new Collector(tools, remote, this.#uploader.names);
     this.#direct = tools.lanes.map((lane) => new DirectLane(tools, remote, lane));

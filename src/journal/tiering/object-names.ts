@@ -8,6 +8,7 @@ import { MANIFEST_TABLE } from '../remote/manifest.js';
 
     parts/GROUP-TOKEN/TIME-RANDOM
 */
+export const PARTS_FOLDER = 'parts/';
 const FOLDER_ROW = 'folder';
 const TIME_DIGITS = 13;
 
@@ -20,7 +21,7 @@ export function folderOf(group: Group): string | null {
 /** The folder, once a crash would not forget it. Until then it is null, and the first call chooses it. */
 export function claimFolder(group: Group, random: Random): string | null {
   const folder = folderOf(group);
-  if (folder === null) group.table(MANIFEST_TABLE.own).put(FOLDER_ROW, Buffer.from(`parts/${group.id}-${randomToken(random)}/`));
+  if (folder === null) group.table(MANIFEST_TABLE.own).put(FOLDER_ROW, Buffer.from(`${PARTS_FOLDER}${group.id}-${randomToken(random)}/`));
   return group.isSaved(MANIFEST_TABLE.own, FOLDER_ROW) ? folder : null;
 }
 

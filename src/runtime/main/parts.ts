@@ -26,6 +26,7 @@ import type { Propose, StreamCatalogue } from '../operators/stream-catalogue.js'
 import { type SpawnShard, spawnShard } from '../shard/spawn.js';
 import { askOtherNodes } from '../storage/ask-other-nodes.js';
 import { CatalogueCheckpoints } from '../storage/catalogue-checkpoints.js';
+import { answerClaimRequest } from '../storage/claim-record.js';
 import type { StorageConfig } from '../storage/orders.js';
 import { spawnStorage } from '../storage/spawn.js';
 import { StorageSupervisor } from '../storage/storage-supervisor.js';
@@ -249,6 +250,7 @@ function startStorage(
     cells: cells.memory,
     spawn: spawnStorage,
     askOtherNodes: (name) => askOtherNodes(cluster, name),
+    askCatalogue: (request) => answerClaimRequest(metadata, request),
     // While a node joins a cluster, its catalogue and its identity change one after the other.
     clusterId: () => {
       const id = metadata.catalogue.reader.get('cluster', {})?.id;

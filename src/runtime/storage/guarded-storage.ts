@@ -2,6 +2,7 @@ import { lengthOf } from '../../base/byte-pieces.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
+import { PARTS_FOLDER } from '../../journal/tiering/object-names.js';
 import { checksum } from '../../storage/checksum.js';
 import {
   ObjectError,
@@ -11,6 +12,7 @@ import {
   type RemoteStorage,
   type StoredObject,
 } from '../../storage/objects/ports.js';
+import type { AskCatalogue } from './claims.js';
 import { DiskCache } from './disk-cache.js';
 import { Gate } from './gate.js';
 import type { StorageConfig } from './orders.js';
@@ -29,6 +31,8 @@ const UPLOAD_WAIT_MS_MAX = 60_000;
 const WHOLE_READS_MAX = 4;
 const SMALL_REQUESTS_MAX = 8;
 const READ_BYTES_MAX = 256 * 2 ** 20;
+/** The objects with records. A checkpoint renews no claim, because a renewal changes the catalogue and so causes the next checkpoint. */
+const RECORD_OBJECT = /^(parts|direct)\//;
 
 export interface GuardedStorageOptions {
   /** The engine in force. It rejects with an ObjectError if it cannot be opened. */
@@ -37,6 +41,10 @@ export interface GuardedStorageOptions {
   readonly cacheDirectory: string;
   readonly freeBytes: () => number | null;
   readonly askOtherNodes: AskOtherNodes;
+  /** Without it, the store is not guarded against copies of the data directory. */
+  readonly askCatalogue?: AskCatalogue | undefined;
+  /** Called whenever `ownership.mayEvict` may have changed. */
+  readonly onOwnerChecked?: () => void;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -54,12 +62,24 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
   readonly #wholeReads = new Gate(WHOLE_READS_MAX);
   readonly #small = new Gate(SMALL_REQUESTS_MAX);
 
-  constructor({ store, limits, cacheDirectory, freeBytes, askOtherNodes, clock, random, log }: GuardedStorageOptions) {
+  constructor(options: GuardedStorageOptions) {
+    const {
+      store,
+      limits,
+      cacheDirectory,
+      freeBytes,
+      askOtherNodes,
+      askCatalogue,
+      onOwnerChecked = () => {},
+      clock,
+      random,
+      log,
+    } = options;
     this.#health = new StoreHealth(clock, log);
     this.#requests = new StoreRequests({ store, timeoutMs: () => limits().requestTimeoutMs, health: this.#health, clock, random });
     this.#cache = new DiskCache({ directory: cacheDirectory, limits, freeBytes, clock, log });
     this.#loader = new RangeLoader(this.#requests, this.#health, this.#cache);
-    this.ownership = new Ownership(this.#requests, clock, log);
+    this.ownership = new Ownership({ requests: this.#requests, askCatalogue, clock, random, log, onChecked: onOwnerChecked });
     this.#sharing = new SharingCheck(askOtherNodes, clock, log);
   }
 
@@ -97,6 +117,9 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
       await this.#requests.once(call, (store, signal) => store.put(name, pieces, signal), bytes);
       await this.#compare(call, object, (why) => new ObjectError('damaged', `an upload did not read back as written: ${why}`));
       this.#requests.succeed(call);
+      if (RECORD_OBJECT.test(name)) this.ownership.onRecordsUploaded();
+      // A copy that has taken the store meanwhile would delete the object, so it must not enter the manifest.
+      if (name.startsWith(PARTS_FOLDER)) await this.ownership.confirmClaim();
       await this.#sharing.onUploaded(name);
       // If the removal fails, the collector finds the object as an orphan.
       if (this.#sharing.fault !== null) await this.remove(name).catch(() => {});
@@ -149,6 +172,7 @@ export class GuardedStorage implements Omit<RemoteStorage, 'settleMs'> {
   remove(name: string): Promise<void> {
     return this.#run(this.#small, this.#requests.begin('remove'), async (call) => {
       await this.ownership.confirm();
+      if (name.startsWith(PARTS_FOLDER)) await this.ownership.confirmClaim();
       await this.#requests.once(call, (store, signal) => store.delete(name, signal));
       this.#cache.dropObject(name);
       this.#health.forget(name);

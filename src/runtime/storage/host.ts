@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
@@ -9,6 +10,7 @@ import { type ProbeResult, probeStore, type Sightings } from '../../storage/obje
 import { freeBytesOf } from '../data-directory/free-space.js';
 import { PortLogger } from '../threads/port-logger.js';
 import { ThreadCells } from '../threads/thread-cells.js';
+import type { ClaimAnswer, ClaimRequest } from './claim-record.js';
 import { GuardedStorage } from './guarded-storage.js';
 import {
   buffersOf,
@@ -35,6 +37,10 @@ export class StorageHost {
   readonly #sink: MessagePort = new MessageChannel().port1;
   /** The open questions to the other nodes, by the name of the object. */
   readonly #questions = new Map<string, (sightings: Sightings) => void>();
+  /** The open requests to the catalogue, by their ids. */
+  readonly #claimRequests = new Map<string, (answer: ClaimAnswer) => void>();
+  /** The value that the callers were told last. */
+  #mayEvict = false;
   #config: StorageConfig;
   /** Null until the engine is needed, and again after it could not be opened. */
   #store: Promise<ObjectStore> | null = null;
@@ -51,6 +57,8 @@ export class StorageHost {
       cacheDirectory,
       freeBytes: () => freeBytesOf(dirname(cacheDirectory)),
       askOtherNodes: (name) => this.#askOtherNodes(name),
+      askCatalogue: (request) => this.#askCatalogue(request),
+      onOwnerChecked: () => this.#announceEviction(),
       clock: new SystemClock(),
       random: new SystemRandom(),
       log: new PortLogger(post, new ThreadCells(cells)),
@@ -70,10 +78,15 @@ export class StorageHost {
         return;
       case 'cluster':
         this.#storage.ownership.clusterId = order.clusterId;
+        this.#storage.ownership.tick();
         return;
       case 'sightings':
         this.#questions.get(order.name)?.(order.sightings);
         this.#questions.delete(order.name);
+        return;
+      case 'claim-answer':
+        this.#claimRequests.get(order.id)?.(order.answer);
+        this.#claimRequests.delete(order.id);
         return;
       case 'stop':
         // Nothing needs finishing: an object that no manifest names is an orphan, and the next start clears the cache.
@@ -86,8 +99,22 @@ export class StorageHost {
     return new Promise((resolve) => this.#questions.set(name, resolve));
   }
 
+  #askCatalogue(request: ClaimRequest): Promise<ClaimAnswer> {
+    const id = randomUUID();
+    this.#post({ kind: 'claim-request', id, request });
+    return new Promise((resolve) => this.#claimRequests.set(id, resolve));
+  }
+
+  #announceEviction(): void {
+    const { mayEvict } = this.#storage.ownership;
+    if (mayEvict === this.#mayEvict) return;
+    this.#mayEvict = mayEvict;
+    for (const port of this.#callers) respond(port, { kind: 'eviction', mayEvict });
+  }
+
   #tick(): void {
     this.#storage.tick();
+    this.#announceEviction();
     this.#report();
   }
 
@@ -123,6 +150,7 @@ export class StorageHost {
     this.#callers.add(port);
     port.on('close', () => this.#callers.delete(port));
     port.on('message', (request: StorageRequest) => void this.#answer(port, request));
+    respond(port, { kind: 'eviction', mayEvict: this.#mayEvict });
     if (this.#settleMs !== null) respond(port, { kind: 'opened', settleMs: this.#settleMs });
   }
 

@@ -2,6 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import type { ObjectFault, ObjectRange, ObjectStoreOptions, StoredObject } from '../../storage/objects/ports.js';
 import type { Sightings } from '../../storage/objects/probe.js';
 import type { ThreadNotice } from '../threads/worker.js';
+import type { ClaimAnswer, ClaimRequest } from './claim-record.js';
 import type { StorageStatus } from './status.js';
 
 /*
@@ -9,7 +10,7 @@ import type { StorageStatus } from './status.js';
 
     main                             storage                            caller
       hand-over, config, cluster -->
-      caller (with a port) -------->    ------------ opened ----------->
+      caller (with a port) -------->    ------- opened, eviction ------>
       <------- status, log              <----------- request -----------
                                         ---- extended, done, failed --->
 */
@@ -38,6 +39,7 @@ export type StorageOrder =
   | { readonly kind: 'config'; readonly config: StorageConfig }
   | { readonly kind: 'cluster'; readonly clusterId: string | null }
   | { readonly kind: 'sightings'; readonly name: string; readonly sightings: Sightings }
+  | { readonly kind: 'claim-answer'; readonly id: string; readonly answer: ClaimAnswer }
   | { readonly kind: 'stop' };
 
 /** The thread reports each second, which is also its sign of life. */
@@ -45,6 +47,8 @@ export type StorageNotice =
   | { readonly kind: 'status'; readonly status: StorageStatus }
   /** Main asks the other nodes whether they see this object, and answers with `sightings`. */
   | { readonly kind: 'ask-other-nodes'; readonly name: string }
+  /** Main asks the catalogue, and responds with `claim-answer`. The id is unique among all storage threads of the process. */
+  | { readonly kind: 'claim-request'; readonly id: string; readonly request: ClaimRequest }
   | ThreadNotice;
 
 export type StorageCall =
@@ -65,6 +69,8 @@ export interface StorageRequest {
 export type StorageResponse =
   /** The engine is loaded. */
   | { readonly kind: 'opened'; readonly settleMs: number }
+  /** See `RemoteStorage.mayEvict`. */
+  | { readonly kind: 'eviction'; readonly mayEvict: boolean }
   /** The bytes of the call still flow, so its time begins again. */
   | { readonly kind: 'extended'; readonly id: number }
   | { readonly kind: 'done'; readonly id: number; readonly result: unknown }

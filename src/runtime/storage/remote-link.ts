@@ -20,6 +20,7 @@ interface OpenCall {
 /** A thread's end of its port to the storage thread. Calls that are made while there is no port wait for the next one. */
 export class RemoteLink implements RemoteStorage {
   settleMs: number = SETTLE_MS_UNKNOWN;
+  mayEvict = false;
   readonly #open = new Map<number, OpenCall>();
   #port: MessagePort | null = null;
   #idLast = 0;
@@ -97,6 +98,7 @@ export class RemoteLink implements RemoteStorage {
 
   #onResponse(response: StorageResponse): void {
     if (response.kind === 'opened') this.settleMs = response.settleMs;
+    else if (response.kind === 'eviction') this.mayEvict = response.mayEvict;
     else if (response.kind === 'extended') this.#extend(response.id);
     else if (response.kind === 'done') this.#take(response.id)?.resolve(response.result);
     else this.#take(response.id)?.reject(new ObjectError(response.fault, response.message));

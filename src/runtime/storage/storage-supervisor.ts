@@ -10,6 +10,8 @@ import type { ProbeResult } from '../../storage/objects/probe.js';
 import { SupervisedThread, type SupervisionRules, type ThreadExit } from '../threads/supervised-thread.js';
 import { ThreadCells } from '../threads/thread-cells.js';
 import type { CatalogueCheckpoints } from './catalogue-checkpoints.js';
+import type { ClaimRequest } from './claim-record.js';
+import type { AskCatalogue } from './claims.js';
 import type { StorageConfig, StorageNotice, StorageOrder } from './orders.js';
 import { RemoteLink } from './remote-link.js';
 import type { AskOtherNodes } from './sharing.js';
@@ -47,6 +49,7 @@ export interface StorageSupervisorOptions {
   /** Null while the node's cluster is not settled. */
   readonly clusterId: () => string | null;
   readonly askOtherNodes: AskOtherNodes;
+  readonly askCatalogue: AskCatalogue;
   readonly isServing: (shard: ShardId) => boolean;
   /** Gives a shard its port, or null when the storage thread has died. */
   readonly connectShard: (shard: ShardId, port: MessagePort | null) => void;
@@ -89,6 +92,7 @@ export class StorageSupervisor implements NodeStorage {
         this.#thread.becomeServing();
         if (notice.kind === 'status') this.status = notice.status;
         else if (notice.kind === 'ask-other-nodes') void this.#askOtherNodes(notice.name);
+        else if (notice.kind === 'claim-request') void this.#askCatalogue(notice.id, notice.request);
       },
       onExit: (exit) => this.#onExit(exit),
     });
@@ -134,6 +138,11 @@ export class StorageSupervisor implements NodeStorage {
   async #askOtherNodes(name: string): Promise<void> {
     const sightings = await this.#options.askOtherNodes(name);
     this.#thread.post({ kind: 'sightings', name, sightings });
+  }
+
+  async #askCatalogue(id: string, request: ClaimRequest): Promise<void> {
+    const answer = await this.#options.askCatalogue(request);
+    this.#thread.post({ kind: 'claim-answer', id, answer });
   }
 
   #followCluster(): void {

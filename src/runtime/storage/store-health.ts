@@ -3,8 +3,11 @@ import type { Logger } from '../../base/logger.js';
 import type { ObjectError } from '../../storage/objects/ports.js';
 import { BAD_OBJECTS_MAX, type BadObject, type StoreFault } from './status.js';
 
-/** Each activity is judged by itself, because a store may serve reads and refuse writes. `check` reads the store's identity. */
-export type Activity = 'check' | 'upload' | 'read' | 'list' | 'remove';
+/**
+ * Each activity is judged by itself, because a store may serve reads and refuse writes. `check` reads the store's identity, and `claim`
+ * reads and writes its claims.
+ */
+export type Activity = 'check' | 'claim' | 'upload' | 'read' | 'list' | 'remove';
 
 /** The failure of an activity that was not tried again for this long no longer counts. */
 const FAILURE_STAYS_MS = 2 * 60_000;

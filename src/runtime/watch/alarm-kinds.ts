@@ -126,7 +126,8 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
       'Work resumes by itself, but the disk fills meanwhile.',
   },
   'store-foreign': {
-    summary: 'The remote store belongs to another cluster, or most other nodes use another store. This node uploads nothing.',
+    summary:
+      'The remote store belongs to another cluster or to a copy of this one, or most other nodes use another store. This node uploads nothing.',
     advice:
       'Set `storage.remote.url` to a place that all nodes share and no other cluster uses, and restart. ' +
       'If this cluster replaces the other for good, as after `robust-ctl cluster begin-anew`, add the object that the message describes.',

@@ -12,7 +12,7 @@ import type { Socket } from 'node:net';
 /**
  * unavailable: the store is down, overloaded or cut an answer short. timeout: it did not answer in time. credentials: they are missing, wrong or
  * expired. denied: they lack a right. no-bucket: the bucket or folder does not exist. missing: the object does not exist. damaged: the bytes
- * are not those that were written. foreign: the store belongs to another cluster. not-configured: this node has no `storage.remote.url`.
+ * are not those that were written. foreign: the store belongs to another broker. not-configured: this node has no `storage.remote.url`.
  */
 export type ObjectFault =
   | 'unavailable'
@@ -138,6 +138,8 @@ export interface ObjectRange extends ByteRange {
 export interface RemoteStorage {
   /** See `ObjectStore.settleMs`. */
   readonly settleMs: number;
+  /** False while the store belongs to another broker, which may delete any object, and until that was first checked. Absent means true. */
+  readonly mayEvict?: boolean;
   /**
    * Stores an object, reads all of it back, and resolves if that gave the same bytes. After a rejection the object may exist.
    * @param pieces each has an ArrayBuffer of its own, which the caller gives away, or is in shared memory that it leaves alone until the end.

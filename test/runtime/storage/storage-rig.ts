@@ -7,6 +7,7 @@ import type { TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '../../../src/base/clock.js';
 import { RecordingLogger } from '../../../src/base/logger.js';
+import type { AskCatalogue } from '../../../src/runtime/storage/claims.js';
 import { GuardedStorage } from '../../../src/runtime/storage/guarded-storage.js';
 import type { RequestKind } from '../../../src/runtime/storage/status.js';
 import { checksum } from '../../../src/storage/checksum.js';
@@ -120,7 +121,12 @@ export class StorageRig {
   /** The stores of the other nodes that answer, by the name of the node. */
   readonly otherStores: Map<string, FaultyStore> = new Map();
 
-  constructor(context: TestContext, store: FaultyStore = new FaultyStore(), clusterId: string | null = 'ours') {
+  constructor(
+    context: TestContext,
+    store: FaultyStore = new FaultyStore(),
+    clusterId: string | null = 'ours',
+    askCatalogue?: AskCatalogue,
+  ) {
     const folder = mkdtempSync(join(tmpdir(), 'robustmq-cache-'));
     context.after(() => rmSync(folder, { recursive: true, force: true }));
     this.store = store;
@@ -133,10 +139,11 @@ export class StorageRig {
           [...this.otherStores].filter(([, { objects }]) => objects.has(name) === has).map(([node]) => node);
         return { seenBy: nodesWith(true), missedBy: nodesWith(false) };
       },
+      askCatalogue,
       cacheDirectory: this.cacheDirectory,
       freeBytes: () => (this.diskBytes === 2 ** 40 ? this.diskBytes : this.diskBytes - this.bytesOnDisk()),
       clock: this.clock,
-      random: { nextU32: () => 0, below: () => 0, nextFraction: () => 0 },
+      random: { nextU32: () => randomBytes(4).readUInt32BE(), below: () => 0, nextFraction: () => 0 },
       log: this.log,
     });
     this.storage.ownership.clusterId = clusterId;
