@@ -220,6 +220,8 @@ export interface SegmentStore {
   readonly isReplicated?: boolean;
   /** The write-ahead log was damaged when the store was opened. */
   readonly hasLostWrites?: boolean;
+  /** The files of segments that had vanished when the store was opened. Only the lanes of a single node have this list. */
+  readonly missingFiles?: readonly string[];
   readonly table: StateTableStore;
   /** Ascending by id. */
   list(): readonly SegmentListing[];

@@ -13,6 +13,7 @@ import { linkSegmentFiles } from '../../storage/lmdb/shared-files.js';
 import { type SegmentStore, StoreError } from '../../storage/ports.js';
 import { markAlone, markLevel, SPLIT_FOLDER } from './journal-shape.js';
 import { openLaneStore } from './lane-migration.js';
+import { findMissingFiles } from './segment-inventory.js';
 
 /*
   Splits the lanes of a directory that no shard has open:
@@ -70,6 +71,7 @@ export async function forkLanes(settings: Settings, { from, to, lanes }: LaneFor
   try {
     rmSync(join(journal, SPLIT_FOLDER), { recursive: true, force: true });
     checkOneFileSystem(journal, from);
+    for (const lane of lanes) checkInventory(laneIn(journal, lane % from));
     for (const former of new Set(lanes.map((lane) => lane % from)))
       await withStore(laneIn(journal, former), async (source) => {
         checkActiveSegment(source);
@@ -113,6 +115,12 @@ function checkOneFileSystem(journal: string, fromLane: number): void {
   for (let lane = fromLane; existsSync(laneIn(journal, lane)); lane += 1)
     if (statSync(laneIn(journal, lane)).dev !== statSync(journal).dev)
       throw new StoreError('io-error', `${laneIn(journal, lane)} is on another file system; it has no messages, so remove it`);
+}
+
+/** Opening a lane deletes its inventory, so the split must wait until a start has reported what is missing. @throws StoreError corrupt. */
+function checkInventory(lane: string): void {
+  const [missing] = findMissingFiles(lane);
+  if (missing !== undefined) throw new StoreError('corrupt', `${join(lane, missing)} is missing`);
 }
 
 /**

@@ -27,6 +27,8 @@ export class DamageWatch {
     for (const [at, lane] of (member === null ? lanesOf(shard, shape, peers.length) : []).entries()) {
       const { store } = journal.lanes[at];
       targets.push({ subject: `lane ${lane}`, store });
+      const { missingFiles = [] } = store;
+      if (missingFiles.length > 0) this.note(`lane ${lane}`, describeMissing(missingFiles));
       if (store.hasLostWrites === true) this.note(`lane ${lane}`, 'a part of the write-ahead log could not be read');
     }
     const { scrubTable } = platform;
@@ -70,4 +72,8 @@ export class DamageWatch {
     this.#corruptEntries = journal.corruptEntries;
     for (const { subject, untilMs } of this.#reports.values()) if (untilMs < clock.monotonicMs()) this.#reports.delete(subject);
   }
+}
+
+function describeMissing(files: readonly string[]): string {
+  return files.length === 1 ? `${files[0]} is missing` : `${files.length} files are missing, the first of which is ${files[0]}`;
 }

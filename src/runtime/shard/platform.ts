@@ -8,7 +8,6 @@ import { REPLICA_LIMITS, type ReplicaLimits } from '../../journal/replication/li
 import { type CellWaits, systemWaits } from '../../ring/cell-waits.js';
 import type { Settings } from '../../settings/schema.js';
 import { checkStoreFiles } from '../../storage/lmdb/directory-check.js';
-import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import type { LmdbStoreOptions } from '../../storage/lmdb/store-options.js';
 import { scrubTable } from '../../storage/lmdb/store-scrub.js';
 import type { RemoteStorage } from '../../storage/objects/ports.js';
@@ -17,6 +16,7 @@ import { NativeTransport } from '../../transport/native/native-transport.js';
 import { NodeTransport, type NodeTransportOptions } from '../../transport/node/node-transport.js';
 import type { Transport } from '../../transport/ports.js';
 import { type LaneDisks, openLaneDisks } from '../cluster/lane-disks.js';
+import { openInventoriedStore } from '../data-directory/segment-inventory.js';
 import { pipedPortOf } from '../hub/piped-port.js';
 import type { HubPort } from '../hub/ports.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../links/outbound-link.js';
@@ -35,7 +35,7 @@ export interface ShardPlatform {
   readonly loadPauseMs?: number | undefined;
   readonly garbage: Pick<GarbageWatch, 'look'>;
   openArrivals(anchor: ClockAnchor): ArrivalClock;
-  /** Opens the store of one lane of the journal. @throws StoreError. */
+  /** Opens the store of one lane of a single node. @throws StoreError. */
   openStore(options: LmdbStoreOptions): SegmentStore;
   /** Checks the files of a store in steps before it is opened. A platform without files lacks it. */
   readonly checkStoreFiles?: typeof checkStoreFiles;
@@ -67,7 +67,7 @@ export function systemPlatform({ transportKind, peers, settings }: ShardHandOver
     linkLimits: LINK_LIMITS_DEFAULT,
     garbage: new GarbageWatch(peers.length),
     openArrivals: (anchor) => new ArrivalClock(anchor),
-    openStore: openLmdbStore,
+    openStore: openInventoriedStore,
     checkStoreFiles,
     scrubTable,
     remote,
