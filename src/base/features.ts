@@ -138,6 +138,8 @@ const RULES = {
   'member-seats': { level: 11 },
   /** The lanes of a cluster split one after another, and the others go on serving. */
   'rolling-splits': { level: 12, needsCluster: true },
+  /** A shard that starts while a lane is down gets AMQP's topology and the active version of the streams from other fronts. */
+  'outage-starts': { level: 12, needsCluster: true },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

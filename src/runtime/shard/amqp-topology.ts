@@ -17,6 +17,7 @@ export function openAmqpTopology(context: ShardContext, parts: Pick<TopologyHost
     random,
     log,
     isRestart,
+    mayBorrow: () => context.features.has('outage-starts'),
     turnBeganMs: () => context.nowMs,
     later: (run) => context.later(run),
   });

@@ -1,15 +1,16 @@
 import { askAll } from '../../../base/ask-all.js';
+import type { Features } from '../../../base/features.js';
 import type { GroupId, GroupLog, Journal } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import { askAllLeaders } from '../../core/peers/all-leaders.js';
-import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
+import type { FrontRequests, GroupRequests, RequestKind } from '../../core/peers/ports.js';
 import { StepQueue } from '../../core/step-queue.js';
 import type { Homes } from '../homes/ports.js';
 import { DRAIN_PUSHES } from '../pushes/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
+import { ActiveVersionSearch, STREAMS_TABLE } from './active-version-search.js';
 import type { ShardFilters } from './shard-filters.js';
 import { Stalls } from './stalls.js';
-import type { ActiveVersion } from './stream-versions.js';
 import { WATCH } from './watch-requests.js';
 import type { Watches } from './watches.js';
 
@@ -20,23 +21,19 @@ const PREPARE: RequestKind<{ readonly revision: number }, number> = {
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
-const DESCRIBE_ACTIVE: RequestKind<{ readonly revision: number }, ActiveVersion | null> = {
-  name: 'describe-active-streams',
-  feature: 'lane-outages',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
 
 /* Table `streams` of each home: 'active' -> the revision that every home had prepared, as a big-endian 64-bit float. */
-const TABLE = 'streams';
 const ACTIVE = 'active';
 /** Indexes that shapes no longer need are dropped once a minute. */
 const INDEX_SWEEP_TICKS = 600;
+/** A blocked shard without an active version asks for one each second. */
+const SEARCH_TICKS = 10;
 
 interface Host {
   readonly broker: { readonly filters: ShardFilters; readonly queues: Pick<SharedQueueOwner, 'missingParts'> };
   readonly journal: Pick<Journal, 'hasReserve'>;
-  readonly peers: GroupRequests;
+  readonly peers: GroupRequests & FrontRequests;
+  readonly features: Features;
   readonly leadership: Leads;
   readonly watches: Watches;
   readonly homes: Pick<Homes, 'whenTold'>;
@@ -56,7 +53,7 @@ interface Host {
   a crash. It also gives data of format 8 and before its rows before the first append.
 
   No change becomes active while a lane is down, because the sessions of its homes would miss the topics that move. A shard that starts
-  meanwhile learns the active version from the other lanes.
+  meanwhile learns the active version from elsewhere (active-version-search.ts).
 */
 export class StreamChanges {
   /** Set once by the engine: a revision has become active, and held publishes may go on. */
@@ -67,6 +64,7 @@ export class StreamChanges {
   /** A lane that is down keeps a change from becoming active, with the same effect. */
   isBlocked = false;
   readonly #context: Host;
+  readonly #search: ActiveVersionSearch;
   #hasSwept = false;
   readonly #indexSweeps: StepQueue;
   #ticks = 0;
@@ -90,7 +88,17 @@ export class StreamChanges {
     const { versions } = context.broker.filters;
     if (this.#homes.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
     context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
-    context.peers.serve(DESCRIBE_ACTIVE, ({ revision }, call) => this.#whenHeard(revision, () => call.answer(versions.describeActive())));
+    this.#search = new ActiveVersionSearch({
+      versions,
+      peers: context.peers,
+      features: context.features,
+      homes: this.#homes,
+      whenHeard: (revision, run) => this.#whenHeard(revision, run),
+      onAdopted: () => {
+        this.#search.store();
+        this.#releaseWaiting();
+      },
+    });
     context.peers.fences.beforeLifting((done) => askAll(this.#homes, (home, settle) => this.#whenPlaced(home, settle, settle), done));
   }
 
@@ -139,6 +147,7 @@ export class StreamChanges {
   onTick(): void {
     this.stalls.onTick();
     this.#ticks += 1;
+    if (this.isBlocked && this.#ticks % SEARCH_TICKS === 0) this.#search.askFronts();
     const isDue = this.#hasSwept && this.#ticks % INDEX_SWEEP_TICKS === 0 && this.#indexSweeps.isIdle;
     if (isDue) this.#indexSweeps.add(this.#context.broker.filters.indexed.sweep());
   }
@@ -181,6 +190,7 @@ export class StreamChanges {
       if (versions.activate(revision)) {
         if (versions.isSettled) this.isStalled = false;
         for (const home of this.#homes) writeActive(home, revision);
+        this.#search.forgetStored();
         this.#releaseWaiting();
       }
       if (this.#hasSwept) return;
@@ -203,16 +213,13 @@ export class StreamChanges {
 
   /** @param returns the value of `#returns` when the activation began. */
   #becomeBlocked(returns: number): void {
-    const { broker, peers } = this.#context;
-    const { versions } = broker.filters;
-    const ask = (leader: GroupId, settle: () => void): number =>
-      peers.ask(DESCRIBE_ACTIVE, leader, { revision: versions.revision }, (active) => {
-        if (active !== null) versions.adopt(active);
-        settle();
-      });
-    askAll(versions.hasActive ? [] : peers.leaders, ask, () => {
+    const { versions } = this.#context.broker.filters;
+    this.#search.askLanes(() => {
       this.isBlocked ||= returns === this.#returns;
       if (this.isBlocked || versions.hasActive) this.#releaseWaiting();
+      if (!this.isBlocked) return;
+      this.#search.store();
+      this.#search.askFronts();
     });
   }
 
@@ -269,7 +276,7 @@ export class StreamChanges {
 }
 
 function readActive(home: GroupLog): number | null {
-  const value = home.table(TABLE).get(ACTIVE);
+  const value = home.table(STREAMS_TABLE).get(ACTIVE);
   return value?.length === Float64Array.BYTES_PER_ELEMENT ? Buffer.from(value).readDoubleBE() : null;
 }
 
@@ -277,5 +284,5 @@ function writeActive(home: GroupLog, revision: number): void {
   if (readActive(home) === revision) return;
   const value = Buffer.alloc(Float64Array.BYTES_PER_ELEMENT);
   value.writeDoubleBE(revision);
-  home.table(TABLE).put(ACTIVE, value);
+  home.table(STREAMS_TABLE).put(ACTIVE, value);
 }

@@ -4,10 +4,13 @@ import type { LogTarget } from '../../core/model.js';
 import { overlap } from '../cursors/filter-overlap.js';
 import type { StreamDefinition } from '../streams/definition.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
+import { DisputedTopics, passingFilters, routesAlike, streamsById, type TenantFilter } from './disputed-topics.js';
 import { filtersOfStream, WildcardGroups } from './wildcard-groups.js';
 
-/** Each version keeps the streams' lookup tables alive. Beyond this limit the older ones are forgotten, and every topic counts as moving. */
+/** Each version keeps the streams' lookup tables alive. Beyond this limit, the oldest one after the active version is reduced to filters. */
 const VERSIONS_MAX = 64;
+/** Beyond this many of those filters, the active version is forgotten too, and every topic counts as moving. */
+const DISPUTED_FILTERS_MAX = 100_000;
 const WILDCARD = /[+#]/;
 /** The default stream alone covers this many groups, so with no more than these a wildcard simply takes all. */
 const FEW_GROUPS = 16;
@@ -30,11 +33,16 @@ interface Version {
   memoryFilters?: readonly (readonly [tenant: string, levels: readonly string[]])[];
 }
 
-/** The active version is the version `latest` without the `added` streams. It crosses between nodes. */
+/** The active version is the version `latest` without the `added` streams, and with the `former` ones. It crosses between nodes, and is stored. */
 export interface ActiveVersion {
   readonly revision: number;
   readonly latest: number;
+  /** The streams that are new or have changed. */
   readonly added: readonly StreamId[];
+  /** The streams that have changed or were deleted, as they were. Versions before feature level 12 send neither this nor `disputed`. */
+  readonly former?: readonly StreamDefinition[];
+  /** The filters that stand for the versions in between. */
+  readonly disputed?: readonly TenantFilter[];
 }
 
 /**
@@ -47,6 +55,9 @@ export class StreamVersions {
   /** Oldest first, and never empty. */
   #versions: Version[];
   #hasActive = false;
+  /** Stands for the versions after the active one that `#versions` lacks. They are all older than `#disputedBefore`. */
+  #disputed: DisputedTopics | null = null;
+  #disputedBefore = 0;
 
   constructor(resolver: StreamResolver, revision: number, groups: RecordGroups) {
     this.resolver = resolver;
@@ -63,6 +74,11 @@ export class StreamVersions {
     return this.#hasActive;
   }
 
+  /** No shard publishes to a log that none of the versions in `all` has. */
+  get isComplete(): boolean {
+    return this.#hasActive && this.#disputed === null;
+  }
+
   /** The streams of each version, oldest first. */
   get all(): readonly StreamResolver[] {
     return this.#versions.map(({ streams }) => streams);
@@ -77,8 +93,15 @@ export class StreamVersions {
   add(revision: number): void {
     this.#versions.push({ revision, streams: this.resolver.snapshot() });
     if (this.#versions.length <= VERSIONS_MAX) return;
+    if (this.#hasActive && (this.#disputed?.filters.length ?? 0) < DISPUTED_FILTERS_MAX) {
+      const [active, dropped, successor] = this.#versions;
+      this.#versions.splice(1, 1);
+      this.#dispute([...passingFilters(dropped.streams, active.streams, successor.streams)], successor.revision);
+      return;
+    }
     this.#versions = this.#versions.slice(-2);
     this.#hasActive = false;
+    this.#disputed = null;
   }
 
   /** Forgets the versions before this one. @returns false if it is forgotten itself. */
@@ -86,35 +109,46 @@ export class StreamVersions {
     const at = this.#versions.findLastIndex((version) => version.revision === revision);
     if (at < 0) return false;
     this.#versions = this.#versions.slice(at);
+    if (revision >= this.#disputedBefore) this.#disputed = null;
     this.#hasActive = true;
     return true;
   }
 
-  /** Describes the active version for a shard that knows only the latest. Null if there is none, or if other streams have changed too. */
+  /** Describes the active version for a shard that knows only the latest. Null if there is none. */
   describeActive(): ActiveVersion | null {
     if (!this.#hasActive) return null;
-    const added = new Map(Array.from(this.#latest.streams.streams, (stream) => [stream.id, routingOf(stream)]));
-    const [active] = this.#versions;
-    for (const stream of active.streams.streams) {
-      if (added.get(stream.id) !== routingOf(stream)) return null;
-      added.delete(stream.id);
-    }
-    return { revision: active.revision, latest: this.revision, added: [...added.keys()] };
+    const versions = this.#versions;
+    const [active] = versions;
+    const [before, now] = [streamsById(active.streams), streamsById(this.#latest.streams)];
+    const disputed = new DisputedTopics();
+    disputed.add(this.#disputed?.filters ?? []);
+    for (let at = 1; at < versions.length - 1; at += 1)
+      disputed.add(passingFilters(versions[at].streams, active.streams, versions[at + 1].streams));
+    return {
+      revision: active.revision,
+      latest: this.revision,
+      added: [...now.keys()].filter((id) => !routesAlike(now.get(id), before.get(id))),
+      former: [...before.values()].filter((stream) => !routesAlike(stream, now.get(stream.id))),
+      disputed: disputed.filters,
+    };
   }
 
   /** Takes the active version from another shard, unless this one has its own or knows another latest version. */
-  adopt({ revision, latest, added }: ActiveVersion): void {
-    if (this.#hasActive || latest !== this.revision || this.activate(revision)) return;
-    const streams = this.resolver.snapshot();
-    const addedIds = new Set(added);
-    streams.update([...streams.streams].filter(({ id }) => !addedIds.has(id)));
-    this.#versions.unshift({ revision, streams });
-    this.#hasActive = true;
+  adopt({ revision, latest, added, former = [], disputed = [] }: ActiveVersion): void {
+    if (this.#hasActive || latest !== this.revision) return;
+    if (!this.activate(revision)) {
+      const streams = this.resolver.snapshot();
+      const addedIds = new Set(added);
+      streams.update([...[...streams.streams].filter(({ id }) => !addedIds.has(id)), ...former]);
+      this.#versions.unshift({ revision, streams });
+      this.#hasActive = true;
+    }
+    this.#dispute(disputed, latest);
   }
 
   /** @param log the topic's log by the latest version. */
   isMoving(routing: string, log: LogTarget): boolean {
-    if (!this.#hasActive) return true;
+    if (!this.#hasActive || this.#disputed?.has(routing) === true) return true;
     for (let at = 0; at < this.#versions.length - 1; at += 1) {
       const before = this.#versions[at].streams.resolve(routing);
       if (before?.stream !== log.stream || before.partition !== log.partition) return true;
@@ -171,6 +205,13 @@ export class StreamVersions {
     };
   }
 
+  #dispute(filters: readonly TenantFilter[], beforeRevision: number): void {
+    if (filters.length === 0) return;
+    this.#disputed ??= new DisputedTopics();
+    this.#disputed.add(filters);
+    this.#disputedBefore = Math.max(this.#disputedBefore, beforeRevision);
+  }
+
   get #latest(): Version {
     return this.#versions[this.#versions.length - 1];
   }
@@ -186,9 +227,4 @@ export class StreamVersions {
     const log = version.streams.resolve(filter);
     return log === null ? NO_GROUPS : [log.group];
   }
-}
-
-/** The fields of a stream that decide which topics go to which of its partitions. */
-function routingOf({ filters, priority = 0, key, partitions }: StreamDefinition): string {
-  return JSON.stringify([filters, priority, key, partitions]);
 }

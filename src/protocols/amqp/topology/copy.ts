@@ -1,5 +1,6 @@
 import type { GroupId } from '../../../journal/ports.js';
-import { LOAD, type Page, type TopologyHost, type Update } from './requests.js';
+import { Borrower, Lender, type Snapshot } from './lending.js';
+import { LOAD, type LoadRequest, type Page, type TopologyHost, type Update } from './requests.js';
 import type { RowChange } from './rows.js';
 import { TopologyState } from './state.js';
 
@@ -25,6 +26,8 @@ export class TopologyCopy {
   readonly #host: TopologyHost;
   readonly #home: GroupId;
   readonly #onChanged: () => void;
+  readonly #borrower: Borrower;
+  readonly #lender = new Lender();
   #revision = 0;
   #isCurrent = false;
   #loading: Loading | null = null;
@@ -35,6 +38,7 @@ export class TopologyCopy {
     this.#host = host;
     this.#home = home;
     this.#onChanged = onChanged;
+    this.#borrower = new Borrower(host, (snapshot) => this.#onBorrowed(snapshot));
   }
 
   /** The home does not wait for a front that it cannot reach. A home that is down changes nothing, so the copy is used again. */
@@ -43,13 +47,34 @@ export class TopologyCopy {
     return this.#isCurrent && (peers.isReachable(this.#home) || peers.isDown(this.#home));
   }
 
+  /** The home is down, and no other front has a copy to lend. */
+  get isUnavailable(): boolean {
+    return !this.#isCurrent && this.#host.peers.isDown(this.#home) && (this.#borrower.hasFailed || !this.#host.mayBorrow());
+  }
+
+  /** The revision that this front can lend; null if its copy may have missed an update. */
+  get offer(): number | null {
+    return this.#isCurrent ? this.#revision : null;
+  }
+
+  lend(request: LoadRequest): Page | null {
+    return this.#isCurrent ? this.#lender.readPage({ state: this.state, revision: this.#revision }, request) : null;
+  }
+
   onTick(): void {
     if (!this.#isCurrent && this.#asked === null && this.#host.isEnabled()) this.reload();
+    this.maybeBorrow();
+  }
+
+  maybeBorrow(): void {
+    if (!this.#isCurrent && this.#host.peers.isDown(this.#home) && this.#host.mayBorrow()) this.#borrower.proceed(this.#revision);
   }
 
   reload(): void {
     this.#isCurrent = false;
     this.#loading = null;
+    this.#borrower.cancel();
+    this.#lender.forgetReaders();
     this.#ask();
   }
 
@@ -111,8 +136,21 @@ export class TopologyCopy {
       this.state = loading.state;
       this.version += 1;
     }
+    this.#becomeCurrent(page.revision);
+  }
+
+  /** When the home is back, `reload` compares the revision with its own. */
+  #onBorrowed({ state, revision }: Snapshot): void {
+    if (this.#asked !== null) this.#host.peers.forget(this.#asked.ticket);
+    this.#asked = null;
+    this.state = state;
+    this.version += 1;
+    this.#becomeCurrent(revision);
+  }
+
+  #becomeCurrent(revision: number): void {
     this.#loading = null;
-    this.#revision = page.revision;
+    this.#revision = revision;
     this.#isCurrent = true;
     this.isSettled = true;
     this.#onChanged();

@@ -37,6 +37,8 @@ export interface TopologyHost {
   readonly isRestart: boolean;
   /** False while a node of the cluster has a version that does not know these requests. It never becomes false again. */
   isEnabled(): boolean;
+  /** Whether all nodes know `OFFER` and `BORROW`. */
+  mayBorrow(): boolean;
   turnBeganMs(): number;
   later(run: () => void): void;
 }
@@ -82,6 +84,10 @@ export const UPDATE: FrontKind<Update, true> = { name: 'amqp-topology-update', f
 export const SETTLED: FrontKind<number, never> = { name: 'amqp-topology-settled', feature: 'amqp' };
 /** The answer is the text with which the ids of the front's owners begin. */
 export const INCARNATION: FrontKind<null, string> = { name: 'amqp-topology-incarnation', feature: 'amqp' };
+/** The answer is the revision of the copy that the front routes by; null if it has none. See lending.ts. */
+export const OFFER: FrontKind<null, number | null> = { name: 'amqp-topology-offer', feature: 'outage-starts' };
+/** The answer is a page of the front's copy; null unless that copy has the requested revision. */
+export const BORROW: FrontKind<LoadRequest, Page | null> = { name: 'amqp-topology-borrow', feature: 'outage-starts' };
 
 /** A page or an update ends when it has so many rows or bytes, so that a front applies it in a few milliseconds. */
 export const MESSAGE_ROWS_MAX = 512;

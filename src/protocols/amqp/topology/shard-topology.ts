@@ -13,7 +13,7 @@ import { checkSizes } from './limits.js';
 import { frontOfOwner, ownerId } from './owners.js';
 import { checkPolicy } from './policies.js';
 import type { Change, OwnerId, QueueEntry, Topology, VhostView } from './ports.js';
-import { argumentsOf, CHANGE, INCARNATION, LOAD, SETTLED, type TopologyHost, UPDATE, withArguments } from './requests.js';
+import { argumentsOf, BORROW, CHANGE, INCARNATION, LOAD, OFFER, SETTLED, type TopologyHost, UPDATE, withArguments } from './requests.js';
 import type { RoutingParts } from './routing.js';
 import { RoutingBudget } from './routing-budget.js';
 import { failed } from './values.js';
@@ -66,6 +66,9 @@ export class ShardTopology implements Topology {
     });
     peers.serveFront(SETTLED, (revision) => this.#copy.onSettled(revision));
     peers.serveFront(INCARNATION, (_request, answer) => answer(this.#incarnation));
+    peers.serveFront(OFFER, (_request, answer) => answer(this.#copy.offer));
+    peers.serveFront(BORROW, (request, answer) => answer(this.#copy.lend(request)));
+    peers.onDown(() => this.#copy.maybeBorrow());
     peers.onNewLeader({
       before: (groups) => {
         if (groups.includes(this.#group)) this.#copy.reload();
@@ -78,9 +81,9 @@ export class ShardTopology implements Topology {
     return this.#copy.isReady;
   }
 
-  /** This shard has no copy, and the lane that could send one is down. */
+  /** This shard has no copy, the home is down, and no other front can lend one. */
   get isUnavailable(): boolean {
-    return !this.isReady && this.#host.peers.isDown(this.#group);
+    return this.#copy.isUnavailable;
   }
 
   get mustYield(): boolean {

@@ -13,7 +13,7 @@ const ROWLESS_GRAPHS_MAX = 1024;
 
 const SHARED_MAX = 256;
 
-type Item = Exchange | Queue | Binding | Policy;
+export type Item = Exchange | Queue | Binding | Policy;
 
 interface QueueShape extends Applied {
   readonly type: QueueType;

@@ -80,7 +80,7 @@ class FilterRig {
       },
     };
     const whenTold = (_home: GroupLog, done: () => void): void => void (this.untold?.push(done) ?? done());
-    const changesHost = { ...host, homes: { whenTold }, journal: shardJournal, watches: this.watches };
+    const changesHost = { ...host, homes: { whenTold }, journal: shardJournal, watches: this.watches, features: { has: () => true } };
     this.#host = changesHost;
     this.changes = new StreamChanges(changesHost);
     this.home = journal.groups[0];

@@ -46,8 +46,8 @@ export class TopicGroups implements FilterPlacement {
   }
 
   storesOf(filter: string): readonly GroupId[] {
-    // Without an active version, other shards may publish by streams that this one has never seen.
-    if (!this.#versions.hasActive) return this.#layout.allGroups;
+    // Other shards may publish by streams that this one has never seen, or has forgotten.
+    if (!this.#versions.isComplete) return this.#layout.allGroups;
     return unionOf(this.#versions.all.map((streams) => this.storesBy(streams, filter)));
   }
 
