@@ -41,7 +41,7 @@ test('copied directory: the copy refuses the store, and the original keeps it th
   const folder = mkdtempSync(join(TEST_DISK, 'robustmq-copied-'));
   const store = join(folder, 'store');
   mkdirSync(store);
-  const settings = [...TIERING, 'runtime.shards=1', 'alarms.hold=0', `storage.remote.url=file://${store}`];
+  const settings = [...TIERING, 'alarms.hold=0', `storage.remote.url=file://${store}`];
   const brokers = ['original', 'copy', 'moved'].map((name) => new BrokerProcess({ dataPath: join(folder, name), settings }));
   const [original, copy, moved] = brokers;
   context.after(() => Promise.all(brokers.map((broker) => broker.dispose())).then(() => rmSync(folder, { recursive: true })));
@@ -101,12 +101,10 @@ test('copied directory: every node of a copied cluster refuses the store, also o
     await untilUploaded(first);
     await Promise.all(nodes.map((node) => node.stop()));
     for (const { dataPath } of nodes) cpSync(dataPath, `${dataPath}-copy`, { recursive: true });
+    const newestClaim = (): number => Math.max(...readdirSync(join(store, 'claims/00000001')).map((name) => Number(name) || 0));
+    const claimOfCopies = newestClaim();
     await Promise.all([first.start(), second.start()]);
-    await eventually('every lane has a leader', async () => (await first.lanes()).lanes.every(({ leader }) => leader !== null), WAIT_MS);
-    const isWhole = (name: string): boolean => !name.endsWith('.tmp');
-    const count = partsIn(store).filter(isWhole).length;
-    await publish(first, 40, 80);
-    await eventually('a new object is uploaded', () => partsIn(store).filter(isWhole).length > count, WAIT_MS);
+    await eventually('the original has claimed the store again', () => newestClaim() > claimOfCopies + 1, WAIT_MS);
     const refusals = (): number[] => nodes.map(({ log }) => log.filter(({ event }) => event === 'storage.foreign').length);
     assert.deepEqual(refusals(), [0, 0, 0]);
 
@@ -115,8 +113,8 @@ test('copied directory: every node of a copied cluster refuses the store, also o
     await eventually('every node has refused the store', () => refusals().every((count) => count > 0), WAIT_MS);
 
     await swapWithCopies();
-    await publish(first, 80, 120);
+    await publish(first, 40, 80);
     await untilUploaded(first);
-    await expectRecords(first, 120);
+    await expectRecords(first, 80);
     assert.deepEqual(refusals(), [1, 1, 1]);
   }));

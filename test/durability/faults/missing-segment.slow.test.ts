@@ -13,6 +13,7 @@ const COUNT = 700;
 
 /** Starts a node with one lane, and fills several segments. */
 async function startFilled(context: TestContext): Promise<BrokerProcess> {
+  // One shard: the records are in lane 0.
   const broker = await BrokerProcess.start(context, 'runtime.shards=1', 'journal.segment_bytes=1MiB');
   await said(broker, 'stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1');
   await publish(broker, 0, COUNT);
@@ -72,7 +73,7 @@ test('missing segment: a split waits until the loss is reported, and neither it 
   await broker.stop();
   const [, path] = segmentsOf(broker);
   rmSync(path);
-  broker.set('runtime.shards=2');
+  broker.set('runtime.shards=3');
   await broker.start();
   await expectAlarm(broker, path);
   await broker.kill();
