@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { run, said } from '../clients/run-ctl.js';
@@ -69,6 +69,9 @@ test('copied directory: the copy refuses the store, and the original keeps it th
   await untilUploaded(moved);
   await expectRecords(moved, 920);
   await moved.stop();
+  const audit = join(moved.dataPath, 'audit');
+  const audited = readdirSync(audit).map((file) => readFileSync(join(audit, file), 'utf8'));
+  assert.deepEqual([/history/.test(audited.join()), /store-claims/.test(audited.join())], [true, false]);
 
   await copy.start();
   await expectRefusal(copy, store);

@@ -6,7 +6,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
 import { AuditLog } from '../../telemetry/audit/audit-log.js';
 import type { ThreadCatalogue } from '../threads/thread-catalogue.js';
-import { AUDITED_KINDS, type AuditedRequest, isSessionKey, recordOf, type WitnessedChange } from './audited-changes.js';
+import { AUDITED_KINDS, type AuditedRequest, isUnauditedKey, recordOf, type WitnessedChange } from './audited-changes.js';
 import { boundedEntry } from './bounded-entry.js';
 
 const QUEUE_MAX = 10_000;
@@ -32,7 +32,7 @@ export class AuditTrail {
     this.#record('node.started', { node: parts.settings().node.id });
     for (const kind of AUDITED_KINDS)
       parts.catalogue.follow(kind, (change) => {
-        if (change !== 'reset' && !isSessionKey(change.key)) this.#record(...recordOf(change));
+        if (change !== 'reset' && !isUnauditedKey(change.key)) this.#record(...recordOf(change));
       });
   }
 

@@ -2,7 +2,7 @@ import { auditedCommand } from '../../metadata/catalogue/command-codec.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 import { VALUE_FORMS } from '../../metadata/catalogue/record-forms.js';
 import type { ChangeOf } from '../../metadata/catalogue/resource-tables.js';
-import { SESSION_PREFIX } from '../../metadata/cluster-records.js';
+import { SESSION_PREFIX, STORE_CLAIMS_KEY } from '../../metadata/cluster-records.js';
 
 /* The audit entries for changes of the catalogue. Secret fields are marked on their forms, in metadata/catalogue/record-forms.ts. */
 
@@ -45,9 +45,9 @@ export const AUDITED_KINDS = [
 
 type AuditedKind = (typeof AUDITED_KINDS)[number];
 
-/** The dashboard's sessions are stored as settings, but a sign-in has an entry of its own. */
-export function isSessionKey(key: object): boolean {
-  return 'key' in key && String(key.key).startsWith(SESSION_PREFIX);
+/** Two kinds of settings are left out: the dashboard's sessions, since a sign-in has an entry of its own, and the claims to the store. */
+export function isUnauditedKey(key: object): boolean {
+  return 'key' in key && (String(key.key).startsWith(SESSION_PREFIX) || key.key === STORE_CLAIMS_KEY.key);
 }
 
 /** Returns the event and the fields of the entry for a written or deleted record. */
