@@ -7,7 +7,7 @@ import type { StreamResolver } from '../streams/stream-resolver.js';
 import { DisputedTopics, passingFilters, routesAlike, streamsById, type TenantFilter } from './disputed-topics.js';
 import { filtersOfStream, WildcardGroups } from './wildcard-groups.js';
 
-/** Each version keeps the streams' lookup tables alive. Beyond this limit, the oldest one after the active version is reduced to filters. */
+/** Each version keeps the streams' lookup tables alive. Beyond this limit, the oldest inactive ones are reduced to filters. */
 const VERSIONS_MAX = 64;
 /** Beyond this many of those filters, the active version is forgotten too, and every topic counts as moving. */
 const DISPUTED_FILTERS_MAX = 100_000;
@@ -33,7 +33,7 @@ interface Version {
   memoryFilters?: readonly (readonly [tenant: string, levels: readonly string[]])[];
 }
 
-/** The active version is the version `latest` without the `added` streams, and with the `former` ones. It crosses between nodes, and is stored. */
+/** The active version is `latest` without the `added` streams, and with the `former` ones. It crosses between nodes, and is stored. */
 export interface ActiveVersion {
   readonly revision: number;
   readonly latest: number;
