@@ -1,3 +1,4 @@
+import type { LogIndex } from '../../raft/messages.js';
 import { type SegmentId, StoreError } from '../../storage/ports.js';
 import { checkCopy } from './copy-check.js';
 import type { Damage } from './damage.js';
@@ -12,12 +13,18 @@ export class CopyGuard {
   readonly #copy: LaneCopy;
   readonly #log: ReplicaLog;
   readonly #damage: Damage;
+  /**
+   * The store was changed outside the Raft log, and is whole again when the log is applied up to here. A removal that went ahead may have
+   * taken records that a rewrite has moved. It is infinite until a leader has named its commit index.
+   */
+  #aheadUntil: LogIndex;
 
   /** @throws StoreError if the table or the Raft log has lost writes. */
   constructor(copy: LaneCopy, log: ReplicaLog, damage: Damage, isOnlyCopy: boolean) {
     this.#copy = copy;
     this.#log = log;
     this.#damage = damage;
+    this.#aheadUntil = log.inventory?.isFilling === true && !isOnlyCopy ? Number.POSITIVE_INFINITY : 0;
     if (isTableBehind(copy.store, log)) throw new TableBehind();
     const { lost, isLogBehind } = checkCopy(copy, log);
     if (isLogBehind) throw new StoreError('corrupt', 'the Raft log has lost entries that were already applied');
@@ -31,12 +38,30 @@ export class CopyGuard {
   takeInventory(): Inventory {
     const { segments, lost, writtenOff } = this.#damage;
     const isLost = (id: SegmentId): boolean => lost.has(id) || !(this.#copy.has(id) || writtenOff.has(id));
-    this.#log.inventory = this.#copy.inventory([...segments].filter(isLost));
+    const inventory = this.#copy.inventory([...segments].filter(isLost));
+    this.#log.inventory = this.#log.applied.index < this.#aheadUntil ? { ...inventory, isFilling: true } : inventory;
     return this.#log.inventory;
+  }
+
+  /** Segments were removed ahead of the Raft log. */
+  onRemovedAhead(): void {
+    this.#aheadUntil = Number.POSITIVE_INFINITY;
+  }
+
+  /** A leader, which may be this node, has committed every removal that went ahead by this index. */
+  onLeader(commit: LogIndex): void {
+    if (this.#aheadUntil === Number.POSITIVE_INFINITY) this.#aheadUntil = commit;
+  }
+
+  /** A fill has made the store whole. */
+  onFilled(): void {
+    this.#aheadUntil = 0;
+    this.takeInventory();
   }
 
   /** Calls back when the stored inventory allows a fill to add to the store, and to remove the given segments. */
   prepareFill(going: readonly SegmentId[], done: () => void): void {
+    if (going.length > 0) this.onRemovedAhead();
     this.#log.inventory = going.reduce(withoutSegment, { ...this.takeInventory(), isFilling: true });
     this.#log.append([], done);
   }

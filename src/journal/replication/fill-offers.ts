@@ -92,7 +92,7 @@ export class FillOffers {
     this.#offer = null;
     if (offer.term < node.term) return;
     assert(node.role !== 'leader', 'a leader is never filled');
-    copyGuard.takeInventory();
+    copyGuard.onFilled();
     if (log.isEmpty) log.votesFrom = Math.max(log.votesFrom, commit);
     host.log.info('lane.filled', "this node's copy of a lane is filled, and catches up from the log", { index: mark.index });
     node.step({ ...offer, snapshot: snapshotOf({ ...mark, chunkCount: 0, bytes: 0, checksum: 0 }) });

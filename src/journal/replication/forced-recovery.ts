@@ -17,7 +17,7 @@ export interface CopyFacts {
   /** The number of lanes after the last split that the copy has applied; 0 if there was none. */
   readonly lanes: number;
   readonly voters: readonly NodeId[];
-  /** No damage is known, and the copy has caught up since it was last filled. */
+  /** No damage is known, and the copy has caught up since it was last filled or has removed segments ahead of its log. */
   readonly isIntact: boolean;
 }
 
@@ -30,7 +30,7 @@ export function factsOf(copy: LaneCopy, log: ReplicaLog, damage: Damage): CopyFa
     generation: Math.max(generationOfTerm(log.hardState.term), storedGeneration(copy.store.table)),
     lanes: readSplit(copy.store.table).to,
     voters: log.configuration.voters,
-    isIntact: !log.isEmpty && !damage.isFound && lastIndex >= log.votesFrom,
+    isIntact: !log.isEmpty && !damage.isFound && log.inventory?.isFilling !== true && lastIndex >= log.votesFrom,
   };
 }
 

@@ -36,5 +36,6 @@ export async function releaseLane(
     const error = await new Promise<StoreError | null>((resolve) => splitter.apply(operation, log.configuration, resolve));
     if (error !== null) throw error;
   }
-  return hasTable && lost.size === 0 && !log.isEmpty && !log.hasLostRecords && log.lastIndex >= log.votesFrom;
+  const isFilled = log.inventory?.isFilling !== true;
+  return hasTable && isFilled && lost.size === 0 && !log.isEmpty && !log.hasLostRecords && log.lastIndex >= log.votesFrom;
 }

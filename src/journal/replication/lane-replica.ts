@@ -26,6 +26,7 @@ import type { ReplicaLog } from './replica-log.js';
 import { RestWatch } from './rest-watch.js';
 import { isSplitData } from './split-row.js';
 import { Splitter } from './splitter.js';
+import { trimLog } from './trim-log.js';
 import { VoteGuard } from './vote-guard.js';
 import { WriteWatch } from './write-watch.js';
 
@@ -188,7 +189,7 @@ export class LaneReplica {
       const isSettled =
         this.lead === null ? !this.#fills.isPending && !this.room.isOutOfRoom : this.lead.isServing && this.lead.followers.areSettled;
       this.rest.onTick(isSettled && this.#applier.isIdle && !this.damage.isFound && this.writes.pace !== 'late');
-      if (!this.#isStopped) this.#trimLog();
+      if (!this.#isStopped) trimLog(this.#log, this.copy, this.lead?.followers ?? null, limits, this.room.isDiskLow);
     });
   }
 
@@ -202,15 +203,6 @@ export class LaneReplica {
     }
     const needsRoom = this.room.isOutOfRoom || this.#applier.isStalled;
     if (needsRoom && node.role === 'follower' && node.leader !== 0 && !this.#filler.isRunning) this.#pruner.maybeAsk(node.leader);
-  }
-
-  #trimLog(): void {
-    const { limits } = this.#host;
-    const { isDiskLow } = this.room;
-    const followers = this.lead?.followers;
-    const wantedFrom = (isDiskLow ? followers?.wantedSoonFrom : followers?.wantedFrom) ?? Number.POSITIVE_INFINITY;
-    const keepsMore = followers?.isAnyFilling === true && !isDiskLow;
-    this.#log.trim(wantedFrom, keepsMore ? limits.logSegmentsWhileFilling : limits.logSegmentsMax, isDiskLow);
   }
 
   /** Stops the copy, voids its Raft log and sets its damaged segments aside. Opened again, it is filled. Its term and vote stay. */
@@ -281,11 +273,13 @@ export class LaneReplica {
     const { type, from, term, commit, snapshot } = message;
     if (VOTING.has(type) && !this.#mayVote) return;
     if (!this.#voteGuard.admits(message, this.#node.term)) return;
-    if (type === 'append' && term >= this.#node.term && !this.room.admits(message)) return;
+    const isCurrentAppend = type === 'append' && term >= this.#node.term;
+    if (isCurrentAppend) this.#copyGuard.onLeader(commit);
+    if (isCurrentAppend && !this.room.admits(message)) return;
     if (type === 'heartbeat-response' || message.isReject) this.#outbox.expectProbe(from);
     this.lead?.followers.onHeard(from);
     this.rest.onHeard(from);
-    if (type === 'append' && term >= this.#node.term && !this.#filler.isRunning) this.#gaps.onLeader(term, commit);
+    if (isCurrentAppend && !this.#filler.isRunning) this.#gaps.onLeader(term, commit);
     // A heartbeat names only entries that this copy has acknowledged. The core stops voting if they are gone, but forgets that at a restart.
     if (type === 'heartbeat' && !this.#log.isEmpty && commit > Math.max(this.#node.lastIndex, this.#log.votesFrom)) {
       this.#log.votesFrom = commit;
@@ -326,6 +320,7 @@ export class LaneReplica {
     assert(!this.#log.isEmpty, 'a copy without a Raft log is never elected');
     this.#host.log.info('lane.leading', 'this node was elected leader of a lane', { term: node.term });
     this.#voteGuard.onElected();
+    this.#copyGuard.onLeader(node.lastIndex);
     this.lead = new Lead({
       host: this.#host,
       node,

@@ -1,11 +1,11 @@
 import { decodeMark } from '../../raft/driver/snapshot-mark.js';
 import type { NodeId } from '../../raft/messages.js';
-import type { SegmentId, StoreError } from '../../storage/ports.js';
+import { type SegmentId, StoreError } from '../../storage/ports.js';
 import type { CopyGuard } from './copy-guard.js';
 import type { LaneCopy } from './lane-copy.js';
 import type { FillAnswer, ReplicaHost } from './ports.js';
 import type { ReplicaLog } from './replica-log.js';
-import { readSplit } from './split-row.js';
+import { readSplit, splitOperation } from './split-row.js';
 
 const ASK_MS = 1000;
 /** With less free space, a record of the Raft log may not fit until something has been removed. */
@@ -45,14 +45,22 @@ export class Pruner {
     network.tell(leader, { kind: 'fill', ticket: this.#ticket, request: { kind: 'manifest' }, copiedBytes: 0, totalBytes: 0 });
   }
 
-  /** @throws StoreError. */
   onAnswer(ticket: number, answer: FillAnswer): void {
+    try {
+      this.#prune(ticket, answer);
+    } catch (error) {
+      if (!(error instanceof StoreError)) throw error;
+      this.#parts.onFault(error);
+    }
+  }
+
+  #prune(ticket: number, answer: FillAnswer): void {
     const { copy, log, guard, host, isQuiet } = this.#parts;
     if (ticket !== this.#ticket || answer.kind !== 'manifest' || !isQuiet()) return;
     this.#ticket = null;
     const { applied } = log;
-    // A new leader may not have applied the creation of a segment yet. After a split, the new lanes need segments that this one has removed.
-    if (decodeMark(answer.mark).index < applied.index || (answer.lanes ?? 0) !== readSplit(copy.store.table).to) return;
+    // A new leader may not have applied the creation of a segment yet.
+    if (decodeMark(answer.mark).index < applied.index || !this.#knowsSplit(answer)) return;
     const listed = new Set(answer.segments.map(([id]) => id));
     const going = copy.list().flatMap(({ id }) => (listed.has(id) ? [] : [id]));
     if (going.length === 0) return;
@@ -64,10 +72,23 @@ export class Pruner {
       });
   }
 
+  /**
+   * The new lanes of a split need segments that this lane has removed since. So a copy that has missed the split first notes it, as a fill
+   * does. It then never makes those lanes, and they are filled instead.
+   */
+  #knowsSplit({ lanes = 0, paused }: FillAnswer): boolean {
+    const { copy } = this.#parts;
+    const own = readSplit(copy.store.table).to;
+    // After a failure, the next answer tries again.
+    if (lanes > own && paused === undefined) copy.apply(splitOperation({ from: 0, to: lanes }), () => {});
+    return lanes === own;
+  }
+
   #remove(segments: readonly SegmentId[]): void {
     const { copy, log, guard, host, onRemoved, onFault } = this.#parts;
     const faults: StoreError[] = [];
     onRemoved();
+    guard.onRemovedAhead();
     for (const segment of segments) copy.apply({ kind: 'remove', segment }, (error) => error !== null && faults.push(error));
     if (faults.length > 0) {
       onFault(faults[0]);

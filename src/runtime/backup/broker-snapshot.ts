@@ -54,7 +54,10 @@ export class BrokerSnapshot {
   async take(
     held: HeldData | null = null,
   ): Promise<{ readonly extents: readonly SnapshotExtent[]; readonly catalogue: CatalogueSnapshot }> {
-    if (this.shape.split !== undefined) throw new SnapshotLost('the lanes are being split');
+    if (this.shape.split !== undefined)
+      throw new SnapshotLost(
+        'the lanes are being split; if that lasts, free space on the nodes that cluster.split-postponed names in the log',
+      );
     await this.#until('pin', 'a checkpoint or a compaction');
     this.#renewal = setInterval(() => void this.#tryAll('renew'), RENEW_MS).unref();
     if (held !== null) await this.#sendHeld(held);

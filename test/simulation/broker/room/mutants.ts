@@ -22,7 +22,7 @@ export const ROOM_MUTANTS: readonly BrokerMutant[] = [
     find: '!this.room.admits(message)',
     replace: 'false',
     faults: ['break-link'],
-    seed: 1,
+    seed: 10,
   },
   {
     name: 'split asks for one free byte',

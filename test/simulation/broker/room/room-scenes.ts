@@ -30,6 +30,8 @@ const REST_MS = 3500;
 /** Each lane keeps an open segment, the last sealed one, its table and a short Raft log. */
 const LANE_SLACK_BYTES = 320 * KIB;
 const DISK_FACTOR_MAX = 1.3;
+/** Records take this much more on the disk than their values. */
+const WRITTEN_FACTOR = 1.05;
 
 class Unrecovered extends Error {}
 
@@ -118,6 +120,8 @@ export class RoomScene {
     cluster.take({ kind: 'split-lanes', factor: 3, kills: 0, atMs: 0 });
     await this.#expectRest();
     const lost = cluster.nodes[random.below(3)];
+    const healthyBytes = diskOf(lost).dataBytes;
+    const storedBefore = this.#bulk.storedBytes;
     lost.kill(true, 0);
     lost.lanes.clear();
     lost.logVersions.clear();
@@ -134,9 +138,9 @@ export class RoomScene {
       isFilled = true;
       return writing;
     });
-    const healthyBytes = Math.min(...cluster.nodes.flatMap((node) => (node === lost ? [] : [diskOf(node).dataBytes])));
-    const { dataBytesMax } = diskOf(lost);
-    expect(dataBytesMax <= DISK_FACTOR_MAX * healthyBytes, `a fill needs too much room: ${dataBytesMax} bytes for ${healthyBytes}`);
+    // The other disks are no measure, because a wrong fill can make them grow too.
+    const neededBytes = diskOf(lost).dataBytesMax - WRITTEN_FACTOR * (this.#bulk.storedBytes - storedBefore);
+    expect(neededBytes <= DISK_FACTOR_MAX * healthyBytes, `a fill needs too much room: ${neededBytes} bytes for ${healthyBytes}`);
     await this.#expectRest();
     await this.#expectReadable(this.#bulk);
   }
