@@ -11,6 +11,7 @@ import { eventually } from '../resilience/deadline.js';
 const MIB = 2 ** 20;
 const RESERVE_MIB = 32;
 const DISK_MIB = [260, 180, 140];
+// One shard: up to five nodes share one machine, and each lane takes 4 MiB of a small disk.
 const SETTINGS = ['runtime.shards=1', `journal.free_space_min=${RESERVE_MIB}MiB`, 'journal.segment_bytes=8MiB'];
 const PAYLOAD = 'x'.repeat(200_000);
 const TOPICS = 12;

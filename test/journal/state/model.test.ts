@@ -13,8 +13,9 @@ import { FakeTableStore } from '../fake-table-store.js';
 */
 
 const SECONDS = Number(process.env.FUZZ_SECONDS ?? 0.5);
-/** However long they take: checkpoints and removed segments are among them. */
+/** These are played however long they take. Few histories remove a segment, so more follow until one has. */
 const HISTORIES_MIN = 20;
+const HISTORIES_MAX = 500;
 const STEPS = 400;
 const TABLES = ['sessions', 'cursors', 'ü'];
 
@@ -162,7 +163,7 @@ test(`tables: random histories end as a Map says (seed ${TEST_SEED})`, () => {
   const deadline = performance.now() + SECONDS * 1000;
   let portions = 0;
   let removed = 0;
-  for (let seed = TEST_SEED; seed < TEST_SEED + HISTORIES_MIN || performance.now() < deadline; seed += 1) {
+  for (let seed = TEST_SEED; seed < TEST_SEED + (removed > 0 ? HISTORIES_MIN : HISTORIES_MAX) || performance.now() < deadline; seed += 1) {
     const history = new History(new SeededRandom(seed));
     let step = 0;
     try {

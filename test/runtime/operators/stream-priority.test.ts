@@ -52,7 +52,7 @@ test('stream priority: a reload that changes only the priority takes effect', as
   assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
 });
 
-test('stream priority: a change holds the topics that it moves, and is not described as an added stream', async () => {
+test('stream priority: a change holds the topics that it moves, also on a shard that adopts the active version', async () => {
   const { streams } = new OneCatalogue();
   await streams.takeSettings([SAFETY, READINGS]);
   const resolver = new StreamResolver(PLACEMENT, streams.all);
@@ -64,7 +64,10 @@ test('stream priority: a change holds the topics that it moves, and is not descr
   const isMoving = (topic: string): boolean => versions.isMoving(topic, resolver.resolve(topic) ?? assert.fail());
   assert.deepEqual([isMoving('plant/1/alarm'), isMoving('plant/1/heat')], [true, false]);
   assert.equal(versions.hasNewGroups('plant/1/alarm'), true);
-  assert.equal(versions.describeActive(), null);
+  const adopter = new StreamVersions(resolver, 2, { onDisk: [], all: [] });
+  adopter.adopt(versions.describeActive() ?? assert.fail());
+  const isMovingThere = (topic: string): boolean => adopter.isMoving(topic, resolver.resolve(topic) ?? assert.fail());
+  assert.deepEqual([isMovingThere('plant/1/alarm'), isMovingThere('plant/1/heat')], [true, false]);
 });
 
 test('stream priority: it is refused until every node knows it', async (context) => {

@@ -15,6 +15,7 @@ const SESSION = {
 function openFront() {
   const answers: ((groups: CountedGroup[]) => void)[] = [];
   const peers = {
+    hasSplitSince: () => false,
     byLeader: (items: unknown[]) => [items],
     ask: (_kind: unknown, _group: number, _request: unknown, answer: (groups: CountedGroup[]) => void) => answers.push(answer),
   };
