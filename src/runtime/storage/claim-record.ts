@@ -16,8 +16,8 @@ import { type Claim, isSameClaim } from './claim-objects.js';
 
 /** A node with a wrong URL has a chain of its own, which must not displace that of the other nodes. */
 const CHAINS_MAX = 16;
-/** Limits the claims of one chain that were recorded, but may never have reached the store. */
-const ATTEMPTS_MAX = 32;
+/** Limits the earlier claims of one chain. Some never reached the store, and others are still the newest in a copy of the store. */
+const EARLIER_CLAIMS_MAX = 64;
 /** Limits the proposals of one request, which are repeated when another node has changed the record first. */
 const PROPOSALS_MAX = 16;
 const RECORD = z.array(z.object({ chain: z.string(), number: z.number(), token: z.string() }));
@@ -48,7 +48,7 @@ export async function answerClaimRequest(metadata: ClaimCatalogue, { newest, nex
       const record = metadata.catalogue.reader.get('setting', STORE_CLAIMS_KEY);
       const { data: claims = [] } = RECORD.safeParse(JSON.parse(record?.value ?? '[]'));
       const isOwn = newest === null || claims.some((claim) => isSameClaim(claim, newest));
-      if (isOwn && next === null) return 'own';
+      if (isOwn && (next === null || claims.some((claim) => isSameClaim(claim, next)))) return 'own';
       if (!isOwn && isCurrent) return 'foreign';
       // This node's copy may lag behind the node that made the claim. Writing the record unchanged brings the copy up to date.
       const value = JSON.stringify(isOwn && next !== null ? withClaim(claims, newest, next) : claims);
@@ -63,15 +63,14 @@ export async function answerClaimRequest(metadata: ClaimCatalogue, { newest, nex
   return 'unavailable';
 }
 
-/** Keeps every claim of the chain that is the newest in the store, or may still become it. */
 function withClaim(claims: readonly Claim[], newest: Claim | null, next: Claim): Claim[] {
   const others = claims.filter(({ chain }) => chain !== next.chain);
   const keptChains = new Set([...new Set(others.map(({ chain }) => chain))].slice(1 - CHAINS_MAX));
-  const attempts = claims.filter((claim) => claim.chain === next.chain && claim.number >= next.number && !isSameClaim(claim, next));
+  const earlier = claims.filter((claim) => claim.chain === next.chain && !isSameClaim(claim, newest));
   return [
     ...others.filter(({ chain }) => keptChains.has(chain)),
+    ...earlier.slice(-EARLIER_CLAIMS_MAX),
     ...(newest === null ? [] : [newest]),
-    ...attempts.slice(-ATTEMPTS_MAX),
     next,
   ];
 }

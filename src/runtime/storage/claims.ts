@@ -28,6 +28,7 @@ const RENEW_MS = 5000;
 /** Limits the rounds of one check. A round is repeated only if another claim was created meanwhile. */
 const ROUNDS_MAX = 16;
 const DELETIONS_MAX = 8;
+const NO_CATALOGUE = 'the claim to the store cannot be checked or recorded, because the catalogue is unavailable';
 
 /** Asks the catalogue about a claim. It never rejects. */
 export type AskCatalogue = (request: ClaimRequest) => Promise<ClaimAnswer>;
@@ -131,8 +132,7 @@ export class Claims {
       const { newest, obsolete } = listing;
       const next = mustClaim || newest === null ? this.#successorOf(newest) : null;
       const answer = await askCatalogue({ newest, next, wasForeign: this.isForeign });
-      if (answer === 'unavailable')
-        throw new ObjectError('unavailable', 'the claim to the store cannot be checked or recorded, because the catalogue is unavailable');
+      if (answer === 'unavailable') throw requests.fail(call, new ObjectError('unavailable', NO_CATALOGUE));
       if (answer === 'own' && next === null) return this.#becomeOwn(call, newest, startMs);
       if (answer === 'own' && next !== null)
         await requests.retrying(call, (store, signal) => createClaim(store, this.identity, next, signal));
@@ -149,7 +149,7 @@ export class Claims {
       // The claim that another node has just made renews this node's as well, if the catalogue has it.
       if (this.#hasClaimed) mustClaim = false;
     }
-    throw new ObjectError('unavailable', 'the store did not keep the claim of this node');
+    throw requests.fail(call, new ObjectError('unavailable', 'the store did not keep the claim of this node'));
   }
 
   #becomeOwn(call: Call, claim: Claim | null, sinceMs: number): void {

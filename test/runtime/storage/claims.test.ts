@@ -149,6 +149,15 @@ test('claims: a node with another store, or one that cannot write, does not lock
   await catalogue.startNode(context, store).storage.upload('parts/new', [HELLO]);
 });
 
+test('claims: a broker that has used a copy of its store for a while keeps the store itself', async (context) => {
+  const [store, catalogue] = await usedStore(context);
+  const replica = new FaultyStore();
+  for (const [name, bytes] of store.objects) replica.objects.set(name, bytes);
+  for (let start = 0; start < 3; start += 1) await catalogue.startNode(context, replica).storage.upload(`parts/${start}`, [HELLO]);
+  await catalogue.startNode(context, store).storage.upload('parts/new', [HELLO]);
+  assert.deepEqual(namesIn(store, 'parts/'), ['parts/old', 'parts/new']);
+});
+
 test('claims: without a leader of the catalogue, a running node goes on and a new one waits', async (context) => {
   const [store, catalogue] = await usedStore(context);
   const running = catalogue.startNode(context, store);
