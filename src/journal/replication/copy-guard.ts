@@ -43,14 +43,16 @@ export class CopyGuard {
     return this.#log.inventory;
   }
 
-  /** Segments were removed ahead of the Raft log. */
-  onRemovedAhead(): void {
-    this.#aheadUntil = Number.POSITIVE_INFINITY;
+  /** The store is about to get the state that the Raft log has only at this index. */
+  goAhead(until: LogIndex): void {
+    this.#aheadUntil = Math.max(this.#aheadUntil, until);
   }
 
-  /** A leader, which may be this node, has committed every removal that went ahead by this index. */
+  /** A leader, which may be this node, has committed every removal that went ahead by this index. Nothing is writing to the store. */
   onLeader(commit: LogIndex): void {
-    if (this.#aheadUntil === Number.POSITIVE_INFINITY) this.#aheadUntil = commit;
+    if (this.#aheadUntil !== Number.POSITIVE_INFINITY) return;
+    this.#aheadUntil = commit;
+    this.takeInventory();
   }
 
   /** A fill has made the store whole. */
@@ -61,7 +63,6 @@ export class CopyGuard {
 
   /** Calls back when the stored inventory allows a fill to add to the store, and to remove the given segments. */
   prepareFill(going: readonly SegmentId[], done: () => void): void {
-    if (going.length > 0) this.onRemovedAhead();
     this.#log.inventory = going.reduce(withoutSegment, { ...this.takeInventory(), isFilling: true });
     this.#log.append([], done);
   }

@@ -42,7 +42,10 @@ export class FillOffers {
         network: host.network,
         splitter,
         hasLog: () => !log.isEmpty,
-        prepare: (going, done) => copyGuard.prepareFill(going, done),
+        prepare: (going, done) => {
+          if (going.length > 0) copyGuard.goAhead(Number.POSITIVE_INFINITY);
+          copyGuard.prepareFill(going, done);
+        },
         pace: host.pace,
         hasRoom: (bytes) => room.admitsFill(bytes),
       },

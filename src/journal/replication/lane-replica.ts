@@ -189,7 +189,7 @@ export class LaneReplica {
       const isSettled =
         this.lead === null ? !this.#fills.isPending && !this.room.isOutOfRoom : this.lead.isServing && this.lead.followers.areSettled;
       this.rest.onTick(isSettled && this.#applier.isIdle && !this.damage.isFound && this.writes.pace !== 'late');
-      if (!this.#isStopped) trimLog(this.#log, this.copy, this.lead?.followers ?? null, limits, this.room.isDiskLow);
+      if (!this.#isStopped) trimLog(this.#host, this.#log, this.copy, this.lead?.followers ?? null, this.room.isDiskLow);
     });
   }
 
@@ -226,6 +226,7 @@ export class LaneReplica {
     assert(!this.#filler.isWriting, 'a fill and the applier never write side by side');
     this.#log.applied = mark;
     if (this.lead !== null) this.#gaps.onLeader(this.lead.term, 0);
+    if (this.lead?.term === mark.term) this.#copyGuard.onLeader(mark.index);
     for (const segment of this.#gaps.takeLost(mark)) this.damage.noteLost(segment);
     this.#copyGuard.takeInventory();
     this.#wantTurn();
@@ -274,7 +275,7 @@ export class LaneReplica {
     if (VOTING.has(type) && !this.#mayVote) return;
     if (!this.#voteGuard.admits(message, this.#node.term)) return;
     const isCurrentAppend = type === 'append' && term >= this.#node.term;
-    if (isCurrentAppend) this.#copyGuard.onLeader(commit);
+    if (isCurrentAppend && !this.#isCopyInUse) this.#copyGuard.onLeader(commit);
     if (isCurrentAppend && !this.room.admits(message)) return;
     if (type === 'heartbeat-response' || message.isReject) this.#outbox.expectProbe(from);
     this.lead?.followers.onHeard(from);
@@ -320,7 +321,6 @@ export class LaneReplica {
     assert(!this.#log.isEmpty, 'a copy without a Raft log is never elected');
     this.#host.log.info('lane.leading', 'this node was elected leader of a lane', { term: node.term });
     this.#voteGuard.onElected();
-    this.#copyGuard.onLeader(node.lastIndex);
     this.lead = new Lead({
       host: this.#host,
       node,

@@ -3,7 +3,7 @@ import type { NodeId } from '../../raft/messages.js';
 import { type SegmentId, StoreError } from '../../storage/ports.js';
 import type { CopyGuard } from './copy-guard.js';
 import type { LaneCopy } from './lane-copy.js';
-import type { FillAnswer, ReplicaHost } from './ports.js';
+import type { FillAnswer, Manifest, ReplicaHost } from './ports.js';
 import type { ReplicaLog } from './replica-log.js';
 import { readSplit, splitOperation } from './split-row.js';
 
@@ -59,11 +59,14 @@ export class Pruner {
     if (ticket !== this.#ticket || answer.kind !== 'manifest' || !isQuiet()) return;
     this.#ticket = null;
     const { applied } = log;
+    const { index } = decodeMark(answer.mark);
     // A new leader may not have applied the creation of a segment yet.
-    if (decodeMark(answer.mark).index < applied.index || !this.#knowsSplit(answer)) return;
+    if (index < applied.index) return;
     const listed = new Set(answer.segments.map(([id]) => id));
     const going = copy.list().flatMap(({ id }) => (listed.has(id) ? [] : [id]));
     if (going.length === 0) return;
+    guard.goAhead(index);
+    if (!this.#knowsSplit(answer)) return;
     // Without the record, a crash makes the copy look damaged, and it is filled again.
     if (host.disks.ownFreeBytes(0) < RECORD_ROOM_BYTES) this.#remove(going);
     else
@@ -76,11 +79,15 @@ export class Pruner {
    * The new lanes of a split need segments that this lane has removed since. So a copy that has missed the split first notes it, as a fill
    * does. It then never makes those lanes, and they are filled instead.
    */
-  #knowsSplit({ lanes = 0, paused }: FillAnswer): boolean {
-    const { copy } = this.#parts;
+  #knowsSplit({ lanes = 0, share }: FillAnswer & Manifest): boolean {
+    const { copy, log, guard } = this.#parts;
     const own = readSplit(copy.store.table).to;
-    // After a failure, the next answer tries again.
-    if (lanes > own && paused === undefined) copy.apply(splitOperation({ from: 0, to: lanes }), () => {});
+    // Until the split is complete, its new lanes may need this copy. After a failure, the next answer tries again.
+    if (lanes > own && share?.[1] === lanes) {
+      copy.apply(splitOperation({ from: 0, to: lanes }), () => {});
+      guard.takeInventory();
+      log.append([], () => {});
+    }
     return lanes === own;
   }
 
@@ -88,7 +95,6 @@ export class Pruner {
     const { copy, log, guard, host, onRemoved, onFault } = this.#parts;
     const faults: StoreError[] = [];
     onRemoved();
-    guard.onRemovedAhead();
     for (const segment of segments) copy.apply({ kind: 'remove', segment }, (error) => error !== null && faults.push(error));
     if (faults.length > 0) {
       onFault(faults[0]);
