@@ -37,6 +37,8 @@ const FREE_SPACE_MS = 1000;
 const FREE_SPACE_PART = 8;
 /** A full disk is in use again when so much more than the least is free. */
 const FREE_SPACE_MARGIN = 1.1;
+/** A replicated lane waits only this long for that margin. Its node may not count as full, and then no other copy takes the lead. */
+const REPLICATED_MARGIN_MS = 5000;
 
 interface Commit {
   readonly number: CommitNumber;
@@ -80,6 +82,7 @@ export class ShardJournal implements Journal {
   #commits: Commit[] = [];
   #nextFreeSpaceMs = 0;
   #sentSinceLook = 0;
+  #stateSinceMs = 0;
   /** The store said so; the tick finds out whether it still is. */
   #isStoreFull = false;
   /** The store was full, and a commit of rows is finding out whether it still is. */
@@ -430,13 +433,14 @@ export class ShardJournal implements Journal {
   }
 
   #watchSpace(): void {
-    const { freeSpaceMin } = this.#options;
+    const { freeSpaceMin, clock } = this.#options;
+    const needsMargin = this.#gathering === null || clock.monotonicMs() - this.#stateSinceMs < REPLICATED_MARGIN_MS;
     this.#sentSinceLook = 0;
     let free = Number.POSITIVE_INFINITY;
     for (const { store } of this.#lanes) free = Math.min(free, store.freeBytes());
     if (this.hasReserve) for (const lane of this.#lanes) lane.fitToRoom(free, freeSpaceMin);
     if (this.state === 'writable' && free < freeSpaceMin) this.#setState('full');
-    else if (this.state === 'full' && free >= freeSpaceMin * FREE_SPACE_MARGIN) {
+    else if (this.state === 'full' && free >= freeSpaceMin * (needsMargin ? FREE_SPACE_MARGIN : 1)) {
       // A quota does not show in the free space. So the rows that wait go first, and records are taken only when those were stored.
       this.#isProbing = this.#isStoreFull ? !this.isDurable : this.#isProbing && this.#commits.length > 0;
       this.#isStoreFull = false;
@@ -448,6 +452,7 @@ export class ShardJournal implements Journal {
   #setState(state: JournalState): void {
     if (this.state === state || this.state === 'failed') return;
     this.state = state;
+    this.#stateSinceMs = this.#options.clock.monotonicMs();
     if (state === 'full')
       this.#options.log.error('journal.full', 'the disk is full: publishes are refused until there is room again, reads go on', {
         code: 'RMQ-1019',
