@@ -12,6 +12,7 @@ import type { NodeId } from '../../raft/messages.js';
 import type { ClusterView } from '../cluster/ports.js';
 import type { Propose } from '../operators/stream-catalogue.js';
 import { takesCopies } from './placement.js';
+import { EMPTY_COPY_BYTES } from './placement-draft.js';
 import type { ClusterPlan } from './ports.js';
 
 /** All copies must have been in sync for this time before the lanes split. */
@@ -20,8 +21,6 @@ export const STEADY_MS = 1500;
 const FACTOR_MAX = 8;
 /** After one lane has split, all lanes serve for this time before the next one pauses. */
 export const STEP_MS = 200;
-/** Each new lane has two write-ahead logs of 2 MiB, and the first pages of its other files. */
-const NEW_LANE_BYTES = 5 * 2 ** 20;
 
 type View = Pick<ClusterView, 'plan' | 'reportOf' | 'health' | 'isServing'>;
 
@@ -69,7 +68,7 @@ export function nodesWithoutRoom(view: Omit<View, 'isServing'>, plan: ClusterPla
   const needs = new Map<NodeId, number>();
   for (const lane of split === undefined ? lanesOfPlan(plan) : [split.begun]) {
     const { copies = [], openBytes = 0 } = view.reportOf(lane) ?? {};
-    const bytes = openBytes + newLanesOf(lane, row).length * NEW_LANE_BYTES;
+    const bytes = openBytes + newLanesOf(lane, row).length * EMPTY_COPY_BYTES;
     for (const { node, state } of copies) if (state !== 'unreachable') needs.set(node, (needs.get(node) ?? 0) + bytes);
   }
   return [...needs].flatMap(([node, bytes]) => (bytes > (view.health.roomOf(node) ?? bytes) ? [node] : []));

@@ -5,6 +5,9 @@ import type { PlanNode } from './ports.js';
 
 /* The planner's working copy of a placement. It keeps the sums of each node and thread up to date while copies and leads move. */
 
+/** Each copy of a lane has two write-ahead logs of 2 MiB, and the first pages of its other files. */
+export const EMPTY_COPY_BYTES: number = 5 * 2 ** 20;
+
 export class DraftHost {
   readonly id: NodeId;
   /** A node without a zone counts as a zone of its own. */
@@ -38,7 +41,8 @@ export class DraftHost {
 
   /** Whether the node is a good place for a new copy. The lane must be able to double its size there. */
   accepts(lane: DraftLane): boolean {
-    return this.state === 'well' && !this.copies.has(lane) && (lane.filled.includes(this.id) || this.roomBytes > 2 * lane.bytes);
+    const hasRoom = lane.filled.includes(this.id) || this.roomBytes > 2 * lane.bytes + EMPTY_COPY_BYTES;
+    return this.state === 'well' && !this.copies.has(lane) && hasRoom;
   }
 }
 
@@ -104,7 +108,7 @@ export class DraftLane {
     this.isPinned = false;
     host.copyLoad += sign * this.weight;
     host.threadCopyLoads[host.threadOf(this)] += sign * this.weight;
-    if (!this.filled.includes(host.id)) host.roomBytes -= sign * this.bytes;
+    if (!this.filled.includes(host.id)) host.roomBytes -= sign * (this.bytes + EMPTY_COPY_BYTES);
   }
 
   #countLead(host: DraftHost, sign: 1 | -1): void {

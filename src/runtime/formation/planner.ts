@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.js';
 import type { NodeId } from '../../raft/messages.js';
 import type { LaneReport } from '../cluster/ports.js';
 import { balance } from './placement-balance.js';
-import { cheapest, DraftHost, DraftLane } from './placement-draft.js';
+import { cheapest, DraftHost, DraftLane, EMPTY_COPY_BYTES } from './placement-draft.js';
 import { basisOf, hostsOf, type StoredPlacement } from './placement-record.js';
 import type { LanePlacement, PlanNode } from './ports.js';
 
@@ -93,7 +93,9 @@ function draftOf(placement: StoredPlacement, facts: PlannerFacts): { hosts: Draf
     const lane = new DraftLane(number, weight, report?.bytes ?? 0, filledNodes(report) ?? current.replicas);
     for (const host of hosts.filter(({ id }) => replicas.includes(id))) {
       lane.add(host);
-      if (!lane.filled.includes(host.id)) host.roomBytes += report?.copies.find(({ node }) => node === host.id)?.copiedBytes ?? 0;
+      // What a fill has written already is missing from the node's announced room.
+      const begun = lane.filled.includes(host.id) ? undefined : report?.copies.find(({ node }) => node === host.id);
+      if (begun !== undefined) host.roomBytes += EMPTY_COPY_BYTES + (begun.copiedBytes ?? 0);
     }
     lane.setLeader(lane.hosts.find(({ id }) => id === leader) ?? null);
     lane.isPinned = placement.pinned.includes(number) && lane.hosts.length === replicas.length;

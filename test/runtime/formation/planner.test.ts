@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
+import { EMPTY_COPY_BYTES } from '../../../src/runtime/formation/placement-draft.js';
 import { firstPlacement, type StoredPlacement, withLaneCount } from '../../../src/runtime/formation/placement-record.js';
 import { beginMoves, FILLS_PER_NODE_MAX, type PlannerFacts, planPlacement } from '../../../src/runtime/formation/planner.js';
 import type { PlanNode } from '../../../src/runtime/formation/ports.js';
@@ -107,14 +108,15 @@ test('planner: a copy stays if there is no other node, no room, or no leader to 
   const drained = plan({ ...settled(nodesOf(3), 6), drained: [3] }, nodesOf(3));
   assert.deepEqual([leadsOf(drained, 3), copiesOf(drained, 3)], [0, 6]);
   const lost: StoredPlacement = { ...settled(nodesOf(3), 6), conditions: { 3: 'lost' } };
-  assert.equal(copiesOf(plan(lost, nodesOf(4), { roomOf: () => 4 * 4096 }), 3), 4);
+  assert.equal(copiesOf(plan(lost, nodesOf(4), { roomOf: () => 4 * 4096 + 2 * EMPTY_COPY_BYTES }), 3), 4);
+  assert.equal(copiesOf(plan(lost, nodesOf(4), { roomOf: () => EMPTY_COPY_BYTES }), 3), 6);
   assert.equal(copiesOf(plan(lost, nodesOf(4), { reportOf: () => null }), 3), 6);
 });
 
 test('planner: moves to a new node are taken back when its disk turns out to be too small', () => {
   const before = settled(nodesOf(3), 12);
   const first = planPlacement(before, factsOf(before, nodesOf(4)));
-  const facts = factsOf(before, nodesOf(4), { roomOf: (id) => (id === 4 ? 2 * 4096 : null) });
+  const facts = factsOf(before, nodesOf(4), { roomOf: (id) => (id === 4 ? 2 * (4096 + EMPTY_COPY_BYTES) : null) });
   assert.equal(copiesOf(plan(first, nodesOf(4), facts), 4), 2);
 });
 
