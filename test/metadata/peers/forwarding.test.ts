@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ManualClock } from '../../../src/base/clock.js';
 import { decodeForwardAnswers, encodeForwards, FRAME, PING } from '../../../src/metadata/peers/frames.js';
 import { eventually } from '../../resilience/deadline.js';
 import { BadWire } from './bad-wire.js';
@@ -55,7 +56,8 @@ test('forwarding: answers of one turn come in one frame', async (context) => {
 });
 
 test('forwarding: large requests and answers arrive whole', async (context) => {
-  const [one] = await startPair(context);
+  // The clock stands still, because a ping waits behind these requests, and a starved process would give up the link.
+  const [one] = await startPair(context, new ManualClock());
   const request = Buffer.alloc(4 * MIB, 'x');
   const asked = [ask(one, request, LONG_MS), ask(one, request, LONG_MS), ask(one, 'small', LONG_MS)];
   await eventually('all are answered', () => asked.every(({ outcome }) => outcome !== undefined));
