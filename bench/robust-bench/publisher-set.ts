@@ -51,6 +51,7 @@ export class PublisherSet {
   #dueRound = 0; // The next message to become due: this round's message of this publisher.
   #duePublisher = 0;
   #isAccruing = false;
+  #isSending = false; // From `begin` until the last message is sent.
 
   constructor(plan: LoadPlan, run: number, thread: number, window: Window, tally: Tally) {
     this.count = Math.ceil((plan.publishers - thread) / plan.threads);
@@ -95,6 +96,7 @@ export class PublisherSet {
 
   begin(): void {
     this.#isAccruing = true;
+    this.#isSending = true;
     if (this.#intervalUs > 0) return;
     for (let local = 0; local < this.count; local++) {
       if (this.#connection[local] < 0) continue;
@@ -146,6 +148,10 @@ export class PublisherSet {
       this.#tally.add(TALLY.sent, sent);
       this.#tally.add(TALLY.expected, expected);
       if (nowUs >= this.#window.fromUs && nowUs < this.#window.toUs) this.#tally.add(TALLY.windowSent, sent);
+    }
+    if (this.#isSending && this.#hasSentAll()) {
+      this.#isSending = false;
+      this.#tally.add(TALLY.finished, this.count);
     }
     return this.#ringCount > 0;
   }
@@ -207,6 +213,11 @@ export class PublisherSet {
   /** Returns the publisher's number among those of all threads. */
   idOf(local: number): number {
     return this.#thread + local * this.#threads;
+  }
+
+  #hasSentAll(): boolean {
+    const mayAccrue = this.#intervalUs > 0 ? this.nextDueUs() < this.#window.toUs : this.#isAccruing;
+    return !mayAccrue && this.#owed.every((owed) => owed === 0);
   }
 
   #sendable(local: number): number {

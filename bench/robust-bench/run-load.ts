@@ -216,9 +216,11 @@ class LoadRun {
     let progress = -1;
     let quietSinceUs = this.#clock.now();
     while (this.#clock.now() < endUs) {
+      // A late thread still sends after the window. The other counters are final only if they are read after this one.
+      const isSent = this.total(TALLY.finished) === this.#plan.publishers;
       const arrived = this.total(TALLY.received) - this.total(TALLY.duplicates);
       const isAcked = qos === 0 || this.total(TALLY.acked) >= this.total(TALLY.sent);
-      if (isAcked && arrived >= this.total(TALLY.expected)) return;
+      if (isSent && isAcked && arrived >= this.total(TALLY.expected)) return;
       const moved = arrived + this.total(TALLY.acked) + this.total(TALLY.sent);
       if (moved !== progress) quietSinceUs = this.#clock.now();
       else if (this.#clock.now() - quietSinceUs > DRAIN_QUIET_MS[qos] * 1_000) return;

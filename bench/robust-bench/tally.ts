@@ -37,8 +37,10 @@ export const TALLY = {
   /** Subscription changes that were acknowledged within the measured window. */
   windowChurn: 17,
   churnRefused: 18,
+  /** Publishers that have sent their last message. */
+  finished: 19,
 } as const;
-const TALLY_CELLS = 19;
+const TALLY_CELLS = 20;
 
 const TALLY_BYTES = TALLY_CELLS * 8;
 const MEMORY_BYTES = TALLY_BYTES + 4 * LATENCY_BYTES;

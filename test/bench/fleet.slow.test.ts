@@ -96,7 +96,8 @@ test('fleet: the wire has all topics, properties, churn and a cleanup, and undel
 test('fleet: --shards measures a separate broker for each count, and stops them', async () => {
   const request = await requestOf(`churn ${SMALL} --shards 1,3 --output json`);
   const texts: string[] = [];
-  assert.equal(await runSeries(request, { out: (text) => void texts.push(text), live: null }, signal), true);
+  const isSound = await runSeries(request, { out: (text) => void texts.push(text), live: null }, signal);
+  assert.equal(isSound, true, texts[0]);
   const brokers: { shards: number; pid: number; median: Record<string, unknown> }[] = JSON.parse(texts[0]).brokers;
   assert.deepEqual(
     brokers.map(({ shards }) => shards),

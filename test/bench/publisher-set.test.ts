@@ -117,3 +117,21 @@ test('publishers: packet ids go round without 0 and acknowledgement times stay w
   stage.transport.take(0);
   assert.ok(stage.count(TALLY.acked) > 65_535);
 });
+
+test('publishers: a late thread is finished only when it has sent all messages that were due', () => {
+  const stage = new Stage(planWith({ qos: 1, window: 2, rate: 3, warmupMs: 0, durationMs: 1_000 }));
+  stage.pump(1_500_000);
+  assert.deepEqual([stage.count(TALLY.sent), stage.count(TALLY.finished)], [2, 0]);
+  stage.set.onAcknowledged(0, 1, 2, 1_600_000);
+  stage.pump(1_600_000);
+  stage.pump(1_700_000);
+  assert.deepEqual([stage.count(TALLY.sent), stage.count(TALLY.finished)], [3, 1]);
+});
+
+test('publishers: without a rate they are finished at the end of the window', () => {
+  const stage = new Stage(planWith({ publishers: 2, warmupMs: 0, durationMs: 1_000 }));
+  stage.pump(999_000);
+  assert.equal(stage.count(TALLY.finished), 0);
+  stage.pump(1_000_000);
+  assert.equal(stage.count(TALLY.finished), 2);
+});
