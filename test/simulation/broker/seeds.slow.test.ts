@@ -36,6 +36,8 @@ test('simulated broker: one seed gives the same trace twice, through every kind 
     undefined,
   );
   assert.deepEqual([second.events, second.hash, traces[1].length], [first.events, first.hash, traces[0].length]);
+  const untraced = await play(plan);
+  assert.deepEqual([untraced.events, untraced.hash], [first.events, first.hash], 'tracing does not change the run');
 });
 
 for (const [seed, shards] of [

@@ -111,7 +111,11 @@ export class ShardThread implements Thread<ShardOrder> {
 
   async #start(handOver: ShardHandOver, surroundings: Surroundings): Promise<void> {
     const port: ShardPort = {
-      post: (notice) => this.#notices.send(() => this.#events.onNotice(notice)),
+      post: (notice) => {
+        // Only a traced run has lines of this level. They bypass the channel, whose random delays would make it a different run.
+        if (notice.kind === 'log' && notice.level === 'info') this.#events.onNotice(notice);
+        else this.#notices.send(() => this.#events.onNotice(notice));
+      },
       onOrder: (take) => {
         this.#takeOrder = take;
       },
