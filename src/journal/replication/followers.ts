@@ -40,6 +40,8 @@ export class Followers {
   readonly #silentTicks = new Map<NodeId, number>();
   readonly #inSyncSinceMs = new Map<NodeId, number>();
   readonly #fills = new Map<NodeId, FillProgress>();
+  /** The copies that were filled and have not reached the end of the log since. */
+  readonly #catchingUp = new Set<NodeId>();
   readonly #probedMs = new Map<NodeId, number>();
 
   constructor(host: ReplicaHost, node: RaftNode) {
@@ -47,8 +49,9 @@ export class Followers {
     this.#node = node;
   }
 
-  get isAnyFilling(): boolean {
-    return this.copies.some(({ state }) => state === 'filling');
+  /** Whether a copy is being filled, or still replays what was written meanwhile. If the log were cut then, the fill would start again. */
+  get needLongLog(): boolean {
+    return this.#catchingUp.size > 0;
   }
 
   /** Whether all copies have every entry, and answer in time. */
@@ -117,6 +120,7 @@ export class Followers {
       if (state === 'snapshot' && (isSilent || !this.#fills.has(node))) this.#node.reportSnapshot(node, false);
     }
     this.copies = members.map((member) => this.#statusOf(member, commit));
+    this.#updateCatchingUp();
     // Entries that are kept for a copy without room would only fill the other disks too. It is filled later.
     const wants = members.map(({ node, match }, at) =>
       this.copies[at].obstacle === 'no-room' ? commit + 1 : (this.#fills.get(node)?.markIndex ?? match) + 1,
@@ -129,6 +133,15 @@ export class Followers {
       if (state !== 'in-sync') this.#inSyncSinceMs.delete(node);
       else if (!this.#inSyncSinceMs.has(node)) this.#inSyncSinceMs.set(node, nowMs);
     }
+  }
+
+  #updateCatchingUp(): void {
+    for (const node of this.#catchingUp) {
+      const copy = this.copies.find((each) => each.node === node);
+      if (copy === undefined || copy.state === 'unreachable' || copy.obstacle === 'no-room' || copy.lagEntries === 0)
+        this.#catchingUp.delete(node);
+    }
+    for (const { node, state } of this.copies) if (state === 'filling') this.#catchingUp.add(node);
   }
 
   #maybeJudgeSpeed(fill: FillProgress, nowMs: number): void {

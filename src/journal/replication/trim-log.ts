@@ -11,7 +11,7 @@ export function trimLog(host: ReplicaHost, log: ReplicaLog, copy: LaneCopy, foll
   // A copy that is filled during a split makes the new lanes only if the leader's log still has the start of that split.
   const savesRoom = isDiskLow && !maySplitNow(copy, host.laneCounts().first);
   const wantedFrom = (savesRoom ? followers?.wantedSoonFrom : followers?.wantedFrom) ?? Number.POSITIVE_INFINITY;
-  const keepsMore = followers?.isAnyFilling === true && !savesRoom;
+  const keepsMore = followers?.needLongLog === true && !savesRoom;
   log.trim(wantedFrom, keepsMore ? limits.logSegmentsWhileFilling : limits.logSegmentsMax, savesRoom);
 }
 
