@@ -5,6 +5,7 @@ import { finishSteps, type Steps } from '../base/steps.js';
 import type { StoreError, WritableSegment } from '../storage/ports.js';
 import { CommitGathering } from './commit-gathering.js';
 import type { DirectUploads } from './direct/ports.js';
+import { FreeSpaceWatch } from './free-space-watch.js';
 import type { IndexReaders } from './index-readers.js';
 import type { JournalLimits, ShardJournalOptions } from './journal-options.js';
 import { Compaction } from './log/compaction.js';
@@ -32,13 +33,6 @@ const FLIGHTS_MAX = 4;
 const INTERVAL_BYTES_MAX = 1024 * 1024;
 /** The memory for pages of remote objects. They go half a minute after their last use. */
 const REMOTE_CACHE_BYTES = 48 * 1024 * 1024;
-const FREE_SPACE_MS = 1000;
-/** And each time that a fast disk has taken such a part of the least: what is left must be enough to go on as a full one. */
-const FREE_SPACE_PART = 8;
-/** A full disk is in use again when so much more than the least is free. */
-const FREE_SPACE_MARGIN = 1.1;
-/** A replicated lane waits only this long for that margin. Its node may not count as full, and then no other copy takes the lead. */
-const REPLICATED_MARGIN_MS = 5000;
 
 interface Commit {
   readonly number: CommitNumber;
@@ -80,9 +74,7 @@ export class ShardJournal implements Journal {
   #compaction!: Compaction;
   #deleted!: DeletedStreams;
   #commits: Commit[] = [];
-  #nextFreeSpaceMs = 0;
-  #sentSinceLook = 0;
-  #stateSinceMs = 0;
+  readonly #space: FreeSpaceWatch;
   /** The store said so; the tick finds out whether it still is. */
   #isStoreFull = false;
   /** The store was full, and a commit of rows is finding out whether it still is. */
@@ -108,6 +100,7 @@ export class ShardJournal implements Journal {
     this.shape = shape;
     const isReplicated = lanes.some(({ store }) => store.isReplicated === true);
     this.#gathering = isReplicated ? new CommitGathering(clock, options.loop ?? SYSTEM_LOOP, () => this.isClosed || this.flush()) : null;
+    this.#space = new FreeSpaceWatch(clock, () => this.#options.freeSpaceMin, isReplicated);
     this.allGroups = recordGroupsOf(shape);
     this.remoteReader = new RemoteReader(options.remote ?? null, REMOTE_CACHE_BYTES);
     this.#lanes = lanes.map(({ store, groups, limits }) => {
@@ -191,7 +184,7 @@ export class ShardJournal implements Journal {
   /** Other limits from now on. */
   takeLimits(limits: JournalLimits): void {
     this.#options = { ...this.#options, ...limits };
-    this.#nextFreeSpaceMs = 0;
+    this.#space.measureAtNextTick();
     for (const lane of this.#lanes) lane.takeLimits(limits);
   }
 
@@ -320,7 +313,7 @@ export class ShardJournal implements Journal {
     for (const lane of this.#lanes) if (lane.isDirty) isDirty = true;
     if (!isDirty || this.isPaused) return;
     this.onClosingCommit();
-    this.#sentSinceLook += this.#pending.pendingBytes - this.#pending.sentBytes;
+    this.#space.onSent(this.#pending.pendingBytes - this.#pending.sentBytes);
     this.#commits.push(commit);
     this.openCommit += 1;
     this.#pending.isAwaited = false;
@@ -330,7 +323,7 @@ export class ShardJournal implements Journal {
       commit.lanes += 1;
       if (lane.store.kind !== 'memory') commit.sentMs = nowMs;
     }
-    if (this.#sentSinceLook * FREE_SPACE_PART >= this.#options.freeSpaceMin && this.#options.freeSpaceMin > 0) this.#watchSpace();
+    if (this.#space.isDueBySize) this.#watchSpace();
   }
 
   onTick(nowMs: number): void {
@@ -340,10 +333,7 @@ export class ShardJournal implements Journal {
       this.remoteReader.onTick();
       return;
     }
-    if (nowMs >= this.#nextFreeSpaceMs || nowMs < this.#nextFreeSpaceMs - FREE_SPACE_MS) {
-      this.#nextFreeSpaceMs = nowMs + FREE_SPACE_MS;
-      this.#watchSpace();
-    }
+    if (this.#space.onTick(nowMs)) this.#watchSpace();
     for (const lane of this.#lanes) lane.onTick(nowMs);
     this.#deleted.onTick();
     const areSettingsConfirmed = this.#options.areSettingsConfirmed?.() ?? true;
@@ -433,14 +423,13 @@ export class ShardJournal implements Journal {
   }
 
   #watchSpace(): void {
-    const { freeSpaceMin, clock } = this.#options;
-    const needsMargin = this.#gathering === null || clock.monotonicMs() - this.#stateSinceMs < REPLICATED_MARGIN_MS;
-    this.#sentSinceLook = 0;
+    const { freeSpaceMin } = this.#options;
+    this.#space.onMeasured();
     let free = Number.POSITIVE_INFINITY;
     for (const { store } of this.#lanes) free = Math.min(free, store.freeBytes());
     if (this.hasReserve) for (const lane of this.#lanes) lane.fitToRoom(free, freeSpaceMin);
     if (this.state === 'writable' && free < freeSpaceMin) this.#setState('full');
-    else if (this.state === 'full' && free >= freeSpaceMin * (needsMargin ? FREE_SPACE_MARGIN : 1)) {
+    else if (this.state === 'full' && this.#space.hasRoomAgain(free)) {
       // A quota does not show in the free space. So the rows that wait go first, and records are taken only when those were stored.
       this.#isProbing = this.#isStoreFull ? !this.isDurable : this.#isProbing && this.#commits.length > 0;
       this.#isStoreFull = false;
@@ -452,7 +441,7 @@ export class ShardJournal implements Journal {
   #setState(state: JournalState): void {
     if (this.state === state || this.state === 'failed') return;
     this.state = state;
-    this.#stateSinceMs = this.#options.clock.monotonicMs();
+    if (state === 'full') this.#space.onFull();
     if (state === 'full')
       this.#options.log.error('journal.full', 'the disk is full: publishes are refused until there is room again, reads go on', {
         code: 'RMQ-1019',

@@ -1,4 +1,5 @@
 import type { Clock } from '../../base/clock.js';
+import { FREE_SPACE_MARGIN } from '../../journal/free-space-watch.js';
 import type { WritePace } from '../../journal/replication/write-watch.js';
 import type { Vitals } from './forms.js';
 
@@ -13,8 +14,6 @@ const CHANGE_BYTES_MIN = 4096;
 const REPEAT_MS = 30_000;
 /** A wall clock that has moved this far against the monotonic clock was set. */
 const CLOCK_STEP_MS = 2000;
-/** A full disk has room again when this multiple of `journal.free_space_min` is free, as in the journal. */
-const FREE_SPACE_MARGIN = 1.1;
 /**
  * The change of the strain with each tick. A disk is strained after 2 s of late writes, and slow after 15 s. It has recovered after a
  * minute of timely writes, or after ten minutes without any write.
