@@ -22,7 +22,7 @@ export interface SplitProgress {
   readonly begun: number;
 }
 
-/** What decides the lane of each log group. */
+/** The settings that assign each log group to a lane. */
 export interface LaneLayout {
   /** Lanes that the groups of records are spread over. */
   readonly groupLanes: number;

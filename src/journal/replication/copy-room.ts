@@ -54,7 +54,7 @@ export class CopyRoom {
     const leftBytes = disks.ownFreeBytes(WRITES_PER_ENTRY * bytes) - WRITES_PER_ENTRY * bytes;
     const reserveBytes = disks.reserveBytes();
     if (leftBytes >= reserveBytes * PAUSE_SHARE) return this.#admit();
-    // Of two copies that reach the mark together, only the fuller one pauses.
+    // If two copies reach the threshold together, only the fuller one pauses.
     if (this.#isDispensable((node) => this.#hasMoreRoom(node))) {
       this.#refuse();
       this.#isPaused = true;

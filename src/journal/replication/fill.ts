@@ -35,7 +35,7 @@ export interface FillHost {
   ask(request: FillRequest): Promise<FillAnswer>;
   /** Rejects with FillEnded or a StoreError. */
   apply(operation: Operation): Promise<void>;
-  /** Whether the disk has room for so many bytes more. Without this function it always has. */
+  /** Whether the disk has room for this number of additional bytes. Without this function it always has. */
   readonly hasRoom?: (bytes: number) => boolean;
   /** Takes a segment out of the copy, and keeps its file. Rejects like `apply`. */
   setAside(segment: SegmentId): Promise<void>;

@@ -12,7 +12,7 @@ const WASTE_SHARE_MIN = 1 / 64;
 
 /** The segments of a Raft log: which one takes the next write, and which ones keep space that the lane no longer needs. */
 export class LogSegments {
-  /** What has been written to the newest segment. */
+  /** The number of bytes in the newest segment. */
   activeBytes = 0;
   isDiskLow = false;
   readonly #store: SegmentStore;

@@ -96,7 +96,7 @@ export interface ReplicaNetwork {
   knowsAllClocks(): boolean;
 }
 
-/** What one copy of a lane knows about the disks. */
+/** The free space of the nodes, as one copy of a lane sees it. */
 export interface ReplicaDisks {
   /** `journal.free_space_min` of this node. */
   reserveBytes(): number;
@@ -114,7 +114,7 @@ export interface ReplicaDisks {
 
 /** Keeps the fills of a node within `cluster.copy_rate`. */
 export interface FillPace {
-  /** Calls back when the limit allows more, after so many bytes. @param isTooSlow see `FillAnswer`. */
+  /** Charges `bytes` to the rate limit, and calls back when it allows the next part. @param isTooSlow see `FillAnswer`. */
   wait(bytes: number, isTooSlow: boolean, resume: () => void): void;
   /** The fill has ended. */
   end(): void;
@@ -155,7 +155,7 @@ export interface LaneServer {
 export interface LaneCounts {
   /** When the cluster formed. */
   readonly first: number;
-  /** As this lane should count them. It rises when the lane's turn to split has come. */
+  /** The number of lanes that this lane should assume. It rises when the lane's turn to split has come. */
   readonly planned: number;
   /** Whether this thread has seen a leader serve the lane. */
   hasServed(lane: number): boolean;

@@ -20,7 +20,7 @@ export interface DiskViewParts {
   reserveBytes(): number;
 }
 
-/** What the copies on one thread know about the free space of their own disk, and of the other nodes. */
+/** Tells the copies on one thread the free space of their own disk and of the other nodes. */
 export class DiskView {
   readonly #parts: DiskViewParts;
   #freeBytes = 0;

@@ -121,7 +121,7 @@ export class LaneCopies {
     for (const { lane, replica } of this.#slots.values()) if (replica !== null) yield [lane, replica];
   }
 
-  /** What the thread announces about its copies. */
+  /** The conditions of the copies, as this thread announces them. */
   get conditions(): Pick<ThreadState, 'damaged' | 'outOfRoom' | 'fills'> {
     const nowMs = this.#parts.clock.monotonicMs();
     const lanesWith = (isMeant: (slot: Slot) => boolean): number[] => [...this.#slots.values()].filter(isMeant).map(({ lane }) => lane);

@@ -74,7 +74,7 @@ export function nodesWithoutRoom(view: Omit<View, 'isServing'>, plan: ClusterPla
   return [...needs].flatMap(([node, bytes]) => (bytes > (view.health.roomOf(node) ?? bytes) ? [node] : []));
 }
 
-/** The first step of a split to so many lanes. Below feature level 12 all lanes split at once. */
+/** The first step of a split that ends with `to` lanes. Below feature level 12 all lanes split at once. */
 export function firstStepOf({ level, lanes }: ClusterPlan, to: number): SplitStep {
   return levelHas(level, 'rolling-splits') ? stepOf(lanes.length, to, 1) : { lanes: to, split: undefined };
 }

@@ -93,7 +93,7 @@ function draftOf(placement: StoredPlacement, facts: PlannerFacts): { hosts: Draf
     const lane = new DraftLane(number, weight, report?.bytes ?? 0, filledNodes(report) ?? current.replicas);
     for (const host of hosts.filter(({ id }) => replicas.includes(id))) {
       lane.add(host);
-      // What a fill has written already is missing from the node's announced room.
+      // The bytes that a fill has already written are missing from the node's announced room.
       const begun = lane.filled.includes(host.id) ? undefined : report?.copies.find(({ node }) => node === host.id);
       if (begun !== undefined) host.roomBytes += EMPTY_COPY_BYTES + (begun.copiedBytes ?? 0);
     }
