@@ -19,7 +19,7 @@ import { ObjectError, type RemoteStorage } from '../../storage/objects/ports.js'
 import { WireViolation } from '../../wire/violation.js';
 import type { CatalogueSnapshot } from '../metadata/orders.js';
 import { CATALOGUE_FOLDER, hasTieredStream, historyOf } from './checkpoint-folders.js';
-import { IDENTITY_FOLDER } from './identity.js';
+import { IDENTITY_FOLDER, lastHandOverMs } from './identity.js';
 
 /*
   The body of the catalogue's checkpoint. Each field has its length before it.
@@ -108,8 +108,10 @@ export class CatalogueCheckpoints {
     }
     // A node with a tiered stream in its settings may still join another cluster, so this must not be the write that claims the store.
     if (known.length === 0 && (await remote.list(IDENTITY_FOLDER, null)).objects.length === 0) return true;
-    const newest = known.at(0);
-    const isCovered = newest !== undefined && newest.number >= revision && (await this.#isIntact(newest));
+    const outdated = await this.#ofFormerOwner(known.filter(({ number }) => number >= revision));
+    const own = known.filter((name) => !outdated.includes(name));
+    const newest = own.at(0);
+    const isCovered = outdated.length === 0 && newest !== undefined && newest.number >= revision && (await this.#isIntact(newest));
     if (isCovered && (newest.number === revision || metadata.status.role !== 'leader')) {
       this.#stored = { history, number: revision };
       return true;
@@ -120,9 +122,17 @@ export class CatalogueCheckpoints {
       throw new ObjectError('foreign', `${newest.name} is newer than this cluster's catalogue; was data_path put back from a backup?`);
     const name = newCheckpointName(CATALOGUE_FOLDER, history, snapshot.revision, clock.nowMs(), random);
     await remote.upload(name.name, sealCheckpoint(encodeCatalogueCheckpoint({ clusterName: cluster.name, chunks: snapshot.chunks })));
+    for (const former of outdated) await remote.remove(former.name);
     this.#stored = name;
-    await deleteOlder(remote, name, known);
+    await deleteOlder(remote, name, own);
     return true;
+  }
+
+  /** After a hand-over to an earlier copy of the data directory, a restore would prefer the former owner's higher revisions. */
+  async #ofFormerOwner(names: readonly CheckpointName[]): Promise<CheckpointName[]> {
+    if (names.length === 0) return [];
+    const handOverMs = lastHandOverMs((await this.#options.remote.list(IDENTITY_FOLDER, null)).objects);
+    return names.filter(({ writtenMs }) => writtenMs < handOverMs);
   }
 
   async #isIntact({ name }: CheckpointName): Promise<boolean> {

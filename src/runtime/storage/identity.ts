@@ -1,4 +1,4 @@
-import { ObjectError, type ObjectPage, type ObjectStore } from '../../storage/objects/ports.js';
+import { ObjectError, type ObjectListing, type ObjectPage, type ObjectStore } from '../../storage/objects/ports.js';
 
 /*
   Whose store it is. The objects `identity/00000001`, `identity/00000002` and so on each name a cluster, and the highest number counts.
@@ -23,6 +23,12 @@ export function identityName(number: number): string {
 
 export function identityText(cluster: string): string {
   return JSON.stringify({ format: FORMAT, cluster });
+}
+
+/** The time at which an operator last added an identity; 0 if the store has never changed hands. */
+export function lastHandOverMs(identities: readonly ObjectListing[]): number {
+  const added = identities.filter(({ name }) => NAME.test(name) && name !== identityName(1));
+  return Math.max(0, ...added.map(({ modifiedMs }) => modifiedMs));
 }
 
 /** @returns null if no cluster has claimed the store. It rejects with an ObjectError. */

@@ -108,6 +108,19 @@ test('catalogue checkpoints: they begin with the first tiered stream, go on afte
   assert.deepEqual(await catalogue.revisions(), [5, 4, 3]);
 });
 
+test('catalogue checkpoints: an earlier copy that is handed the store replaces those of the former owner', async () => {
+  const [world, former] = await filledWorld();
+  for (const id of [1, 2]) await former.putStream(`local-${id}`, id, 'off');
+  world.rig.clock.advance(1000);
+  world.remote.objects.set(identityName(2), { bytes: Buffer.from(identityText(OLD)), modifiedMs: world.rig.clock.nowMs() });
+  const copy = await new CatalogueWorld(world).putStream('events');
+  await copy.putStream('after', 3, 'off');
+  assert.deepEqual([await copy.revisions(), copy.checkpoints.status?.fault ?? null], [[2, 1], null]);
+
+  const older = await new CatalogueWorld(world).putStream('events');
+  assert.match(older.checkpoints.status?.fault ?? '', /is newer than this cluster's catalogue/);
+});
+
 test('restore: offsets get the new topic ids, and none is beyond the restored end', async () => {
   const [world, catalogue] = await filledWorld();
   await catalogue.putStream('local', 1, 'off');
