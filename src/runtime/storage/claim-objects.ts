@@ -14,6 +14,8 @@ const NAME = /\/(\d{12})(\..+)?$/;
 const TOKEN = /^[0-9a-f]{1,64}$/;
 /** The claims before the newest one stay for a while, because another node may have listed them and be about to read one. */
 const CLAIMS_KEPT = 3;
+/** Only the operator knows whether a claim that cannot be read is this broker's. */
+const DAMAGE_CURE = 'Delete it if no other broker uses the store';
 
 export interface Claim {
   /** Tells the claims of different stores and identities apart. */
@@ -74,7 +76,7 @@ async function readClaim(store: ObjectStore, identity: number, number: number, s
     throw new ObjectError('unavailable', `the object ${name} was deleted after it was listed`, { cause: error });
   }
   const claim = bytes > BYTES_MAX ? null : parseClaim(Buffer.concat(pieces).toString(), number);
-  if (claim === null) throw new ObjectError('damaged', `the object ${name} is damaged, or a newer version wrote it`);
+  if (claim === null) throw new ObjectError('damaged', `the object ${name} is damaged, or a newer version wrote it. ${DAMAGE_CURE}`);
   return claim;
 }
 

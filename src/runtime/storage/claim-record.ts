@@ -14,8 +14,8 @@ import { type Claim, isSameClaim } from './claim-objects.js';
   a restore, so no feature level is needed.
 */
 
-/** A node with a wrong URL has a chain of its own, which must not displace that of the other nodes. */
-const CHAINS_MAX = 16;
+/** A node with a wrong URL has a chain of its own, which must not displace that of the other nodes. All must fit into a setting. */
+const CHAINS_MAX = 8;
 /** Limits the earlier claims of one chain. Some never reached the store, and others are still the newest in a copy of the store. */
 const EARLIER_CLAIMS_MAX = 64;
 /** Limits the proposals of one request, which are repeated when another node has changed the record first. */

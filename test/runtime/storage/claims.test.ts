@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { BrokerError } from '../../../src/base/errors.js';
 import type { Command, CommandOutcome } from '../../../src/metadata/catalogue/commands.js';
+import { JSON_LENGTH_MAX } from '../../../src/metadata/catalogue/limits.js';
 import { answerClaimRequest, type ClaimCatalogue } from '../../../src/runtime/storage/claim-record.js';
 import { identityName, identityText } from '../../../src/runtime/storage/identity.js';
 import { ObjectError } from '../../../src/storage/objects/ports.js';
@@ -185,4 +186,24 @@ test('claims: a store that is away does not stop evictions, and claims that have
   for (const name of namesIn(store, 'claims/')) store.objects.delete(name);
   await node.storage.upload('parts/b', [HELLO]);
   assert.deepEqual(namesIn(store, 'claims/'), ['claims/00000001/000000000001']);
+});
+
+test('claims: a damaged claim stops uploads with a message that names the cure', async (context) => {
+  const [store, catalogue] = await usedStore(context);
+  await catalogue.startNode(context, store).storage.upload('parts/a', [HELLO]);
+  const newest = namesIn(store, 'claims/').sort().at(-1) ?? assert.fail();
+  store.objects.set(newest, Buffer.alloc(0));
+  const node = catalogue.startNode(context, store);
+  await assert.rejects(node.storage.upload('parts/b', [HELLO]), { fault: 'damaged', message: new RegExp(`${newest} .*Delete it`) });
+  store.objects.delete(newest);
+  await node.storage.upload('parts/b', [HELLO]);
+});
+
+test('claims: the record fits into a setting after many hand-overs', async (context) => {
+  const catalogue = new Catalogue();
+  for (let stores = 0; stores < 16; stores += 1) {
+    const store = new FaultyStore();
+    for (let start = 0; start < 70; start += 1) await catalogue.startNode(context, store).storage.upload('parts/a', [HELLO]);
+  }
+  assert.ok((catalogue.record?.value.length ?? Number.NaN) < JSON_LENGTH_MAX);
 });
