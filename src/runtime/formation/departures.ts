@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
+import { lanesOfPlan } from '../../journal/placement.js';
 import { dataNodes, isDraining, putDrained } from '../../metadata/cluster-records.js';
 import type { CatalogueReader } from '../../metadata/ports.js';
 import type { NodeId } from '../../raft/messages.js';
@@ -51,7 +52,10 @@ export class Departures {
   #isLeavingAndEmpty(id: NodeId): boolean {
     const { cluster, reader } = this.#options;
     if (reader.get('node', { id })?.state !== 'leaving') return false;
-    return (cluster().plan?.lanes ?? []).every(({ replicas }, lane) => {
+    const { plan } = cluster();
+    if (plan === null) return false;
+    return lanesOfPlan(plan).every((lane) => {
+      const { replicas } = plan.lanes[lane];
       const report = cluster().reportOf(lane);
       return report !== null && report.leader !== id && !replicas.includes(id) && report.copies.every(({ node }) => node !== id);
     });

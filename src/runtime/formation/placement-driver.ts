@@ -100,8 +100,15 @@ export class PlacementDriver {
 
   #next(plan: ClusterPlan, stored: StoredPlacement, reports: readonly (LaneReport | null)[], nowMs: number): StoredPlacement {
     const { cluster, rebuildAfterMs } = this.#options;
-    const { nodes, groups, replicas } = plan;
-    const facts: PlannerFacts = { nodes, groups, replicas, reportOf: (lane) => reports[lane], roomOf: (id) => cluster().health.roomOf(id) };
+    const { nodes, groups, replicas, split } = plan;
+    const facts: PlannerFacts = {
+      nodes,
+      groups,
+      replicas,
+      split,
+      reportOf: (lane) => reports[lane],
+      roomOf: (id) => cluster().health.roomOf(id),
+    };
     const observed: StoredPlacement = {
       ...stored,
       basis: basisOf(nodes, stored.lanes.length, replicas),

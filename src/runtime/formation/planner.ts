@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.js';
+import { hasLane, laneNumbersOf, type SplitProgress } from '../../journal/placement.js';
 import type { NodeId } from '../../raft/messages.js';
-import type { LaneReport } from '../cluster/ports.js';
+import type { CopyReport, LaneReport } from '../cluster/ports.js';
 import { balance } from './placement-balance.js';
 import { cheapest, DraftHost, DraftLane, EMPTY_COPY_BYTES } from './placement-draft.js';
 import { basisOf, hostsOf, type StoredPlacement } from './placement-record.js';
@@ -25,6 +26,8 @@ export interface PlannerFacts {
   readonly nodes: readonly PlanNode[];
   readonly groups: number;
   readonly replicas: number;
+  /** Set during a split. The lanes that it has not made yet are not planned, but stay with the lanes that they will come from. */
+  readonly split?: SplitProgress | undefined;
   /** Null for a lane without a leader. */
   reportOf(lane: number): LaneReport | null;
   /** The bytes that a node can still store; null if that is not known. */
@@ -42,10 +45,11 @@ export function planPlacement(placement: StoredPlacement, facts: PlannerFacts): 
   if (!isPair) balance(hosts);
   for (const lane of lanes) assertPlaced(lane, count);
 
+  const drafts = new Map(lanes.map((lane) => [lane.number, placementOfDraft(lane)]));
   const planned: StoredPlacement = {
     ...placement,
-    basis: basisOf(facts.nodes, lanes.length, facts.replicas),
-    lanes: lanes.map((lane): LanePlacement => ({ ...placement.lanes[lane.number], next: placementOfDraft(lane) })),
+    basis: basisOf(facts.nodes, placement.lanes.length, facts.replicas),
+    lanes: placement.lanes.map((current, number) => ({ ...current, next: drafts.get(number) ?? current })),
     pinned: lanes.filter(({ isPinned }) => isPinned).map(({ number }) => number),
     drained: placement.drained.filter((id) => facts.nodes.some((node) => node.id === id)),
   };
@@ -53,7 +57,7 @@ export function planPlacement(placement: StoredPlacement, facts: PlannerFacts): 
 }
 
 /** Puts the waiting moves into force that may begin now. A change of the number of copies never waits. */
-export function beginMoves(placement: StoredPlacement, { reportOf }: Pick<PlannerFacts, 'reportOf'>): StoredPlacement {
+export function beginMoves(placement: StoredPlacement, { reportOf, split }: Pick<PlannerFacts, 'reportOf' | 'split'>): StoredPlacement {
   const fills = new Map<NodeId, number>();
   const countFills = (nodes: readonly NodeId[]): void => {
     for (const id of nodes) fills.set(id, (fills.get(id) ?? 0) + 1);
@@ -71,7 +75,14 @@ export function beginMoves(placement: StoredPlacement, { reportOf }: Pick<Planne
     countFills(added);
     return next;
   });
-  return { ...placement, lanes };
+  return { ...placement, lanes: split === undefined ? lanes : followParents(lanes, split) };
+}
+
+function followParents(lanes: readonly LanePlacement[], split: SplitProgress): LanePlacement[] {
+  return lanes.map((current, lane) => {
+    const { replicas, leader } = lanes[lane % split.from];
+    return hasLane(lane, { groupLanes: lanes.length, split }) ? current : { replicas, leader };
+  });
 }
 
 function filledNodes(report: LaneReport | null): NodeId[] | null {
@@ -85,7 +96,8 @@ function draftOf(placement: StoredPlacement, facts: PlannerFacts): { hosts: Draf
     return new DraftHost(node, state, facts.roomOf(node.id) ?? Number.POSITIVE_INFINITY);
   });
   const count = placement.lanes.length;
-  const lanes = placement.lanes.map((current, number) => {
+  const lanes = laneNumbersOf({ groupLanes: count, split: facts.split }).map((number) => {
+    const current = placement.lanes[number];
     const { replicas, leader } = current.next ?? current;
     const report = facts.reportOf(number);
     // A lane weighs its log groups, and each step of load weighs as much as an idle lane.
@@ -95,13 +107,20 @@ function draftOf(placement: StoredPlacement, facts: PlannerFacts): { hosts: Draf
       lane.add(host);
       // The bytes that a fill has already written are missing from the node's announced room.
       const begun = lane.filled.includes(host.id) ? undefined : report?.copies.find(({ node }) => node === host.id);
-      if (begun !== undefined) host.roomBytes += EMPTY_COPY_BYTES + (begun.copiedBytes ?? 0);
+      if (begun !== undefined) host.roomBytes += EMPTY_COPY_BYTES + writtenBytesOf(begun, lane.bytes);
     }
     lane.setLeader(lane.hosts.find(({ id }) => id === leader) ?? null);
     lane.isPinned = placement.pinned.includes(number) && lane.hosts.length === replicas.length;
     return lane;
   });
   return { hosts, lanes };
+}
+
+/** The part of a lane that a new copy has on its disk. A fill that was resumed counts only the bytes that were missing then. */
+function writtenBytesOf({ state, obstacle, copiedBytes, totalBytes }: CopyReport, laneBytes: number): number {
+  const isReplayingLog = state === 'behind' && obstacle === undefined;
+  if (isReplayingLog) return laneBytes;
+  return totalBytes === 0 ? 0 : Math.max(0, laneBytes - (totalBytes - copiedBytes));
 }
 
 function assertPlaced(lane: DraftLane, count: number): void {

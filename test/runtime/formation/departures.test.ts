@@ -20,8 +20,9 @@ test('departures: a leaving node is released only when every lane has reported f
 
   let nowMs = 0;
   const reports: (LaneReport | null)[] = [reportOf(1, { 1: 'in-sync' }), null];
+  let { plan } = first;
   const departures = new Departures({
-    cluster: () => ({ plan: first.plan, reportOf: (lane) => reports[lane] }),
+    cluster: () => ({ plan, reportOf: (lane) => reports[lane] }),
     reader: cluster.reader,
     propose: async (commands) => cluster.apply(...commands),
     clock: { monotonicMs: () => nowMs },
@@ -41,4 +42,9 @@ test('departures: a leaving node is released only when every lane has reported f
   cluster.change(second, { state: 'active' });
   cluster.change(second, { state: 'leaving' });
   assert.equal(isDraining(cluster.reader, cluster.recordOf(second)), true, 'a cancelled departure does not count for the next');
+
+  assert.ok(plan !== null);
+  plan = { ...plan, lanes: [...plan.lanes, ...plan.lanes], split: { from: 2, begun: 1 } };
+  reports.push(empty, null);
+  assert.equal(drainsAfter(2 * SETTLE_MS, empty), false, 'a lane that a postponed split has yet to make does not need the node');
 });

@@ -127,6 +127,38 @@ test('planner: a full disk gives up one copy at a time', () => {
   assert.equal(copiesOf(planPlacement(planPlacement(before, facts), facts), 4), copiesOf(before, 4) - 1);
 });
 
+test('planner: lanes that a postponed split has yet to make stay with their parents, and do not keep a disk full', () => {
+  const split = { from: 12, begun: 2 };
+  const nodes = nodesOf(5, 4);
+  const round = (placement: StoredPlacement, full: number): StoredPlacement => {
+    const { reportOf } = factsOf(placement, nodes);
+    const isMade = (lane: number): boolean => lane < 12 + split.begun;
+    const changes = { split, reportOf: (lane: number) => (isMade(lane) ? reportOf(lane) : null) };
+    return planPlacement(placement, factsOf(placement, nodes, { ...changes, roomOf: (id) => (id === full ? 0 : null) }));
+  };
+  for (const full of [1, 2, 3, 4]) {
+    let placement: StoredPlacement = { ...round(withLaneCount(settled(nodesOf(4, 4), 12), 24), 0), conditions: { [full]: 'sick' } };
+    for (let rounds = 0; rounds < 30; rounds += 1) placement = round(placement, full);
+    assert.equal(copiesOf(placement, full), 0);
+    assert.deepEqual(placement.lanes.slice(14), placement.lanes.slice(2, 12));
+  }
+});
+
+test('planner: a move that is almost complete is not given up, also if its fill was resumed or has ended', () => {
+  const nodes = nodesOf(4);
+  const before: StoredPlacement = { ...settled(nodesOf(3), 1), lanes: [{ replicas: [1, 2, 4], leader: 1 }] };
+  const report = { ...reportOf(1, { 1: 'in-sync', 2: 'in-sync', 3: 'in-sync', 4: 'filling' }), bytes: 10_000 };
+  const goesOn = (target: object): boolean => {
+    const copies = report.copies.map((copy) => (copy.node === 4 ? { ...copy, ...target } : copy));
+    const changes = { reportOf: () => ({ ...report, copies }), roomOf: (id: number) => (id === 4 ? 2000 : null) };
+    return copiesOf(plan(before, nodes, changes), 4) === 1;
+  };
+  assert.equal(goesOn({ copiedBytes: 0, totalBytes: 1000 }), true);
+  assert.equal(goesOn({ state: 'behind', copiedBytes: 0, totalBytes: 0 }), true);
+  assert.equal(goesOn({ copiedBytes: 1000, totalBytes: 10_000 }), false);
+  assert.equal(goesOn({ state: 'behind', obstacle: 'no-room', copiedBytes: 0, totalBytes: 0 }), false);
+});
+
 test('planner: a pinned lane stays until one of its nodes goes', () => {
   const pinned = { ...withLaneCount(settled(nodesOf(3), 1), 4), pinned: [0, 1, 2, 3] };
   assert.deepEqual(plan(pinned, nodesOf(5)).lanes, pinned.lanes);

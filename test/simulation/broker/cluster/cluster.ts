@@ -49,6 +49,7 @@ export class Cluster {
     GROUPS,
     REPLICAS,
     () => this.nodes.find(({ isServing }) => isServing)?.process.shards.cluster,
+    () => this.#splits.split,
   );
   /** Moves the planned lead of every lane to a later one of its copies. */
   #leadShift = 0;

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { SplitProgress } from '../../../../src/journal/placement.js';
 import type { ClusterView } from '../../../../src/runtime/cluster/ports.js';
 import { NodeConditions } from '../../../../src/runtime/formation/node-conditions.js';
 import {
@@ -17,6 +18,7 @@ const CONDITION_SPEED = 15;
 /** The placement in the simulated catalogue, which the product's planner changes. */
 export class SimulatedPlacement {
   readonly #groups: number;
+  readonly #split: () => SplitProgress | undefined;
   readonly #replicas: number;
   readonly #view: () => ClusterView | undefined;
   readonly #conditions = new NodeConditions();
@@ -24,10 +26,11 @@ export class SimulatedPlacement {
   #knowsRoom = false;
 
   /** @param view that of a node which serves, if there is one. */
-  constructor(groups: number, replicas: number, view: () => ClusterView | undefined) {
+  constructor(groups: number, replicas: number, view: () => ClusterView | undefined, split: () => SplitProgress | undefined) {
     this.#groups = groups;
     this.#replicas = replicas;
     this.#view = view;
+    this.#split = split;
   }
 
   /** Runs the planner if the nodes or the number of lanes have changed. @param isSplitting it waits for the split, unless the nodes change. */
@@ -36,7 +39,14 @@ export class SimulatedPlacement {
     if (this.#stored?.basis === basisOf(nodes, lanes, replicas)) return this.#stored.lanes;
     const before = withLaneCount(this.#stored ?? firstPlacement(nodes, lanes, replicas), lanes);
     if (isSplitting && before.basis === basisOf(nodes, this.#stored?.lanes.length ?? lanes, replicas)) return before.lanes;
-    this.#stored = planPlacement(before, { nodes, groups: this.#groups, replicas, reportOf: this.#reportOf, roomOf: this.#roomOf });
+    this.#stored = planPlacement(before, {
+      nodes,
+      groups: this.#groups,
+      replicas,
+      split: this.#split(),
+      reportOf: this.#reportOf,
+      roomOf: this.#roomOf,
+    });
     return this.#stored.lanes;
   }
 
@@ -49,7 +59,14 @@ export class SimulatedPlacement {
     const sightings = hostsOf(nodes).map(({ id }) => [id, view.health.faultOf(id) === 'disk-full' ? 'sick' : 'well'] as const);
     this.#conditions.observe(new Map(sightings), nowMs * CONDITION_SPEED);
     const conditions = this.#conditions.update(before.conditions, 0, nowMs * CONDITION_SPEED);
-    const facts = { nodes, groups: this.#groups, replicas: this.#replicas, reportOf: this.#reportOf, roomOf: this.#roomOf };
+    const facts = {
+      nodes,
+      groups: this.#groups,
+      replicas: this.#replicas,
+      split: this.#split(),
+      reportOf: this.#reportOf,
+      roomOf: this.#roomOf,
+    };
     this.#stored = planPlacement({ ...before, conditions }, facts);
     return !isDeepStrictEqual(before.lanes, this.#stored.lanes);
   }
@@ -63,7 +80,7 @@ export class SimulatedPlacement {
   advance(): boolean {
     const before = this.#stored;
     if (before === null || before.lanes.every(({ next }) => next === undefined)) return false;
-    this.#stored = beginMoves(before, { reportOf: this.#reportOf });
+    this.#stored = beginMoves(before, { split: this.#split(), reportOf: this.#reportOf });
     return !isDeepStrictEqual(before, this.#stored);
   }
 
