@@ -35,8 +35,8 @@ export class LaneCopy {
   readonly #isSealed = new Map<SegmentId, boolean>();
   readonly #unsealed = new Map<SegmentId, Unsealed>();
   readonly #readers = new Map<SegmentId, ReadableSegment>();
-  /** The sealed segments that no other lane has a link to. Counting the links takes a system call. */
-  readonly #unshared = new Set<SegmentId>();
+  /** The number of lanes that shared each sealed segment when it was first counted. Counting takes a system call. */
+  readonly #sharers = new Map<SegmentId, number>();
   /** Cached for inventories; null after a segment was sealed or removed. */
   #sealedRanges: readonly SegmentRange[] | null = null;
 
@@ -56,15 +56,15 @@ export class LaneCopy {
 
   /** Estimates what a fill of the segment writes. Lanes that share a file since a split count equal parts of it. */
   ownBytesOf({ id, bytes, isSealed }: SegmentListing): number {
-    if (!isSealed || this.#unshared.has(id)) return bytes;
-    const links = this.store.linksOf?.(id) ?? 1;
-    if (links <= 1) this.#unshared.add(id);
-    return Math.ceil(bytes / Math.max(1, links));
+    if (!isSealed) return bytes;
+    const sharers = this.#sharers.get(id) ?? Math.max(1, this.store.linksOf?.(id) ?? 1);
+    this.#sharers.set(id, sharers);
+    return Math.ceil(bytes / sharers);
   }
 
   /** The lane has split, so its segments are shared now. */
   onSplit(): void {
-    this.#unshared.clear();
+    this.#sharers.clear();
   }
 
   /** Lists the sealed segments, and the unsealed ones that have been opened. It does not read the disk. */
@@ -220,7 +220,7 @@ export class LaneCopy {
     this.#unsealed.get(id)?.segment.close();
     this.#unsealed.delete(id);
     this.#isSealed.delete(id);
-    this.#unshared.delete(id);
+    this.#sharers.delete(id);
     this.#sealedRanges = null;
   }
 }
