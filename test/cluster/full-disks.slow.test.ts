@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cluster } from '../harness/cluster.js';
@@ -12,7 +12,7 @@ const MIB = 2 ** 20;
 const RESERVE_MIB = 32;
 const DISK_MIB = [260, 180, 140];
 // One shard: up to five nodes share one machine, and each lane takes 4 MiB of a small disk.
-const SETTINGS = ['runtime.shards=1', `journal.free_space_min=${RESERVE_MIB}MiB`, 'journal.segment_bytes=8MiB'];
+const SETTINGS = ['runtime.shards=1', `journal.free_space_min=${RESERVE_MIB}MiB`, 'journal.segment_bytes=8MiB', 'alarms.hold=0s'];
 const PAYLOAD = 'x'.repeat(200_000);
 const TOPICS = 12;
 const OPTIONS = { skip: withoutMounts(), timeout: 5 * DEADLINE_MS };
@@ -43,8 +43,8 @@ async function expectReadable(node: ClusterNode, numbers: readonly number[]): Pr
   await reader.endAsync();
 }
 
-/** Fills three unequal disks until every publish is refused, applies the cure, and expects the cluster to take messages again. */
-function withFullDisks(cure: (cluster: Cluster, stored: readonly number[]) => Promise<unknown>): Promise<void> {
+/** Starts three nodes on small, unequal disks, with the stream `logs`. */
+function withSmallDisks(use: (cluster: Cluster) => Promise<void>): Promise<void> {
   return Cluster.use('loopback', async (cluster) => {
     const mounted: string[] = [];
     try {
@@ -56,21 +56,29 @@ function withFullDisks(cure: (cluster: Cluster, stored: readonly number[]) => Pr
       });
       const [first] = cluster.members;
       await first.ctl('stream', 'create', 'logs', '--partitions', '12', '--filters', 'logs/#', '--retention-bytes', '0');
-      const stored: number[] = [];
-      for (let number = 0, refusedRounds = 0; refusedRounds < 3; number += TOPICS) {
-        const more = await publishRound(first, 'logs', number, PAYLOAD);
-        stored.push(...more);
-        refusedRounds = more.length === 0 ? refusedRounds + 1 : 0;
-      }
-      assert.ok(stored.length * PAYLOAD.length > 80 * MIB, 'the majority was filled, and not only the smallest disk');
-      for (const node of cluster.members) assert.ok(freeBytesOf(node) > (RESERVE_MIB * MIB) / 4, `${node.name} keeps a reserve`);
-      await expectReadable(cluster.members[2], stored);
-      await cure(cluster, stored);
-      await eventually('messages are taken again', async () => (await publishRound(first, 'other', 0, '')).length === TOPICS, DEADLINE_MS);
-      await cluster.healthy();
+      await use(cluster);
     } finally {
       for (const path of mounted) execFileSync('umount', ['-l', path]);
     }
+  });
+}
+
+/** Fills the disks until every publish is refused, applies the cure, and expects the cluster to take messages again. */
+function withFullDisks(cure: (cluster: Cluster, stored: readonly number[]) => Promise<unknown>): Promise<void> {
+  return withSmallDisks(async (cluster) => {
+    const [first] = cluster.members;
+    const stored: number[] = [];
+    for (let number = 0, refusedRounds = 0; refusedRounds < 3; number += TOPICS) {
+      const more = await publishRound(first, 'logs', number, PAYLOAD);
+      stored.push(...more);
+      refusedRounds = more.length === 0 ? refusedRounds + 1 : 0;
+    }
+    assert.ok(stored.length * PAYLOAD.length > 80 * MIB, 'the majority was filled, and not only the smallest disk');
+    for (const node of cluster.members) assert.ok(freeBytesOf(node) > (RESERVE_MIB * MIB) / 4, `${node.name} keeps a reserve`);
+    await expectReadable(cluster.members[2], stored);
+    await cure(cluster, stored);
+    await eventually('messages are taken again', async () => (await publishRound(first, 'other', 0, '')).length === TOPICS, DEADLINE_MS);
+    await cluster.healthy();
   });
 }
 
@@ -96,5 +104,23 @@ test('full disks: larger nodes heal the cluster, and nothing is lost', OPTIONS, 
     for (const _ of [4, 5]) await cluster.add(async ({ settings }) => void settings.push(...SETTINGS), '--no-wait');
     await cluster.healthy();
     await expectReadable(cluster.members[4], stored);
+  }),
+);
+
+test('full disks: a copy that has no room for its fill raises an alarm, and is filled once there is room', OPTIONS, () =>
+  withSmallDisks(async (cluster) => {
+    const [first, , third] = cluster.members;
+    const stored: number[] = [];
+    for (let round = 0; round < 30; round += 1) stored.push(...(await publishRound(first, 'logs', round * TOPICS, PAYLOAD)));
+    await third.kill();
+    const journal = join(third.dataPath, 'journal');
+    for (const name of readdirSync(journal)) if (/^(lane|raft)-/.test(name)) rmSync(join(journal, name), { recursive: true });
+    const filler = join(third.dataPath, 'other-data');
+    writeFileSync(filler, Buffer.alloc(freeBytesOf(third) - (RESERVE_MIB + 20) * MIB));
+    await third.start();
+    await eventually('the alarm is raised', async () => /copy-stalled/.test(await first.ctl('alarm', 'list')), DEADLINE_MS);
+    rmSync(filler);
+    await cluster.healthy();
+    await expectReadable(third, stored);
   }),
 );

@@ -151,14 +151,15 @@ export class Lead {
       this.followers.onFill(from, { copiedBytes, totalBytes }, answer.kind === 'part' ? answer.part.length : 0);
       return answer;
     }
-    this.followers.onFill(from, { markIndex: log.applied.index });
+    if (request.isForPruning !== true) this.followers.onFill(from, { markIndex: log.applied.index });
     const segments = copy.list().map((listing) => [listing.id, copy.ownBytesOf(listing), listing.isSealed] as const);
     // A follower deletes segments that are not listed. It must keep its sealed copy of one that only this node has lost.
     for (const id of damage.segments) if (!copy.has(id)) segments.push([id, 0, false]);
     // A new leader does not know yet what is committed, but its log has all of it.
     const commit = log.termAt(node.commitIndex) === this.term ? node.commitIndex : node.lastIndex;
     // Until a split is complete, a copy needs the log groups of the new lanes too.
-    const share = [host.lane, splitInCluster(split, host.laneCounts().first).from] as const;
+    const lanes = splitInCluster(split, host.laneCounts().first).from;
+    const share = lanes === 0 ? undefined : ([host.lane, lanes] as const);
     return { kind: 'manifest', mark: encodeLogMark(log.applied), commit, segments, share };
   }
 

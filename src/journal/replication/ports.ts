@@ -10,7 +10,8 @@ import type { NodeFault } from './node-faults.js';
 
 /** What a copy that is being filled asks the leader for. */
 export type FillRequest =
-  | { readonly kind: 'manifest' }
+  /** A request of pruner.ts is no sign of a running fill, or the leader would not repeat its offer. */
+  | { readonly kind: 'manifest'; readonly isForPruning?: boolean | undefined }
   | EntriesRequest
   | { readonly kind: 'footers'; readonly segment: SegmentId }
   /** The rows of the table from a key on. */

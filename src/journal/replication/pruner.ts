@@ -42,7 +42,8 @@ export class Pruner {
     if (clock.monotonicMs() - this.#askedMs < ASK_MS) return;
     this.#askedMs = clock.monotonicMs();
     this.#ticket = random.nextU32();
-    network.tell(leader, { kind: 'fill', ticket: this.#ticket, request: { kind: 'manifest' }, copiedBytes: 0, totalBytes: 0 });
+    const request = { kind: 'manifest', isForPruning: true } as const;
+    network.tell(leader, { kind: 'fill', ticket: this.#ticket, request, copiedBytes: 0, totalBytes: 0 });
   }
 
   onAnswer(ticket: number, answer: FillAnswer): void {

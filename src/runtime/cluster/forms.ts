@@ -150,7 +150,7 @@ const REPORTS = listOf(
 const isGroup: Check = (value) => isCount(value) && (value as number) <= 0xffff;
 const SHARE = optional(tupleOf(isCount, (value) => isCount(value) && value !== 0));
 const FILL_REQUEST = oneOf(
-  objectOf({ kind: is('manifest') }),
+  objectOf({ kind: is('manifest'), isForPruning: optional(isFlag) }),
   objectOf({
     kind: is('entries'),
     segment: isCount,
