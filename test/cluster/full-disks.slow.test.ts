@@ -116,9 +116,9 @@ test('full disks: a copy that has no room for its fill raises an alarm, and is f
     const journal = join(third.dataPath, 'journal');
     for (const name of readdirSync(journal)) if (/^(lane|raft)-/.test(name)) rmSync(join(journal, name), { recursive: true });
     const filler = join(third.dataPath, 'other-data');
-    writeFileSync(filler, Buffer.alloc(freeBytesOf(third) - (RESERVE_MIB + 20) * MIB));
+    writeFileSync(filler, Buffer.alloc(freeBytesOf(third) - (RESERVE_MIB + 4) * MIB));
     await third.start();
-    await eventually('the alarm is raised', async () => /copy-stalled/.test(await first.ctl('alarm', 'list')), DEADLINE_MS);
+    await eventually('the alarm is raised', async () => /copy-stalled.*lanes 0, 1, 2/.test(await first.ctl('alarm', 'list')), DEADLINE_MS);
     rmSync(filler);
     await cluster.healthy();
     await expectReadable(third, stored);
