@@ -1,12 +1,17 @@
 import type { Clock } from '../base/clock.js';
 
 /** A full disk is in use again when this multiple of `journal.free_space_min` is free. */
-export const FREE_SPACE_MARGIN = 1.1;
-/** A replicated lane waits only this long for that margin. Its node may not count as full, and then no other copy takes the lead. */
+const FREE_SPACE_MARGIN = 1.1;
+/** A cluster waits only this long for that margin. Otherwise disks that stay within it would keep their lanes from taking records. */
 const REPLICATED_MARGIN_MS = 5000;
 const INTERVAL_MS = 1000;
 /** A fast disk is also measured whenever it has taken this share of the reserve, so that the reserve is not used up unnoticed. */
 const RESERVE_SHARE = 1 / 8;
+
+/** The free space at which a disk of a cluster stops counting as full. The journal and the vitals of its node must agree about it. */
+export function recoveryBytesInCluster(reserveBytes: number, fullMs: number): number {
+  return reserveBytes * (fullMs < REPLICATED_MARGIN_MS ? FREE_SPACE_MARGIN : 1);
+}
 
 /** Decides when a journal measures its free space, and when a full disk has room again. */
 export class FreeSpaceWatch {
@@ -52,7 +57,8 @@ export class FreeSpaceWatch {
   }
 
   hasRoomAgain(freeBytes: number): boolean {
-    const needsMargin = !this.#isReplicated || this.#clock.monotonicMs() - this.#fullSinceMs < REPLICATED_MARGIN_MS;
-    return freeBytes >= this.#reserveBytes() * (needsMargin ? FREE_SPACE_MARGIN : 1);
+    const reserveBytes = this.#reserveBytes();
+    const fullMs = this.#clock.monotonicMs() - this.#fullSinceMs;
+    return freeBytes >= (this.#isReplicated ? recoveryBytesInCluster(reserveBytes, fullMs) : reserveBytes * FREE_SPACE_MARGIN);
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '../../base/clock.js';
-import { FREE_SPACE_MARGIN } from '../../journal/free-space-watch.js';
+import { recoveryBytesInCluster } from '../../journal/free-space-watch.js';
 import type { WritePace } from '../../journal/replication/write-watch.js';
 import type { Vitals } from './forms.js';
 
@@ -38,6 +38,7 @@ export class OwnVitals {
   #roomBytes: number | null = null;
   #freeBytes: number | undefined;
   #announcedFreeBytes = 0;
+  #fullSinceMs = 0;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #repeatedMs: number;
   /** The wall clock minus the monotonic clock at `#repeatedMs`. */
@@ -88,6 +89,9 @@ export class OwnVitals {
     if (nowMs - this.#measuredMs < MEASURE_MS && (this.#roomBytes ?? 0) >= NEARLY_FULL_BYTES) return;
     this.#measuredMs = nowMs;
     this.#freeBytes = freeBytes();
-    this.#roomBytes = Math.max(0, this.#freeBytes - freeBytesMin() * (this.#roomBytes === 0 ? FREE_SPACE_MARGIN : 1));
+    const wasFull = this.#roomBytes === 0;
+    if (!wasFull) this.#fullSinceMs = nowMs;
+    const keptBytes = wasFull ? recoveryBytesInCluster(freeBytesMin(), nowMs - this.#fullSinceMs) : freeBytesMin();
+    this.#roomBytes = Math.max(0, this.#freeBytes - keptBytes);
   }
 }
