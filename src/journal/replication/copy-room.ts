@@ -16,6 +16,8 @@ const RESUME_SHARE = 3 / 4;
 const LAST_SHARE = 1 / 8;
 /** Appends up to this size fit into the write-ahead log, whose space is allocated already. */
 const SMALL_BYTES_MAX = 16 * 1024;
+/** Such appends still reach the lane's store. With a tiny reserve, a few of them would use up its last part, so they must be smaller. */
+const SMALL_APPEND_SHARE = 1 / 256;
 /** An entry may be written twice: to the Raft log, and to the lane's store. */
 const WRITES_PER_ENTRY = 2;
 /** After a refusal the copy counts as out of room for this time, in which the leader tries again. */
@@ -62,7 +64,8 @@ export class CopyRoom {
     }
     let appendBytes = 0;
     for (const { data } of entries) if (segmentOf('append', data) !== null) appendBytes += data.length;
-    const fits = bytes <= SMALL_BYTES_MAX || leftBytes >= (appendBytes <= SMALL_BYTES_MAX ? 0 : reserveBytes * LAST_SHARE);
+    const isLargeAppend = appendBytes > SMALL_BYTES_MAX || (reserveBytes > 0 && appendBytes > reserveBytes * SMALL_APPEND_SHARE);
+    const fits = isLargeAppend ? leftBytes >= reserveBytes * LAST_SHARE : bytes <= SMALL_BYTES_MAX || leftBytes >= 0;
     return fits ? this.#admit() : this.#refuse();
   }
 

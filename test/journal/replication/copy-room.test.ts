@@ -77,6 +77,15 @@ test('copy room: the last eighth of the reserve is for checkpoints and removals'
   assert.deepEqual([RECORDS, CHECKPOINT, REMOVAL].map(admits), [false, false, true]);
 });
 
+test('copy room: the last eighth takes small appends, unless the reserve is tiny too', () => {
+  const { state, host, admits } = rigOf(500, 500, 0.1);
+  state.away.add(2);
+  const small: Operation = { kind: 'append', segment: 1, entries: [entryOf(0, 1, 8192)] };
+  assert.equal(admits(small), true);
+  host.disks.reserveBytes = () => MIB;
+  assert.deepEqual([small, REMOVAL].map(admits), [false, true]);
+});
+
 test('copy room: a fill needs room above half of the reserve', () => {
   const { room } = rigOf(500, 500, 100);
   assert.deepEqual([room.admitsFill(69 * MIB), room.isOutOfRoom], [false, true]);
