@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SEGMENT_FILE } from '../../../src/storage/lmdb/names.js';
@@ -71,7 +71,7 @@ for (const [which, at] of [
 test('missing segment: a split waits until the loss is reported, and neither it nor a removal reports another', async (context) => {
   const broker = await startFilled(context);
   await broker.stop();
-  const [, path] = segmentsOf(broker);
+  const [oldest, path] = segmentsOf(broker);
   rmSync(path);
   broker.set('runtime.shards=3');
   await broker.start();
@@ -79,9 +79,10 @@ test('missing segment: a split waits until the loss is reported, and neither it 
   await broker.kill();
   await broker.start();
   assert.deepEqual([countOf(broker, 'journal.split-postponed'), countOf(broker, 'journal.split')], [1, 1]);
-  const [oldest] = segmentsOf(broker);
   await said(broker, 'stream', 'delete', 'history', '--yes');
-  await eventually('the segments of the stream are removed', () => !segmentsOf(broker).includes(oldest), WAIT_MS);
+  // The split has linked the segment into every lane. Those without its records may have removed it already.
+  const links = [0, 1, 2].map((lane) => join(broker.dataPath, 'journal', `lane-${lane}`, basename(oldest)));
+  await eventually('the segments of the stream are removed', () => !links.some((link) => existsSync(link)), WAIT_MS);
   await broker.kill();
   await broker.start();
   assert.equal(countOf(broker, 'journal.segment-missing'), 1);
