@@ -158,6 +158,12 @@ export class ShardJournal implements Journal {
     );
     this.#deleted = new DeletedStreams(this.groups, isDeleted);
     this.#deleted.sweep();
+    // A node with a full disk can be elected, and its clients send their waiting records before the first tick.
+    if (this.#gathering !== null && this.#freeBytes < options.freeSpaceMin) this.#setState('full');
+  }
+
+  get #freeBytes(): number {
+    return Math.min(...this.#lanes.map(({ store }) => store.freeBytes()));
   }
 
   get pendingBytes(): number {
@@ -425,8 +431,7 @@ export class ShardJournal implements Journal {
   #watchSpace(): void {
     const { freeSpaceMin } = this.#options;
     this.#space.onMeasured();
-    let free = Number.POSITIVE_INFINITY;
-    for (const { store } of this.#lanes) free = Math.min(free, store.freeBytes());
+    const free = this.#freeBytes;
     if (this.hasReserve) for (const lane of this.#lanes) lane.fitToRoom(free, freeSpaceMin);
     if (this.state === 'writable' && free < freeSpaceMin) this.#setState('full');
     else if (this.state === 'full' && this.#space.hasRoomAgain(free)) {
