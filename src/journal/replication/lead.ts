@@ -19,6 +19,8 @@ import { readSplit, type SplitRow, splitInCluster, splitOperation } from './spli
 import { nextSplitStep, pauseOf } from './split-steps.js';
 import { Successors } from './successors.js';
 
+/** Before a lane closes, members of shared subscriptions get at most this long to acknowledge their messages. */
+const DRAINING_MS_MAX = 1000;
 /** Before a hand-over, requests that were sent get so long to arrive, and at most so long to be answered. */
 const CLOSING_MS_MIN = 50;
 const CLOSING_MS_MAX = 1000;
@@ -44,12 +46,17 @@ export interface LeadParts {
   wantTurn(): void;
 }
 
+interface Served {
+  readonly store: LeaderStore;
+  readonly server: LaneServer;
+}
+
 type Phase =
   /** The copy does not have all entries yet, or must not serve. */
   | { readonly kind: 'waiting' }
-  | { readonly kind: 'serving'; readonly store: LeaderStore; readonly server: LaneServer }
-  /** `to` is null if the lane closes for a split. */
-  | { readonly kind: 'closing'; readonly store: LeaderStore; readonly server: LaneServer; readonly to: NodeId | null }
+  | (Served & { readonly kind: 'serving' })
+  /** The two steps before a planned end of the server. `to` is null if the lane closes for a split. */
+  | (Served & { readonly kind: 'draining' | 'closing'; readonly to: NodeId | null })
   | { readonly kind: 'transferring'; readonly to: NodeId }
   | { readonly kind: 'ended' };
 
@@ -89,7 +96,7 @@ export class Lead {
 
   /** Whether the lead is moving, or could move now. */
   get mayHandOver(): boolean {
-    return this.#phase.kind === 'closing' || this.#phase.kind === 'transferring' || this.#successors.best() !== null;
+    return 'to' in this.#phase || this.#successors.best() !== null;
   }
 
   get #isSplitting(): boolean {
@@ -118,13 +125,14 @@ export class Lead {
     const elapsedMs = this.#parts.host.clock.monotonicMs() - this.#phaseMs;
     this.followers.look();
     for (const node of this.#newcomers) if (this.followers.hasEntries(node)) this.#newcomers.delete(node);
-    if (phase.kind === 'closing') {
+    if (phase.kind === 'draining') {
+      if (phase.server.isDrained || elapsedMs >= DRAINING_MS_MAX) this.#close(phase, phase.to);
+    } else if (phase.kind === 'closing') {
       if (elapsedMs < (phase.server.isQuiet ? CLOSING_MS_MIN : CLOSING_MS_MAX)) return;
       if (phase.to === null) this.stopServing();
       else this.#transfer(phase.to);
     } else if (phase.kind === 'serving' && this.#isSplitting) {
-      this.#enter({ ...phase, kind: 'closing', to: null });
-      phase.server.beginClosing();
+      this.#drain(phase, null);
     } else if (phase.kind === 'transferring') {
       if (elapsedMs >= TRANSFER_MS_MAX) this.#giveUpTransfer(phase.to);
     } else {
@@ -323,12 +331,21 @@ export class Lead {
       return false;
     }
     const phase = this.#phase;
-    if (phase.kind !== 'serving') this.#transfer(to);
-    else {
-      this.#enter({ ...phase, kind: 'closing', to });
-      phase.server.beginClosing();
-    }
+    if (phase.kind === 'serving') this.#drain(phase, to);
+    else this.#transfer(to);
     return true;
+  }
+
+  /** A closing lane gets no acknowledgements, so its successor would deliver again what is unacknowledged when it closes. */
+  #drain(served: Served, to: NodeId | null): void {
+    served.server.beginDraining();
+    if (served.server.isDrained) this.#close(served, to);
+    else this.#enter({ ...served, kind: 'draining', to });
+  }
+
+  #close(served: Served, to: NodeId | null): void {
+    this.#enter({ ...served, kind: 'closing', to });
+    served.server.beginClosing();
   }
 
   /**

@@ -67,6 +67,10 @@ export class LaneShard implements LaneServer {
     return this.linked.parts.journal.isDurable;
   }
 
+  get isDrained(): boolean {
+    return this.linked.parts.engine.context.broker.queues.isDrained;
+  }
+
   /** @returns whether the stored sessions and retained messages are all read. @throws StoreError. */
   loadSlice(): boolean {
     let isLoaded = false;
@@ -108,6 +112,10 @@ export class LaneShard implements LaneServer {
     if (this.state === 'ended') return;
     this.linked.turns.onTick();
     this.linked.parts.transport.onTick();
+  }
+
+  beginDraining(): void {
+    this.linked.parts.engine.context.broker.queues.beginDraining();
   }
 
   beginClosing(): void {

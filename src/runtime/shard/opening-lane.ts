@@ -34,6 +34,14 @@ export class OpeningLane implements LaneServer {
     return this.#lane?.isQuiet ?? true;
   }
 
+  get isDrained(): boolean {
+    return this.#lane?.isDrained ?? true;
+  }
+
+  beginDraining(): void {
+    this.#lane?.beginDraining();
+  }
+
   beginClosing(): void {
     this.#isGivenUp = true;
     this.#lane?.beginClosing();

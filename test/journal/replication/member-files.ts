@@ -43,6 +43,6 @@ export const HOST: ReplicaHost = {
   placement: () => ({ replicas: [SELF], leader: SELF }),
   acceptsLoss: () => false,
   ...AMPLE_ROOM,
-  serve: () => ({ beginClosing: () => {}, isQuiet: true, end: () => {} }),
+  serve: () => ({ beginDraining: () => {}, isDrained: true, beginClosing: () => {}, isQuiet: true, end: () => {} }),
   onFault: (error) => assert.fail(error),
 };

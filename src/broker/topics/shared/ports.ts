@@ -219,6 +219,10 @@ export interface SharedQueueOwner {
   /** Opens the parts that a group's tables have, and recalls their offers. */
   beginLead(log: GroupLog): void;
   endLead(log: GroupLog): void;
+  /** The lead of this shard's lane is about to move. The queues deliver nothing more, and still take acknowledgements. */
+  beginDraining(): void;
+  /** Whether all members have acknowledged their messages, apart from silent ones. */
+  readonly isDrained: boolean;
   /** A session has committed that it has taken these offered messages. */
   onTaken(key: string, group: GroupId, uid: number, sequences: readonly Sequence[]): void;
   onRecalled(ticket: number, uid: number): void;

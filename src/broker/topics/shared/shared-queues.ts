@@ -2,6 +2,7 @@ import type { Logger } from '../../../base/logger.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Front } from '../../core/peers/ports.js';
 import { Given } from './given.js';
+import { NO_HOST } from './no-host.js';
 import type {
   MissingPart,
   QueueDrops,
@@ -57,6 +58,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
   readonly #withoutLead = new Map<GroupId, readonly SharedQueue[]>();
   readonly #spare: Given[] = [];
   #ticks = 0;
+  #isDraining = false;
 
   constructor(parts: SharedQueuesParts) {
     this.#parts = parts;
@@ -93,6 +95,16 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
       log.id,
       [...this.#byKey.values()].filter(({ parts }) => parts.delete(log.id)),
     );
+  }
+
+  beginDraining(): void {
+    this.#isDraining = true;
+  }
+
+  get isDrained(): boolean {
+    for (const members of this.#members.values())
+      for (const { member } of members.values()) if (member.inHand > 0 && !member.isSilent) return false;
+    return true;
   }
 
   /** Whether a queue reads the filter's index in the group. */
@@ -183,7 +195,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#dirty = [];
     for (const queue of dirty) {
       queue.isDirty = false;
-      if (queue.isQueued && queue.give()) this.noteDirty(queue);
+      if (queue.isQueued && !this.#isDraining && queue.give()) this.noteDirty(queue);
       queue.write();
     }
     return this.#dirty.length > 0;
@@ -382,21 +394,3 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#parts.log.error('shared.damaged', 'the state of a shared subscription cannot be read; its messages will be redelivered', { key });
   }
 }
-
-const NO_HOST: SharedQueueHost = {
-  makeFrame: () => -1,
-  frame: new Uint8Array(0),
-  takeFrame: () => -1,
-  frameOffset: 0,
-  frameLength: 0,
-  give: () => {},
-  topicHash: () => 0,
-  whenCommitted: (_logs, done) => done([]),
-  extend: (_parts, done) => done(),
-  recall: () => {},
-  whenFrontsCaughtUp: (_fronts, done) => done(),
-  whenHomesServe: (done) => done(),
-  takeTicket: () => 0,
-  nowMs: () => 0,
-  onDropped: () => {},
-};

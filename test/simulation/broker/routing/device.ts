@@ -7,14 +7,18 @@ import { Actor } from '../scheduler.js';
 export class Device {
   /** The payloads that have arrived, in order. */
   readonly received: string[] = [];
+  /** The time that the client takes to acknowledge a QoS 1 message. */
+  workMs = 0;
   readonly #name: string;
+  readonly #actor: Actor;
   readonly #link: MqttLink;
   #onAnswer: (packet: Packet) => void = () => {};
 
   constructor(stage: Stage, name: string) {
     this.#name = name;
+    this.#actor = new Actor(stage.scheduler, name);
     this.#link = new MqttLink(stage, {
-      client: new Actor(stage.scheduler, name),
+      client: this.#actor,
       version: 5,
       latencyMs: 0.1,
       onPacket: (packet) => this.#onPacket(packet),
@@ -57,7 +61,10 @@ export class Device {
     if (packet.cmd !== 'publish') this.#onAnswer(packet);
     else {
       this.received.push(String(packet.payload));
-      if (packet.qos === 1) this.#link.send({ cmd: 'puback', messageId: packet.messageId ?? 0, reasonCode: 0 });
+      if (packet.qos !== 1) return;
+      const acknowledge = (): void => this.#link.send({ cmd: 'puback', messageId: packet.messageId ?? 0, reasonCode: 0 });
+      if (this.workMs === 0) acknowledge();
+      else void this.#actor.sleep(this.workMs).then(acknowledge);
     }
   }
 }

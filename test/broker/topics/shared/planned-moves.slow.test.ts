@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { numbered, PUBLISHER, playScene, type Scene, SUBSCRIBER } from '../../../simulation/broker/routing/scene.js';
+
+const FILTER = '$share/workers/jobs/#';
+const JOBS = numbered('jobs', 200);
+const LANES = [0, 1, 2];
+
+async function moveLeads(scene: Scene): Promise<void> {
+  const before = new Map(scene.shards);
+  scene.cluster.take({ kind: 'move-leads', atMs: 0 });
+  await scene.until(() => LANES.every((lane) => scene.shards.get(lane) !== before.get(lane)));
+}
+
+for (const isPersistent of [false, true])
+  test(`shared queues: a planned move of the leads repeats no job of a ${isPersistent ? 'persistent' : 'clean'} worker`, () =>
+    playScene(async (scene) => {
+      const worker = await scene.connect(SUBSCRIBER, isPersistent);
+      worker.workMs = 300;
+      await worker.subscribe(FILTER);
+      const publisher = await scene.connect(PUBLISHER);
+      let moved = Promise.resolve();
+      for (const [at, job] of JOBS.entries()) {
+        if (at === 50) moved = moveLeads(scene);
+        assert.equal(await publisher.publish(job, job), 0);
+        await scene.actor.sleep(10);
+      }
+      await moved;
+      await scene.actor.sleep(3000);
+      assert.deepEqual(worker.received.toSorted(), JOBS.toSorted());
+    }));
+
+test('shared queues: a worker that does not acknowledge delays a move of the leads by a second, and gets its jobs again', () =>
+  playScene(async (scene) => {
+    const worker = await scene.connect(SUBSCRIBER);
+    worker.workMs = 30_000;
+    await worker.subscribe(FILTER);
+    const publisher = await scene.connect(PUBLISHER);
+    for (const job of JOBS) assert.equal(await publisher.publish(job, job), 0);
+    await scene.until(() => worker.received.length === JOBS.length);
+    const beganMs = scene.actor.nowMs;
+    await moveLeads(scene);
+    assert.ok(scene.actor.nowMs - beganMs < 2000, `the move took ${scene.actor.nowMs - beganMs} ms`);
+    await scene.actor.sleep(1000);
+    assert.deepEqual(worker.received.toSorted(), [...JOBS, ...JOBS].sort());
+  }));
