@@ -14,6 +14,9 @@ import type { GroupId } from '../ports.js';
 import { countEntry, type Extent, type Extents, extentsOf, type Inventory, rangesOf, type SegmentRange } from './inventory.js';
 import type { Operation } from './operation.js';
 
+/** The shared segments whose links one report counts again. */
+const RECOUNTS_MAX = 64;
+
 interface Unsealed {
   readonly segment: WritableSegment;
   /** The durable entries of each log group. */
@@ -35,7 +38,7 @@ export class LaneCopy {
   readonly #isSealed = new Map<SegmentId, boolean>();
   readonly #unsealed = new Map<SegmentId, Unsealed>();
   readonly #readers = new Map<SegmentId, ReadableSegment>();
-  /** The number of lanes that shared each sealed segment when it was first counted. Counting takes a system call. */
+  /** The number of lanes that shared each sealed segment when it was last counted, oldest count first. Counting takes a system call. */
   readonly #sharers = new Map<SegmentId, number>();
   /** Cached for inventories; null after a segment was sealed or removed. */
   #sealedRanges: readonly SegmentRange[] | null = null;
@@ -60,6 +63,17 @@ export class LaneCopy {
     const sharers = this.#sharers.get(id) ?? Math.max(1, this.store.linksOf?.(id) ?? 1);
     this.#sharers.set(id, sharers);
     return Math.ceil(bytes / sharers);
+  }
+
+  /** Has some shared segments counted again, because other lanes remove their links. Each report of the lane calls it. */
+  expireSharers(): void {
+    let left = RECOUNTS_MAX;
+    for (const [id, sharers] of this.#sharers) {
+      if (sharers === 1) continue;
+      this.#sharers.delete(id);
+      left -= 1;
+      if (left === 0) return;
+    }
   }
 
   /** The lane has split, so its segments are shared now. */

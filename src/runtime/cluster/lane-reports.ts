@@ -24,6 +24,7 @@ export function laneReportsOf(copies: LaneCopies, self: NodeId, isServing: (lane
   const reports: LaneReport[] = [];
   for (const [lane, { lead, copy }] of copies.replicas()) {
     if (lead === null) continue;
+    copy.expireSharers();
     const segments = copy.list();
     reports.push({
       lane,

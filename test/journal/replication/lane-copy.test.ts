@@ -41,6 +41,27 @@ test('operation: every part that is cut short is refused', () => {
   }
 });
 
+test('lane copy: a shared segment counts in full once the other lanes have removed it, after a bounded number of recounts', () => {
+  let links = 4;
+  let calls = 0;
+  const linksOf = (): number => {
+    calls += 1;
+    return links;
+  };
+  const copy = new LaneCopy(Object.assign(openMemoryStore(), { linksOf }));
+  const segments = Array.from({ length: 100 }, (_, id) => ({ id, bytes: 1000, isSealed: true, isQuarantined: false }));
+  const report = (): number[] => {
+    calls = 0;
+    copy.expireSharers();
+    return [segments.reduce((sum, listing) => sum + copy.ownBytesOf(listing), 0), calls];
+  };
+  assert.deepEqual(report(), [25_000, 100]);
+  links = 1;
+  assert.deepEqual(report(), [73_000, 64]);
+  assert.deepEqual(report(), [100_000, 36]);
+  assert.deepEqual(report(), [100_000, 0]);
+});
+
 test('lane copy: replaying the log from any earlier mark ends in the same content', async () => {
   for (let reached = 0; reached <= LIFE.length; reached += 3)
     for (let mark = 0; mark <= reached; mark += 2) {
