@@ -1,4 +1,5 @@
 import { BrokerError } from '../../base/errors.js';
+import { hasLane, shapeOfPlan } from '../../journal/placement.js';
 import type { ClusterView } from '../cluster/ports.js';
 import { hostsOf, type StoredPlacement } from './placement-record.js';
 import type { ClusterPlan, PlanNode } from './ports.js';
@@ -24,6 +25,7 @@ export function moveLane(
 ): StoredPlacement {
   const { lane } = move;
   expectLane(placement, lane);
+  if (!hasLane(lane, shapeOfPlan(plan))) refuse(`a split has not made lane ${lane} yet`);
   const { replicas, leader } = placement.lanes[lane];
   const to = hostNamed(plan, move.to);
   const from = move.from === undefined ? null : hostNamed(plan, move.from);

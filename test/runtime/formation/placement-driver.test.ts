@@ -163,6 +163,9 @@ test('placement: a move takes the lead or one copy, and a bad request is refused
   assert.deepEqual(move({}), { replicas: [2, 3, 4], leader: 4 });
   assert.deepEqual(move({ from: 'n2' }), { replicas: [1, 3, 4], leader: 1 });
   assert.throws(() => move({ lane: 1 }), /there is no lane 1/);
+  const doubled = { ...before, lanes: [before.lanes[0], before.lanes[0]] };
+  const postponed = { ...plan, lanes: doubled.lanes, split: { from: 1, begun: 0 } };
+  assert.throws(() => moveLane(doubled, postponed, view, { lane: 1, to: 'n4' }), /a split has not made lane 1 yet/);
   assert.throws(() => move({ to: 'n9' }), /there is no journal node n9/);
   assert.throws(() => move({ from: 'n4' }), /n4 has no copy/);
   assert.throws(() => move({ from: 'n1', to: 'n2' }), /n2 already has a copy/);
