@@ -12,7 +12,8 @@ import { randomToken } from '../tiering/object-names.js';
     name     FOLDER/HISTORY.NUMBER.TIME.RANDOM
     object   'RMQC' | version u8 | body | CRC-32C of all before it u32
 
-  A history is one unbroken line of checkpoints, in which the highest number is the newest. The time is only for operators.
+  A history is one unbroken line of checkpoints, in which the highest number is the newest. The time is for operators, and tells
+  which checkpoints of the catalogue are from before a hand-over of the store.
 */
 
 const HEAD: readonly number[] = [0x52, 0x4d, 0x51, 0x43];

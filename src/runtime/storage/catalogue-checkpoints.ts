@@ -122,9 +122,10 @@ export class CatalogueCheckpoints {
       throw new ObjectError('foreign', `${newest.name} is newer than this cluster's catalogue; was data_path put back from a backup?`);
     const name = newCheckpointName(CATALOGUE_FOLDER, history, snapshot.revision, clock.nowMs(), random);
     await remote.upload(name.name, sealCheckpoint(encodeCatalogueCheckpoint({ clusterName: cluster.name, chunks: snapshot.chunks })));
-    for (const former of outdated) await remote.remove(former.name);
     this.#stored = name;
     await deleteOlder(remote, name, own);
+    // This comes last, so that a refused deletion is reported and causes no further upload.
+    for (const former of outdated) await remote.remove(former.name);
     return true;
   }
 

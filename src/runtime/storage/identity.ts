@@ -25,7 +25,7 @@ export function identityText(cluster: string): string {
   return JSON.stringify({ format: FORMAT, cluster });
 }
 
-/** The time at which an operator last added an identity; 0 if the store has never changed hands. */
+/** The store's time of the latest identity after the first one; 0 if the store has never changed hands. */
 export function lastHandOverMs(identities: readonly ObjectListing[]): number {
   const added = identities.filter(({ name }) => NAME.test(name) && name !== identityName(1));
   return Math.max(0, ...added.map(({ modifiedMs }) => modifiedMs));
