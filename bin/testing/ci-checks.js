@@ -38,6 +38,7 @@ const BROKER_SEEDS = {
     '--damage': 8,
     '--damage --splits': 8,
     '--room': 5,
+    '--ledger --nodes 3': 2,
     ...Object.fromEntries([...FEATURES, '--splits', '--shares'].map((flags) => [`${flags} --nodes 3`, 1])),
   },
 };

@@ -114,6 +114,7 @@ export class BrokerEngine {
   /** Work remains that no event will trigger, so the runtime must schedule another turn. */
   wantsTurn = false;
   #ticks = 0;
+  #isDraining = false;
   /** Null until `load` has ended. */
   #retainedGroups: Map<GroupId, RetainedGroup> | null = null;
   readonly #relocations = new StepQueue((run) => this.context.later(run));
@@ -289,6 +290,16 @@ export class BrokerEngine {
     publishDue(context);
   }
 
+  /** This lane will close soon, and then gets no answers. Its successor delivers the shared messages and expires the sessions. */
+  beginDraining(): void {
+    this.#isDraining = true;
+    this.context.broker.queues.beginDraining();
+  }
+
+  get isDrained(): boolean {
+    return this.context.broker.queues.isDrained && this.context.leftoverCounts.isIdle;
+  }
+
   /** The engine is thrown away while its thread lives on. What it has counted leaves the node's quotas. */
   close(): void {
     this.#tenantChanges.close();
@@ -411,8 +422,10 @@ export class BrokerEngine {
   onTick(nowMs: number): void {
     const { context } = this;
     context.nowMs = nowMs;
-    context.homes.onTick(nowMs);
-    context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    if (!this.#isDraining) {
+      context.homes.onTick(nowMs);
+      context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    }
     context.holder.offline.onTick();
     context.streamChanges.onTick();
     context.watches.onTick();

@@ -19,7 +19,7 @@ import { readSplit, type SplitRow, splitInCluster, splitOperation } from './spli
 import { nextSplitStep, pauseOf } from './split-steps.js';
 import { Successors } from './successors.js';
 
-/** Before a lane closes, members of shared subscriptions get at most this long to acknowledge their messages. */
+/** Before a lane closes, it waits at most this long for acknowledgements and other answers. */
 const DRAINING_MS_MAX = 1000;
 /** Before a hand-over, requests that were sent get so long to arrive, and at most so long to be answered. */
 const CLOSING_MS_MIN = 50;
@@ -336,7 +336,7 @@ export class Lead {
     return true;
   }
 
-  /** A closing lane gets no acknowledgements, so its successor would deliver again what is unacknowledged when it closes. */
+  /** A closing lane gets no answers. Its successor would deliver the unacknowledged messages of shared subscriptions again. */
   #drain(served: Served, to: NodeId | null): void {
     served.server.beginDraining();
     if (served.server.isDrained) this.#close(served, to);

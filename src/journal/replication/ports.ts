@@ -144,9 +144,9 @@ export type CopyObstacle = 'no-room' | 'too-slow';
 
 /** The journal and the broker that serve a lane while this node leads it. */
 export interface LaneServer {
-  /** The lane will close soon. Shared subscriptions get no further messages from this server, which serves all else as before. */
+  /** The lane will close soon. The server begins no work that waits for answers, such as deliveries to shared subscriptions. */
   beginDraining(): void;
-  /** Members of shared subscriptions hold no messages that they can be expected to acknowledge. */
+  /** The answers to such work have all come. */
   readonly isDrained: boolean;
   /** The lead is about to move. Others are told to send nothing more, and what has come is finished. */
   beginClosing(): void;

@@ -68,7 +68,7 @@ export class LaneShard implements LaneServer {
   }
 
   get isDrained(): boolean {
-    return this.linked.parts.engine.context.broker.queues.isDrained;
+    return this.linked.parts.engine.isDrained;
   }
 
   /** @returns whether the stored sessions and retained messages are all read. @throws StoreError. */
@@ -115,7 +115,7 @@ export class LaneShard implements LaneServer {
   }
 
   beginDraining(): void {
-    this.linked.parts.engine.context.broker.queues.beginDraining();
+    this.linked.parts.engine.beginDraining();
   }
 
   beginClosing(): void {

@@ -31,6 +31,10 @@ export class LeftoverCounts {
     this.#context = context;
   }
 
+  get isIdle(): boolean {
+    return this.#periods.every(({ open }) => open === 0);
+  }
+
   /** The session ends in this turn. */
   add(durable: DurableSession): void {
     const period = this.#periods[this.#periods.length - 1];

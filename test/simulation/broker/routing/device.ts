@@ -46,8 +46,8 @@ export class Device {
     return answer.cmd === 'puback' ? (answer.reasonCode ?? 0) : -1;
   }
 
-  endSession(): void {
-    this.#link.send({ cmd: 'disconnect', reasonCode: 0, properties: { sessionExpiryInterval: 0 } });
+  endSession(afterSeconds = 0): void {
+    this.#link.send({ cmd: 'disconnect', reasonCode: 0, properties: { sessionExpiryInterval: afterSeconds } });
   }
 
   #ask(packet: Packet): Promise<Packet> {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { numbered, PUBLISHER, playScene, type Scene, SUBSCRIBER } from '../../../simulation/broker/routing/scene.js';
+import { DROP } from '../../src/telemetry/metrics/drops.js';
+import { numbered, PUBLISHER, playScene, type Scene, SUBSCRIBER } from '../simulation/broker/routing/scene.js';
 
 const FILTER = '$share/workers/jobs/#';
 const JOBS = numbered('jobs', 200);
@@ -43,4 +44,25 @@ test('shared queues: a worker that does not acknowledge delays a move of the lea
     assert.ok(scene.actor.nowMs - beganMs < 2000, `the move took ${scene.actor.nowMs - beganMs} ms`);
     await scene.actor.sleep(1000);
     assert.deepEqual(worker.received.toSorted(), [...JOBS, ...JOBS].sort());
+  }));
+
+test('sessions: those that expire during a planned move of the leads count all their waiting messages', () =>
+  playScene(async (scene) => {
+    const sessions = 60;
+    const commands = numbered('commands', 12);
+    for (let count = 0; count < sessions; count += 1) {
+      const device = await scene.connect(SUBSCRIBER, true);
+      await device.subscribe('commands/#');
+      device.endSession(30); // The session sleeps by then, so its lane ends it.
+      await scene.actor.sleep(20);
+    }
+    const publisher = await scene.connect(PUBLISHER);
+    for (const command of commands) assert.equal(await publisher.publish(command, command), 0);
+    const countsOfShards = () => Array.from(scene.shards.values(), ({ counts }) => counts);
+    const before = countsOfShards();
+    const countEnded = () => [...new Set([...before, ...countsOfShards()])].reduce((sum, counts) => sum + counts[DROP.sessionEnded], 0);
+    await scene.until(() => countEnded() > 0);
+    await moveLeads(scene);
+    await scene.actor.sleep(5000);
+    assert.equal(countEnded(), sessions * commands.length);
   }));
