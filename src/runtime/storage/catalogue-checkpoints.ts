@@ -73,6 +73,8 @@ export class CatalogueCheckpoints {
   readonly #pace: CheckpointPace;
   /** The newest checkpoint that this node has written or read. */
   #stored: Pick<CheckpointName, 'history' | 'number'> | null = null;
+  /** The former owner's checkpoints that a newer upload has replaced, and that are not deleted yet. */
+  #replaced: CheckpointName[] = [];
 
   constructor(options: CatalogueCheckpointsOptions) {
     this.#options = options;
@@ -86,7 +88,17 @@ export class CatalogueCheckpoints {
 
   tick(): void {
     const intervalMs = this.#options.intervalMs();
-    if (intervalMs > 0) this.#pace.maybeRun(intervalMs, () => this.#write());
+    if (intervalMs > 0) this.#pace.maybeRun(intervalMs, () => this.#runRound());
+  }
+
+  /** A refused deletion is reported and tried again in each round, and causes no further upload. */
+  async #runRound(): Promise<boolean> {
+    const isWritten = await this.#write();
+    while (this.#replaced.length > 0) {
+      await this.#options.remote.remove(this.#replaced[0].name);
+      this.#replaced.shift();
+    }
+    return isWritten;
   }
 
   async #write(): Promise<boolean> {
@@ -123,9 +135,8 @@ export class CatalogueCheckpoints {
     const name = newCheckpointName(CATALOGUE_FOLDER, history, snapshot.revision, clock.nowMs(), random);
     await remote.upload(name.name, sealCheckpoint(encodeCatalogueCheckpoint({ clusterName: cluster.name, chunks: snapshot.chunks })));
     this.#stored = name;
+    this.#replaced = outdated;
     await deleteOlder(remote, name, own);
-    // This comes last, so that a refused deletion is reported and causes no further upload.
-    for (const former of outdated) await remote.remove(former.name);
     return true;
   }
 

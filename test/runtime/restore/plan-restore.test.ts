@@ -122,17 +122,19 @@ test('catalogue checkpoints: an earlier copy that is handed the store replaces t
   assert.match(older.checkpoints.status?.fault ?? '', /is newer than this cluster's catalogue/);
 });
 
-test('catalogue checkpoints: one of the former owner that cannot be deleted is reported, and causes no further uploads', async (t) => {
+test('catalogue checkpoints: one of the former owner that cannot be deleted is reported and tried again, without further uploads', async (t) => {
   const [world, former] = await filledWorld();
   for (const id of [1, 2]) await former.putStream(`local-${id}`, id, 'off');
   world.rig.clock.advance(1000);
   world.remote.objects.set(identityName(2), { bytes: Buffer.from(identityText(OLD)), modifiedMs: world.rig.clock.nowMs() });
-  t.mock.method(world.remote, 'remove', () => Promise.reject(new ObjectError('denied', 'deleting is forbidden')));
+  const removals = t.mock.method(world.remote, 'remove', () => Promise.reject(new ObjectError('denied', 'deleting is forbidden')));
   const uploads = t.mock.method(world.remote, 'upload');
   const copy = await new CatalogueWorld(world).putStream('events');
-  assert.match(copy.checkpoints.status?.fault ?? '', /deleting is forbidden/);
   for (let round = 0; round < 30; round += 1) await copy.round();
-  assert.equal(uploads.mock.callCount(), 1);
+  assert.match(copy.checkpoints.status?.fault ?? '', /deleting is forbidden/);
+  removals.mock.restore();
+  for (let round = 0; round < 30; round += 1) await copy.round();
+  assert.deepEqual([await copy.revisions(), copy.checkpoints.status?.fault ?? null, uploads.mock.callCount()], [[1], null, 1]);
 });
 
 test('restore: offsets get the new topic ids, and none is beyond the restored end', async () => {
