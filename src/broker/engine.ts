@@ -114,7 +114,6 @@ export class BrokerEngine {
   /** Work remains that no event will trigger, so the runtime must schedule another turn. */
   wantsTurn = false;
   #ticks = 0;
-  #isDraining = false;
   /** Null until `load` has ended. */
   #retainedGroups: Map<GroupId, RetainedGroup> | null = null;
   readonly #relocations = new StepQueue((run) => this.context.later(run));
@@ -292,7 +291,7 @@ export class BrokerEngine {
 
   /** This lane will close soon, and then gets no answers. Its successor delivers the shared messages and expires the sessions. */
   beginDraining(): void {
-    this.#isDraining = true;
+    this.context.isDraining = true;
     this.context.broker.queues.beginDraining();
   }
 
@@ -422,10 +421,8 @@ export class BrokerEngine {
   onTick(nowMs: number): void {
     const { context } = this;
     context.nowMs = nowMs;
-    if (!this.#isDraining) {
-      context.homes.onTick(nowMs);
-      context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
-    }
+    context.homes.onTick(nowMs);
+    context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
     context.holder.offline.onTick();
     context.streamChanges.onTick();
     context.watches.onTick();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { STREAM_SCHEMA } from '../../src/settings/journal-schema.js';
 import { DROP } from '../../src/telemetry/metrics/drops.js';
 import { numbered, PUBLISHER, playScene, type Scene, SUBSCRIBER } from '../simulation/broker/routing/scene.js';
 
@@ -13,23 +14,33 @@ async function moveLeads(scene: Scene): Promise<void> {
   await scene.until(() => LANES.every((lane) => scene.shards.get(lane) !== before.get(lane)));
 }
 
+/** Publishes all jobs for a slow worker, and moves the leads meanwhile. Returns what the worker has received. */
+async function workDuringMove(scene: Scene, isPersistent: boolean): Promise<string[]> {
+  const worker = await scene.connect(SUBSCRIBER, isPersistent);
+  worker.workMs = 300;
+  await worker.subscribe(FILTER);
+  const publisher = await scene.connect(PUBLISHER);
+  let moved = Promise.resolve();
+  for (const [at, job] of JOBS.entries()) {
+    if (at === 50) moved = moveLeads(scene);
+    assert.equal(await publisher.publish(job, job), 0);
+    await scene.actor.sleep(10);
+  }
+  await moved;
+  await scene.actor.sleep(3000);
+  return worker.received.toSorted();
+}
+
 for (const isPersistent of [false, true])
   test(`shared queues: a planned move of the leads repeats no job of a ${isPersistent ? 'persistent' : 'clean'} worker`, () =>
-    playScene(async (scene) => {
-      const worker = await scene.connect(SUBSCRIBER, isPersistent);
-      worker.workMs = 300;
-      await worker.subscribe(FILTER);
-      const publisher = await scene.connect(PUBLISHER);
-      let moved = Promise.resolve();
-      for (const [at, job] of JOBS.entries()) {
-        if (at === 50) moved = moveLeads(scene);
-        assert.equal(await publisher.publish(job, job), 0);
-        await scene.actor.sleep(10);
-      }
-      await moved;
-      await scene.actor.sleep(3000);
-      assert.deepEqual(worker.received.toSorted(), JOBS.toSorted());
-    }));
+    playScene(async (scene) => assert.deepEqual(await workDuringMove(scene, isPersistent), JOBS.toSorted())));
+
+test('shared queues: the jobs of a stream in memory are delivered until its lead moves', () =>
+  playScene(async (scene) => {
+    const stream = STREAM_SCHEMA.parse({ name: 'jobs', filters: ['jobs/#'], partitions: 6, storage: 'memory', flush: 'none' });
+    await scene.record(() => scene.cluster.changeStreams((streams) => streams.create(stream)));
+    assert.deepEqual(await workDuringMove(scene, false), JOBS.toSorted());
+  }));
 
 test('shared queues: a worker that does not acknowledge delays a move of the leads by a second, and gets its jobs again', () =>
   playScene(async (scene) => {

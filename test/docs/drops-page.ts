@@ -29,7 +29,7 @@ fall when a shard restarts or a lane moves, and end with the subscription.
 | A client unsubscribes while messages wait for it, or is offline when a QoS 0 message is published | MQTT does not owe it these messages. |
 | A shard or process dies, and with it the clean sessions that it has | Their clients lose the connection, and MQTT ends these sessions. Counters start again at 0 with the process. |
 | A process dies and a stream has \`flush = "interval"\`, or a stream in memory loses its shard or leader | The [stream](streams.md) was set to acknowledge what is not on the disk. |
-| A session ends while a lane of the cluster is down or loses its leader | The messages that waited in that lane, or for a session that the lane held, may be missing from \`session-ended\`. |
+| A session ends while a lane of the cluster is down or changes its leader | The messages that waited in that lane, or for a session that the lane held, may be missing from \`session-ended\`. |
 | A session ends while a shard or the remote store is silent for more than 20 seconds | Its index may be deleted before it is counted, so \`session-ended\` can be too low. |
 | A process dies while its disk has no room at all, just after a size limit has removed a segment | The segment had to go before the index of its kept messages could be stored. |
 | Retention passes a consumer of Kafka, RocketMQ or an AMQP stream | Its next read tells it that the log starts later. |

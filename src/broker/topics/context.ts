@@ -169,6 +169,8 @@ export class ShardContext implements ShardCore {
   readonly overload: Overload;
   /** Why this shard serves no clients now, or null if it does. */
   unavailable: string | null = null;
+  /** This lane is about to close. It could not count the waiting messages of a session, so it leaves expiry to its successor. */
+  isDraining = false;
   /** Null: it is not measured how long deliveries take. */
   slow: SlowSubscriptions | null;
   /** Null: no message is followed. */

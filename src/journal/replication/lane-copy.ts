@@ -65,7 +65,7 @@ export class LaneCopy {
     return Math.ceil(bytes / sharers);
   }
 
-  /** Has some shared segments counted again, because other lanes remove their links. Each report of the lane calls it. */
+  /** Forgets the link counts of some shared segments, because other lanes remove their links. Each report of the lane calls it. */
   expireSharers(): void {
     let left = RECOUNTS_MAX;
     for (const [id, sharers] of this.#sharers) {

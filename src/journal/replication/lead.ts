@@ -129,7 +129,8 @@ export class Lead {
       if (phase.server.isDrained || elapsedMs >= DRAINING_MS_MAX) this.#close(phase, phase.to);
     } else if (phase.kind === 'closing') {
       if (elapsedMs < (phase.server.isQuiet ? CLOSING_MS_MIN : CLOSING_MS_MAX)) return;
-      if (phase.to === null) this.stopServing();
+      // If the successor has failed meanwhile, the next tick chooses again.
+      if (phase.to === null || !this.#parts.host.network.isReachable(phase.to)) this.stopServing();
       else this.#transfer(phase.to);
     } else if (phase.kind === 'serving' && this.#isSplitting) {
       this.#drain(phase, null);
@@ -336,7 +337,7 @@ export class Lead {
     return true;
   }
 
-  /** A closing lane gets no answers. Its successor would deliver the unacknowledged messages of shared subscriptions again. */
+  /** A closing lane gets no answers. Without draining, its successor would repeat the unacknowledged messages of shared queues. */
   #drain(served: Served, to: NodeId | null): void {
     served.server.beginDraining();
     if (served.server.isDrained) this.#close(served, to);

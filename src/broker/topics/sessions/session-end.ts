@@ -50,7 +50,8 @@ export function onDeadline(context: ShardContext, session: Session): void {
     publishWill(context, session, will);
     noteRecord(context, session);
   }
-  if (session.slot < 0 && session.endsAtMs > 0 && session.endsAtMs <= context.nowMs) endSession(context, session);
+  const hasExpired = session.slot < 0 && session.endsAtMs > 0 && session.endsAtMs <= context.nowMs;
+  if (hasExpired && !context.isDraining) endSession(context, session);
   else setDeadline(context, session, context.nowMs);
 }
 

@@ -219,7 +219,7 @@ export interface SharedQueueOwner {
   /** Opens the parts that a group's tables have, and recalls their offers. */
   beginLead(log: GroupLog): void;
   endLead(log: GroupLog): void;
-  /** The lead of this shard's lane is about to move. The queues deliver nothing more, and still take acknowledgements. */
+  /** The lead of this shard's lane is about to move. The queues deliver nothing more from the disk, and still take acknowledgements. */
   beginDraining(): void;
   /** Whether all members have acknowledged their messages, apart from silent ones. */
   readonly isDrained: boolean;

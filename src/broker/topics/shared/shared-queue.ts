@@ -110,8 +110,11 @@ export class SharedQueue implements QueuedGroup {
     part.committed.add(sequence, count, bytes, offset, version);
   }
 
-  /** Gives what there is to whoever has room. @returns whether there may be more to give at once. */
-  give(): boolean {
+  /**
+   * Gives what there is to whoever has room. @returns whether there may be more to give at once.
+   * @param isDraining leaves the records on the disk to the next leader. That leader will not have those in memory.
+   */
+  give(isDraining = false): boolean {
     const parts = [...this.parts.values()];
     const nowMs = this.#desk.host.nowMs();
     let hasMore = false;
@@ -120,6 +123,7 @@ export class SharedQueue implements QueuedGroup {
       const room = this.members.room;
       if (room <= 0) break;
       const part = parts[(this.#partTurn + i) % parts.length];
+      if (isDraining && part.log.onDisk === part.log) continue;
       const count = part.next(nowMs, batch, Math.min(room, RECORDS_PER_TURN));
       this.members.beginRanges(count);
       if (count > 0 && this.#givePart(part, count, nowMs) && count >= PAGE) hasMore = true;

@@ -195,7 +195,7 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#dirty = [];
     for (const queue of dirty) {
       queue.isDirty = false;
-      if (queue.isQueued && !this.#isDraining && queue.give()) this.noteDirty(queue);
+      if (queue.isQueued && queue.give(this.#isDraining)) this.noteDirty(queue);
       queue.write();
     }
     return this.#dirty.length > 0;
