@@ -26,7 +26,7 @@ export function whenFrontsCaughtUp(peers: FrontRequests, fronts: readonly Front[
   askAll(fronts, (front, settle) => peers.askFront(CATCH_UP, front, null, settle), done);
 }
 
-/** Calls back when every front has counted the messages of the sessions that have ended there so far, or has died. */
-export function whenLeftoversCounted(peers: FrontRequests, done: () => void): void {
-  askAll(peers.fronts, (front, settle) => peers.askFront(CATCH_UP, front, { awaitsCounts: true }, settle), done);
+/** Calls back when each of these fronts has counted the messages of the sessions that have ended there so far, or has died. */
+export function whenLeftoversCounted(peers: FrontRequests, fronts: readonly Front[], done: () => void): void {
+  askAll(fronts, (front, settle) => peers.askFront(CATCH_UP, front, { awaitsCounts: true }, settle), done);
 }

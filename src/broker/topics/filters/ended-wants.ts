@@ -1,8 +1,9 @@
-import type { FrontRequests } from '../../core/peers/ports.js';
+import { isClusterFront } from '../../../base/shard-numbers.js';
+import type { Front, FrontRequests } from '../../core/peers/ports.js';
 import { whenLeftoversCounted } from '../catch-up.js';
 import type { Want } from './wants.js';
 
-/** The fronts are asked at most once in this number of ticks, because every shard with ended wants asks all of them. */
+/** The fronts are asked at most once in this number of ticks, because every shard with ended wants asks them. */
 export const ASK_TICKS = 5;
 /** The wants are released after this number of ticks without all answers, because a front may be stuck. */
 export const ANSWER_TICKS_MAX = 300;
@@ -18,6 +19,8 @@ export class EndedWants {
   /** The wants for which the fronts have been asked. Null means that no request is open. */
   #asked: readonly Ended[] | null = null;
   #requests = 0;
+  /** The fronts that have saved sessions here since they were last asked. The end of a session is a save too. */
+  readonly #savers = new Set<Front>();
   #ticks = 0;
 
   constructor(host: { readonly peers: FrontRequests }, onCounted: (ended: readonly Ended[]) => void) {
@@ -27,6 +30,10 @@ export class EndedWants {
 
   add(ended: Ended): void {
     this.#collected.push(ended);
+  }
+
+  noteSave(front: Front): void {
+    this.#savers.add(front);
   }
 
   onTick(): void {
@@ -42,7 +49,11 @@ export class EndedWants {
     this.#ticks = 0;
     this.#requests += 1;
     const request = this.#requests;
-    whenLeftoversCounted(this.#host.peers, () => {
+    const { peers } = this.#host;
+    // Asking every front would make the end of a session cost more with each node of the cluster.
+    const fronts = peers.fronts.filter((front) => !isClusterFront(front) || this.#savers.has(front));
+    this.#savers.clear();
+    whenLeftoversCounted(peers, fronts, () => {
       if (request === this.#requests) this.#release();
     });
   }

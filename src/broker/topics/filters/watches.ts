@@ -4,7 +4,7 @@ import { durableSiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
-import type { FrontRequests, GroupRequests } from '../../core/peers/ports.js';
+import type { Front, FrontRequests, GroupRequests } from '../../core/peers/ports.js';
 import type { ShardLimits } from '../limits.js';
 import { type Ended, EndedWants } from './ended-wants.js';
 import type { ShardFilters } from './shard-filters.js';
@@ -87,6 +87,11 @@ export class Watches {
   /** Ends the stored wants that no session has claimed since the start. */
   endUnused(home: GroupId): void {
     for (const want of this.wants.of(home)) if (want.users === 0 && want.ends === 0) this.#end(want);
+  }
+
+  /** A front has saved sessions at a home of this shard, so it may be counting the messages of some that have ended. */
+  noteSave(front: Front): void {
+    this.#uncounted.noteSave(front);
   }
 
   onTick(): void {

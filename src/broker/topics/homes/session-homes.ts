@@ -32,7 +32,10 @@ export class SessionHomes implements Homes {
     this.#relocations = new StepQueue(later);
     this.#homes = leadership.addLasting((log) => new SessionHome(context, log, this.#shared), 'on-disk');
     peers.serve(CLAIM, (claim, call) => this.#of(call.log).holders.claim(claim, call));
-    peers.serve(SAVE, (changes, call) => this.#of(call.log).save(changes, call));
+    peers.serve(SAVE, (changes, call) => {
+      context.watches.noteSave(call.from);
+      this.#of(call.log).save(changes, call);
+    });
     peers.serve(RELEASE, (hold, { log, from }) => this.#of(log).holders.release(from, hold));
     peers.serve(REPORT, (holds, { log, from }) => this.#of(log).holders.onReport(from, holds));
     peers.serve(FOLLOW, (follow, call) => {
