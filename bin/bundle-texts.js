@@ -13,11 +13,11 @@ const ALL_IMPORTS = Symbol('all imports');
 /** Modules that are loaded when their first function is called: not every run needs them, and to make the schema of settings takes longer than robust-ctl has. */
 const LATE = {
   'src/launcher/ctl/command-tree.ts': ALL_IMPORTS,
-  'src/ctl.ts': ['./runtime/data-directory/journal-check.js', './runtime/operators/answers/all-answers.js'],
+  'src/ctl.ts': ['./runtime/core/data-directory/journal-check.js', './runtime/operations/operators/answers/all-answers.js'],
   'src/launcher/ctl/mqtt/subscribe.ts': ['./subscriber.js'],
   'src/launcher/run.ts': ['./background.js', './check.js', './serve.js', './status-page.js'],
   'src/runtime/main/start.ts': ['./metadata-only-node.js'],
-  'src/runtime/shard/bridges.ts': ['../../connectors/mqtt/bridge.js'],
+  'src/runtime/serving/shard/bridges.ts': ['../../connectors/mqtt/bridge.js'],
   'src/settings/auth-schema.ts': ['./auth-source-schema.js'],
   'src/settings/parse.ts': ['./contradictions.js', './schema.js', './shared-tls.js'],
 };

@@ -1,6 +1,6 @@
 import { MACHINE } from './base/machine.js';
-import { dropEarly, startEarly } from './runtime/threads/early-threads.js';
-import { METADATA_THREAD, shardThread } from './runtime/threads/thread-kinds.js';
+import { dropEarly, startEarly } from './runtime/core/threads/early-threads.js';
+import { METADATA_THREAD, shardThread } from './runtime/core/threads/thread-kinds.js';
 
 /* The first thing that a server does: `bin/programs.js` runs it before it looks at anything else. */
 startEarly(shardThread(0));

@@ -11,9 +11,9 @@ void runCommand({
   sendDatagram,
   startNode: startByRoles,
   checkWorld: async (settings, running) => (await import('./runtime/main/settings-check.js')).faultsOfWorld(settings, running), // `check` alone needs it.
-  restoreBackup: async (...request) => (await import('./runtime/restore/restore-backup.js')).restoreBackup(...request),
+  restoreBackup: async (...request) => (await import('./runtime/operations/restore/restore-backup.js')).restoreBackup(...request),
   restoreFromStore: async (settings, request) =>
-    (await import('./runtime/restore/restore-from-store.js')).restoreFromStore(settings, request),
+    (await import('./runtime/operations/restore/restore-from-store.js')).restoreFromStore(settings, request),
 }).then((exitCode) => {
   process.exitCode = exitCode;
 });

@@ -1,5 +1,5 @@
-import { isAuthHandOver, runAuth } from '../src/runtime/auth/thread.js';
-import { runThread } from '../src/runtime/threads/hand-over.js';
+import { runThread } from '../src/runtime/core/threads/hand-over.js';
+import { isAuthHandOver, runAuth } from '../src/runtime/serving/auth/thread.js';
 
-/* Thread of authentication. Started by runtime/auth/spawn.ts, where somebody has to prove who it is. */
+/* Thread of authentication. Started by runtime/serving/auth/spawn.ts, where somebody has to prove who it is. */
 runThread(isAuthHandOver, runAuth);

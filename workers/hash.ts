@@ -1,6 +1,6 @@
-import { Hasher, type HashTask } from '../src/runtime/auth/hash-thread.js';
+import { Hasher, type HashTask } from '../src/runtime/serving/auth/hash-thread.js';
 
-/* Thread of the pool that verifies passwords. Started by runtime/auth/hash-pool.ts, which calls `verify`. */
+/* Thread of the pool that verifies passwords. Started by runtime/serving/auth/hash-pool.ts, which calls `verify`. */
 const hasher = new Hasher();
 hasher.makeRoomSoon();
 

@@ -1,5 +1,5 @@
-import { isMetadataHandOver, runMetadata } from '../src/runtime/metadata/thread.js';
-import { runThread } from '../src/runtime/threads/hand-over.js';
+import { runThread } from '../src/runtime/core/threads/hand-over.js';
+import { isMetadataHandOver, runMetadata } from '../src/runtime/serving/metadata/thread.js';
 
-/* Thread of the metadata service. Started by runtime/metadata/spawn.ts. */
+/* Thread of the metadata service. Started by runtime/serving/metadata/spawn.ts. */
 runThread(isMetadataHandOver, runMetadata);

@@ -1,5 +1,5 @@
-import { isShardHandOver, runShard } from '../src/runtime/shard/thread.js';
-import { runThread } from '../src/runtime/threads/hand-over.js';
+import { runThread } from '../src/runtime/core/threads/hand-over.js';
+import { isShardHandOver, runShard } from '../src/runtime/serving/shard/thread.js';
 
-/* Thread of one shard. Started by runtime/shard/spawn.ts. */
+/* Thread of one shard. Started by runtime/serving/shard/spawn.ts. */
 runThread(isShardHandOver, runShard);

@@ -4,7 +4,7 @@
 
     settings/listeners.ts                  its listeners
     telemetry/metrics/protocol-slots.ts    its counters, which appear in /metrics, the overview and its charts
-    runtime/shard/engines.ts               its engine
+    runtime/serving/shard/engines.ts               its engine
 */
 
 /** In the order in which they are shown, and in which their listeners are numbered. */

@@ -75,16 +75,16 @@ export type SendDatagram = (address: string, text: string) => string | null;
 
 export type StartNode = (settings: Settings, log: Logger) => Promise<RunningNode>;
 
-/** Fills an empty data directory from the remote store. `runtime/restore/restore-from-store.ts` does it. It rejects with a BrokerError. */
+/** Fills an empty data directory from the remote store. `runtime/operations/restore/restore-from-store.ts` does it. It rejects with a BrokerError. */
 export type RestoreFromStore = (settings: Settings, request: RestoreRequest) => Promise<RestoreReport>;
 
-/** Fills an empty data directory from a backup. `runtime/restore/restore-backup.ts` does it. It rejects with a BrokerError. */
+/** Fills an empty data directory from a backup. `runtime/operations/restore/restore-backup.ts` does it. It rejects with a BrokerError. */
 export type RestoreBackup = (settings: Settings, request: BackupRestoreRequest, onProgress: BackupProgress) => Promise<BackupRestoreReport>;
 
-/** Stores and verifies a backup. `runtime/backup/save-backup.ts` does it. It needs the settings only for an object store. */
+/** Stores and verifies a backup. `runtime/operations/backup/save-backup.ts` does it. It needs the settings only for an object store. */
 export type SaveBackup = (settings: () => Settings, request: SaveRequest) => Promise<SavedBackupReport>;
 
-/** What `robust-ctl journal verify` and `repair` do with the files of a stopped broker. `runtime/data-directory/journal-check.ts` does it. */
+/** What `robust-ctl journal verify` and `repair` do with the files of a stopped broker. `runtime/core/data-directory/journal-check.ts` does it. */
 export interface CheckJournal {
   /** Throws RMQ-1018. */
   lanesOnDisk(dataPath: string): string[];

@@ -9,11 +9,11 @@ import type { CatalogueReader } from './ports.js';
 
     of the cluster    formation.level      see base/features.ts
                       formation.union      the nodes are one broker
-                      formation.placement  where the lanes are; see runtime/formation/placement-record.ts
+                      formation.placement  where the lanes are; see runtime/cluster/formation/placement-record.ts
                       formation.census     `cluster unite` asks what the nodes have stored
                       formation.bridges    the node ids that bridges keep in their client identifiers
-                      formation.session.*  the dashboard's sessions; see runtime/operators/session-table.ts
-                      formation.store-claims  the claims to the remote store; see runtime/storage/claim-record.ts
+                      formation.session.*  the dashboard's sessions; see runtime/operations/operators/session-table.ts
+                      formation.store-claims  the claims to the remote store; see runtime/serving/storage/claim-record.ts
     of a node         formation.profile    what the node says of itself
                       formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more

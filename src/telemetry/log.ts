@@ -4,7 +4,7 @@ import { LOG_LEVELS, type LogFields, type Logger, type LogLevel } from '../base/
 import { prettyLine } from './pretty-line.js';
 
 /*
-  The log, written by the main thread alone: shards send it their records (`runtime/threads/port-logger.ts`). Lines are whole and written at
+  The log, written by the main thread alone: shards send it their records (`runtime/core/threads/port-logger.ts`). Lines are whole and written at
   once, so what was said before a crash is there.
 */
 

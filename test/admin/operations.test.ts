@@ -5,8 +5,8 @@ import type { AnyQuestion } from '../../src/admin/questions/question.js';
 import { secret, withoutSecrets } from '../../src/admin/questions/secret-fields.js';
 import { SOCKET_VERBS } from '../../src/admin/questions/socket-verbs.js';
 import { fieldsOf } from '../../src/launcher/ctl/question-fields.js';
-import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
-import { auditedRequest } from '../../src/runtime/operators/requests.js';
+import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
+import { auditedRequest } from '../../src/runtime/operations/operators/requests.js';
 import { NOT_SHOWN } from '../../src/telemetry/audit/not-shown.js';
 
 /** The released operations by role, tenant scope and auditing. The fields that the audit log masks are in parentheses. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isShardHandOver, runShard } from '../../src/runtime/shard/thread.js';
-import { runThread } from '../../src/runtime/threads/hand-over.js';
+import { runThread } from '../../src/runtime/core/threads/hand-over.js';
+import { isShardHandOver, runShard } from '../../src/runtime/serving/shard/thread.js';
 import { FRAMING } from '../../src/transport/ports.js';
 
 /* The thread of a shard that is unavailable while the file `unavailable` in its data directory has a reason. */

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, type IDisconnectPacket } from 'mqtt';
 import { API_VERSIONS } from '../../src/protocols/kafka/messages/connection.js';
-import { spawnShard } from '../../src/runtime/shard/spawn.js';
+import { spawnShard } from '../../src/runtime/serving/shard/spawn.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { DEADLINE_MS, open, settingsFor, TRANSPORTS, withNode } from '../runtime/running-node.js';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { runCtl } from '../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../src/launcher/ctl/terminal.js';
-import { saveBackup } from '../../src/runtime/backup/save-backup.js';
-import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
+import { checkLane, lanesOnDisk } from '../../src/runtime/core/data-directory/journal-check.js';
+import { saveBackup } from '../../src/runtime/operations/backup/save-backup.js';
 import { IS_CTL_REMOTE } from '../harness/broker-process.js';
 
 /* robust-ctl in this process: quicker, where only what it says counts. */

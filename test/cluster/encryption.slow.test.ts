@@ -10,7 +10,7 @@ import { read, run, said } from '../clients/run-ctl.js';
 import { runServer } from '../durability/restore-runs.js';
 import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
-import { Receiver } from '../runtime/operators/connectors/receiver.js';
+import { Receiver } from '../runtime/operations/operators/connectors/receiver.js';
 
 const [OLD, NEW] = ['old-key-'.repeat(4), 'new-key-'.repeat(4)];
 const [OLD_ID, NEW_ID] = new KeyRing([OLD, NEW]).ids;

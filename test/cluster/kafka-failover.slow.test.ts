@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { METADATA } from '../../src/protocols/kafka/messages/topics.js';
-import { LISTED_MS_MAX } from '../../src/runtime/cluster/departed-brokers.js';
+import { LISTED_MS_MAX } from '../../src/runtime/cluster/member/departed-brokers.js';
 import { Cluster } from '../harness/cluster.js';
 import { type ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';

@@ -17,12 +17,12 @@ import type { Question } from '../../src/admin/questions/question.js';
 import { RULE_PUT_TEST } from '../../src/admin/questions/rule-tests.js';
 import { STREAM_PRODUCE, STREAM_RECORDS } from '../../src/admin/questions/stream-records.js';
 import { STREAM_CREATE, STREAM_SHOW } from '../../src/admin/questions/streams.js';
-import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
 import { Cluster } from '../harness/cluster.js';
 import type { ClusterNode } from '../harness/cluster-node.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
-import { commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
+import { commitOffsets, produceAged } from '../runtime/operations/operators/answers/consumer-rig.js';
 
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
 const WAIT_MS = 60_000;

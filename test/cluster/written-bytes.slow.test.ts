@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
-import { allowsBorrowedFiles } from '../../src/runtime/data-directory/journal-shape.js';
+import { allowsBorrowedFiles } from '../../src/runtime/core/data-directory/journal-shape.js';
 import { Cluster } from '../harness/cluster.js';
 import { type ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { batchOfValue, createTopic, produceToAll } from '../protocols/kafka/batches.js';

@@ -5,7 +5,7 @@ import { AMQP_QUEUE_SHOW } from '../../src/admin/questions/amqp-queues.js';
 import { AMQP_EXCHANGE_SHOW } from '../../src/admin/questions/amqp-routing.js';
 import { type AmqpBroker, amqpBroker } from '../protocols/amqp/broker.js';
 import { eventually } from '../resilience/deadline.js';
-import { askOf } from '../runtime/operators/answers/consumer-rig.js';
+import { askOf } from '../runtime/operations/operators/answers/consumer-rig.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 import { Visitor } from './visitor.js';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BackupRow } from '../../src/admin/questions/backups.js';
-import { describeLanes } from '../../src/runtime/operators/answers/lane-answers.js';
+import { describeLanes } from '../../src/runtime/operations/operators/answers/lane-answers.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { copyOf, FakeClusterViews } from '../runtime/fake-cluster-view.js';
 import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';

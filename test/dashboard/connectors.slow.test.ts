@@ -12,8 +12,8 @@ import type { RunningNode } from '../../src/runtime/main/node.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { freePort } from '../harness/free-port.js';
 import { eventually } from '../resilience/deadline.js';
-import { askOf } from '../runtime/operators/answers/consumer-rig.js';
-import { startWebhook } from '../runtime/operators/connectors/webhook.js';
+import { askOf } from '../runtime/operations/operators/answers/consumer-rig.js';
+import { startWebhook } from '../runtime/operations/operators/connectors/webhook.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 import { Visitor } from './visitor.js';
 

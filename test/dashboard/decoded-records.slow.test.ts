@@ -11,7 +11,7 @@ import type { RunningNode } from '../../src/launcher/ports.js';
 import { said } from '../clients/run-ctl.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { BrokerProcess } from '../harness/broker-process.js';
-import { askOf } from '../runtime/operators/answers/consumer-rig.js';
+import { askOf } from '../runtime/operations/operators/answers/consumer-rig.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 import { Visitor } from './visitor.js';
 

@@ -13,7 +13,7 @@ import { PROTOCOL_NAMES, PROTOCOLS, type ProtocolName } from '../../src/base/pro
 import { BrokerProcess } from '../harness/broker-process.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
-import { startWebhook } from '../runtime/operators/connectors/webhook.js';
+import { startWebhook } from '../runtime/operations/operators/connectors/webhook.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 import { OperatorTools, settlesAt } from './operator-tools.js';
 import { ACKNOWLEDGED, type Clients, PYTHON, WIRES, type Wire } from './real-clients/wires.js';

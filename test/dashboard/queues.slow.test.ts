@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AMQP_QUEUE_DECLARE, AMQP_QUEUE_DELETE, AMQP_QUEUE_MOVE, AMQP_QUEUE_SHOW } from '../../src/admin/questions/amqp-queues.js';
 import { amqpBroker } from '../protocols/amqp/broker.js';
-import { askOf } from '../runtime/operators/answers/consumer-rig.js';
+import { askOf } from '../runtime/operations/operators/answers/consumer-rig.js';
 import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
 import { intruders } from './read-back.js';
 

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { connectClient, connectInbox } from '../clients/running-broker.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
-import { commitOffsets } from '../runtime/operators/answers/consumer-rig.js';
+import { commitOffsets } from '../runtime/operations/operators/answers/consumer-rig.js';
 import { dialKafka, produce } from './demo-kafka.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';
 

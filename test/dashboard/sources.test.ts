@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { brotliCompressSync } from 'node:zlib';
 import { PUBLISHING, VERDICTS } from '../../src/launcher/ctl/mqtt/explain.js';
-import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
 
 const BUILT = fileURLToPath(new URL('../../dashboard/', import.meta.url));
 /** Of script and style, as browsers get them. */

@@ -11,7 +11,7 @@ import { countOf } from '../durability/run-options.js';
 import { Peer } from '../protocols/mqtt/conformance/peer.js';
 import { eventually } from '../resilience/deadline.js';
 import { listenerOf } from '../runtime/listener-rig.js';
-import { commitOffsets } from '../runtime/operators/answers/consumer-rig.js';
+import { commitOffsets } from '../runtime/operations/operators/answers/consumer-rig.js';
 import { TEST_SEED } from '../seed.js';
 import { dialKafka, leaveTransactionOpen, produce } from './demo-kafka.js';
 import { NO_BROWSER, openDashboard } from './open-page.js';

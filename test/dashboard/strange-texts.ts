@@ -81,7 +81,7 @@ export function strangeTexts(count: number, random: Random): Strange[] {
     const others = Array.from({ length: random.below(3) }, () => pickOf(KINDS[random.below(KINDS.length)], random));
     const text = [pickOf(kind, random), ...others, ` ${number}`].join('');
     if (number % LONG_EVERY === 1) {
-      // The broker shows a long payload that is dense with control characters as binary (src/runtime/shard/record-fields.ts).
+      // The broker shows a long payload that is dense with control characters as binary (src/runtime/serving/shard/record-fields.ts).
       const filler = [...text].filter((character) => character >= ' ').join('');
       return {
         payload: Buffer.from(`${text}${filler.repeat(256 * 1024)}`.slice(0, 256 * 1024)),

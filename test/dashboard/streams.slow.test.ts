@@ -13,8 +13,8 @@ import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { readPartition } from '../protocols/kafka/read-partition.js';
 import { eventually } from '../resilience/deadline.js';
 import { listenerOf } from '../runtime/listener-rig.js';
-import { askOf, beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
-import { busyShareGroup } from '../runtime/operators/answers/share-rig.js';
+import { askOf, beginTransaction, commitOffsets, produceAged } from '../runtime/operations/operators/answers/consumer-rig.js';
+import { busyShareGroup } from '../runtime/operations/operators/answers/share-rig.js';
 import { accessFaults, NO_BROWSER, openDashboard } from './open-page.js';
 
 /* Everyday jobs with streams and their consumers, on three shards. Each must take at most five clicks from the overview. */

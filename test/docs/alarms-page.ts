@@ -1,4 +1,4 @@
-import { ALARMS, type AlarmName } from '../../src/runtime/watch/alarm-kinds.js';
+import { ALARMS, type AlarmName } from '../../src/runtime/operations/watch/alarm-kinds.js';
 import { settingFacts } from '../../src/settings/reference.js';
 import { keysOf } from '../../src/telemetry/metrics/slots.js';
 
@@ -6,7 +6,7 @@ import { keysOf } from '../../src/telemetry/metrics/slots.js';
 
 const HEAD = `# Alarms
 
-<!-- Made from src/runtime/watch/alarm-kinds.ts by \`npm run docs\`: change it there. -->
+<!-- Made from src/runtime/operations/watch/alarm-kinds.ts by \`npm run docs\`: change it there. -->
 
 The broker raises an alarm when a problem has lasted for 10 seconds (\`alarms.hold\`), and resolves it when the problem has been gone for as
 long. \`memory-short\`, \`shard-restarted\`, \`journal-damaged\` and \`connector-gap\` are raised at once and stay for 10 minutes

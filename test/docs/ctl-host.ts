@@ -1,8 +1,8 @@
 import { createServer, type Socket } from 'node:net';
 import { runCtl } from '../../src/launcher/ctl/run.js';
-import { saveBackup } from '../../src/runtime/backup/save-backup.js';
-import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
-import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { checkLane, lanesOnDisk } from '../../src/runtime/core/data-directory/journal-check.js';
+import { saveBackup } from '../../src/runtime/operations/backup/save-backup.js';
+import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
 
 /*
   robust-ctl for many commands one after another in one process: to start one for each would be nearly all of the work. A shell asks over a connection:

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { SystemClock } from '../../src/base/clock.js';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { makeDataDirectory } from '../../src/launcher/data-lock.js';
-import { writeJsonFile } from '../../src/runtime/data-directory/json-file.js';
+import { writeJsonFile } from '../../src/runtime/core/data-directory/json-file.js';
 import { openLmdbStore } from '../../src/storage/lmdb/lmdb-store.js';
 import { AuditLog } from '../../src/telemetry/audit/audit-log.js';
 import { append, apply, bytesOf, entryOf, seal } from '../storage/conformance/under-test.js';

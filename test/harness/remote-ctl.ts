@@ -10,7 +10,7 @@ import { TOKEN_ADD } from '../../src/admin/questions/operators.js';
 import { askControl } from '../../src/launcher/control-client.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { STATUS_REPORT } from '../../src/launcher/status-page.js';
-import { authorityPathOf, developmentPair } from '../../src/runtime/tls/development-authority.js';
+import { authorityPathOf, developmentPair } from '../../src/runtime/core/tls/development-authority.js';
 
 /* Lets robust-ctl reach the broker of a test over HTTPS, with a private CA and an API token. With CTL_REMOTE=1, all tests do so. */
 

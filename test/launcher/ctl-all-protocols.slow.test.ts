@@ -5,7 +5,7 @@ import { connectClient } from '../clients/running-broker.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
-import { beginTransaction, commitOffsets, produceAged } from '../runtime/operators/answers/consumer-rig.js';
+import { beginTransaction, commitOffsets, produceAged } from '../runtime/operations/operators/answers/consumer-rig.js';
 
 /* The commands that show MQTT and Kafka together. */
 

@@ -6,10 +6,10 @@ import type { ClusterHealth } from '../../src/launcher/ctl/cluster-health.js';
 import { follow, joinProgress, leaveProgress } from '../../src/launcher/ctl/cluster-progress.js';
 import { problemsOf } from '../../src/launcher/ctl/cluster-status.js';
 import type { RunCall } from '../../src/launcher/ctl/verb.js';
-import type { ClusterView, LaneReport } from '../../src/runtime/cluster/ports.js';
-import { describeLanes } from '../../src/runtime/operators/answers/lane-answers.js';
-import { reportOf } from '../runtime/formation/lane-reports.js';
-import { planOf } from '../runtime/formation/small-plan.js';
+import type { ClusterView, LaneReport } from '../../src/runtime/cluster/member/ports.js';
+import { describeLanes } from '../../src/runtime/operations/operators/answers/lane-answers.js';
+import { reportOf } from '../runtime/cluster/formation/lane-reports.js';
+import { planOf } from '../runtime/cluster/formation/small-plan.js';
 
 const WHOLE = { 1: 'in-sync', 2: 'in-sync', 3: 'in-sync' } as const;
 

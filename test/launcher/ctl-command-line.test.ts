@@ -4,7 +4,7 @@ import { EXIT } from '../../src/launcher/command-line.js';
 import { type CtlLine, isCtlLine, parseCtlLine } from '../../src/launcher/ctl/command-line.js';
 import { commandTree, verbsOf, withQuestions } from '../../src/launcher/ctl/command-tree.js';
 import { tailStart } from '../../src/launcher/ctl/tail.js';
-import { QUESTIONS } from '../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
 import { runWithStub } from './stub-node.js';
 
 function parsed(...args: string[]): CtlLine {

@@ -2,8 +2,8 @@ import type { z } from 'zod';
 import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
 import type { CtlLine } from '../../src/launcher/ctl/command-line.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
-import { saveBackup } from '../../src/runtime/backup/save-backup.js';
-import { checkLane, lanesOnDisk } from '../../src/runtime/data-directory/journal-check.js';
+import { checkLane, lanesOnDisk } from '../../src/runtime/core/data-directory/journal-check.js';
+import { saveBackup } from '../../src/runtime/operations/backup/save-backup.js';
 
 export interface StubRun {
   /** Null: the command was stopped at a request without a response. */

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { StreamWish } from '../../src/metadata/catalogue/resources.js';
 import { intakeOptionsOf, withIntake } from '../../src/metadata/catalogue/stream-intake.js';
 import { faultOfIntake } from '../../src/metadata/intake-rules.js';
-import { streamDefaults } from '../../src/runtime/operators/stream-catalogue.js';
-import { FormingCluster } from '../runtime/formation/forming-cluster.js';
+import { streamDefaults } from '../../src/runtime/operations/operators/stream-catalogue.js';
+import { FormingCluster } from '../runtime/cluster/formation/forming-cluster.js';
 
 const PLAIN: StreamWish = { ...streamDefaults(), tenant: 'default', name: 'plant', origin: 'command' };
 const WITH_OPTIONS: readonly StreamWish[] = [

@@ -5,8 +5,8 @@ import { tierOf, withTier } from '../../src/metadata/catalogue/stream-tier.js';
 import { faultOfVersion } from '../../src/metadata/feature-level.js';
 import { faultOfTier } from '../../src/metadata/tier-rules.js';
 import { applyConfigChanges } from '../../src/protocols/kafka/answers/topic-settings.js';
-import { streamDefaults } from '../../src/runtime/operators/stream-catalogue.js';
-import { FormingCluster } from '../runtime/formation/forming-cluster.js';
+import { streamDefaults } from '../../src/runtime/operations/operators/stream-catalogue.js';
+import { FormingCluster } from '../runtime/cluster/formation/forming-cluster.js';
 
 const PLAIN: StreamWish = { ...streamDefaults(), tenant: 'default', name: 'events', origin: 'command' };
 const TIERED = withTier(PLAIN, { mode: 'behind' });

@@ -5,7 +5,7 @@ import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { secretKeyIn } from '../../src/base/secret-keys.js';
 import type { Command } from '../../src/metadata/catalogue/commands.js';
 import { createBootstrapAccounts } from '../../src/runtime/main/bootstrap-accounts.js';
-import { countUnchangedAccounts } from '../../src/runtime/metadata/bootstrap-marks.js';
+import { countUnchangedAccounts } from '../../src/runtime/serving/metadata/bootstrap-marks.js';
 import { BOOTSTRAP_SCHEMA } from '../../src/settings/bootstrap-schema.js';
 import { eventually } from '../resilience/deadline.js';
 import { OneCatalogue } from './one-catalogue.js';

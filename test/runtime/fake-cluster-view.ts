@@ -1,10 +1,10 @@
 import { LEVEL_MAX } from '../../src/base/features.js';
 import { frontNumber, isClusterFront, nodeOfFront } from '../../src/base/shard-numbers.js';
 import type { NodeFault } from '../../src/journal/replication/node-faults.js';
-import { type Frame, packValue, unpackValue } from '../../src/runtime/cluster/frames.js';
-import type { ClusterView, CopyReport, LaneReport } from '../../src/runtime/cluster/ports.js';
-import type { ClusterPlan } from '../../src/runtime/formation/ports.js';
-import type { ShardAnswers, ShardQuestion } from '../../src/runtime/shard/questions.js';
+import type { ClusterPlan } from '../../src/runtime/cluster/formation/ports.js';
+import { type Frame, packValue, unpackValue } from '../../src/runtime/cluster/member/frames.js';
+import type { ClusterView, CopyReport, LaneReport } from '../../src/runtime/cluster/member/ports.js';
+import type { ShardAnswers, ShardQuestion } from '../../src/runtime/serving/shard/questions.js';
 
 export const NODE_IDS: readonly number[] = [1, 2, 3];
 export const THREADS = 2;

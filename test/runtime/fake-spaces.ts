@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Spaces } from '../../src/runtime/links/inbound-link.js';
+import type { Spaces } from '../../src/runtime/core/links/inbound-link.js';
 import { SPACE_REGISTERED_FIRST, type SpaceId } from '../../src/transport/ports.js';
 
 /** Registered spaces without a transport: bytes can be looked at by space. */

@@ -7,7 +7,7 @@ import { homeOf } from '../../src/broker/core/leadership/ports.js';
 import { MOVED_TABLES } from '../../src/broker/topics/sessions/lane-rows.js';
 import { formerGroupOfLane, groupsOfLane } from '../../src/journal/placement.js';
 import { ShardJournal } from '../../src/journal/shard-journal.js';
-import { migrateLanes } from '../../src/runtime/data-directory/lane-migration.js';
+import { migrateLanes } from '../../src/runtime/core/data-directory/lane-migration.js';
 import { MemoryDisk } from '../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../src/storage/memory-store.js';
 import { type SegmentStore, StoreError, type StoreFault, type WritableSegment } from '../../src/storage/ports.js';

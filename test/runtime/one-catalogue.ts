@@ -5,10 +5,10 @@ import type { Command, CommandOutcome } from '../../src/metadata/catalogue/comma
 import { encodeDelta } from '../../src/metadata/catalogue/delta-codec.js';
 import { RESOURCE_KINDS } from '../../src/metadata/catalogue/record-forms.js';
 import type { TopicConfig } from '../../src/metadata/catalogue/resources.js';
-import type { LegacyStreams } from '../../src/runtime/data-directory/legacy-streams.js';
-import { firstCommands } from '../../src/runtime/metadata/first-commands.js';
-import { StreamCatalogue, streamDefaults } from '../../src/runtime/operators/stream-catalogue.js';
-import { ThreadCatalogue } from '../../src/runtime/threads/thread-catalogue.js';
+import type { LegacyStreams } from '../../src/runtime/core/data-directory/legacy-streams.js';
+import { ThreadCatalogue } from '../../src/runtime/core/threads/thread-catalogue.js';
+import { StreamCatalogue, streamDefaults } from '../../src/runtime/operations/operators/stream-catalogue.js';
+import { firstCommands } from '../../src/runtime/serving/metadata/first-commands.js';
 
 const SELF = { id: 1, uuid: 'u1', name: 'node-1', address: '127.0.0.1:1228', roles: ['meta'], version: '1' } as const;
 

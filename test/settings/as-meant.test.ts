@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { isCtlLine, parseCtlLine } from '../../src/launcher/ctl/command-line.js';
 import { faultsOfWorld } from '../../src/runtime/main/settings-check.js';
-import { startOf } from '../../src/runtime/operators/answers/record-places.js';
+import { startOf } from '../../src/runtime/operations/operators/answers/record-places.js';
 import { isScale } from '../../src/settings/as-meant.js';
 import { settingAt } from '../../src/settings/changes.js';
 import { LEAF_NODES } from '../../src/settings/layers.js';

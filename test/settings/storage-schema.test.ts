@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TIERING_LIMITS_DEFAULT } from '../../src/journal/tiering/ports.js';
-import { journalLimits } from '../../src/runtime/shard/journal-parts.js';
+import { journalLimits } from '../../src/runtime/serving/shard/journal-parts.js';
 import { changesBetween } from '../../src/settings/changes.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import type { Settings } from '../../src/settings/schema.js';

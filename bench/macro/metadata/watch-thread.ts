@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../../../src/base/assert.js';
-import { ThreadCatalogue } from '../../../src/runtime/threads/thread-catalogue.js';
+import { ThreadCatalogue } from '../../../src/runtime/core/threads/thread-catalogue.js';
 
 /* A copy of the catalogue as a shard has it, which says when it knew of a revision. */
 assert(parentPort !== null, 'a copy is on a thread of its own');

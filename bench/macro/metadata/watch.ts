@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
+import { ThreadCells } from '../../../src/runtime/core/threads/thread-cells.js';
 import { MetadataLink } from '../../../src/runtime/main/metadata-link.js';
-import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 
 /*

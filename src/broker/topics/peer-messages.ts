@@ -2,7 +2,7 @@ import type { RetainedPlace, StoredMessage } from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
 import type { DurableInterestMessage } from './routes/durable-interest.js';
 
-/** Messages between the brokers of two shards. They are encoded in runtime/links/envelope.ts. */
+/** Messages between the brokers of two shards. They are encoded in runtime/core/links/envelope.ts. */
 export type PeerMessage =
   | {
       readonly kind: 'interest-add';

@@ -1,6 +1,6 @@
 import type { SegmentId } from '../../storage/ports.js';
 
-/** The data of a lane that must stay unchanged until a backup has read it. See runtime/backup/README.md. */
+/** The data of a lane that must stay unchanged until a backup has read it. See runtime/operations/backup/README.md. */
 export class LanePins {
   /** No checkpoint is written to the store's table. */
   isTablePinned = false;

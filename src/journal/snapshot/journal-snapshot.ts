@@ -35,7 +35,7 @@ export interface SnapshotExtent {
   readonly usesStore: boolean;
 }
 
-/** One shard's share of a backup. runtime/backup/README.md explains the steps: pin, pause, resume, read, release. */
+/** One shard's share of a backup. runtime/operations/backup/README.md explains the steps: pin, pause, resume, read, release. */
 export class JournalSnapshot {
   readonly #journal: ShardJournal;
   readonly #lanes: readonly Lane[];

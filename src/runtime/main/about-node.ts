@@ -3,10 +3,10 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import type { Settings } from '../../settings/schema.js';
 import { COUNT, LISTENERS_MAX } from '../../telemetry/metrics/slots.js';
 import { COUNTER } from '../../transport/ports.js';
-import { diskOf } from '../data-directory/free-space.js';
-import type { AboutNode } from '../operators/about-node.js';
-import { residentBytes } from '../threads/resident-memory.js';
-import type { CertificateTerm } from '../tls/certificate-terms.js';
+import { diskOf } from '../core/data-directory/free-space.js';
+import { residentBytes } from '../core/threads/resident-memory.js';
+import type { CertificateTerm } from '../core/tls/certificate-terms.js';
+import type { AboutNode } from '../operations/operators/about-node.js';
 import { checksOf, type NodeFacts } from './admin-access.js';
 
 type KnownParts = Pick<

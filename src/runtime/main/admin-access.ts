@@ -4,28 +4,28 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import type { ConnectorCalls } from '../../connectors/control/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { COUNTER } from '../../transport/ports.js';
-import type { AuditTrail } from '../audit/audit-trail.js';
-import { freeBytesOf, fullDiskText } from '../data-directory/free-space.js';
-import type { Dealer } from '../listeners/dealer.js';
-import type { DescriptorWatch } from '../listeners/descriptor-watch.js';
-import type { Listeners } from '../listeners/listeners.js';
-import type { NodeAnswers } from '../operators/node-answers.js';
-import type { OperatorAccounts } from '../operators/operator-accounts.js';
-import { PolledSamples } from '../operators/polled-samples.js';
-import { sessionTable } from '../operators/session-table.js';
-import type { SignInLinks } from '../operators/sign-in-links.js';
-import type { NodeStorage } from '../storage/storage-supervisor.js';
-import type { ShardCounters } from '../threads/shard-counters.js';
-import type { ThreadCells } from '../threads/thread-cells.js';
-import { certificateSamples } from '../tls/certificate-samples.js';
-import { authSamples } from '../watch/auth-samples.js';
-import { bridgeSamples } from '../watch/bridge-samples.js';
-import { connectorSamples } from '../watch/connector-samples.js';
-import { listenerSamples } from '../watch/listener-samples.js';
-import type { NodeWatch } from '../watch/node-watch.js';
-import { buildInfo, leaderCheck, NONE, one, processSamples, raftSamples } from '../watch/process-samples.js';
-import { storeSamples, tieringSamples } from '../watch/store-samples.js';
-import { alarmSamples, diskSamples } from '../watch/watch-samples.js';
+import type { AuditTrail } from '../core/audit/audit-trail.js';
+import { freeBytesOf, fullDiskText } from '../core/data-directory/free-space.js';
+import type { ShardCounters } from '../core/threads/shard-counters.js';
+import type { ThreadCells } from '../core/threads/thread-cells.js';
+import { certificateSamples } from '../core/tls/certificate-samples.js';
+import type { NodeAnswers } from '../operations/operators/node-answers.js';
+import type { OperatorAccounts } from '../operations/operators/operator-accounts.js';
+import { PolledSamples } from '../operations/operators/polled-samples.js';
+import { sessionTable } from '../operations/operators/session-table.js';
+import type { SignInLinks } from '../operations/operators/sign-in-links.js';
+import { authSamples } from '../operations/watch/auth-samples.js';
+import { bridgeSamples } from '../operations/watch/bridge-samples.js';
+import { connectorSamples } from '../operations/watch/connector-samples.js';
+import { listenerSamples } from '../operations/watch/listener-samples.js';
+import type { NodeWatch } from '../operations/watch/node-watch.js';
+import { buildInfo, leaderCheck, NONE, one, processSamples, raftSamples } from '../operations/watch/process-samples.js';
+import { storeSamples, tieringSamples } from '../operations/watch/store-samples.js';
+import { alarmSamples, diskSamples } from '../operations/watch/watch-samples.js';
+import type { Dealer } from '../serving/listeners/dealer.js';
+import type { DescriptorWatch } from '../serving/listeners/descriptor-watch.js';
+import type { Listeners } from '../serving/listeners/listeners.js';
+import type { NodeStorage } from '../serving/storage/storage-supervisor.js';
 import type { AuthSupervisor } from './auth-supervisor.js';
 import type { Membership } from './membership.js';
 import type { MetadataLink } from './metadata-link.js';
@@ -91,7 +91,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     sessions: sessionTable(node.answers.asked, () => leaderCheck(node.metadata.status).isWell),
     noteSignIn: (by, error) => node.audit.noteSignIn(by, error),
     httpSource: async (tenant, name) =>
-      (await import('../connectors/http-sources.js')).httpSourceOf(node.metadata.catalogue.reader, node.connectors, tenant, name),
+      (await import('../serving/connectors/http-sources.js')).httpSourceOf(node.metadata.catalogue.reader, node.connectors, tenant, name),
     takeKey: (key) => node.links.take(key),
     events: {
       listen: async (ask) => {
@@ -100,11 +100,11 @@ export function adminAccess(node: NodeFacts): AdminAccess {
         return listening;
       },
     },
-    questions: async () => (await import('../operators/answers/all-answers.js')).QUESTIONS,
+    questions: async () => (await import('../operations/operators/answers/all-answers.js')).QUESTIONS,
     ask: node.ask,
     control: node.control,
     registry: async (request) => {
-      const { answerRegistry } = await import('../schemas/registry-requests.js');
+      const { answerRegistry } = await import('../operations/schemas/registry-requests.js');
       return await answerRegistry({ node: node.answers.asked, settings: node.settings.inForce, audit: node.audit }, request);
     },
   };

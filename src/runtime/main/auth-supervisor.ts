@@ -8,12 +8,12 @@ import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { chainOf, takesAnonymous, UNVERIFIED_SOURCE } from '../../settings/auth-chain.js';
 import type { Settings } from '../../settings/schema.js';
-import type { AuthHandOver, AuthNotice, AuthOrder, AuthStatus } from '../auth/orders.js';
-import type { SpawnAuth } from '../auth/spawn.js';
-import type { ShardOrder } from '../shard/orders.js';
-import { errorOf } from '../threads/fault.js';
-import { SupervisedThread, type SupervisionRules, type ThreadExit } from '../threads/supervised-thread.js';
-import type { Thread } from '../threads/worker.js';
+import { errorOf } from '../core/threads/fault.js';
+import { SupervisedThread, type SupervisionRules, type ThreadExit } from '../core/threads/supervised-thread.js';
+import type { Thread } from '../core/threads/worker.js';
+import type { AuthHandOver, AuthNotice, AuthOrder, AuthStatus } from '../serving/auth/orders.js';
+import type { SpawnAuth } from '../serving/auth/spawn.js';
+import type { ShardOrder } from '../serving/shard/orders.js';
 
 /** It reports each second. Silent for this long it hangs: nobody could log in until it is ended. */
 export const AUTH_SILENCE_MS_MAX = 10_000;

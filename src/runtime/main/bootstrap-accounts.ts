@@ -5,7 +5,7 @@ import { secretKeyText } from '../../base/secret-keys.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 import { TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { type BootstrapSettings, type BootstrapUser, bootstrapUsersOf } from '../../settings/bootstrap-schema.js';
-import { type AccountKind, isMarked, markCommand } from '../metadata/bootstrap-marks.js';
+import { type AccountKind, isMarked, markCommand } from '../serving/metadata/bootstrap-marks.js';
 import type { MetadataLink } from './metadata-link.js';
 
 const COMMENT = 'Created from the bootstrap settings';

@@ -2,9 +2,9 @@ import { makeVerified } from '../../auth/passwords/verified-memory.js';
 import { BrokerError } from '../../base/errors.js';
 import type { AuthSourceSettings } from '../../settings/auth-source-schema.js';
 import type { Settings } from '../../settings/schema.js';
-import { spawnAuth } from '../auth/spawn.js';
-import { errorOf } from '../threads/fault.js';
-import { ThreadCells } from '../threads/thread-cells.js';
+import { errorOf } from '../core/threads/fault.js';
+import { ThreadCells } from '../core/threads/thread-cells.js';
+import { spawnAuth } from '../serving/auth/spawn.js';
 
 /**
  * Opens a source as a start does, in an authentication thread, whose bundle has the drivers. A source connects with its first login, so

@@ -5,11 +5,11 @@ import type { ConnectorCalls } from '../../connectors/control/ports.js';
 import { ResourceTables } from '../../metadata/catalogue/resource-tables.js';
 import type { ConnectorDefinitions } from '../../settings/connectors-schema.js';
 import type { Settings } from '../../settings/schema.js';
-import { ThreadLink } from '../connectors/thread-link.js';
-import { Draft } from '../operators/connectors/draft.js';
-import { prepareTenant } from '../operators/connectors/from-settings.js';
-import type { ConnectorGround } from '../operators/connectors/ground.js';
-import { ThreadCells } from '../threads/thread-cells.js';
+import { ThreadCells } from '../core/threads/thread-cells.js';
+import { Draft } from '../operations/operators/connectors/draft.js';
+import { prepareTenant } from '../operations/operators/connectors/from-settings.js';
+import type { ConnectorGround } from '../operations/operators/connectors/ground.js';
+import { ThreadLink } from '../serving/connectors/thread-link.js';
 
 /*
   Checks the rules, sinks and sources of the settings with the code that a start uses, against an empty catalogue. Only the bundle of the

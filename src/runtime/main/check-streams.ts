@@ -10,9 +10,9 @@ import { readStoredCatalogue } from '../../metadata/store/stored-catalogue.js';
 import type { Settings } from '../../settings/schema.js';
 import { hiddenFilters, routingWarnings } from '../../settings/stream-routing.js';
 import { formatSize } from '../../settings/units.js';
-import { diskOf, mibText } from '../data-directory/free-space.js';
-import { lanesOnDisk } from '../data-directory/journal-check.js';
-import { readShape } from '../data-directory/journal-shape.js';
+import { diskOf, mibText } from '../core/data-directory/free-space.js';
+import { lanesOnDisk } from '../core/data-directory/journal-check.js';
+import { readShape } from '../core/data-directory/journal-shape.js';
 import {
   evenPartitions,
   fittingBytes,
@@ -21,9 +21,9 @@ import {
   overheadBytesOf,
   partitionsByWriter,
   type Writers,
-} from '../data-directory/stream-fit.js';
-import { routedStreams } from '../operators/routing-warnings.js';
-import { definitionOf } from '../threads/thread-catalogue.js';
+} from '../core/data-directory/stream-fit.js';
+import { definitionOf } from '../core/threads/thread-catalogue.js';
+import { routedStreams } from '../operations/operators/routing-warnings.js';
 
 /*
   Tells where the built-in streams of an existing data directory do not fit its machine, and where the streams of the settings would route

@@ -1,8 +1,8 @@
 import { BrokerError, describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { ConnectorDefinitions } from '../../settings/connectors-schema.js';
-import { CONNECTOR_KINDS, countFromSettings } from '../connectors/settings-origin.js';
-import type { ConnectorGround } from '../operators/connectors/ground.js';
+import type { ConnectorGround } from '../operations/operators/connectors/ground.js';
+import { CONNECTOR_KINDS, countFromSettings } from '../serving/connectors/settings-origin.js';
 
 const RETRY_MS = 2000;
 
@@ -68,7 +68,7 @@ export class ConnectorsOfSettings {
     const isNeeded =
       sinks.length + sources.length + rules.length + secrets.length > 0 ||
       CONNECTOR_KINDS.some((kind) => countFromSettings(this.#ground.catalogue, kind) > 0);
-    return isNeeded && !this.#isClosed ? await import('../operators/connectors/from-settings.js') : null;
+    return isNeeded && !this.#isClosed ? await import('../operations/operators/connectors/from-settings.js') : null;
   }
 }
 

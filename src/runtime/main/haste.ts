@@ -1,5 +1,5 @@
 import { loadNative } from '../../native/binding.js';
-import type { ThreadCells } from '../threads/thread-cells.js';
+import type { ThreadCells } from '../core/threads/thread-cells.js';
 import type { Supervisor } from './supervisor.js';
 
 /** Time that shards have to close when the process ends without waiting for clients. Main stands still meanwhile. */

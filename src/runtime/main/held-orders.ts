@@ -1,4 +1,4 @@
-import type { ShardOrder } from '../shard/orders.js';
+import type { ShardOrder } from '../serving/shard/orders.js';
 
 /** What shards are told of the catalogue. It is held back until the streams of the settings are in it: that is what a shard that starts waits for. */
 export class HeldOrders {

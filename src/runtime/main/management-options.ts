@@ -1,9 +1,9 @@
 import type { ManagementAppOptions } from '../../admin/amqp/app.js';
 import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
-import { descriptorLimit } from '../listeners/descriptor-share.js';
-import { managementAccess } from '../operators/management-access.js';
-import { memoryMaxBytes } from '../shard/memory-budgets.js';
+import { managementAccess } from '../operations/operators/management-access.js';
+import { descriptorLimit } from '../serving/listeners/descriptor-share.js';
+import { memoryMaxBytes } from '../serving/shard/memory-budgets.js';
 import type { NodeFacts } from './admin-access.js';
 
 /** What RabbitMQ's management API needs of the node. */

@@ -2,16 +2,16 @@ import type { HealthCheck } from '../../admin/ports.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
-import type { ClusterView } from '../cluster/ports.js';
-import { withJoinToken } from '../data-directory/join-token.js';
-import { ClusterCommands } from '../formation/cluster-commands.js';
-import { ClusterFormation } from '../formation/cluster-formation.js';
-import { Departures } from '../formation/departures.js';
-import { LaneSplits } from '../formation/lane-splits.js';
-import { PlacementDriver } from '../formation/placement-driver.js';
-import { RecoveryCompletion } from '../formation/recovery-completion.js';
-import { riskOfStopping } from '../formation/safe-to-stop.js';
-import { HubThread } from '../hub/hub-thread.js';
+import { ClusterCommands } from '../cluster/formation/cluster-commands.js';
+import { ClusterFormation } from '../cluster/formation/cluster-formation.js';
+import { Departures } from '../cluster/formation/departures.js';
+import { LaneSplits } from '../cluster/formation/lane-splits.js';
+import { PlacementDriver } from '../cluster/formation/placement-driver.js';
+import { RecoveryCompletion } from '../cluster/formation/recovery-completion.js';
+import { riskOfStopping } from '../cluster/formation/safe-to-stop.js';
+import { HubThread } from '../cluster/hub/hub-thread.js';
+import type { ClusterView } from '../cluster/member/ports.js';
+import { withJoinToken } from '../core/data-directory/join-token.js';
 import type { MetadataLink } from './metadata-link.js';
 
 /** The parts that wait for seconds anyway get one tick in this number. */
@@ -45,7 +45,7 @@ export class Membership {
     const { settings, metadata, log } = options;
     this.#options = options;
     this.hub = new HubThread({ settings: () => withJoinToken(settings()), log });
-    this.formation = new ClusterFormation({ ...options, conversion: () => import('../cluster/found-lanes.js') });
+    this.formation = new ClusterFormation({ ...options, conversion: () => import('../cluster/member/found-lanes.js') });
     this.#recoveries = new RecoveryCompletion(options);
     this.commands = new ClusterCommands({ ...options, formation: this.formation });
     this.#splits = new LaneSplits({

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8';
 import { loadNative } from '../../native/binding.js';
-import { residentBytes } from '../threads/resident-memory.js';
+import { residentBytes } from '../core/threads/resident-memory.js';
 
 /** Ticks between two returns of free memory to the system: else the process stays as large as it was at its busiest. */
 const RELEASE_TICKS = 150;

@@ -11,8 +11,13 @@ import type { EncryptionStatus } from '../../metadata/ports.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import { encryptionKeysIn } from '../../settings/encryption-schema.js';
 import type { Settings } from '../../settings/schema.js';
-import type { WitnessedChange } from '../audit/audited-changes.js';
-import { grpcTokenOf } from '../data-directory/grpc-token.js';
+import type { WitnessedChange } from '../core/audit/audited-changes.js';
+import { grpcTokenOf } from '../core/data-directory/grpc-token.js';
+import { errorOf, faultOf } from '../core/threads/fault.js';
+import { SupervisedThread, type ThreadExit } from '../core/threads/supervised-thread.js';
+import { ThreadCatalogue } from '../core/threads/thread-catalogue.js';
+import type { PeerFiles } from '../core/tls/read-material.js';
+import { streamDefaults } from '../operations/operators/stream-catalogue.js';
 import type {
   CatalogueSnapshot,
   ClusterQuestion,
@@ -21,13 +26,8 @@ import type {
   MetadataOrder,
   MqttWord,
   ProposeAnswer,
-} from '../metadata/orders.js';
-import { type SpawnMetadata, spawnMetadata } from '../metadata/spawn.js';
-import { streamDefaults } from '../operators/stream-catalogue.js';
-import { errorOf, faultOf } from '../threads/fault.js';
-import { SupervisedThread, type ThreadExit } from '../threads/supervised-thread.js';
-import { ThreadCatalogue } from '../threads/thread-catalogue.js';
-import type { PeerFiles } from '../tls/read-material.js';
+} from '../serving/metadata/orders.js';
+import { type SpawnMetadata, spawnMetadata } from '../serving/metadata/spawn.js';
 
 /** The thread may need an election or two before it can answer. */
 const PROPOSE_MS_MAX = 10_000;

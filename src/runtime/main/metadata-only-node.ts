@@ -6,21 +6,21 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import { httpTlsOf } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
-import { UNDECIDED } from '../formation/decision.js';
-import { riskOfStopping } from '../formation/safe-to-stop.js';
-import { HttpPort, type Served } from '../listeners/http-port.js';
-import type { AboutNode } from '../operators/about-node.js';
-import { Enquiries } from '../operators/enquiries.js';
-import { NodeAnswers } from '../operators/node-answers.js';
-import { definitionOf } from '../operators/requests.js';
-import { noShards } from '../operators/shard-poll.js';
-import { type Propose, StreamCatalogue } from '../operators/stream-catalogue.js';
-import { levelIndexOf } from '../threads/port-logger.js';
-import { ThreadCells } from '../threads/thread-cells.js';
-import { certificateSamples } from '../tls/certificate-samples.js';
-import { faultsOfTerms } from '../tls/certificate-terms.js';
-import { TlsFiles } from '../tls/tls-files.js';
-import { buildInfo, leaderCheck, processSamples, raftSamples } from '../watch/process-samples.js';
+import { UNDECIDED } from '../cluster/formation/decision.js';
+import { riskOfStopping } from '../cluster/formation/safe-to-stop.js';
+import { levelIndexOf } from '../core/threads/port-logger.js';
+import { ThreadCells } from '../core/threads/thread-cells.js';
+import { certificateSamples } from '../core/tls/certificate-samples.js';
+import { faultsOfTerms } from '../core/tls/certificate-terms.js';
+import { TlsFiles } from '../core/tls/tls-files.js';
+import type { AboutNode } from '../operations/operators/about-node.js';
+import { Enquiries } from '../operations/operators/enquiries.js';
+import { NodeAnswers } from '../operations/operators/node-answers.js';
+import { definitionOf } from '../operations/operators/requests.js';
+import { noShards } from '../operations/operators/shard-poll.js';
+import { type Propose, StreamCatalogue } from '../operations/operators/stream-catalogue.js';
+import { buildInfo, leaderCheck, processSamples, raftSamples } from '../operations/watch/process-samples.js';
+import { HttpPort, type Served } from '../serving/listeners/http-port.js';
 import { ofOperators, pageOf } from './about-node.js';
 import { MetadataLink } from './metadata-link.js';
 
@@ -196,7 +196,7 @@ export class MetadataOnlyNode {
       accounts: NO_ACCOUNTS,
       noteSignIn: () => {}, // It has no audit log.
       takeKey: () => false,
-      questions: async () => (await import('../operators/answers/all-answers.js')).QUESTIONS,
+      questions: async () => (await import('../operations/operators/answers/all-answers.js')).QUESTIONS,
       events: {
         listen: () => Promise.reject(noShards()),
       },

@@ -5,24 +5,24 @@ import { isPausedByRestore } from '../../metadata/restore-pause.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
-import type { BackedUpNode } from '../backup/send-backup.js';
-import { hasLanes, migrateJournal, openShape, readShape, shapeOfSettings } from '../data-directory/journal-shape.js';
-import { readLegacyStreams, setLegacyStreamsAside } from '../data-directory/legacy-streams.js';
-import { dashboardLink, dashboardUrl } from '../listeners/dashboard-link.js';
-import { withConnectionsThatFit } from '../listeners/descriptor-share.js';
-import { Listeners, type OpenListener } from '../listeners/listeners.js';
-import { BrokerShards } from '../operators/broker-shards.js';
-import { auditedRequest } from '../operators/requests.js';
-import { memoryMaxBytes } from '../shard/memory-budgets.js';
-import type { ShardFailure } from '../shard/orders.js';
-import { storageConfigOf } from '../storage/config.js';
-import { levelIndexOf } from '../threads/port-logger.js';
-import { ThreadCells } from '../threads/thread-cells.js';
-import type { TlsFiles } from '../tls/tls-files.js';
+import { hasLanes, migrateJournal, openShape, readShape, shapeOfSettings } from '../core/data-directory/journal-shape.js';
+import { readLegacyStreams, setLegacyStreamsAside } from '../core/data-directory/legacy-streams.js';
+import { levelIndexOf } from '../core/threads/port-logger.js';
+import { ThreadCells } from '../core/threads/thread-cells.js';
+import type { TlsFiles } from '../core/tls/tls-files.js';
+import type { BackedUpNode } from '../operations/backup/send-backup.js';
+import { BrokerShards } from '../operations/operators/broker-shards.js';
+import { auditedRequest } from '../operations/operators/requests.js';
+import { withConnectionsThatFit } from '../serving/listeners/descriptor-share.js';
+import { Listeners, type OpenListener } from '../serving/listeners/listeners.js';
+import { memoryMaxBytes } from '../serving/shard/memory-budgets.js';
+import type { ShardFailure } from '../serving/shard/orders.js';
+import { storageConfigOf } from '../serving/storage/config.js';
 import { adminAccess, type NodeFacts } from './admin-access.js';
 import { createBootstrapAccounts } from './bootstrap-accounts.js';
 import { CompilerThreshold } from './compiler-threshold.js';
 import { ConnectorsOfSettings } from './connectors-of-settings.js';
+import { dashboardLink, dashboardUrl } from './dashboard-link.js';
 import { endInHaste } from './haste.js';
 import { MemoryKeeper } from './memory-keeper.js';
 import { MetadataLink } from './metadata-link.js';
@@ -82,7 +82,7 @@ export class RunningNode {
     this.shardCount = parts.cells.shardCount;
     this.#connectorsOfSettings = new ConnectorsOfSettings(parts.answers.asked, () => parts.settings.inForce.connectors, parts.log);
     parts.metadata.onMqttCall = async (call) => {
-      const { answerCall } = await import('../operators/grpc/verbs.js');
+      const { answerCall } = await import('../operations/operators/grpc/verbs.js');
       return await answerCall(call, (question, ask) => this.query({ verb: 'ask', question, ask }, call.by));
     };
     process.on('exit', this.#onProcessExit);
@@ -145,7 +145,7 @@ export class RunningNode {
   /** The bytes of a backup of the whole broker. */
   async *backup(order: string | null, by = 'control socket'): AsyncGenerator<Uint8Array> {
     const { cells, shards, enquiries, metadata, storage, audit, log } = this.#parts;
-    const { sendBackup } = await import('../backup/send-backup.js');
+    const { sendBackup } = await import('../operations/backup/send-backup.js');
     const node: BackedUpNode = {
       shards: new BrokerShards(cells.shardCount, () => shards.shape, shards.cluster),
       enquiries,

@@ -3,11 +3,11 @@ import { PRODUCT_VERSION } from '../../base/version.js';
 import { droppedOf } from '../../protocols/amqp/model/traffic.js';
 import type { LedQueue, QueueLoad, ShardLoad } from '../../protocols/amqp/operator/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
-import { descriptorLimit } from '../listeners/descriptor-share.js';
-import { askOwnAmqp } from '../operators/answers/amqp-requests.js';
-import { memoryMaxBytes } from '../shard/memory-budgets.js';
-import { residentBytes } from '../threads/resident-memory.js';
-import { one } from '../watch/process-samples.js';
+import { residentBytes } from '../core/threads/resident-memory.js';
+import { askOwnAmqp } from '../operations/operators/answers/amqp-requests.js';
+import { one } from '../operations/watch/process-samples.js';
+import { descriptorLimit } from '../serving/listeners/descriptor-share.js';
+import { memoryMaxBytes } from '../serving/shard/memory-budgets.js';
 import type { NodeFacts } from './admin-access.js';
 
 /* Metrics under the names of RabbitMQ's Prometheus plugin. As there, a node reports its own clients and the queues that it leads. */

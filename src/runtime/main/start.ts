@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
-import { dropEarly } from '../threads/early-threads.js';
+import { dropEarly } from '../core/threads/early-threads.js';
 import { allowCodeCaches } from './code-caches.js';
 import { MetadataOnlyNode } from './metadata-only-node.js';
 import { type RunningNode, startNode } from './node.js';

@@ -1,4 +1,4 @@
-import { faultsOfTerms } from '../tls/certificate-terms.js';
+import { faultsOfTerms } from '../core/tls/certificate-terms.js';
 import { checksOf, type NodeFacts } from './admin-access.js';
 
 /** What `robust-server status` shows, as plain data. */

@@ -6,14 +6,14 @@ import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import type { EventPart } from '../../broker/topics/observe/live-events.js';
 import type { TracePart } from '../../protocols/mqtt/trace/trace.js';
-import type { Topology } from '../links/topology.js';
-import type { ClientChanges } from '../shard/kafka-catalogue.js';
-import type { ShardAnswer, ShardFailure, ShardHandOver, ShardNotice, ShardOrder, ShardStatus } from '../shard/orders.js';
-import type { SpawnShard } from '../shard/spawn.js';
-import type { StreamChange, StreamFault } from '../shard/stream-requests.js';
-import type { LoopTime } from '../threads/busy-meter.js';
-import { SupervisedThread, type ThreadExit } from '../threads/supervised-thread.js';
-import type { ThreadCells } from '../threads/thread-cells.js';
+import type { Topology } from '../core/links/topology.js';
+import type { LoopTime } from '../core/threads/busy-meter.js';
+import { SupervisedThread, type ThreadExit } from '../core/threads/supervised-thread.js';
+import type { ThreadCells } from '../core/threads/thread-cells.js';
+import type { ClientChanges } from '../serving/shard/kafka-catalogue.js';
+import type { ShardAnswer, ShardFailure, ShardHandOver, ShardNotice, ShardOrder, ShardStatus } from '../serving/shard/orders.js';
+import type { SpawnShard } from '../serving/shard/spawn.js';
+import type { StreamChange, StreamFault } from '../serving/shard/stream-requests.js';
 
 /**
  * A serving shard beats at least every 2 s. Silent for this long it hangs, and is ended. Long, because a turn may be: of a fan-out to

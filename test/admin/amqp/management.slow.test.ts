@@ -4,7 +4,7 @@ import { before, test } from 'node:test';
 import { AMQP_QUEUE_DECLARE } from '../../../src/admin/questions/amqp-queues.js';
 import { type AmqpBroker, amqpBroker } from '../../protocols/amqp/broker.js';
 import { eventually } from '../../resilience/deadline.js';
-import { askOf } from '../../runtime/operators/answers/consumer-rig.js';
+import { askOf } from '../../runtime/operations/operators/answers/consumer-rig.js';
 import { type Json, ManagementClient, WITH_MANAGEMENT } from './management-client.js';
 
 let broker: AmqpBroker;

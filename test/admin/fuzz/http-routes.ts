@@ -6,7 +6,7 @@ import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import { type FieldSchema, routesOf } from '../../../src/admin/http/question-routes.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
-import { QUESTIONS } from '../../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../../src/runtime/operations/operators/answers/all-answers.js';
 import { CONFLUENT_ROUTES } from '../../../src/schemas/registry/confluent-routes.js';
 import { memorySessions, StubAccess } from '../http/stub-access.js';
 import { NAME } from './inputs.js';

@@ -6,7 +6,7 @@ import { type AdminAppOptions, openAdminApp } from '../../../src/admin/http/app.
 import { EVENTS_READ } from '../../../src/admin/questions/events.js';
 import { BrokerError } from '../../../src/base/errors.js';
 import { RecordingLogger } from '../../../src/base/logger.js';
-import { QUESTIONS } from '../../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../../src/runtime/operations/operators/answers/all-answers.js';
 import { DROP } from '../../../src/telemetry/metrics/drops.js';
 import { COUNT } from '../../../src/telemetry/metrics/slots.js';
 import { memorySessions, StubAccess } from './stub-access.js';

@@ -3,7 +3,7 @@ import type { Accounts, AdminAccess, Grant, HealthCheck, Listening } from '../..
 import type { AnyQuestion } from '../../../src/admin/questions/question.js';
 import { type Clock, ManualClock } from '../../../src/base/clock.js';
 import { BrokerError } from '../../../src/base/errors.js';
-import { QUESTIONS } from '../../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../../src/runtime/operations/operators/answers/all-answers.js';
 import { ShardMetrics } from '../../../src/telemetry/metrics/shard-metrics.js';
 
 /** Nothing outlives the test. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mappingFor, mergeClaims, needsUserInfo, noRole, personOf } from '../../../src/admin/oidc/claims.js';
 import type { Claims } from '../../../src/base/claims.js';
-import { browserOriginOf } from '../../../src/runtime/listeners/browser-origin.js';
+import { browserOriginOf } from '../../../src/runtime/serving/listeners/browser-origin.js';
 import { HTTP_SCHEMA } from '../../../src/settings/http-schema.js';
 import { OIDC_SCHEMA } from '../../../src/settings/oidc-schema.js';
 import { loadSettings } from '../../../src/settings/parse.js';

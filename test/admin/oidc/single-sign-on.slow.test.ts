@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { ATTEMPT_MS_MAX } from '../../../src/admin/oidc/attempt.js';
 import { SingleSignOn } from '../../../src/admin/oidc/single-sign-on.js';
 import { ManualClock } from '../../../src/base/clock.js';
-import { authorityPathOf, developmentPair } from '../../../src/runtime/tls/development-authority.js';
+import { authorityPathOf, developmentPair } from '../../../src/runtime/core/tls/development-authority.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 import { CLIENT_SECRET, IdentityProvider } from './identity-provider.js';
 

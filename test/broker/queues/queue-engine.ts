@@ -3,7 +3,7 @@ import type { QueueAdmin } from '../../../src/broker/queues/admin/ports.js';
 import type { ConsumerOptions, DeadLetterRouter, QueueMessage, QueueRecord, Queues } from '../../../src/broker/queues/ports.js';
 import type { ShardContext } from '../../../src/broker/topics/context.js';
 import type { ProtocolEngine } from '../../../src/protocols/ports.js';
-import type { OpenProtocol } from '../../../src/runtime/shard/parts.js';
+import type { OpenProtocol } from '../../../src/runtime/serving/shard/parts.js';
 import { type ConnectionOptions, FRAMING } from '../../../src/transport/ports.js';
 
 export const SHARED: ConsumerOptions = { priority: 0, mode: 'shared', acceptsAtOnce: false, holdMsMax: null };

@@ -1,6 +1,6 @@
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { startNode } from '../../../src/runtime/main/node.js';
-import { spawnShard } from '../../../src/runtime/shard/spawn.js';
+import { spawnShard } from '../../../src/runtime/serving/shard/spawn.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 
 /* A whole broker whose shards are those of worker-shard.ts. The arguments are settings. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { writeSync } from 'node:fs';
 import { QUEUE_DEFAULTS, type Queues } from '../../../src/broker/queues/ports.js';
-import { isShardHandOver, runShard } from '../../../src/runtime/shard/thread.js';
-import { runThread } from '../../../src/runtime/threads/hand-over.js';
+import { runThread } from '../../../src/runtime/core/threads/hand-over.js';
+import { isShardHandOver, runShard } from '../../../src/runtime/serving/shard/thread.js';
 import { messageOf, QueueEngine, SHARED, textOf } from './queue-engine.js';
 
 /*

@@ -8,7 +8,7 @@ import { AT, ATTRIBUTE, LENGTH_EXCLUDES } from '../../../src/journal/batch/layou
 import { sealBatch } from '../../../src/journal/batch/seal.js';
 import type { PartitionLog } from '../../../src/journal/ports.js';
 import { ALL_MESSAGES } from '../../../src/protocols/rocketmq/model/filters.js';
-import type { PartitionPage } from '../../../src/runtime/shard/questions.js';
+import type { PartitionPage } from '../../../src/runtime/serving/shard/questions.js';
 import { NOT_LOADED } from '../../../src/storage/ports.js';
 import { batchOfValue } from '../../protocols/kafka/batches.js';
 import { inTurn, ReaderScene, type ReadingNode, STREAM } from './reader-scene.js';

@@ -7,7 +7,7 @@ import type { ShardContext } from '../../../src/broker/topics/context.js';
 import type { StreamTopic } from '../../../src/broker/topics/streams/ports.js';
 import type { PartitionLog } from '../../../src/journal/ports.js';
 import { RocketMqEngine } from '../../../src/protocols/rocketmq/engine.js';
-import type { ClusterView } from '../../../src/runtime/cluster/ports.js';
+import type { ClusterView } from '../../../src/runtime/cluster/member/ports.js';
 import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { batchOfValue } from '../../protocols/kafka/batches.js';
 import { Cluster, FAIL_OVER_MS } from '../../simulation/broker/cluster/cluster.js';

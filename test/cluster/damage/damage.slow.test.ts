@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { FORMAT_NEWEST, writeShape } from '../../../src/runtime/data-directory/journal-shape.js';
+import { FORMAT_NEWEST, writeShape } from '../../../src/runtime/core/data-directory/journal-shape.js';
 import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { Cluster } from '../../harness/cluster.js';
 import type { ClusterNode } from '../../harness/cluster-node.js';

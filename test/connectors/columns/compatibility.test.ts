@@ -7,8 +7,8 @@ import type { ConnectorDefinition, ConnectorPlan } from '../../../src/connectors
 import { Selection } from '../../../src/connectors/delivery/selection.js';
 import { compatibilityOf, formerDefaultsOf } from '../../../src/connectors/options/compatibility.js';
 import type { Row } from '../../../src/connectors/ports.js';
-import { EMPTY_DEFINITION } from '../../../src/runtime/connectors/plans.js';
-import { upgradeAdviceOf } from '../../../src/runtime/operators/connectors/upgrade-advice.js';
+import { upgradeAdviceOf } from '../../../src/runtime/operations/operators/connectors/upgrade-advice.js';
+import { EMPTY_DEFINITION } from '../../../src/runtime/serving/connectors/plans.js';
 import { environmentOf, recordOf } from '../../rules/records.js';
 
 function rowOf(compatibility: Compatibility, payload: string, sql = ''): Row {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConnectorTest } from '../../../src/admin/questions/connector-forms.js';
 import { eventually } from '../../resilience/deadline.js';
-import { ManagedBroker } from '../../runtime/operators/connectors/managed-broker.js';
+import { ManagedBroker } from '../../runtime/operations/operators/connectors/managed-broker.js';
 import { POSTGRESQL_RIG, startPostgresql } from '../suite/rigs/postgresql.js';
 
 const warningsOf = ({ advice, notes }: ConnectorTest): string => [...notes, ...advice.map(({ text }) => text)].join('\n');

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BackupReport } from '../../../src/admin/backup-report.js';
 import { receiveBackup } from '../../../src/launcher/ctl/receive-backup.js';
-import { saveBackup } from '../../../src/runtime/backup/save-backup.js';
+import { saveBackup } from '../../../src/runtime/operations/backup/save-backup.js';
 import { WAIT_MS } from '../tiered-broker.js';
 
 export interface Disturbance {

@@ -5,7 +5,7 @@ import { SECRET_SET } from '../../../src/admin/questions/secrets.js';
 import { NodeClient } from '../../../src/launcher/ctl/node-client.js';
 import { read, said } from '../../clients/run-ctl.js';
 import { eventually } from '../../resilience/deadline.js';
-import { Receiver } from '../../runtime/operators/connectors/receiver.js';
+import { Receiver } from '../../runtime/operations/operators/connectors/receiver.js';
 import { compatibilityOfFormat } from './content.js';
 
 /* What the archives have since format 14: a paused sink with a position and a dead letter, its rule, the rule's schema, and a secret. */

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { ShardJournal } from '../../../src/journal/shard-journal.js';
 import { JournalSnapshot } from '../../../src/journal/snapshot/journal-snapshot.js';
-import { type BackupContent, contentOfPart } from '../../../src/runtime/backup/archive.js';
-import { Holdings } from '../../../src/runtime/backup/holdings.js';
-import { JournalWriter } from '../../../src/runtime/restore/journal-writer.js';
+import { type BackupContent, contentOfPart } from '../../../src/runtime/operations/backup/archive.js';
+import { Holdings } from '../../../src/runtime/operations/backup/holdings.js';
+import { JournalWriter } from '../../../src/runtime/operations/restore/journal-writer.js';
 import type { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { StoreError } from '../../../src/storage/ports.js';

@@ -7,7 +7,7 @@ import { AT, ATTRIBUTE, CODEC, readI16, writeI16, writeI64 } from '../../../src/
 import { recodeBatch } from '../../../src/journal/batch/recode.js';
 import { sealBatch } from '../../../src/journal/batch/seal.js';
 import type { GroupLog } from '../../../src/journal/ports.js';
-import type { BackupContent } from '../../../src/runtime/backup/archive.js';
+import type { BackupContent } from '../../../src/runtime/operations/backup/archive.js';
 import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { TEST_SEED } from '../../seed.js';
 import { copyByBackup } from './backup-copy.js';

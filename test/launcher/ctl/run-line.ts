@@ -1,9 +1,9 @@
 import type { Environment } from '../../../src/launcher/ctl/remote/contexts.js';
 import { runCtl } from '../../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../../src/launcher/ctl/terminal.js';
-import { saveBackup } from '../../../src/runtime/backup/save-backup.js';
-import { checkLane, lanesOnDisk } from '../../../src/runtime/data-directory/journal-check.js';
-import { QUESTIONS } from '../../../src/runtime/operators/answers/all-answers.js';
+import { checkLane, lanesOnDisk } from '../../../src/runtime/core/data-directory/journal-check.js';
+import { saveBackup } from '../../../src/runtime/operations/backup/save-backup.js';
+import { QUESTIONS } from '../../../src/runtime/operations/operators/answers/all-answers.js';
 import type { Ended } from '../../clients/run-ctl.js';
 
 /** Runs robust-ctl in this process, with only the given environment. A confirmation is shown on standard error, and answered with no. */

@@ -7,7 +7,7 @@ import { SOCKET_VERBS } from '../../../src/admin/questions/socket-verbs.js';
 import { commandTree, verbsOf, withQuestions } from '../../../src/launcher/ctl/command-tree.js';
 import type { Environment } from '../../../src/launcher/ctl/remote/contexts.js';
 import { withStandardVerbs } from '../../../src/launcher/ctl/standard-verbs.js';
-import { QUESTIONS } from '../../../src/runtime/operators/answers/all-answers.js';
+import { QUESTIONS } from '../../../src/runtime/operations/operators/answers/all-answers.js';
 import { read, said } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { WITH_HTTPS } from '../../harness/remote-ctl.js';

@@ -10,8 +10,8 @@ import { RESOURCE_KINDS } from '../../../src/metadata/catalogue/record-forms.js'
 import type { AclRuleValue, UserValue } from '../../../src/metadata/catalogue/resources.js';
 import { CatalogueView } from '../../../src/metadata/catalogue/view.js';
 import { faultOfCommandLevel, faultOfVersion } from '../../../src/metadata/feature-level.js';
-import { AccessBooks } from '../../../src/runtime/shard/access-books.js';
-import { ThreadCatalogue } from '../../../src/runtime/threads/thread-catalogue.js';
+import { ThreadCatalogue } from '../../../src/runtime/core/threads/thread-catalogue.js';
+import { AccessBooks } from '../../../src/runtime/serving/shard/access-books.js';
 import { identityOf } from '../../auth/sources/real-server.js';
 import { Machine, SAMPLES, seedOf } from './samples.js';
 

@@ -5,7 +5,7 @@ import { RecordHeaders } from '../../../src/broker/topics/messages/record-header
 import { BatchView } from '../../../src/journal/batch/batch-view.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
-import { forEachHeader } from '../../../src/runtime/shard/record-fields.js';
+import { forEachHeader } from '../../../src/runtime/serving/shard/record-fields.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';

@@ -4,7 +4,7 @@ import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { DELETE_RECORDS } from '../../../src/protocols/kafka/messages/records.js';
 import { startNode } from '../../../src/runtime/main/node.js';
-import { type SpawnShard, spawnShard } from '../../../src/runtime/shard/spawn.js';
+import { type SpawnShard, spawnShard } from '../../../src/runtime/serving/shard/spawn.js';
 import { pass } from '../../resilience/deadline.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { settingsFor, TRANSPORTS } from '../../runtime/running-node.js';

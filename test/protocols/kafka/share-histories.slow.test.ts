@@ -7,7 +7,7 @@ import { Broker } from '../../interop/histories/side.js';
 import { firstDifference, type Step } from '../../interop/share-histories/justified.js';
 import { play, waitsForLocks } from '../../interop/share-histories/play.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
-import { WITH_SHARE_GROUPS } from '../../runtime/operators/answers/share-rig.js';
+import { WITH_SHARE_GROUPS } from '../../runtime/operations/operators/answers/share-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';
 import { ROOT } from '../../source-files.js';
 

@@ -1,6 +1,6 @@
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { startNode } from '../../../src/runtime/main/node.js';
-import { spawnShard } from '../../../src/runtime/shard/spawn.js';
+import { spawnShard } from '../../../src/runtime/serving/shard/spawn.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 
 /* A whole broker whose shards speak the line protocol too. Arguments are settings. Says on which port MQTT is when it serves. */

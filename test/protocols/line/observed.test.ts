@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { CLIENT_DETAILS, CLIENTS, DISCONNECT } from '../../../src/admin/questions/clients.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { startNode } from '../../../src/runtime/main/node.js';
-import { spawnShard } from '../../../src/runtime/shard/spawn.js';
+import { spawnShard } from '../../../src/runtime/serving/shard/spawn.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 import { LISTENERS } from '../../clients/shared-broker.js';
-import { askOf } from '../../runtime/operators/answers/consumer-rig.js';
+import { askOf } from '../../runtime/operations/operators/answers/consumer-rig.js';
 import { LineClient } from './line-client.js';
 
 test('line protocol: a protocol that only names itself is listed, shown and disconnected like the others', async (context) => {

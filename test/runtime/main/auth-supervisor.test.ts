@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../src/base/clock.js';
 import { RecordingLogger } from '../../../src/base/logger.js';
-import type { AuthNotice } from '../../../src/runtime/auth/orders.js';
+import { ThreadCells } from '../../../src/runtime/core/threads/thread-cells.js';
+import type { ThreadEvents } from '../../../src/runtime/core/threads/worker.js';
 import { AUTH_SILENCE_MS_MAX, AuthSupervisor } from '../../../src/runtime/main/auth-supervisor.js';
-import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
-import type { ThreadEvents } from '../../../src/runtime/threads/worker.js';
+import type { AuthNotice } from '../../../src/runtime/serving/auth/orders.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 
 test('authentication: a thread that hangs is ended and another one started; one that only opens its sources is not', () => {

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../src/base/clock.js';
 import { RecordingLogger } from '../../../src/base/logger.js';
-import { Topology } from '../../../src/runtime/links/topology.js';
+import { Topology } from '../../../src/runtime/core/links/topology.js';
+import { ThreadCells } from '../../../src/runtime/core/threads/thread-cells.js';
+import type { Thread, ThreadEvents } from '../../../src/runtime/core/threads/worker.js';
 import { HEARTBEAT_SILENCE_MS_MAX, Supervisor } from '../../../src/runtime/main/supervisor.js';
-import type { ShardHandOver, ShardNotice, ShardOrder } from '../../../src/runtime/shard/orders.js';
-import { ThreadCells } from '../../../src/runtime/threads/thread-cells.js';
-import type { Thread, ThreadEvents } from '../../../src/runtime/threads/worker.js';
+import type { ShardHandOver, ShardNotice, ShardOrder } from '../../../src/runtime/serving/shard/orders.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 
 const SHARDS = 3;

@@ -1,4 +1,4 @@
-import type { ShardCounters } from '../../../src/runtime/threads/shard-counters.js';
+import type { ShardCounters } from '../../../src/runtime/core/threads/shard-counters.js';
 import type { Fault, Qos } from './plan.js';
 import { QueueHistory } from './queues/queue-history.js';
 import { StoreHistory } from './store/store-history.js';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../src/base/clock.js';
 import type { EventLoop, Timer } from '../../../src/base/event-loop.js';
 import { type Random, SeededRandom } from '../../../src/base/random.js';
-import type { OpenProtocol } from '../../../src/runtime/shard/parts.js';
+import type { OpenProtocol } from '../../../src/runtime/serving/shard/parts.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
 import { EventQueue } from '../event-queue.js';
 

@@ -1,4 +1,4 @@
-import type { StreamCatalogue } from '../../../src/runtime/operators/stream-catalogue.js';
+import type { StreamCatalogue } from '../../../src/runtime/operations/operators/stream-catalogue.js';
 import { STREAM_SCHEMA, type StreamChanges } from '../../../src/settings/journal-schema.js';
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { readClientFiles, readMaterial } from '../../../src/runtime/tls/read-material.js';
+import { readClientFiles, readMaterial } from '../../../src/runtime/core/tls/read-material.js';
 import { listenersOf } from '../../../src/settings/listeners.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 import type { TlsMaterial } from '../../../src/transport/tls/material.js';

@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import mqtt from 'mqtt';
 import { chromium } from 'playwright-core';
-import { developmentPair } from '../../../src/runtime/tls/development-authority.js';
+import { developmentPair } from '../../../src/runtime/core/tls/development-authority.js';
 import { blocksOf } from '../../docs/code-blocks.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { freePort } from '../../harness/free-port.js';

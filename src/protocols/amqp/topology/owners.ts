@@ -8,7 +8,7 @@ import { INCARNATION, type TopologyHost } from './requests.js';
 const ABSENT_MS_MAX = 10_000;
 /**
  * After this time another connection can take such a queue's name. A link that was only reset is open again sooner, and a front that is cut
- * off from its cluster has closed its connections (runtime/cluster/availability.ts). MQTT sessions wait as long.
+ * off from its cluster has closed its connections (runtime/cluster/member/availability.ts). MQTT sessions wait as long.
  */
 const CONTESTED_MS_MAX = 2000;
 

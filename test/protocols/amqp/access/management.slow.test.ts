@@ -3,8 +3,8 @@ import { type TestContext, test } from 'node:test';
 import { ACCESS_ROUTES } from '../../../../src/admin/amqp/access-routes.js';
 import { askOfCaller, checkNeed } from '../../../../src/admin/http/roles.js';
 import { USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
-import { AMQP_ACCOUNT_ANSWERS } from '../../../../src/runtime/operators/answers/amqp-account-answers.js';
-import { AMQP_PERMISSION_ANSWERS } from '../../../../src/runtime/operators/answers/amqp-permission-answers.js';
+import { AMQP_ACCOUNT_ANSWERS } from '../../../../src/runtime/operations/operators/answers/amqp-account-answers.js';
+import { AMQP_PERMISSION_ANSWERS } from '../../../../src/runtime/operations/operators/answers/amqp-permission-answers.js';
 import { ALL, HASH, PASSWORD, Rig } from './rig.js';
 
 type Call = (method: string, path: string, body?: object) => Promise<readonly [status: number, body: unknown]>;

@@ -1,10 +1,10 @@
 import { BrokerError } from '../../../../src/base/errors.js';
 import { LEVEL_MAX } from '../../../../src/base/features.js';
 import type { LaneRecovery } from '../../../../src/metadata/lane-recoveries.js';
-import { laneHealth } from '../../../../src/runtime/formation/lane-health.js';
-import { takesCopies } from '../../../../src/runtime/formation/placement.js';
-import type { ClusterPlan, NodeMode, PlanNode } from '../../../../src/runtime/formation/ports.js';
-import type { StreamCatalogue } from '../../../../src/runtime/operators/stream-catalogue.js';
+import { laneHealth } from '../../../../src/runtime/cluster/formation/lane-health.js';
+import { takesCopies } from '../../../../src/runtime/cluster/formation/placement.js';
+import type { ClusterPlan, NodeMode, PlanNode } from '../../../../src/runtime/cluster/formation/ports.js';
+import type { StreamCatalogue } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
 import { DiskDamage } from '../damage/disk-damage.js';
 import type { History } from '../history.js';
 import type { Protocol } from '../machine/broker-process.js';

@@ -1,11 +1,11 @@
 import type { MessagePort } from 'node:worker_threads';
-import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
-import { splitPacket } from '../../../../src/runtime/hub/packet.js';
-import type { Hub, HubNotice, HubPort, HubRequest, Pipes } from '../../../../src/runtime/hub/ports.js';
+import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
+import { splitPacket } from '../../../../src/runtime/cluster/hub/packet.js';
+import type { Hub, HubNotice, HubPort, HubRequest, Pipes } from '../../../../src/runtime/cluster/hub/ports.js';
 import { Actor, Channel, type Scheduler } from '../scheduler.js';
 import { type SimulatedPipe, simulatedPipes } from './pipes.js';
 
-/* What src/runtime/hub does, by its contract. Its sockets, handshake and TLS have tests of their own. */
+/* What src/runtime/cluster/hub does, by its contract. Its sockets, handshake and TLS have tests of their own. */
 
 const LOOK_MS = 100;
 const SILENCE_MS_MAX = 1500;

@@ -1,7 +1,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { type JournalShape, shapeOfPlan } from '../../../../src/journal/placement.js';
 import { foundLane } from '../../../../src/journal/replication/founding.js';
-import type { Formation, NodeMode, PlanNode } from '../../../../src/runtime/formation/ports.js';
+import type { Formation, NodeMode, PlanNode } from '../../../../src/runtime/cluster/formation/ports.js';
 import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import type { History } from '../history.js';
 import { BrokerProcess } from '../machine/broker-process.js';

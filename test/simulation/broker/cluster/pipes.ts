@@ -1,7 +1,7 @@
-import type { PipeReader, PipeReaderEvents, Pipes, PipeWriter, PipeWriterEvents } from '../../../../src/runtime/hub/ports.js';
+import type { PipeReader, PipeReaderEvents, Pipes, PipeWriter, PipeWriterEvents } from '../../../../src/runtime/cluster/hub/ports.js';
 import { type Actor, Channel } from '../scheduler.js';
 
-/* The pipes of src/runtime/hub/ports.ts. Each has a delay of its own, so it overtakes the hub and other pipes, or falls behind them. */
+/* The pipes of src/runtime/cluster/hub/ports.ts. Each has a delay of its own, so it overtakes the hub and other pipes, or falls behind them. */
 
 const RING_MS = [0.02, 0.1, 1];
 const SOCKET_MS = [0.1, 0.3, 2];

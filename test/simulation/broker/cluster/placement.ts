@@ -1,16 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { SplitProgress } from '../../../../src/journal/placement.js';
-import type { ClusterView } from '../../../../src/runtime/cluster/ports.js';
-import { NodeConditions } from '../../../../src/runtime/formation/node-conditions.js';
+import { NodeConditions } from '../../../../src/runtime/cluster/formation/node-conditions.js';
 import {
   basisOf,
   firstPlacement,
   hostsOf,
   type StoredPlacement,
   withLaneCount,
-} from '../../../../src/runtime/formation/placement-record.js';
-import { beginMoves, planPlacement } from '../../../../src/runtime/formation/planner.js';
-import type { LanePlacement, PlanNode } from '../../../../src/runtime/formation/ports.js';
+} from '../../../../src/runtime/cluster/formation/placement-record.js';
+import { beginMoves, planPlacement } from '../../../../src/runtime/cluster/formation/planner.js';
+import type { LanePlacement, PlanNode } from '../../../../src/runtime/cluster/formation/ports.js';
+import type { ClusterView } from '../../../../src/runtime/cluster/member/ports.js';
 
 /** The conditions of nodes change this many times faster than in the product. */
 const CONDITION_SPEED = 15;

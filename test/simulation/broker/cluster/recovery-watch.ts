@@ -1,5 +1,5 @@
 import { isInLane } from '../../../../src/journal/placement.js';
-import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
+import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
 import type { History } from '../history.js';
 import type { Actor } from '../scheduler.js';
 import { differenceOf } from './copies.js';

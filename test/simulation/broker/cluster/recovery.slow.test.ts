@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storedGeneration } from '../../../../src/journal/log/generation.js';
-import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
-import { nextGeneration, obstacleToRecovery, surveyCopies } from '../../../../src/runtime/formation/surviving-copies.js';
+import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
+import { nextGeneration, obstacleToRecovery, surveyCopies } from '../../../../src/runtime/cluster/formation/surviving-copies.js';
 import { openMemoryStore } from '../../../../src/storage/memory-store.js';
 import { TEST_SEED } from '../../../seed.js';
 import { checkComplaints } from '../checkers/complaints.js';

@@ -8,8 +8,8 @@ import {
   nodesWithoutRoom,
   type SplitStep,
   STEP_MS,
-} from '../../../../src/runtime/formation/lane-splits.js';
-import type { ClusterPlan } from '../../../../src/runtime/formation/ports.js';
+} from '../../../../src/runtime/cluster/formation/lane-splits.js';
+import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
 import type { History } from '../history.js';
 import { GROUPS, type Plan, type Step } from '../plan.js';
 import type { Actor } from '../scheduler.js';

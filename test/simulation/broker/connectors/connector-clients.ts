@@ -4,7 +4,7 @@ import type { ConnectorPort, ReadPlace } from '../../../../src/broker/queues/con
 import { outgoingOf } from '../../../../src/connectors/delivery/outgoing.js';
 import { BatchView } from '../../../../src/journal/batch/batch-view.js';
 import { AT, LENGTH_EXCLUDES, readI32 } from '../../../../src/journal/batch/layout.js';
-import type { OpenProtocol } from '../../../../src/runtime/shard/parts.js';
+import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.js';
 import { STREAM_SCHEMA } from '../../../../src/settings/journal-schema.js';
 import { QueueEngine } from '../../../broker/queues/queue-engine.js';
 import type { Stage } from '../clients/stage.js';

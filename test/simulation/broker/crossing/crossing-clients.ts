@@ -3,7 +3,7 @@ import { Refusal } from '../../../../src/protocols/amqp/message/refusal.js';
 import type { Channel, Client, Done, Receipts } from '../../../../src/protocols/amqp/model/ports.js';
 import { type FieldTable, longField, textField } from '../../../../src/protocols/amqp/wire/fields.js';
 import { encodeProperties } from '../../../../src/protocols/amqp/wire/properties.js';
-import type { OpenProtocol } from '../../../../src/runtime/shard/parts.js';
+import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.js';
 import { QueueEngine } from '../../../broker/queues/queue-engine.js';
 import { DELAY_SECONDS } from '../clients/mqtt-publisher.js';
 import { type History, NEVER, newMessage, type Subscription } from '../history.js';

@@ -81,7 +81,7 @@ export const DAMAGE_MUTANTS: readonly BrokerMutant[] = [
     name: 'retention follows an unconfirmed catalogue',
     rule: 2,
     breaks: 'a limit that was lifted deletes records after a restart',
-    file: 'src/runtime/shard/journal-parts.js',
+    file: 'src/runtime/serving/shard/journal-parts.js',
     find: '() => catalogue.isConfirmed',
     replace: '() => true',
     faults: ['stale-catalogue'],

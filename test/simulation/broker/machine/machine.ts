@@ -1,7 +1,7 @@
 import { BrokerError } from '../../../../src/base/errors.js';
 import type { JournalShape } from '../../../../src/journal/placement.js';
 import type { GroupId } from '../../../../src/journal/ports.js';
-import type { StreamCatalogue } from '../../../../src/runtime/operators/stream-catalogue.js';
+import type { StreamCatalogue } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
 import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import type { History } from '../history.js';
 import { GROUPS, type Setup } from '../plan.js';

@@ -3,10 +3,10 @@ import { encodeBatch } from '../../../../src/metadata/catalogue/command-codec.js
 import type { Command, CommandOutcome } from '../../../../src/metadata/catalogue/commands.js';
 import { encodeDelta } from '../../../../src/metadata/catalogue/delta-codec.js';
 import { RESOURCE_KINDS } from '../../../../src/metadata/catalogue/record-forms.js';
+import { ThreadCatalogue } from '../../../../src/runtime/core/threads/thread-catalogue.js';
 import type { ShardMetadata } from '../../../../src/runtime/main/shard-set.js';
-import { firstCommands } from '../../../../src/runtime/metadata/first-commands.js';
-import { streamDefaults } from '../../../../src/runtime/operators/stream-catalogue.js';
-import { ThreadCatalogue } from '../../../../src/runtime/threads/thread-catalogue.js';
+import { streamDefaults } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
+import { firstCommands } from '../../../../src/runtime/serving/metadata/first-commands.js';
 import { REGISTER_SCHEMA } from '../connectors/invalid-publisher.js';
 import type { Setup } from '../plan.js';
 import { type Actor, Channel, EPOCH_MS } from '../scheduler.js';

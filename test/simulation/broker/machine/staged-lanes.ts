@@ -1,4 +1,4 @@
-import type { StagedLanes } from '../../../../src/runtime/data-directory/staged-lanes.js';
+import type { StagedLanes } from '../../../../src/runtime/core/data-directory/staged-lanes.js';
 import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import type { SegmentStore } from '../../../../src/storage/ports.js';
 

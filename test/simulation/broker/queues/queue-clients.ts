@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Consumer, type Delivery, QUEUE_DEFAULTS, type QueueOptions, type Settlement } from '../../../../src/broker/queues/ports.js';
-import type { OpenProtocol } from '../../../../src/runtime/shard/parts.js';
+import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.js';
 import { messageOf, QueueEngine, SHARED, textOf } from '../../../broker/queues/queue-engine.js';
 import { type History, NEVER } from '../history.js';
 import type { Actor } from '../scheduler.js';

@@ -5,7 +5,7 @@ import { BrokerEngine } from '../../../../src/broker/engine.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { RUN_WORDS } from '../../../../src/broker/topics/messages/run-rows.js';
 import type { PeerMessage } from '../../../../src/broker/topics/peer-messages.js';
-import { ClusterLinks } from '../../../../src/runtime/cluster/cluster-links.js';
+import { ClusterLinks } from '../../../../src/runtime/cluster/member/cluster-links.js';
 import type { Stage } from '../clients/stage.js';
 import { Cluster } from '../cluster/cluster.js';
 import { History } from '../history.js';

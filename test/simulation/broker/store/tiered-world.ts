@@ -1,6 +1,6 @@
 import { partitionKeyOf } from '../../../../src/journal/partition-key.js';
 import { PRODUCE } from '../../../../src/protocols/kafka/messages/records.js';
-import type { StreamCatalogue } from '../../../../src/runtime/operators/stream-catalogue.js';
+import type { StreamCatalogue } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
 import { STREAM_SCHEMA, type StreamChanges } from '../../../../src/settings/journal-schema.js';
 import { produceOf } from '../../../protocols/kafka/requests.js';
 import { KafkaLink } from '../clients/kafka-link.js';

@@ -3,7 +3,7 @@ import { Refusal } from '../../../../src/protocols/amqp/message/refusal.js';
 import type { Change, OwnerId, Topology, VhostView } from '../../../../src/protocols/amqp/topology/ports.js';
 import { optionsOf } from '../../../../src/protocols/amqp/topology/queue-options.js';
 import { HOME_KEY } from '../../../../src/protocols/amqp/topology/shard-topology.js';
-import type { OpenProtocol } from '../../../../src/runtime/shard/parts.js';
+import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.js';
 import { messageOf, QueueEngine } from '../../../broker/queues/queue-engine.js';
 import { bind, deleteExchange, exchange, linesOf, policy, queue, unbind, VHOST } from '../../../protocols/amqp/topology/changes.js';
 import { Stored } from '../../../protocols/amqp/topology/stored.js';
@@ -11,7 +11,7 @@ import type { History } from '../history.js';
 import type { Actor } from '../scheduler.js';
 
 const TICK_MS = 100;
-/** The shard of an idle lane runs four ticks at once (src/runtime/cluster/bundled-ticks.ts). A shard that pauses for longer has ended. */
+/** The shard of an idle lane runs four ticks at once (src/runtime/cluster/member/bundled-ticks.ts). A shard that pauses for longer has ended. */
 const TICK_PAUSE_MS_MAX = 5 * TICK_MS;
 const ACTIONS_PER_TICK = 3;
 /** Queues expire within this time. A cluster also waits for fronts that are gone. */

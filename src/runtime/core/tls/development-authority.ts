@@ -1,0 +1,126 @@
+import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
+import { chmodSync, existsSync, readFileSync } from 'node:fs';
+import { isIPv4 } from 'node:net';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { makeDurableDirectory, writeDurableFile } from '../../../base/durable-file.js';
+import type { KeyPair } from '../../../transport/tls/material.js';
+import { signCertificate } from './certificate.js';
+
+/*
+  Certificates for a broker that has none: an authority that is made once, in data_path/secrets, and a certificate of it for this
+  machine. Clients that are told to trust development-ca.pem can verify the broker.
+*/
+
+const DAY_MS = 86_400_000;
+const AUTHORITY_MS = 3650 * DAY_MS;
+const SERVER_MS = 397 * DAY_MS;
+/** A server certificate is made anew when it has less left. */
+const RENEW_MS = 30 * DAY_MS;
+/** Clocks differ. */
+const BACKDATE_MS = 3_600_000;
+const LOOPBACK = [Uint8Array.of(127, 0, 0, 1), Uint8Array.of(...new Uint8Array(15), 1)] as const;
+
+const CA_CERT = 'development-ca.pem';
+const CA_KEY = 'development-ca.key';
+const SERVER_CERT = 'development-server.pem';
+const SERVER_KEY = 'development-server.key';
+
+export function secretsPathOf(dataPath: string): string {
+  return join(dataPath, 'secrets');
+}
+
+/** What clients are told to trust. */
+export function authorityPathOf(dataPath: string): string {
+  return join(secretsPathOf(dataPath), CA_CERT);
+}
+
+/** Certificate and key of this machine, from its files or made now. */
+export function developmentPair(dataPath: string, nowMs: number): KeyPair {
+  const folder = secretsPathOf(dataPath);
+  const authority = readPair(folder, CA_CERT, CA_KEY);
+  const server = readPair(folder, SERVER_CERT, SERVER_KEY);
+  if (authority !== null && server !== null && isGood(server, authority, nowMs))
+    return { cert: server.cert + authority.cert, key: server.key };
+  const made = make(folder, authority, nowMs);
+  return { cert: made.server.cert + made.authority.cert, key: made.server.key };
+}
+
+/** Returns a certificate with the same type of key, for trial handshakes. No file is read or written. */
+export function trialPair(nowMs: number): KeyPair {
+  const { publicKey, privateKey } = newKeys();
+  const terms = { subject: 'localhost', publicKey, signingKey: privateKey, hostNames: ['localhost'], addresses: [] };
+  const validity = { notBefore: new Date(nowMs - BACKDATE_MS), notAfter: new Date(nowMs + DAY_MS) };
+  const authority = new X509Certificate(signCertificate({ ...terms, ...validity, authority: null }));
+  return {
+    cert: signCertificate({ ...terms, ...validity, authority }),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+  };
+}
+
+/** When it should be looked at again: milliseconds since the epoch. */
+export function renewalOf(pair: KeyPair): number {
+  return Date.parse(new X509Certificate(pair.cert).validTo) - RENEW_MS;
+}
+
+function readPair(folder: string, cert: string, key: string): KeyPair | null {
+  if (!existsSync(join(folder, cert)) || !existsSync(join(folder, key))) return null;
+  return { cert: readFileSync(join(folder, cert), 'utf8'), key: readFileSync(join(folder, key), 'utf8') };
+}
+
+/** False: it was signed by another authority, ends soon, or the machine has another name now. */
+function isGood(server: KeyPair, authority: KeyPair, nowMs: number): boolean {
+  const certificate = new X509Certificate(server.cert);
+  const isOurs = certificate.verify(new X509Certificate(authority.cert).publicKey);
+  return isOurs && renewalOf(server) > nowMs && certificate.checkHost(hostNameHere(), { subject: 'never' }) !== undefined;
+}
+
+/** The host name in a form that a certificate can have. */
+function hostNameHere(): string {
+  const name = hostname().toLowerCase();
+  return /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(name) ? name : 'localhost';
+}
+
+function make(folder: string, known: KeyPair | null, nowMs: number): { authority: KeyPair; server: KeyPair } {
+  const isUsable = known !== null && Date.parse(new X509Certificate(known.cert).validTo) > nowMs + SERVER_MS;
+  makeDurableDirectory(folder, 0o700);
+  chmodSync(folder, 0o700);
+  const authority = isUsable ? known : makeAuthority(folder, nowMs);
+  return { authority, server: makeServer(folder, authority, nowMs) };
+}
+
+function makeAuthority(folder: string, nowMs: number): KeyPair {
+  const { publicKey, privateKey } = newKeys();
+  const cert = signCertificate({
+    subject: `RobustMQ development CA of ${hostNameHere()}`,
+    ...{ publicKey, authority: null, signingKey: privateKey, hostNames: [], addresses: [] },
+    notBefore: new Date(nowMs - BACKDATE_MS),
+    notAfter: new Date(nowMs + AUTHORITY_MS),
+  });
+  return writePair(folder, CA_CERT, CA_KEY, cert, privateKey);
+}
+
+function makeServer(folder: string, authority: KeyPair, nowMs: number): KeyPair {
+  const { publicKey, privateKey } = newKeys();
+  const name = hostNameHere();
+  const cert = signCertificate({
+    ...{ subject: name, publicKey, authority: new X509Certificate(authority.cert), signingKey: createPrivateKey(authority.key) },
+    notBefore: new Date(nowMs - BACKDATE_MS),
+    notAfter: new Date(nowMs + SERVER_MS),
+    hostNames: [...new Set(isIPv4(name) ? ['localhost'] : ['localhost', name])],
+    addresses: isIPv4(name) ? [...LOOPBACK, Uint8Array.from(name.split('.').map(Number))] : LOOPBACK,
+  });
+  return writePair(folder, SERVER_CERT, SERVER_KEY, cert, privateKey);
+}
+
+function newKeys(): { publicKey: KeyObject; privateKey: KeyObject } {
+  return generateKeyPairSync('ec', { namedCurve: 'P-256' });
+}
+
+/** The key first: a certificate without its key would be of no use. Each file is there whole or not at all. */
+function writePair(folder: string, certName: string, keyName: string, cert: string, privateKey: KeyObject): KeyPair {
+  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+  writeDurableFile(join(folder, keyName), key);
+  writeDurableFile(join(folder, certName), cert);
+  return { cert, key };
+}

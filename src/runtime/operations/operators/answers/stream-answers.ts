@@ -1,0 +1,103 @@
+import type { CountedPage } from '../../../../admin/questions/question.js';
+import {
+  STREAM_CHANGE,
+  STREAM_CREATE,
+  STREAM_DELETE,
+  STREAM_LIST,
+  STREAM_SHOW,
+  type StreamAsk,
+  type StreamChanged,
+  type StreamListAsk,
+  type StreamListRow,
+  type StreamPage,
+  type StreamRow,
+} from '../../../../admin/questions/streams.js';
+import { matchesGlob } from '../../../../base/glob.js';
+import type { StreamDefinition } from '../../../../broker/topics/streams/definition.js';
+import { doubtOfTier, usualRetentionBytes } from '../../../../settings/journal-schema.js';
+import type { StreamTotals } from '../../../serving/shard/questions.js';
+import { warningsOfChange, warningsOfStream } from '../routing-warnings.js';
+import { settingsOf } from '../stream-catalogue.js';
+import { type Answerer, type AskedNode, answerer } from './answerer.js';
+import { BINDING_ANSWERS } from './binding-answers.js';
+import { rankedPage } from './ranked-page.js';
+import { PRODUCE_ANSWERS } from './record-produce.js';
+import { readStreamRates, readStreamReaders, readStreamSizes } from './stream-activity.js';
+import { STORAGE_ANSWERS } from './stream-storage.js';
+import { TENANT_USAGE_ANSWERS } from './tenant-usage-answers.js';
+import { transactionsAbout } from './transaction-answers.js';
+
+const PARTITION_ROWS_MAX = 1000;
+
+async function listStreams(node: AskedNode, ask: StreamListAsk): Promise<CountedPage<StreamListRow>> {
+  const { match, tenant, sort } = ask;
+  const sizes = await readStreamSizes(node);
+  const rates = ask.activity || sort === 'rate' ? await readStreamRates(node, sizes) : null;
+  const ranked = node.streams.all
+    .filter((stream) => (tenant === '' || stream.tenant === tenant) && (match === '' || matchesGlob(match, stream.name)))
+    .map((stream) => {
+      const size = sizes.of(stream.id);
+      const rank = sort === 'name' ? 0 : sort === 'rate' ? (rates?.(stream.id) ?? 0) : size[sort];
+      return { stream, size, key: `${stream.tenant}\0${stream.name}`, rank };
+    });
+  const { items, next, total } = rankedPage(ranked, ask);
+  const readers =
+    rates === null
+      ? null
+      : await readStreamReaders(
+          node,
+          tenant,
+          items.map(({ stream }) => stream),
+        );
+  const rows = items.map(({ stream, size }): StreamListRow => {
+    const activity = rates === null || readers === null ? null : { recordsRate: rates(stream.id), ...readers(stream) };
+    return { ...rowOf(node, stream, [size]), activity };
+  });
+  return { items: rows, next, total, silent: sizes.silent };
+}
+
+async function showStream(node: AskedNode, { name, tenant }: StreamAsk): Promise<StreamPage> {
+  const { definition, partitions, silent } = await node.streams.describe(name, tenant);
+  const partitionRows = partitions.slice(0, PARTITION_ROWS_MAX).map(({ group: _, ...row }) => row);
+  const transactions = await transactionsAbout(node, { tenant, stream: name, group: '' });
+  const { all } = node.streams;
+  const others = all.filter(({ id }) => id !== definition.id);
+  const warnings = warningsOfStream(all, definition);
+  const deletionWarnings = definition.filters.length === 0 ? [] : warningsOfChange(all, others, tenant);
+  return { ...rowOf(node, definition, partitions), partitionRows, transactions, warnings, deletionWarnings, silent };
+}
+
+function rowOf(node: AskedNode, stream: StreamDefinition, parts: readonly Pick<StreamTotals, 'records' | 'bytes'>[]): StreamRow {
+  const { name, partitions, storage, filters, ...settings } = settingsOf(stream);
+  const { tenant, origin } = stream;
+  const records = parts.reduce((sum, part) => sum + part.records, 0);
+  const bytes = parts.reduce((sum, part) => sum + part.bytes, 0);
+  return { name, tenant, partitions, storage, records, bytes, filters, readers: node.about().protocols, origin, settings };
+}
+
+const named = ({ name, tenant }: StreamAsk): string => `stream "${name}"${tenant === 'default' ? '' : ` of tenant "${tenant}"`}`;
+
+export const STREAM_ANSWERS: readonly Answerer[] = [
+  ...BINDING_ANSWERS,
+  ...PRODUCE_ANSWERS,
+  ...STORAGE_ANSWERS,
+  ...TENANT_USAGE_ANSWERS,
+  answerer(STREAM_LIST, listStreams),
+  answerer(STREAM_SHOW, showStream),
+  answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<StreamChanged> => {
+    const stream = { ...given, retention_bytes: given.retention_bytes ?? usualRetentionBytes(given.tier) };
+    const { warnings } = await node.streams.create(stream, tenant);
+    return { text: `created ${named({ name: stream.name, tenant })}`, warnings };
+  }),
+  answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<StreamChanged> => {
+    const { warnings } = await node.streams.change(name, changes, tenant);
+    const settings = node.streams.all.find((stream) => stream.name === name && stream.tenant === tenant)?.settings;
+    const doubt =
+      changes.tier === undefined || settings?.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
+    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}`, warnings };
+  }),
+  answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<StreamChanged> => {
+    const { warnings } = await node.streams.delete(name, tenant);
+    return { text: `deleted ${named({ name, tenant })} with its records`, warnings };
+  }),
+];

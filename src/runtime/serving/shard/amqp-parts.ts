@@ -1,0 +1,145 @@
+import { FEATURES, type Features } from '../../../base/features.js';
+import { PRODUCT_VERSION } from '../../../base/version.js';
+import type { Login } from '../../../broker/admission/ports.js';
+import type { ObservedQueue } from '../../../broker/core/observed.js';
+import type { BrokerEngine } from '../../../broker/engine.js';
+import type { Connection } from '../../../broker/topics/clients/connection.js';
+import type { AmqpLogin } from '../../../protocols/amqp/access/ports.js';
+import type { ShardAccess } from '../../../protocols/amqp/access/shard-access.js';
+import { openClassic } from '../../../protocols/amqp/classic/connection.js';
+import { ShardCrossing } from '../../../protocols/amqp/crossing/shard-crossing.js';
+import { messageReaderOf } from '../../../protocols/amqp/model/message-reader.js';
+import { ShardModel } from '../../../protocols/amqp/model/shard-model.js';
+import { ClientTraffic } from '../../../protocols/amqp/model/traffic.js';
+import type { OperatorSite } from '../../../protocols/amqp/operator/site.js';
+import type { AmqpSettings, WireParts } from '../../../protocols/amqp/ports.js';
+import { openStandard } from '../../../protocols/amqp/standard/connection.js';
+import type { ShardTopology } from '../../../protocols/amqp/topology/shard-topology.js';
+import type { Settings } from '../../../settings/schema.js';
+import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
+import type { AccessBooks } from './access-books.js';
+import { countQueueStorage, openAmqpAccess } from './amqp-access.js';
+import { openAmqpTopology } from './amqp-topology.js';
+
+/** The largest message that the queues of nodes without the feature `queue-admin` take. */
+const EARLIER_MESSAGE_BYTES_MAX = 16 * 2 ** 20;
+
+/** What AMQP is built on. */
+export interface AmqpGround {
+  readonly broker: BrokerEngine;
+  readonly catalogue: ThreadCatalogue;
+  readonly books: AccessBooks;
+  readonly settings: () => Settings;
+}
+
+/** The parts of AMQP on one shard, built and connected. The shard of a lane has them too, because it leads queues. */
+export class AmqpParts implements WireParts {
+  readonly access: ShardAccess;
+  readonly topology: ShardTopology;
+  readonly model: ShardModel;
+  readonly traffic: ClientTraffic;
+  readonly wires: WireParts['wires'] = {
+    classic: openClassic,
+    standard: openStandard,
+  };
+  readonly queueLooks: OperatorSite['queueLooks'] = new Map();
+  readonly #ground: AmqpGround;
+  readonly #crossing: ShardCrossing;
+  #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
+
+  constructor(ground: AmqpGround) {
+    const { context, streams, records, queues, relays } = ground.broker;
+    this.#ground = ground;
+    this.access = openAmqpAccess(context, ground.catalogue.reader, ground.books, ground.settings);
+    const { vhosts } = this.access;
+    const topology = openAmqpTopology(context, { queues, vhosts, isEnabled: () => this.isEnabled() });
+    this.topology = topology;
+    countQueueStorage(context, queues, topology, vhosts);
+    this.#crossing = new ShardCrossing({ topology, vhosts, streams, records, relays, clock: context.clock, log: context.log });
+    this.traffic = new ClientTraffic(context.clock);
+    vhosts.onChanged(() => this.traffic.forgetVhosts((id) => vhosts.findById(id) === null));
+    this.model = new ShardModel({
+      traffic: this.traffic,
+      queues,
+      topology,
+      crossing: this.#crossing,
+      peers: context.peers,
+      vhosts,
+      random: context.random,
+      counts: context.counts,
+      nowMs: () => context.nowMs,
+      later: (work) => context.later(work),
+      settings: () => this.settings(),
+    });
+    queues.routeDeadLetter = this.model.routeDeadLetter;
+    queues.admin.reader = messageReaderOf(topology);
+    context.observed.queues.push(() => this.#ledQueues());
+  }
+
+  settings(): AmqpSettings {
+    const from = this.#ground.settings();
+    if (this.#converted?.from !== from)
+      this.#converted = { from, settings: amqpSettingsOf(from, this.#ground.catalogue, this.#ground.broker.context.features) };
+    return this.#converted.settings;
+  }
+
+  openLogin(_connection: Connection, login: Login): AmqpLogin {
+    return this.access.login(login);
+  }
+
+  /** Until this is true, no shard may send a request or a message of AMQP: an older node would end on it. It never falls back. */
+  isEnabled(): boolean {
+    return this.#ground.broker.context.features.has('amqp');
+  }
+
+  hasQueueAdmin(): boolean {
+    return this.#ground.broker.context.features.has('queue-admin');
+  }
+
+  whyUnavailable(): string | null {
+    if (this.topology.isUnavailable) return 'the nodes that store the exchanges and queues of AMQP are down, and this node has no copy';
+    return this.isEnabled()
+      ? null
+      : `AMQP needs feature level ${FEATURES.amqp.level}; upgrade all nodes of the cluster to version 0.6 or later`;
+  }
+
+  onTick(): void {
+    this.#ground.broker.queues.onTick(); // It runs here, so that AMQP flushes the resulting deliveries in the same tick.
+    this.topology.onTick();
+    this.#crossing.onTick();
+    this.model.onTick();
+  }
+
+  *#ledQueues(): Iterable<ObservedQueue | null> {
+    for (const [storage, detailsOf] of this.#ground.broker.queues.admin.led()) {
+      if (!this.topology.isReady) return yield null;
+      const entry = this.topology.queueByStorage(storage);
+      const vhost = entry === undefined ? null : this.access.vhosts.findById(entry.vhostId);
+      if (entry === undefined || vhost === null) continue; // It is being declared or deleted.
+      const measure: ObservedQueue['measure'] = () => {
+        const { consumers, ready, held, oldestAtMs = null } = detailsOf(true);
+        return { consumers, backlog: ready + held, oldestAtMs: ready + held === 0 ? null : oldestAtMs };
+      };
+      yield { protocol: 'amqp', tenant: vhost.tenant, name: entry.name, measure };
+    }
+  }
+}
+
+function amqpSettingsOf({ amqp, node }: Settings, catalogue: ThreadCatalogue, features: Features): AmqpSettings {
+  return {
+    channelMax: amqp.channel_max,
+    frameMax: amqp.frame_max,
+    heartbeatSeconds: Math.ceil(amqp.heartbeat / 1000),
+    handshakeMs: amqp.handshake_timeout,
+    get messageBytesMax(): number {
+      return features.has('queue-admin') ? amqp.message_bytes_max : Math.min(amqp.message_bytes_max, EARLIER_MESSAGE_BYTES_MAX);
+    },
+    product: amqp.product,
+    version: amqp.version,
+    platform: `RobustMQ ${PRODUCT_VERSION}`,
+    get clusterName(): string {
+      return catalogue.reader.get('cluster', {})?.id ?? node.id;
+    },
+    nodeName: node.id,
+  };
+}

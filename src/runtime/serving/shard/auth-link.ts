@@ -1,0 +1,336 @@
+import type { MessagePort } from 'node:worker_threads';
+import type { AdmissionStep, Admitted, Refused } from '../../../auth/admission.js';
+import { decideLocally, type LoginRules } from '../../../auth/local-admission.js';
+import { isUnverified, whyLoginIsRequired } from '../../../auth/local-only.js';
+import {
+  ANONYMOUS,
+  type AuthExchange,
+  type Authenticator,
+  type ConnectFacts,
+  type ExchangeStep,
+  type Identity,
+  type Origin,
+  type Verdict,
+} from '../../../auth/ports.js';
+import type { UserBook } from '../../../auth/user-book.js';
+import type { Clock } from '../../../base/clock.js';
+import { BUILT_IN_SOURCES, chainOf, type SecurityProfile, takesAnonymous } from '../../../settings/auth-chain.js';
+import type { AuthSettings } from '../../../settings/auth-schema.js';
+import type { Settings } from '../../../settings/schema.js';
+import type { AuthAnswers, AuthAsk, AuthKeep, AuthStepAsk, AuthTurn } from '../auth/orders.js';
+
+/** The thread sees to `auth.answer_within` itself, as far as it can; so much later clients hear that it is busy all the same. */
+const GRACE_MS = 1000;
+
+/** Held logins that one tick refuses, because a whole fleet may reach its deadline together. */
+const EXPIRED_PER_TICK = 1000;
+
+interface Pending {
+  readonly askedMs: number;
+  readonly done: (verdict: Verdict) => void;
+}
+
+interface OpenExchange {
+  /** null: the thread knows it. */
+  begins: AuthStepAsk['begins'];
+  askedMs: number;
+  done: ((step: ExchangeStep) => void) | null;
+}
+
+export interface AuthLinkOptions {
+  readonly auth: AuthSettings;
+  readonly profile: SecurityProfile;
+  readonly users: UserBook;
+  readonly clock: Clock;
+}
+
+/**
+ * A shard's end of authentication. What can be said at once is said within the call, without the other thread; it may not even run. The rest goes
+ * there together with all else of the turn. Bounded: beyond `auth.requests_max`, and after `auth.answer_within`, clients are told to come later.
+ * MQTT logins are held instead, up to `auth.mqtt_waiting_max` and `auth.mqtt_wait_max`. While there is no thread they wait; what it owed when it died is refused as unavailable.
+ */
+export class AuthLink implements Authenticator {
+  onIdentityChanged: (owner: number, now: Identity | null) => void = () => {};
+  /** What it has to tell is a turn of the shard. */
+  inTurn: (run: () => void) => void = (run) => run();
+  #options: AuthLinkOptions;
+  readonly #logins = new Map<string, LoginRules>();
+  readonly #pending = new Map<number, Pending>();
+  readonly #held = new Map<number, Pending>();
+  readonly #exchanges = new Map<number, OpenExchange>();
+  /** Those whose source may change its mind. Told again to a thread that is new. */
+  readonly #kept = new Map<number, AuthKeep>();
+  /** Identities that the thread gave. */
+  readonly #stamps = new WeakMap<Identity, string>();
+  #port: MessagePort | null = null;
+  #ticketLast = 0;
+  #isScheduled = false;
+  #asks: AuthAsk[] = [];
+  #steps: AuthStepAsk[] = [];
+  #over: number[] = [];
+  #keeps: AuthKeep[] = [];
+  #letGo: number[] = [];
+
+  constructor(options: AuthLinkOptions) {
+    this.#options = options;
+  }
+
+  /** Other settings from now on. Connected clients are looked at with `letsStay`. */
+  takeSettings({ auth, security }: Pick<Settings, 'auth' | 'security'>): void {
+    this.#options = { ...this.#options, auth, profile: security.profile };
+    this.#logins.clear();
+  }
+
+  /** Whether a client that logged in by a listener earlier could log in the same way now. What its source says of it is asked by the other thread. */
+  letsStay(origin: Origin, identity: Identity): boolean {
+    if (isUnverified(identity) && whyLoginIsRequired(origin, this.#options.profile) !== null) return false;
+    const { source, user } = identity;
+    const rules = this.#loginRulesOf(origin.listener);
+    return source === '' && user === ANONYMOUS ? rules.takesAnonymous : rules.chain.includes(source);
+  }
+
+  /** Logins that count towards `auth.requests_max`. */
+  get waiting(): number {
+    return this.#pending.size + this.#exchanges.size;
+  }
+
+  authenticate(facts: ConnectFacts, onVerdict: (verdict: Verdict) => void): number {
+    // A client of AMQP logs in at the tenant of its listener and may then open another vhost, so only a named tenant is checked here.
+    const isClosed = facts.namesOtherTenant === true && this.#options.users.isClosedToAnonymous(facts.tenant);
+    const sentence = isClosed ? 'the tenant does not allow anonymous clients' : whyLoginIsRequired(facts, this.#options.profile);
+    const done = sentence === null ? onVerdict : refusingUnverified(sentence, onVerdict);
+    this.#ticketLast += 1;
+    const ticket = this.#ticketLast;
+    const atOnce = decideLocally(this.#loginRulesOf(facts.listener), this.#options.users, facts);
+    const { auth } = this.#options;
+    const isHeld = facts.mayBeHeld === true && auth.mqtt_wait_max > 0 && this.#held.size < auth.mqtt_waiting_max;
+    if (atOnce !== null) done(atOnce);
+    else if (!isHeld && this.waiting >= auth.requests_max) done(BUSY);
+    else {
+      (isHeld ? this.#held : this.#pending).set(ticket, { askedMs: this.#options.clock.monotonicMs(), done });
+      this.#asks.push({ ticket, facts: ownCopy(facts), isHeld });
+      this.#schedule();
+    }
+    return ticket;
+  }
+
+  abandon(ticket: number): void {
+    if (this.#pending.delete(ticket) || this.#held.delete(ticket)) this.#tellOver(ticket); // No hash is computed for it.
+  }
+
+  takesAnonymous(listener: string): boolean {
+    return this.#loginRulesOf(listener).takesAnonymous;
+  }
+
+  hasTenant(tenant: string): boolean {
+    return this.#options.users.hasTenant(tenant);
+  }
+
+  hasUser(tenant: string, name: string): boolean {
+    return this.#options.users.find(tenant, name) !== null;
+  }
+
+  methodsOf(listener: string): readonly string[] {
+    const { auth, users } = this.#options;
+    return this.#loginRulesOf(listener).chain.includes('users') && users.count > 0 ? auth.methods : NO_METHODS;
+  }
+
+  beginExchange(method: string, facts: ConnectFacts): AuthExchange {
+    this.#ticketLast += 1;
+    const ticket = this.#ticketLast;
+    const isOffered = this.methodsOf(facts.listener).includes(method);
+    if (isOffered && this.waiting < this.#options.auth.requests_max)
+      this.#exchanges.set(ticket, { begins: { method, facts: ownCopy(facts) }, askedMs: 0, done: null });
+    return {
+      step: (data, done) => this.#step(ticket, isOffered, data, done),
+      abandon: () => this.#endExchange(ticket),
+    };
+  }
+
+  keep(owner: number, identity: Identity): void {
+    const stamp = this.#stamps.get(identity);
+    if (stamp === undefined) {
+      this.letGo(owner); // It was let in here: there is no source that could change its mind.
+      return;
+    }
+    const kept: AuthKeep = { owner, identity, stamp };
+    this.#kept.set(owner, kept);
+    this.#keeps.push(kept);
+    this.#schedule();
+  }
+
+  letGo(owner: number): void {
+    if (!this.#kept.delete(owner)) return;
+    // A later `keep` of the same number is in the same message, and letting go is done first.
+    this.#keeps = this.#keeps.length > 0 ? this.#keeps.filter((kept) => kept.owner !== owner) : this.#keeps;
+    this.#letGo.push(owner);
+    this.#schedule();
+  }
+
+  /** The thread is there, or there again. */
+  connect(port: MessagePort): void {
+    this.disconnect();
+    this.#port = port;
+    port.on('message', (answers: AuthAnswers) => {
+      if (this.#port === port) this.inTurn(() => this.#take(answers));
+    });
+    this.#letGo = [];
+    this.#keeps = [...this.#kept.values()];
+    this.#schedule();
+  }
+
+  /** The thread died: pending logins fail, and connected clients stay. */
+  disconnect(): void {
+    if (this.#port === null) return;
+    this.#port.close();
+    this.#port = null;
+    this.inTurn(() => {
+      for (const ticket of [...this.#pending.keys(), ...this.#held.keys()]) this.#answer(ticket, UNAVAILABLE);
+      for (const ticket of [...this.#exchanges.keys()]) this.#answerStep(ticket, UNAVAILABLE);
+      this.#asks = [];
+      this.#steps = [];
+      this.#over = [];
+    });
+  }
+
+  /** Within a turn. Logins that waited too long fail. */
+  onTick(): void {
+    const { clock, auth } = this.#options;
+    const nowMs = clock.monotonicMs();
+    const dueMs = nowMs - auth.answer_within - GRACE_MS;
+    this.#expire(this.#pending, dueMs, Number.POSITIVE_INFINITY);
+    this.#expire(this.#held, nowMs - auth.mqtt_wait_max, EXPIRED_PER_TICK);
+    for (const [ticket, { askedMs, done }] of this.#exchanges) if (done !== null && askedMs <= dueMs) this.#answerStep(ticket, UNAVAILABLE);
+    if (this.#port === null) this.#forgetGone();
+  }
+
+  close(): void {
+    this.#port?.close();
+    this.#port = null;
+  }
+
+  /** Refuses up to `countMax` of the logins that were asked for until `dueMs`. They are in the order in which they came. */
+  #expire(logins: ReadonlyMap<number, Pending>, dueMs: number, countMax: number): void {
+    let left = countMax;
+    for (const [ticket, { askedMs }] of logins) {
+      if (askedMs > dueMs || left === 0) return;
+      left -= 1;
+      this.#answer(ticket, this.#port === null ? UNAVAILABLE : BUSY);
+      this.#tellOver(ticket);
+    }
+  }
+
+  /** While there is no thread clients come and go: what is kept for it is what still waits. */
+  #forgetGone(): void {
+    if (this.#asks.length > 0) this.#asks = this.#asks.filter(({ ticket }) => this.#pending.has(ticket) || this.#held.has(ticket));
+    if (this.#steps.length > 0) this.#steps = this.#steps.filter(({ ticket }) => this.#exchanges.has(ticket));
+    this.#over = [];
+    this.#letGo = [];
+  }
+
+  #loginRulesOf(listener: string): LoginRules {
+    const known = this.#logins.get(listener);
+    if (known !== undefined) return known;
+    const { auth, profile } = this.#options;
+    const chain = chainOf(auth, listener);
+    const rules: LoginRules = {
+      chain,
+      takesAnonymous: takesAnonymous(auth, profile, listener),
+      hasOutside: chain.some((name) => !BUILT_IN_SOURCES.includes(name)),
+    };
+    this.#logins.set(listener, rules);
+    return rules;
+  }
+
+  #step(ticket: number, isOffered: boolean, data: Uint8Array, done: (step: ExchangeStep) => void): void {
+    const exchange = this.#exchanges.get(ticket);
+    if (exchange === undefined) {
+      done(isOffered ? BUSY : BAD_METHOD);
+      return;
+    }
+    exchange.done = done;
+    exchange.askedMs = this.#options.clock.monotonicMs();
+    this.#steps.push({ ticket, data: new Uint8Array(data), begins: exchange.begins });
+    exchange.begins = null;
+    this.#schedule();
+  }
+
+  #endExchange(ticket: number): void {
+    if (this.#exchanges.delete(ticket)) this.#tellOver(ticket);
+  }
+
+  #tellOver(ticket: number): void {
+    this.#over.push(ticket);
+    this.#schedule();
+  }
+
+  #take({ verdicts, steps, changes }: AuthAnswers): void {
+    for (const { ticket, verdict } of verdicts) this.#answer(ticket, verdict);
+    for (const { ticket, step } of steps) this.#answerStep(ticket, step);
+    for (const { owner, now, stamp } of changes) {
+      if (!this.#kept.has(owner)) continue; // It went while this was under way.
+      if (now === null) this.#kept.delete(owner);
+      else {
+        this.#stamps.set(now, stamp);
+        this.#kept.set(owner, { owner, identity: now, stamp });
+      }
+      this.onIdentityChanged(owner, now);
+    }
+  }
+
+  #answer(ticket: number, verdict: Admitted | Refused): void {
+    const pending = this.#pending.get(ticket) ?? this.#held.get(ticket);
+    if (pending === undefined) return;
+    this.#pending.delete(ticket);
+    this.#held.delete(ticket);
+    if (verdict.kind === 'admitted') this.#stamps.set(verdict.identity, verdict.stamp);
+    pending.done(verdict);
+  }
+
+  #answerStep(ticket: number, step: AdmissionStep): void {
+    const exchange = this.#exchanges.get(ticket);
+    if (exchange === undefined) return;
+    const { done } = exchange;
+    exchange.done = null;
+    if (step.kind !== 'continue') this.#exchanges.delete(ticket);
+    if (step.kind === 'admitted') this.#stamps.set(step.identity, step.stamp);
+    done?.(step);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#port === null) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    if (this.#port === null) return;
+    const turn: AuthTurn = { asks: this.#asks, steps: this.#steps, over: this.#over, keeps: this.#keeps, letGo: this.#letGo };
+    this.#asks = [];
+    this.#steps = [];
+    this.#over = [];
+    this.#keeps = [];
+    this.#letGo = [];
+    this.#port.postMessage(turn);
+  }
+}
+
+const NO_METHODS: readonly string[] = [];
+const BUSY: Refused = { kind: 'refused', why: 'busy', sentence: 'too many logins are pending' };
+const UNAVAILABLE: Refused = { kind: 'refused', why: 'unavailable', sentence: 'the authentication thread does not respond' };
+const BAD_METHOD: Refused = { kind: 'refused', why: 'bad-method', sentence: 'the authentication method is not supported' };
+
+function refusingUnverified(sentence: string, done: (verdict: Verdict) => void): (verdict: Verdict) => void {
+  return (verdict) => {
+    const isRefused = verdict.kind === 'admitted' && isUnverified(verdict.identity);
+    done(isRefused ? { kind: 'refused', why: 'not-authorized', sentence } : verdict);
+  };
+}
+
+/** What came in is in memory of the transport: only its own bytes go to the other thread. */
+function ownCopy(facts: ConnectFacts): ConnectFacts {
+  return facts.password === null ? facts : { ...facts, password: new Uint8Array(facts.password) };
+}

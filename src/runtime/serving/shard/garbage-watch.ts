@@ -1,0 +1,49 @@
+import { getHeapStatistics } from 'node:v8';
+import { loadNative } from '../../../native/binding.js';
+import { type Collect, exposeCollector } from '../../core/threads/collector.js';
+import { residentBytes } from '../../core/threads/resident-memory.js';
+
+/** Garbage is left to V8 while the process uses less than this share of its memory limit. */
+const RELAXED_SHARE = 0.4;
+/** Beyond that, a shard collects when its buffers have grown by its part of this share of the limit. */
+const GARBAGE_SHARE = 1 / 32;
+/** Reading the resident size opens a file. While a shard's buffers do not grow, it does so only once in this number of ticks. */
+const IDLE_TICKS = 10;
+/** Less growth in one tick does not count, because the heartbeats of a cluster allocate small buffers all the time. */
+const IDLE_GROWTH_BYTES = 64 * 1024;
+
+/**
+ * Collects a shard's garbage early when the process nears its memory limit. V8 lets each thread pile up 64 MiB and more of dead buffers,
+ * which long requests do within a fraction of a second, and it knows nothing of the other threads.
+ */
+export class GarbageWatch {
+  readonly #shardCount: number;
+  readonly #native = loadNative();
+  #collect: Collect | null = null;
+  /** The least that this thread's buffers took since the last collection. */
+  #lowestBytes = 0;
+  #previousBytes = 0;
+  #ticks = 0;
+
+  constructor(shardCount: number) {
+    this.#shardCount = shardCount;
+  }
+
+  /** Called on every tick. */
+  look(memoryMaxBytes: number): void {
+    const bytes = getHeapStatistics().external_memory;
+    const hasGrown = bytes > this.#previousBytes + IDLE_GROWTH_BYTES;
+    this.#previousBytes = bytes;
+    this.#ticks += 1;
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
+    if (!hasGrown && this.#ticks % IDLE_TICKS !== 0) return;
+    if (bytes - this.#lowestBytes < (memoryMaxBytes * GARBAGE_SHARE) / this.#shardCount) return;
+    if (residentBytes() < memoryMaxBytes * RELAXED_SHARE) return;
+    if (this.#collect === null) {
+      this.#collect = exposeCollector();
+      if (!('unavailable' in this.#native)) this.#native.releaseLargeBlocksAtOnce();
+    }
+    this.#collect('major');
+    this.#lowestBytes = getHeapStatistics().external_memory;
+  }
+}

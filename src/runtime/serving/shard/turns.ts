@@ -1,0 +1,155 @@
+import type { ShardId } from '../../../broker/core/model.js';
+import { Doorbell } from '../../../ring/doorbell.js';
+import type { ShardParts } from './parts.js';
+
+/*
+  The turns of a shard's thread. Four things start one, and each ends it in this order:
+
+    rows of the transport:   engines | (the transport submits by itself)              | flush
+    records of other rings:  engines | transport.submit | release the rings' space    | flush | submit what relief brought
+    a commit of the journal: engines | transport.submit                               | flush | submit
+    the tick of 100 ms:      engines | transport.submit                               | flush | submit
+
+  `flush`: rows of sessions and queues, what goes to other shards, and what goes to the journal, each together.
+
+  Nothing runs between turns, so state needs no locks; a turn is bounded, so that each of them comes to its right.
+*/
+export class Turns {
+  /** Called at the start of each turn that is not a tick. */
+  onWork: () => void = () => {};
+  /** While the shard loads its stored data, it takes nothing from the rings. */
+  holdsRings = false;
+  readonly #parts: ShardParts;
+  /** Null for the shard of a lane, which has no rings. */
+  readonly #doorbell: Doorbell | null;
+  /** Called at the end of a turn of the transport: connections may have come and gone. */
+  readonly #onRowsDone: () => void;
+  #isScheduled = false;
+  #isSpareScheduled = false;
+  #isClosed = false;
+
+  constructor(parts: ShardParts, shard: ShardId, onRowsDone: () => void) {
+    this.#parts = parts;
+    this.#onRowsDone = onRowsDone;
+    const { cells, rings, engine, platform } = parts;
+    this.#doorbell =
+      rings &&
+      new Doorbell(
+        cells.cells,
+        cells.doorbellOf(shard),
+        () => rings.hasWork,
+        () => this.workRings(),
+        platform.waits,
+      );
+    engine.onSpareWork = () => this.#scheduleSpareTurn();
+  }
+
+  /** What the journal and the thread of authentication say becomes a turn. */
+  followJournal(): void {
+    const { journal, engine, auth } = this.#parts;
+    auth.inTurn = (run) => this.run(run);
+    journal.onCommitted = (commit) => this.run(() => engine.onCommitted(commit));
+    journal.onFailed = (commit) => this.run(() => engine.onCommitFailed(commit));
+    journal.onReopened = (groups, why) => this.run(() => engine.onReopened(groups, why));
+  }
+
+  /** The transport hands out rows from now on. */
+  start(): void {
+    this.#parts.transport.start((rowCount) => this.#onRows(rowCount));
+  }
+
+  /** No turn begins after this, but for what the transport still has. */
+  close(): void {
+    this.#isClosed = true;
+    this.#doorbell?.close();
+  }
+
+  /** Runs `work` as a turn of its own: what it changes is delivered and acknowledged, and may append more. */
+  run(work: () => void): void {
+    if (this.#isClosed) return;
+    const { transport, links, engine, journal } = this.#parts;
+    this.onWork();
+    engine.beginTurn();
+    work();
+    links.closeBatches?.();
+    transport.submit();
+    engine.endTurn();
+    links.flush();
+    journal.flush();
+    transport.submit();
+    if (engine.wantsTurn) this.#workSoon();
+  }
+
+  /** Takes what other threads sent, then sleeps until the doorbell rings. */
+  workRings(): void {
+    if (this.#isScheduled || this.#isClosed || this.holdsRings) return;
+    const { transport, rings, links, engine, journal, spareTime } = this.#parts;
+    this.onWork();
+    spareTime.noteSteps(1);
+    engine.beginTurn();
+    rings?.receive();
+    rings?.closeBatches();
+    transport.submit();
+    rings?.release();
+    engine.endTurn();
+    links.flush();
+    journal.flush();
+    transport.submit();
+    if (rings?.hasWork || engine.wantsTurn || this.#doorbell?.sleep() === false) this.#workSoon();
+  }
+
+  /** Every 100 ms. */
+  onTick(): void {
+    const { engine, connections, broker, transport, links, clock, journal, auth, spareTime } = this.#parts;
+    spareTime.onTick();
+    const nowMs = clock.nowMs();
+    engine.beginTurn();
+    connections.onTick();
+    engine.onTick(nowMs);
+    auth.onTick();
+    broker.onTick(nowMs);
+    links.closeBatches?.();
+    transport.submit();
+    journal.onTick(nowMs);
+    engine.endTurn();
+    links.flush();
+    journal.flush();
+    transport.submit();
+    if (engine.wantsTurn) this.#workSoon();
+  }
+
+  #onRows(rowCount: number): void {
+    const { connections, transport, links, engine, journal, spareTime } = this.#parts;
+    this.onWork();
+    spareTime.noteSteps(rowCount);
+    engine.beginTurn();
+    connections.dispatch(transport.rows, rowCount);
+    engine.endTurn();
+    links.flush();
+    journal.flush();
+    this.#onRowsDone();
+    if (engine.wantsTurn) this.#workSoon();
+  }
+
+  #workSoon(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#parts.platform.loop.soon(() => {
+      this.#isScheduled = false;
+      this.workRings();
+    });
+  }
+
+  /** Sockets and rings come to their right between two of them. */
+  #scheduleSpareTurn(): void {
+    // Work that continues itself asks for a turn twice. Without this check the scheduled turns would double each time, and run back to back.
+    if (this.#isSpareScheduled) return;
+    this.#isSpareScheduled = true;
+    this.#parts.platform.loop.soon(() => {
+      this.#isSpareScheduled = false;
+      this.run(() => {
+        if (this.#parts.engine.onSpareTurn()) this.#scheduleSpareTurn();
+      });
+    });
+  }
+}

@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { StreamVersions } from '../../../../src/broker/topics/filters/stream-versions.js';
+import { StreamResolver } from '../../../../src/broker/topics/streams/stream-resolver.js';
+import { clusterHashOf, topicIdOf } from '../../../../src/broker/topics/streams/topic-id.js';
+import { withPriority } from '../../../../src/metadata/catalogue/stream-priority.js';
+import { faultOfCommandLevel, levelOf } from '../../../../src/metadata/feature-level.js';
+import { StreamChangeQueue } from '../../../../src/runtime/main/stream-change-queue.js';
+import { StreamCatalogue, streamDefaults } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
+import { STREAM_SCHEMA } from '../../../../src/settings/journal-schema.js';
+import { FormingCluster } from '../../cluster/formation/forming-cluster.js';
+import { OneCatalogue } from '../../one-catalogue.js';
+
+const SAFETY = STREAM_SCHEMA.parse({ name: 'safety', filters: ['plant/+/alarm'] });
+const READINGS = STREAM_SCHEMA.parse({ name: 'readings', filters: ['plant/#'] });
+const PLACEMENT = { groupOf: (stream: number): number => stream };
+
+/** Resolves a topic both by its name and by its bytes. */
+function homeOf({ all }: StreamCatalogue, topic: string): string | undefined {
+  const resolver = new StreamResolver(PLACEMENT, all);
+  const stream = resolver.streamOf('default', topic);
+  assert.equal(resolver.resolve(topic)?.stream, stream?.id);
+  return stream?.name;
+}
+
+test('stream priority: the highest wins, equal ones go by name, and other changes keep it', async () => {
+  const { streams } = new OneCatalogue();
+  await streams.create(SAFETY);
+  await streams.create(READINGS);
+  assert.equal(homeOf(streams, 'plant/1/alarm'), 'readings');
+  await streams.alter('safety', { priority: 1 });
+  await streams.alter('safety', { partitions: 20 });
+  assert.deepEqual([homeOf(streams, 'plant/1/alarm'), homeOf(streams, 'plant/1/heat')], ['safety', 'readings']);
+  assert.deepEqual((await streams.alter('safety', { priority: 0 })).topicConfigs, []);
+  await streams.alter('readings', { priority: -1 });
+  assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
+});
+
+test('stream priority: it stays when a Kafka client replaces all configs of the topic', async () => {
+  const catalogue = new OneCatalogue();
+  const { id } = await catalogue.streams.create({ ...SAFETY, priority: 7 });
+  const queue = new StreamChangeQueue(catalogue.streams, async (commands) => catalogue.apply(commands), { onChanged: () => {} });
+  const change = { kind: 'configure', name: 'safety', topicId: topicIdOf(clusterHashOf('c'), id), configs: [], replacesAll: true } as const;
+  assert.deepEqual(await new Promise((done) => queue.add({ tenant: 'default', by: 'test', changes: [change] }, done)), [null]);
+  assert.equal(catalogue.streams.find('safety')?.priority, 7);
+});
+
+test('stream priority: a reload that changes only the priority takes effect', async () => {
+  const { streams } = new OneCatalogue();
+  await streams.takeSettings([SAFETY, READINGS]);
+  await streams.takeSettings([{ ...SAFETY, priority: 1 }, READINGS]);
+  assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
+});
+
+test('stream priority: a change holds the topics that it moves, also on a shard that adopts the active version', async () => {
+  const { streams } = new OneCatalogue();
+  await streams.takeSettings([SAFETY, READINGS]);
+  const resolver = new StreamResolver(PLACEMENT, streams.all);
+  const versions = new StreamVersions(resolver, 1, { onDisk: [], all: [] });
+  versions.activate(1);
+  await streams.takeSettings([{ ...SAFETY, priority: 1 }, READINGS]);
+  resolver.update(streams.all);
+  versions.add(2);
+  const isMoving = (topic: string): boolean => versions.isMoving(topic, resolver.resolve(topic) ?? assert.fail());
+  assert.deepEqual([isMoving('plant/1/alarm'), isMoving('plant/1/heat')], [true, false]);
+  assert.equal(versions.hasNewGroups('plant/1/alarm'), true);
+  const adopter = new StreamVersions(resolver, 2, { onDisk: [], all: [] });
+  adopter.adopt(versions.describeActive() ?? assert.fail());
+  const isMovingThere = (topic: string): boolean => adopter.isMoving(topic, resolver.resolve(topic) ?? assert.fail());
+  assert.deepEqual([isMovingThere('plant/1/alarm'), isMovingThere('plant/1/heat')], [true, false]);
+});
+
+test('stream priority: it is refused until every node knows it', async (context) => {
+  const cluster = new FormingCluster(context);
+  cluster.add({ version: '0.11.0-dev.5' });
+  const plain = { ...streamDefaults(), tenant: 'default', name: 'plant', origin: 'command' } as const;
+  const faultOf = (priority: number): string | null =>
+    faultOfCommandLevel(cluster.reader, { kind: 'create-stream', stream: withPriority(plain, priority) });
+  assert.equal(faultOf(1), null);
+  cluster.add({ version: '0.11.0-dev.4' });
+  assert.equal(faultOf(0), null);
+  assert.match(faultOf(1) ?? '', /level 11; upgrade these nodes first: n2$/);
+  const streams = new StreamCatalogue({ reader: cluster.reader, streams: [] }, () => assert.fail('nothing is proposed'));
+  await assert.rejects(streams.create({ ...SAFETY, priority: 1 }), /level 11/);
+  await assert.rejects(streams.takeSettings([{ ...SAFETY, priority: -1 }]), /level 11/);
+});
+
+test('stream priority: the settings may set it before the level is recorded, and an unchanged one is not checked', async (context) => {
+  const cluster = new FormingCluster(context, 3);
+  for (const id of [1, 2]) cluster.add({ id });
+  const streams = new StreamCatalogue(cluster.copy, async (commands) => cluster.apply(...commands));
+  await streams.takeSettings([{ ...SAFETY, priority: 1 }]);
+  assert.deepEqual([levelOf(cluster.reader), streams.find('safety')?.priority], [0, 1]);
+  cluster.add({ id: 3, version: '0.11.0-dev.4' });
+  await streams.takeSettings([{ ...SAFETY, priority: 1 }]);
+  await assert.rejects(streams.takeSettings([{ ...SAFETY, priority: 2 }]), /level 11/);
+});
