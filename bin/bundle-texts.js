@@ -17,7 +17,7 @@ const LATE = {
   'src/launcher/ctl/mqtt/subscribe.ts': ['./subscriber.js'],
   'src/launcher/run.ts': ['./background.js', './check.js', './serve.js', './status-page.js'],
   'src/runtime/main/start.ts': ['./metadata-only-node.js'],
-  'src/runtime/serving/shard/bridges.ts': ['../../connectors/mqtt/bridge.js'],
+  'src/runtime/serving/shard/bridges.ts': ['../../../connectors/mqtt/bridge.js'],
   'src/settings/auth-schema.ts': ['./auth-source-schema.js'],
   'src/settings/parse.ts': ['./contradictions.js', './schema.js', './shared-tls.js'],
 };

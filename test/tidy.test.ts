@@ -65,15 +65,11 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   test: ['*', 'bench/robust-bench', 'bench/macro', 'bench/micro', 'launcher', 'main'],
 };
 
-/** The entries of src/broker by layer, lowest first. A file imports only from its own layer and those below it. */
-const BROKER_LAYERS: readonly (readonly string[])[] = [
-  ['core'],
-  ['topics'],
-  ['streams'],
-  ['queues'],
-  ['operator'],
-  ['engine.ts', 'host', 'admission'],
-];
+/** The entries of these folders of src by layer, lowest first. A file imports only from its own layer and those below it. */
+const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  broker: [['core'], ['topics'], ['streams'], ['queues'], ['operator'], ['engine.ts', 'host', 'admission']],
+  runtime: [['core'], ['cluster'], ['serving'], ['operations'], ['main']],
+};
 
 /** Tests of a whole broker: they mirror no room. */
 const OF_THE_WHOLE = [
@@ -179,17 +175,19 @@ test('tidy: rooms import only what the table of rooms names', () => {
   expectNone(found, 'see ROOMS in this file, and Folders in src/ARCHITECTURE.md');
 });
 
-test('tidy: no layer of the broker imports a higher one (types included)', () => {
-  const isInBroker = (path: string): boolean => roomOf(path) === 'broker';
-  const layerOf = (path: string): number => BROKER_LAYERS.findIndex((entries) => entries.includes(path.split('/')[2]));
-  const files = SOURCES.filter(({ path }) => isInBroker(path));
-  const unplaced = files.map(({ path }) => path).filter((path) => layerOf(path) < 0);
-  expectNone(unplaced, 'put the file into one of the layers of src/broker/README.md');
-  const found = files.flatMap(({ path, imports }) =>
-    imports.filter((to) => isInBroker(to) && layerOf(to) > layerOf(path)).map((to) => `${path} imports ${to}`),
-  );
-  expectNone(found, 'move the shared part down, or let the lower layer declare a port that the engine fills');
-});
+for (const [room, layers] of Object.entries(LAYERS)) {
+  test(`tidy: no layer of the ${room} imports a higher one (types included)`, () => {
+    const isInside = (path: string): boolean => roomOf(path) === room;
+    const layerOf = (path: string): number => layers.findIndex((entries) => entries.includes(path.split('/')[2]));
+    const files = SOURCES.filter(({ path }) => isInside(path));
+    const unplaced = files.map(({ path }) => path).filter((path) => layerOf(path) < 0);
+    expectNone(unplaced, `put the file into one of the layers of src/${room}/README.md`);
+    const found = files.flatMap(({ path, imports }) =>
+      imports.filter((to) => isInside(to) && layerOf(to) > layerOf(path)).map((to) => `${path} imports ${to}`),
+    );
+    expectNone(found, 'move the shared part down, or let the lower layer declare a port that a higher one fills');
+  });
+}
 
 test('tidy: no chain of imports leads from the queues to ShardContext', () => {
   // Following whole chains also finds aliases, and objects that expose the context as a field.

@@ -62,7 +62,7 @@ export class FakeClusterViews {
       reportOf: (lane) => this.reports[lane],
       askShard: (shard, question, done) => {
         this.asked.push(shard);
-        done(isServing(shard) ? carried({ fault: null, body: this.reply(shard, carried(question)) }) : null);
+        done(isServing(shard) ? carried({ fault: null, body: this.reply(shard, carried(question as ShardQuestion)) }) : null);
       },
       askNode: (node, question, done) => {
         this.nodeCalls += 1;

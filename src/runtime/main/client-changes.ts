@@ -1,7 +1,7 @@
 import { describeError } from '../../base/errors.js';
+import type { Propose } from '../cluster/formation/ports.js';
 import type { AuditTrail } from '../core/audit/audit-trail.js';
 import { changedByCommand } from '../core/audit/audited-changes.js';
-import type { Propose } from '../operations/operators/stream-catalogue.js';
 import type { ClientChanges } from '../serving/shard/kafka-catalogue.js';
 
 /** Takes what clients of shards want changed to the catalogue, and writes down who it was. @returns why each is not so, in words, or null. */

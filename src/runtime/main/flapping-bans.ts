@@ -7,8 +7,8 @@ import type { Command } from '../../metadata/catalogue/commands.js';
 import { keyText } from '../../metadata/catalogue/keys.js';
 import type { ResourceRecord } from '../../metadata/catalogue/resources.js';
 import type { Settings } from '../../settings/schema.js';
+import type { Propose } from '../cluster/formation/ports.js';
 import type { ThreadCatalogue } from '../core/threads/thread-catalogue.js';
-import type { Propose } from '../operations/operators/stream-catalogue.js';
 
 /** `by` of these bans: they are deleted again when they are over. */
 export const BY_FLAPPING = 'flapping';

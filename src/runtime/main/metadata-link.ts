@@ -11,6 +11,7 @@ import type { EncryptionStatus } from '../../metadata/ports.js';
 import type { NodeIdentity } from '../../metadata/store/identity.js';
 import { encryptionKeysIn } from '../../settings/encryption-schema.js';
 import type { Settings } from '../../settings/schema.js';
+import type { ClusterQuestion } from '../cluster/formation/ports.js';
 import type { WitnessedChange } from '../core/audit/audited-changes.js';
 import { grpcTokenOf } from '../core/data-directory/grpc-token.js';
 import { errorOf, faultOf } from '../core/threads/fault.js';
@@ -20,7 +21,6 @@ import type { PeerFiles } from '../core/tls/read-material.js';
 import { streamDefaults } from '../operations/operators/stream-catalogue.js';
 import type {
   CatalogueSnapshot,
-  ClusterQuestion,
   MetadataHandOver,
   MetadataNotice,
   MetadataOrder,

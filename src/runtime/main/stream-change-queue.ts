@@ -7,10 +7,11 @@ import { intakeOptionsOf, withIntake } from '../../metadata/catalogue/stream-int
 import { priorityOf, withPriority } from '../../metadata/catalogue/stream-priority.js';
 import { withModeOf } from '../../metadata/catalogue/stream-tier.js';
 import { applyConfigChanges } from '../../protocols/kafka/answers/topic-settings.js';
+import type { Propose } from '../cluster/formation/ports.js';
 import type { AuditTrail } from '../core/audit/audit-trail.js';
 import { changedByCommand } from '../core/audit/audited-changes.js';
 import type { StreamAllowance } from '../core/threads/stream-allowance.js';
-import { type Propose, type StreamCatalogue, streamDefaults } from '../operations/operators/stream-catalogue.js';
+import { type StreamCatalogue, streamDefaults } from '../operations/operators/stream-catalogue.js';
 import type { StreamChange, StreamFault } from '../serving/shard/stream-requests.js';
 
 /** Changes in one entry of the metadata log. */

@@ -2,8 +2,8 @@ import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { Command } from '../../metadata/catalogue/commands.js';
 import { catchAllCommand } from '../../metadata/catch-all-streams.js';
+import type { Propose } from '../cluster/formation/ports.js';
 import type { ThreadCatalogue } from '../core/threads/thread-catalogue.js';
-import type { Propose } from '../operations/operators/stream-catalogue.js';
 
 /**
  * Creates the catch-all stream of each tenant that lacks one: older nodes create a tenant without it, and the limit of streams can refuse

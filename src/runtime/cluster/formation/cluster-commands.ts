@@ -5,11 +5,10 @@ import { lanesOfPlan } from '../../../journal/placement.js';
 import type { Settings } from '../../../settings/schema.js';
 import { hasLanes } from '../../core/data-directory/journal-shape.js';
 import { noteBeforeJoin } from '../../core/data-directory/member-directory.js';
-import type { MetadataLink } from '../../main/metadata-link.js';
-import type { ClusterQuestion } from '../../serving/metadata/orders.js';
 import type { ClusterView } from '../member/ports.js';
 import type { ClusterFormation } from './cluster-formation.js';
 import { UNDECIDED } from './decision.js';
+import type { ClusterQuestion, MetadataPort } from './ports.js';
 import { lanesKeptElsewhere, type SurveyedCluster, surveyCopies } from './surviving-copies.js';
 
 /** A lane that has had no leader for this long counts as lost, if the operator says so with `cluster begin-anew`. */
@@ -20,7 +19,7 @@ const LOOK_MS = 20;
 
 export interface ClusterCommandOptions {
   readonly settings: () => Settings;
-  readonly metadata: Pick<MetadataLink, 'ask' | 'identity'>;
+  readonly metadata: Pick<MetadataPort, 'ask' | 'identity'>;
   readonly formation: Pick<ClusterFormation, 'mode' | 'decision' | 'journal' | 'refresh'>;
   readonly cluster: () => Pick<ClusterView, 'isServing'> & SurveyedCluster;
   /** What this node has stored, in words; empty if nothing. @throws BrokerError. */

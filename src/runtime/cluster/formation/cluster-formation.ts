@@ -21,18 +21,17 @@ import type { NodeIdentity } from '../../../metadata/store/identity.js';
 import type { Settings } from '../../../settings/schema.js';
 import { readShape, shapeOfSettings } from '../../core/data-directory/journal-shape.js';
 import { forgetBeforeJoin, type JournalState, journalStateOf } from '../../core/data-directory/member-directory.js';
-import type { MetadataLink } from '../../main/metadata-link.js';
 import { claimBridges } from './bridge-owners.js';
 import { type Decision, decide, expectedJournalNodes, UNDECIDED } from './decision.js';
 import { JournalPreparation, type LaneConversion } from './journal-preparation.js';
-import type { Formation, NodeMode } from './ports.js';
+import type { Formation, MetadataPort, NodeMode } from './ports.js';
 
 /** Ticks between two comparisons with the catalogue while the last one found nothing to propose. */
 const SETTLED_TICKS = 10;
 
 export interface FormationOptions {
   readonly settings: () => Settings;
-  readonly metadata: Pick<MetadataLink, 'catalogue' | 'identity' | 'isJoining' | 'propose'>;
+  readonly metadata: Pick<MetadataPort, 'catalogue' | 'identity' | 'isJoining' | 'propose'>;
   /** It is loaded when it is first needed, which a node that stays alone never does. */
   readonly conversion: () => Promise<LaneConversion>;
   /** What this node has stored as a separate broker, in words; empty if nothing. @throws BrokerError. */

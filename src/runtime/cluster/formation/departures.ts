@@ -4,8 +4,8 @@ import { lanesOfPlan } from '../../../journal/placement.js';
 import { dataNodes, isDraining, putDrained } from '../../../metadata/cluster-records.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { NodeId } from '../../../raft/messages.js';
-import type { Propose } from '../../operations/operators/stream-catalogue.js';
 import type { ClusterView } from '../member/ports.js';
+import type { Propose } from './ports.js';
 
 /** Reports are a second old, and a leader may have begun a copy just before it heard of the departure. */
 export const SETTLE_MS = 3000;

@@ -9,11 +9,10 @@ import { lanesAfterSplit } from '../../../journal/split/lane-count.js';
 import { putUnion, type Union, unionOf } from '../../../metadata/cluster-records.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { NodeId } from '../../../raft/messages.js';
-import type { Propose } from '../../operations/operators/stream-catalogue.js';
 import type { ClusterView } from '../member/ports.js';
 import { takesCopies } from './placement.js';
 import { EMPTY_COPY_BYTES } from './placement-draft.js';
-import type { ClusterPlan } from './ports.js';
+import type { ClusterPlan, Propose } from './ports.js';
 
 /** All copies must have been in sync for this time before the lanes split. */
 export const STEADY_MS = 1500;

@@ -6,13 +6,12 @@ import type { Logger } from '../../../base/logger.js';
 import { unionOf } from '../../../metadata/cluster-records.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { NodeId } from '../../../raft/messages.js';
-import type { Propose } from '../../operations/operators/stream-catalogue.js';
 import type { ClusterView, LaneReport } from '../member/ports.js';
 import { LaneLoads } from './lane-loads.js';
 import { NodeConditions, type Sighting } from './node-conditions.js';
 import { basisOf, hostsOf, placementOfPlan, putPlacement, type StoredPlacement } from './placement-record.js';
 import { beginMoves, type PlannerFacts, planPlacement } from './planner.js';
-import type { ClusterPlan } from './ports.js';
+import type { ClusterPlan, Propose } from './ports.js';
 
 const LOOK_MS = 1000;
 /** The planner also runs without a cause in the catalogue, because the room on the disks changes and lanes regain their leaders. */

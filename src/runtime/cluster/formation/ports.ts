@@ -1,7 +1,10 @@
 import type { SplitProgress } from '../../../journal/placement.js';
+import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import type { NodeRole, NodeState } from '../../../metadata/catalogue/resources.js';
 import type { LaneRecovery } from '../../../metadata/lane-recoveries.js';
+import type { NodeIdentity } from '../../../metadata/store/identity.js';
 import type { NodeId } from '../../../raft/messages.js';
+import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 
 /** One node of the cluster that has the role `broker` or `journal`, and has not been removed. */
 export interface PlanNode {
@@ -81,4 +84,37 @@ export interface ReleasedLanes {
   readonly lanes: number;
   /** The lanes of which the node had no whole copy. */
   readonly missing: readonly number[];
+}
+
+/** Takes commands to the catalogue. When it answers, this thread's copy has the change. */
+export type Propose = (commands: readonly Command[]) => Promise<readonly CommandOutcome[]>;
+
+export type ClusterQuestion =
+  | { readonly verb: 'cluster-status' | 'cluster-members' | 'cluster-health' }
+  /** `hasLostLanes`: main has seen lanes without a leader for a long time. */
+  | { readonly verb: 'cluster-begin-anew'; readonly hasLostLanes?: boolean; readonly discardsLanes?: boolean | undefined }
+  /** `holdings`: what the journal of this node has, in words, as main found it. */
+  | {
+      readonly verb: 'cluster-join';
+      readonly address: string;
+      readonly token: string;
+      readonly discardsMessages?: boolean | undefined;
+      readonly holdings?: string;
+    }
+  /** `node` is a name or a number. */
+  | { readonly verb: 'cluster-transfer'; readonly node: string }
+  /** `discardsMessages`: what only that node has is given up. `cancels`: a node that is leaving stays. */
+  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined }
+  /** `discardsMessages`: what the other nodes have is given up. */
+  | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
+
+/** What the formation needs of the metadata thread. `main/metadata-link.ts` provides it. */
+export interface MetadataPort {
+  readonly catalogue: ThreadCatalogue;
+  /** Null until the metadata thread has read the node's identity. */
+  readonly identity: NodeIdentity | null;
+  /** True while the node joins another cluster. */
+  readonly isJoining: boolean;
+  readonly propose: Propose;
+  ask(question: ClusterQuestion): Promise<object>;
 }

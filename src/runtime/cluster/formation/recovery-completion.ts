@@ -1,11 +1,11 @@
 import { BrokerError } from '../../../base/errors.js';
 import { generationOfTerm } from '../../../journal/log/generation.js';
 import { putRecovery, recoveriesOf } from '../../../metadata/lane-recoveries.js';
-import type { MetadataLink } from '../../main/metadata-link.js';
 import type { ClusterView } from '../member/ports.js';
+import type { MetadataPort } from './ports.js';
 
 export interface RecoveryCompletionOptions {
-  readonly metadata: Pick<MetadataLink, 'catalogue' | 'propose'>;
+  readonly metadata: Pick<MetadataPort, 'catalogue' | 'propose'>;
   readonly cluster: () => Pick<ClusterView, 'plan' | 'reportOf'>;
 }
 

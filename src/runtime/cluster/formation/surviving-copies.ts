@@ -5,7 +5,6 @@ import { laneCountAt, lanesOfPlan, shapeOfPlan } from '../../../journal/placemen
 import type { CopyFacts } from '../../../journal/replication/forced-recovery.js';
 import { newLanesOf } from '../../../journal/replication/split-row.js';
 import type { NodeId } from '../../../raft/messages.js';
-import type { ShardAnswers } from '../../serving/shard/questions.js';
 import type { ClusterView } from '../member/ports.js';
 import type { ClusterPlan } from './ports.js';
 
@@ -95,12 +94,15 @@ function compareCopies(left: SurvivingCopy, right: SurvivingCopy): number {
   );
 }
 
-function askFront(cluster: SurveyedCluster, front: number): Promise<ShardAnswers['lane-copies'] | null> {
+/** The result of the query `lane-copies`. */
+type LocalCopies = readonly (readonly [lane: number, facts: CopyFacts])[];
+
+function askFront(cluster: SurveyedCluster, front: number): Promise<LocalCopies | null> {
   return new Promise((resolve) => {
     const deadline = setTimeout(resolve, ANSWER_MS_MAX, null);
     cluster.askShard(front, { kind: 'lane-copies' }, (answer) => {
       clearTimeout(deadline);
-      resolve(answer?.fault === null ? (answer.body as ShardAnswers['lane-copies']) : null); // The query determines the type.
+      resolve(answer?.fault === null ? (answer.body as LocalCopies) : null); // The query determines the type.
     });
   });
 }

@@ -4,8 +4,6 @@ import type { Random } from '../../../base/random.js';
 import { isClusterFront } from '../../../base/shard-numbers.js';
 import { hasLane, lanesOfPlan, shapeOfPlan } from '../../../journal/placement.js';
 import type { NodeId } from '../../../raft/messages.js';
-import type { ShardAnswer } from '../../serving/shard/orders.js';
-import type { ShardQuestion } from '../../serving/shard/questions.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import { MAIN_THREAD } from '../hub/packet.js';
 import type { HubPort } from '../hub/ports.js';
@@ -17,7 +15,7 @@ import { readReports } from './forms.js';
 import { FRAME, type Frame, packValue, unpackValue } from './frames.js';
 import { LaneOutages } from './lane-outages.js';
 import { NodeHealth } from './node-health.js';
-import type { ClusterView, LaneReport } from './ports.js';
+import type { ClusterView, LaneReport, ShardReply } from './ports.js';
 import { withLayout } from './wider-plan.js';
 
 /** A leader reports each second, or every three while its lanes rest. */
@@ -153,11 +151,11 @@ export class MainView implements ClusterView {
     return known === undefined || this.clock.monotonicMs() - known.atMs > REPORT_MS_MAX ? null : known.report;
   }
 
-  askShard(shard: number, question: ShardQuestion, done: (answer: ShardAnswer | null) => void): void {
+  askShard(shard: number, question: object, done: (answer: ShardReply | null) => void): void {
     const address = this.#directory?.shards.get(shard);
     // The shard makes the answer in this form, and the caller checks its body by the question.
     const take = (answer: unknown): void =>
-      done(typeof answer === 'object' && answer !== null && 'fault' in answer ? (answer as ShardAnswer) : null);
+      done(typeof answer === 'object' && answer !== null && 'fault' in answer ? (answer as ShardReply) : null);
     if (address === undefined) done(null);
     else this.#ask({ ...address, shard, done: take }, address.incarnation, question);
   }

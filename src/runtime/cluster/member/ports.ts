@@ -1,7 +1,5 @@
 import type { CopyObstacle } from '../../../journal/replication/ports.js';
 import type { NodeId } from '../../../raft/messages.js';
-import type { ShardAnswer } from '../../serving/shard/orders.js';
-import type { ShardQuestion } from '../../serving/shard/questions.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { NodeHealth } from './node-health.js';
 
@@ -59,9 +57,12 @@ export interface ClusterView {
   /** The latest report of a lane. Null while no leader can be reached. */
   reportOf(lane: number): LaneReport | null;
   /** Asks any shard of the cluster. `done` gets null if it is unreachable or goes away. The caller keeps the deadline. */
-  askShard(shard: number, question: ShardQuestion, done: (answer: ShardAnswer | null) => void): void;
+  askShard(shard: number, question: object, done: (answer: ShardReply | null) => void): void;
   /** Asks the main thread of any linked node, with plain data. `done` gets null as for `askShard`, or if `serveNodes` fails. */
   askNode(node: NodeId, question: unknown, done: (answer: unknown) => void): void;
   /** Says how this node answers `askNode`. Called once. */
   serveNodes(answer: (question: unknown) => Promise<unknown>): void;
 }
+
+/** A shard's response to `askShard`. This layer only carries the body; the caller knows its type from the question. */
+export type ShardReply = { readonly fault: null; readonly body: unknown } | { readonly fault: string };

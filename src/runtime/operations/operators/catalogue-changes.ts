@@ -3,10 +3,10 @@ import type { ShardId } from '../../../broker/core/model.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import { withTenantStreams } from '../../../metadata/catch-all-streams.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import type { Propose } from '../../cluster/formation/ports.js';
 import type { BrokerShards } from './broker-shards.js';
 import type { Enquiries } from './enquiries.js';
 import type { OtherNodes } from './other-nodes.js';
-import type { Propose } from './stream-catalogue.js';
 
 export interface CatalogueChangeParts {
   readonly reader: CatalogueReader;

@@ -2,7 +2,7 @@ import { BrokerError } from '../../../base/errors.js';
 import { isClusterFront } from '../../../base/shard-numbers.js';
 import type { ShardId } from '../../../broker/core/model.js';
 import { laneCountAt, shapeOfPlan } from '../../../journal/placement.js';
-import type { ClusterView } from '../../cluster/member/ports.js';
+import type { ClusterView, ShardReply } from '../../cluster/member/ports.js';
 import type { ShardAnswer, ShardOrder } from '../../serving/shard/orders.js';
 import type { ShardAnswers, ShardQuestion } from '../../serving/shard/questions.js';
 
@@ -88,7 +88,8 @@ export class Enquiries {
     // A change must not be made after its caller has heard that the deadline passed.
     if (!this.#open.has(ticket)) return;
     const retry = (): void => void setTimeout(() => this.#askInCluster(cluster, shard, question, ticket, lanes), RETRY_MS);
-    const onAnswer = (answer: ShardAnswer | null): void => {
+    const onAnswer = (reply: ShardReply | null): void => {
+      const answer = reply as ShardAnswer | null; // The question determines the type of the body.
       if (answer !== null || isClusterFront(shard)) this.#close(ticket, answer);
       else void isRepeatable(question).then((mayRepeat) => (mayRepeat ? retry() : this.#close(ticket, null)));
     };

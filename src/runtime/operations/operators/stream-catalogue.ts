@@ -5,7 +5,7 @@ import type { StreamDefinition } from '../../../broker/topics/streams/definition
 import { RETAINED } from '../../../broker/topics/streams/definition.js';
 import { faultOfTemplate } from '../../../broker/topics/streams/key-template.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
-import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
+import type { Command } from '../../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../../metadata/catalogue/stream-intake.js';
 import { priorityOf, withPriority } from '../../../metadata/catalogue/stream-priority.js';
@@ -24,13 +24,11 @@ import {
   type StreamLimits,
   type StreamSettings,
 } from '../../../settings/journal-schema.js';
+import type { Propose } from '../../cluster/formation/ports.js';
 import { StreamAllowance } from '../../core/threads/stream-allowance.js';
 import { definitionOf, type ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 
 const LEVELS_MAX = 65_535;
-
-/** Takes commands to the catalogue. When it answers, this thread's copy has the change. */
-export type Propose = (commands: readonly Command[]) => Promise<readonly CommandOutcome[]>;
 
 /** Streams as settings and operators want them, made commands of the catalogue. On the main thread. */
 export class StreamCatalogue {

@@ -6,7 +6,7 @@ import { levelOf } from '../../../metadata/feature-level.js';
 import type { ClusterAnswer } from '../../../metadata/grpc/ports.js';
 import { lossByLeaving } from '../../../metadata/membership.js';
 import type { NodeAccess } from '../../../metadata/node-access.js';
-import type { ClusterQuestion } from './orders.js';
+import type { ClusterQuestion } from '../../cluster/formation/ports.js';
 import { unite } from './uniting.js';
 
 const ANSWER_MS_MAX = 15_000;

@@ -6,6 +6,7 @@ import type { EncryptionStatus } from '../../../metadata/ports.js';
 import type { RequestFailure } from '../../../metadata/requests.js';
 import type { NodeIdentity } from '../../../metadata/store/identity.js';
 import type { Settings } from '../../../settings/schema.js';
+import type { ClusterQuestion } from '../../cluster/formation/ports.js';
 import type { WitnessedChange } from '../../core/audit/audited-changes.js';
 import type { LegacyStreams } from '../../core/data-directory/legacy-streams.js';
 import type { Fault } from '../../core/threads/fault.js';
@@ -44,25 +45,6 @@ export interface MetadataHandOver {
   /** The encryption keys that have left the settings. The main thread keeps them, so that they outlive a restart of this thread. */
   readonly formerKeys?: readonly string[];
 }
-
-export type ClusterQuestion =
-  | { readonly verb: 'cluster-status' | 'cluster-members' | 'cluster-health' }
-  /** `hasLostLanes`: main has seen lanes without a leader for a long time. */
-  | { readonly verb: 'cluster-begin-anew'; readonly hasLostLanes?: boolean; readonly discardsLanes?: boolean | undefined }
-  /** `holdings`: what the journal of this node has, in words, as main found it. */
-  | {
-      readonly verb: 'cluster-join';
-      readonly address: string;
-      readonly token: string;
-      readonly discardsMessages?: boolean | undefined;
-      readonly holdings?: string;
-    }
-  /** `node` is a name or a number. */
-  | { readonly verb: 'cluster-transfer'; readonly node: string }
-  /** `discardsMessages`: what only that node has is given up. `cancels`: a node that is leaving stays. */
-  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined }
-  /** `discardsMessages`: what the other nodes have is given up. */
-  | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
 
 /** The catalogue at one revision, without the records of the cluster and its nodes. */
 export interface CatalogueSnapshot {

@@ -5,8 +5,7 @@ import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { RECORDS_MAX } from '../../../metadata/catalogue/limits.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
-import type { AskedNode } from '../../operations/operators/answers/answerer.js';
-import type { Deletion, Tally } from '../../operations/operators/long-deletions.js';
+import type { Propose } from '../../cluster/formation/ports.js';
 import { batchesOf, EVERYBODY, visitorPermissions } from './tenant-batches.js';
 
 /*
@@ -18,6 +17,16 @@ import { batchesOf, EVERYBODY, visitorPermissions } from './tenant-batches.js';
 /** A tenant with at most this many users, rules and similar records is deleted atomically. */
 const AT_ONCE_MAX = 1000;
 const COUNTED_KINDS = ['user', 'acl-rule', 'ban'] as const;
+
+interface ClearingNode {
+  readonly catalogue: CatalogueReader;
+  readonly changeCatalogue: Propose;
+}
+
+interface Progress {
+  /** The number of records that all steps have deleted so far. */
+  readonly deleted: number;
+}
 
 /** A quick test. It counts the permissions of all tenants, because those that name this one as their vhost have no index. */
 export function mayBeLargeTenant(catalogue: CatalogueReader, tenant: string): boolean {
@@ -45,12 +54,12 @@ function* isLargeTenant(catalogue: CatalogueReader, tenant: string): Steps<boole
  * @throws BrokerError RMQ-1031 if a step is refused.
  */
 export async function* clearTenant(
-  node: Pick<AskedNode, 'catalogue' | 'changeCatalogue'>,
+  node: ClearingNode,
   tenant: string,
   expected: number | null,
   deletedBefore: number,
   clear: () => Promise<void>,
-): Deletion<Tally> {
+): AsyncGenerator<Progress, Progress, void> {
   const { catalogue } = node;
   let deleted = deletedBefore;
   const hasRoomForBans = catalogue.count('ban') + EVERYBODY.length <= RECORDS_MAX.ban;
@@ -71,7 +80,7 @@ export async function* clearTenant(
 }
 
 /** @returns the number of records that were deleted. */
-async function applyAll(node: Pick<AskedNode, 'changeCatalogue'>, tenant: string, commands: readonly Command[]): Promise<number> {
+async function applyAll(node: ClearingNode, tenant: string, commands: readonly Command[]): Promise<number> {
   const outcomes = commands.length === 0 ? [] : await node.changeCatalogue(commands);
   for (const outcome of outcomes)
     if (!outcome.isOk && outcome.code !== 'not-found') throw new BrokerError('RMQ-1031', `(tenant "${tenant}": ${outcome.detail})`);

@@ -1,5 +1,5 @@
 import type { VerbName, VerbRequest } from '../../../../admin/questions/socket-verbs.js';
-import type { ClusterQuestion } from '../../../serving/metadata/orders.js';
+import type { ClusterQuestion } from '../../../cluster/formation/ports.js';
 import type { RecordLook } from '../../../serving/shard/questions.js';
 import type { AskedNode } from './answerer.js';
 
