@@ -1,9 +1,8 @@
-import { Hasher, type HashTask } from '../src/runtime/serving/auth/hash-thread.js';
+import { type HashTask, shortenTimeSlice, verifyTask } from '../src/runtime/serving/auth/hash-thread.js';
 
 /* Thread of the pool that verifies passwords. Started by runtime/serving/auth/hash-pool.ts, which calls `verify`. */
-const hasher = new Hasher();
-hasher.makeRoomSoon();
+shortenTimeSlice();
 
 export function verify(task: HashTask): boolean {
-  return hasher.verify(task);
+  return verifyTask(task);
 }

@@ -10,7 +10,6 @@
 #include <climits>
 
 #include "acceptor-binding.h"
-#include "argon2.h"
 #include "arguments.h"
 #include "arrivals-binding.h"
 #include "bus-error.h"
@@ -85,34 +84,6 @@ napi_value endProcess(napi_env env, napi_callback_info info) {
   Arguments arguments(env, info);
   int code = static_cast<int>(arguments.integer(0, 0, 255));
   if (arguments.isGood()) ::_exit(code);
-  return nullptr;
-}
-
-// (memory, [type, KiB, passes, lanes], password, salt, hash, plain): `hash` is filled. The memory is the caller's, so that it can be used again.
-napi_value argon2Of(napi_env env, napi_callback_info info) {
-  constexpr size_t alignment = 64;
-  Arguments arguments(env, info);
-  size_t memoryLength = 0;
-  size_t costs = 0;
-  size_t hashLength = 0;
-  Argon2 how{};
-  uint8_t* memory = arguments.array<uint8_t>(0, napi_uint8_array, memoryLength);
-  const uint32_t* cost = arguments.array<const uint32_t>(1, napi_uint32_array, costs);
-  how.password = arguments.array<const uint8_t>(2, napi_uint8_array, how.passwordLength);
-  how.salt = arguments.array<const uint8_t>(3, napi_uint8_array, how.saltLength);
-  uint8_t* hash = arguments.array<uint8_t>(4, napi_uint8_array, hashLength);
-  bool isPlain = arguments.boolean(5);
-  arguments.require(costs == 4, "there are four costs");
-  if (!arguments.isGood()) return nullptr;
-  how.type = cost[0], how.memoryKib = cost[1], how.passes = cost[2], how.lanes = cost[3];
-  arguments.require(how.type <= 2 && how.passes >= 1 && how.lanes >= 1 && how.lanes <= 0xffffff, "a cost is out of range");
-  arguments.require(arguments.isGood() && how.memoryKib / 8 >= how.lanes, "there are at least 8 KiB for each lane");
-  arguments.require(hashLength >= 4 && hashLength <= 1024, "the hash has 4 to 1024 bytes");
-  size_t skipped = (alignment - reinterpret_cast<uintptr_t>(memory) % alignment) % alignment;
-  arguments.require(arguments.isGood() && memoryLength >= skipped + argon2Blocks(how.memoryKib, how.lanes) * argon2BlockWords * 8, "the memory is too small");
-  if (!arguments.isGood()) return nullptr;
-  preferLargePages(memory, memoryLength);
-  (isPlain ? argon2Plain : argon2)(how, reinterpret_cast<uint64_t*>(memory + skipped), hash, hashLength);
   return nullptr;
 }
 
@@ -224,7 +195,6 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "closeDescriptor", robust::closeDescriptor);
   robust::defineFunction(env, exports, "duplicateDescriptor", robust::duplicateDescriptor);
   robust::defineFunction(env, exports, "endProcess", robust::endProcess);
-  robust::defineFunction(env, exports, "argon2", robust::argon2Of);
   robust::defineFunction(env, exports, "writeRecords", robust::writeRecordsOf);
   robust::defineFunction(env, exports, "writeChecksums", robust::writeChecksumsOf);
   robust::defineFunction(env, exports, "readCached", robust::readCached);

@@ -176,11 +176,6 @@ export interface NativeBinding {
   /** At once: no thread is ended, nothing is written any more. */
   endProcess(exitCode: number): never;
   /**
-   * Argon2 1.3. Takes this thread for as long as it costs.
-   * @param memory of `memoryKib`, and 64 bytes. @param costs type (0: d, 1: i, 2: id), memoryKib, passes, lanes. @param hash is filled. @param isPlain for tests.
-   */
-  argon2(memory: Uint8Array, costs: Uint32Array, password: Uint8Array, salt: Uint8Array, hash: Uint8Array, isPlain: boolean): void;
-  /**
    * How long this thread may keep a core from one that wakes up: 100,000 to 100,000,000 ns.
    * @returns what is in force, 0 where the kernel has one slice for all (Linux before 6.12).
    */
@@ -204,7 +199,7 @@ const BINARY = `robustmq-napi8-${process.arch}.node`;
 const FUNCTIONS = [
   ...['Reactor', 'Acceptor', 'FlushedFile', 'Waker', 'wakeCell'],
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
-  ...['endProcess', 'argon2', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch', 'outlineEntry'],
+  ...['endProcess', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch', 'outlineEntry'],
   'writeChecksums',
   'fragmentBytes',
   'releaseLargeBlocksAtOnce',
