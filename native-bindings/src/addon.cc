@@ -18,7 +18,6 @@
 #include "entry-outline.h"
 #include "flushed-file.h"
 #include "layout.h"
-#include "memory.h"
 #include "page-cache.h"
 #include "reactor-binding.h"
 #include "records.h"

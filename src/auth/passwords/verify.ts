@@ -1,11 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
-import { verifySync } from '@node-rs/argon2';
+import { hashRawSync, verifySync } from '@node-rs/argon2';
 import { compareSync } from 'bcryptjs';
 import { areEqual, type StoredPassword } from '../../base/stored-password.js';
 import { saslprepOf } from '../scram/scram-password.js';
 
 type ScramPassword = Extract<StoredPassword, { kind: 'scram' }>;
+
+const ARGON2_VERSION_13 = /^\$argon2(id|i|d)\$v=19\$m=(\d+),t=(\d+),p=(\d+)\$([A-Za-z0-9+/]+)\$([A-Za-z0-9+/]+)$/;
+/** In the order of the library's `Algorithm`. */
+const ARGON2_VARIANTS = ['d', 'i', 'id'];
 
 /** Whether it takes milliseconds: that is work for the pool. */
 export function isCostly(stored: StoredPassword): boolean {
@@ -65,9 +69,15 @@ function hasScramKeys({ digest, iterations, salt, hash }: ScramPassword, passwor
   return areEqual(createHash(digest).update(clientKey).digest(), hash);
 }
 
+/** The library's `verifySync` refuses a password that is not UTF-8, but MQTT's passwords are bytes. So it gets only the older versions. */
 function verifyArgon2(phc: string, password: Uint8Array): boolean {
+  const parts = ARGON2_VERSION_13.exec(phc);
   try {
-    return verifySync(phc, password);
+    if (parts === null) return verifySync(phc, password);
+    const algorithm = ARGON2_VARIANTS.indexOf(parts[1]);
+    const [memoryCost, timeCost, parallelism] = parts.slice(2, 5).map(Number);
+    const [salt, hash] = parts.slice(5).map((part) => Buffer.from(part, 'base64'));
+    return areEqual(hashRawSync(password, { algorithm, memoryCost, timeCost, parallelism, salt, outputLen: hash.length }), hash);
   } catch {
     return false; // It has the form of a PHC string, and the library cannot read it: nobody has its password.
   }
