@@ -56,6 +56,8 @@ const LIMITS: MqttLimits = {
   activeBytesMax: Number.POSITIVE_INFINITY,
   keptBytesMax: 0,
   keptTenantBytesMax: 0,
+  producerIdleMsMax: 86_400_000,
+  offsetsRetentionMs: 7 * 86_400_000,
   filterShapesFrom: 16,
   filterIndexesMax: 32_768,
   queueDropsOldest: true,

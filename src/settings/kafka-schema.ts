@@ -57,6 +57,24 @@ export const KAFKA_SCHEMA = z.strictObject({
     24 * DAY,
     "Longest transaction timeout that a producer may ask for (Kafka's transaction.max.timeout.ms)",
   ),
+  offsets_retention: duration(
+    7 * DAY,
+    60 * SECOND,
+    3650 * DAY,
+    "Time that a Kafka or RocketMQ consumer group without members keeps its offsets (Kafka's offsets.retention.minutes)",
+  ),
+  producer_id_expiration: duration(
+    DAY,
+    60 * SECOND,
+    24 * DAY,
+    "Time that duplicates of an idle producer are recognized, and at least transaction_timeout_max (Kafka's producer.id.expiration.ms)",
+  ),
+  transactional_id_expiration: duration(
+    7 * DAY,
+    60 * SECOND,
+    24 * DAY,
+    "Time that an unused transactional id is kept (Kafka's transactional.id.expiration.ms)",
+  ),
   request_bytes_max: size(100 * MIB, MIB, 100 * MIB, "Size of the largest request (Kafka's socket.request.max.bytes)"),
 });
 export type KafkaSettings = Infer<typeof KAFKA_SCHEMA>;

@@ -30,6 +30,10 @@ export interface ShardLimits {
   readonly reportsUnretained: boolean;
   /** Longest time that a message may wait to be published. */
   readonly delayedMaxMs: number;
+  /** The sequence numbers of an idempotent producer are kept for at least this long after its last batch. */
+  readonly producerIdleMsMax: number;
+  /** The offsets of a consumer group without members are kept for this long. */
+  readonly offsetsRetentionMs: number;
   /** Bytes on their way to the disk from which publishers are not read. */
   readonly journalPendingBytesMax: number;
   /** A test's proof that it can fail: nothing waits for its commit. */

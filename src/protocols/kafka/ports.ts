@@ -60,6 +60,7 @@ export interface KafkaNodeSettings {
   /** New topics keep their partitions in blocks, unless the node is in a cluster. */
   readonly prefersBlocks: boolean;
   readonly transactionTimeoutMsMax: number;
+  readonly transactionalIdExpirationMs: number;
   readonly requestBytesMax: number;
 }
 

@@ -7,11 +7,15 @@ import { MemoryDisk } from '../../../src/storage/memory-disk.js';
 import { openMemoryStore } from '../../../src/storage/memory-store.js';
 import { JournalRig } from '../../journal/log/rig.js';
 
+const WEEK_MS = 7 * 86_400_000;
+
 /** What coordinators use of a shard: a journal whose commits end when the test says so, a clock, and nothing that is connected. */
 export class ShardRig {
   readonly journal: JournalRig;
   readonly context: ShardContext;
   readonly kafka: KafkaContext;
+  readonly limits = { offsetsRetentionMs: WEEK_MS };
+  readonly settings = { transactionalIdExpirationMs: WEEK_MS };
 
   /** @param disk of the life before. */
   constructor(disk: MemoryDisk = new MemoryDisk(), nowMs: number | null = null) {
@@ -19,13 +23,13 @@ export class ShardRig {
     const { clock, journal } = this.journal;
     if (nowMs !== null) clock.setEpoch(nowMs);
     const leadership = new Leadership(journal.groups);
-    const context = { journal, clock, nowMs: clock.nowMs(), random: new SeededRandom(1), leadership };
+    const context = { journal, clock, nowMs: clock.nowMs(), random: new SeededRandom(1), leadership, limits: this.limits };
     this.context = context as unknown as ShardContext; // As far as it goes.
     journal.onCommitted = () => leadership.onCommitted();
     journal.onReopened = (logs) => leadership.reopen(logs);
     this.journal.endTurn = () => leadership.endTurn();
     const topics = { all: () => [], find: () => null, findById: () => null } as unknown as Streams;
-    this.kafka = { broker: this.context, topics } as unknown as KafkaContext;
+    this.kafka = { broker: this.context, topics, node: { settings: this.settings } } as unknown as KafkaContext;
   }
 
   pass(ms: number): number {

@@ -165,3 +165,16 @@ test('transactions: a producer whose epochs have run out gets a new id, also whe
   assert.deepEqual([given.errorCode, given.epoch, given.producerId === 7], [ERROR.none, 0, false]);
   assert.deepEqual(await end(), given);
 });
+
+test('transactions: an id keeps its producer id until it was unused for kafka.transactional_id_expiration', async () => {
+  const scene = new Scene();
+  scene.rig.settings.transactionalIdExpirationMs = 120_000;
+  const initAfter = async (ms: number): Promise<number> => {
+    scene.rig.pass(ms);
+    await scene.settle();
+    return (await scene.init()).producerId;
+  };
+  const first = await initAfter(0);
+  assert.equal(await initAfter(119_000), first);
+  assert.notEqual(await initAfter(121_000), first);
+});

@@ -12,7 +12,7 @@ export const OFFSET_TABLE = 'group-offset';
 const SEPARATOR = '\0';
 /** Rows have it in their keys. */
 const GROUP_ID_BYTES_MAX = 400;
-/** How exactly it is known when an offset was in use last. */
+/** The last use of an offset is known to within this time, or to within a tenth of a short retention. */
 const FRESH_MS = 3_600_000;
 
 export interface GroupOffset {
@@ -94,9 +94,10 @@ export class GroupOffsets {
 
   /** Offsets of groups that had no members for so long. Who has some need not commit again what did not change: it is kept fresh here. */
   expire(nowMs: number, unusedMsMax: number, isInUse: (group: string) => boolean): void {
+    const freshMs = Math.min(FRESH_MS, unusedMsMax / 10);
     for (const [key, stored] of [...this.#table.entries()]) {
       const [offset, leaderEpoch, metadata, usedMs] = unpack(stored) as Row;
-      if (usedMs >= nowMs - FRESH_MS) continue;
+      if (usedMs >= nowMs - freshMs) continue;
       const [group, topicId, partition] = partsOf(key);
       if (isInUse(group)) this.#table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
       else if (usedMs < nowMs - unusedMsMax) this.forgetPartition(group, topicId, partition);

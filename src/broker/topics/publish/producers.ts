@@ -1,6 +1,7 @@
 import { pack, unpack } from 'msgpackr';
 import type { Offset, OpenBatch, PartitionLog, RecordBatch, StateTable } from '../../../journal/ports.js';
 import { unlessNotLoaded } from '../../../storage/ports.js';
+import type { ShardLimits } from '../limits.js';
 import type { KnownProducer } from './ports.js';
 
 /*
@@ -12,8 +13,6 @@ import type { KnownProducer } from './ports.js';
 const TABLE = 'producer';
 /** So many batches can be under way, and come again. */
 const BATCHES_MAX = 5;
-/** Nobody remembers a producer that was silent for so long (producer.id.expiration.ms). */
-const SILENT_MS_MAX = 86_400_000;
 const SEQUENCES = 2 ** 31;
 /** Producers that are silent are looked for when there are twice as many as after the last look, or more than these. */
 const ROWS_MIN = 1024;
@@ -33,6 +32,12 @@ const BEGINNING: Batch = [-1, -1, -1];
 const NEXT: ProducerVerdict = { kind: 'next' };
 const OUT_OF_ORDER: ProducerVerdict = { kind: 'out-of-order' };
 const rowsAfterLook = new WeakMap<StateTable, number>();
+
+/** The present time, and how long an idle producer is remembered. */
+export interface ProducerTime {
+  readonly nowMs: number;
+  readonly limits: Pick<ShardLimits, 'producerIdleMsMax'>;
+}
 
 /** The head of a batch as its producer sent it. */
 export type SentBatch = Pick<RecordBatch, 'producerId' | 'producerEpoch' | 'baseSequence' | 'lastOffsetDelta'>;
@@ -58,18 +63,20 @@ export function judgeProducer(log: PartitionLog, batch: SentBatch, nowMs: number
  * The batch is judged later, and may fail before that. If the partition would accept any sequence of its producer, it accepts only this one
  * from now on. Otherwise a later batch could be the first to be stored, and this one would be refused for good.
  */
-export function expectSequence(log: PartitionLog, { producerId, producerEpoch, baseSequence }: RecordBatch, nowMs: number): void {
+export function expectSequence(log: PartitionLog, { producerId, producerEpoch, baseSequence }: RecordBatch, time: ProducerTime): void {
+  const { nowMs } = time;
   const table = log.group.table(TABLE);
   const key = keyOf(log, producerId);
   const stored = table.get(key);
   const [epoch, , batches]: Row = stored === undefined ? [producerEpoch, nowMs, []] : (unpack(stored) as Row);
   if (epoch !== producerEpoch || batches.length > 0) return;
   table.put(key, pack([epoch, nowMs, [[-1, baseSequence - 1, -1]]] satisfies Row));
-  if (stored === undefined) forgetSilent(table, nowMs);
+  if (stored === undefined) forgetSilent(table, time);
 }
 
 /** The batch was appended, in the commit that is open. */
-export function noteProducer(log: PartitionLog, batch: SentBatch, { baseOffset }: Pick<OpenBatch, 'baseOffset'>, nowMs: number): void {
+export function noteProducer(log: PartitionLog, batch: SentBatch, { baseOffset }: Pick<OpenBatch, 'baseOffset'>, time: ProducerTime): void {
+  const { nowMs } = time;
   const table = log.group.table(TABLE);
   const key = keyOf(log, batch.producerId);
   const stored = table.get(key);
@@ -77,7 +84,7 @@ export function noteProducer(log: PartitionLog, batch: SentBatch, { baseOffset }
   const own = epoch === batch.producerEpoch ? batches : [];
   const now: Batch = [batch.baseSequence, lastSequenceOf(batch), baseOffset];
   table.put(key, pack([batch.producerEpoch, nowMs, [...own.slice(1 - BATCHES_MAX), now]] satisfies Row));
-  if (stored === undefined) forgetSilent(table, nowMs);
+  if (stored === undefined) forgetSilent(table, time);
 }
 
 /** Those that the partition remembers. */
@@ -99,13 +106,14 @@ export function epochOf(log: PartitionLog, producerId: number): number {
 }
 
 /** Earlier epochs of the producer are over. With a new one its sequence begins anew. */
-export function noteEpoch(log: PartitionLog, producerId: number, epoch: number, nowMs: number): void {
+export function noteEpoch(log: PartitionLog, producerId: number, epoch: number, time: ProducerTime): void {
+  const { nowMs } = time;
   const table = log.group.table(TABLE);
   const key = keyOf(log, producerId);
   const stored = table.get(key);
   const [known, , batches]: Row = stored === undefined ? [epoch, nowMs, []] : (unpack(stored) as Row);
   table.put(key, pack([Math.max(known, epoch), nowMs, epoch > known ? [BEGINNING] : batches] satisfies Row));
-  if (stored === undefined) forgetSilent(table, nowMs);
+  if (stored === undefined) forgetSilent(table, time);
 }
 
 /**
@@ -137,9 +145,9 @@ export function forgetBatch(log: PartitionLog, producerId: number, baseOffset: O
   table.put(key, pack([epoch, usedMs, before] satisfies Row));
 }
 
-function forgetSilent(table: StateTable, nowMs: number): void {
+function forgetSilent(table: StateTable, { nowMs, limits }: ProducerTime): void {
   if (table.size < Math.max(ROWS_MIN, 2 * (rowsAfterLook.get(table) ?? 0))) return;
-  for (const [key, stored] of [...table.entries()]) if ((unpack(stored) as Row)[1] < nowMs - SILENT_MS_MAX) table.delete(key);
+  for (const [key, stored] of [...table.entries()]) if ((unpack(stored) as Row)[1] < nowMs - limits.producerIdleMsMax) table.delete(key);
   rowsAfterLook.set(table, table.size);
 }
 

@@ -124,7 +124,7 @@ function hold(context: ShardContext, log: GroupLog, request: ArrivedBatch, done:
   const { direct } = context;
   const { target } = request;
   view.reset(request.bytes, 0, request.bytes.length);
-  if (view.producerId >= 0) expectSequence(log.partition(target.stream, target.partition, target.settings), view, context.nowMs);
+  if (view.producerId >= 0) expectSequence(log.partition(target.stream, target.partition, target.settings), view, context);
   if (!direct.hasRoom) {
     done(NO_ROOM);
     return;
@@ -190,7 +190,7 @@ function appendSifted(
   const intake = intakeOn(context);
   const log = partition.group;
   if (!intake.mayDivertFrom(log, request.tenant, diverted.stream)) {
-    if (view.producerId >= 0) expectSequence(partition, view, context.nowMs);
+    if (view.producerId >= 0) expectSequence(partition, view, context);
     done(NO_ROOM);
     return;
   }
@@ -202,7 +202,7 @@ function appendSifted(
     if (open === 0) done(stored);
   };
   if (request.recordCount > 0) append(context, request, partition, time, settleOne);
-  else if (view.producerId >= 0) noteProducer(partition, asSent(request), { baseOffset: -1 }, context.nowMs);
+  else if (view.producerId >= 0) noteProducer(partition, asSent(request), { baseOffset: -1 }, context);
   intake.divertFrom(log, request.tenant, diverted, () => settleOne());
   if (request.recordCount > 0) return;
   const onCommitted = (): void => settleOne({ outcome: APPENDED.durable, baseOffset: -1, logStart: partition.logStart });
@@ -239,7 +239,7 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
       ? partition.appendBatch(bytes, 0, bytes.length, recordCount, maxTimestampMs)
       : partition.appendReference(uploaded, true);
   const { baseOffset } = batch;
-  if (producerId >= 0) noteProducer(partition, asSent(request), batch, context.nowMs);
+  if (producerId >= 0) noteProducer(partition, asSent(request), batch, context);
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');
   const isOrdinary = time === 'now' && recordCount <= BATCH_RECORDS_MAX;
   context.commitTimes.note(batch.commit);

@@ -99,13 +99,13 @@ function begin(context: ShardContext, source: RecordSource, partition: Partition
   // Only an earlier version can have left a transaction open without telling its end.
   if (known !== undefined) end(context, source, partition, producer, false);
   partition.transactions.begin(producerId, epoch);
-  noteEpoch(partition, producerId, epoch, context.nowMs);
+  noteEpoch(partition, producerId, epoch, context);
 }
 
 function end(context: ShardContext, source: RecordSource, partition: PartitionLog, producer: Producer, isCommitted: boolean): void {
   const { producerId, epoch } = producer;
   const known = partition.transactions.open.get(producerId);
-  noteEpoch(partition, producerId, epoch, context.nowMs);
+  noteEpoch(partition, producerId, epoch, context);
   if (known === undefined || known.epoch > epoch) return;
   if (isCommitted && known.first >= 0 && (known.isNoted || mayBeHeard(context, source)))
     gateOf(context).rangesOf(partition).add({ source, producerId, from: known.first, to: partition.nextOffset }, null);

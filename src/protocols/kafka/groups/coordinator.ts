@@ -19,11 +19,12 @@ import { EMPTY_GROUP, viewOfClassic, viewOfConsumers, viewOfShareGroup } from '.
 import type { JoinAnswer, JoinRequest, SyncAnswer } from './member.js';
 import { downgradedGeneration, hasOnlyClassicMembers, upgradedMembers } from './protocol-change.js';
 
-/** As Kafka's `offsets.retention.minutes`. */
-const OFFSETS_MS_MAX = 7 * 86_400_000;
+/** Expired offsets are looked for this often, or ten times within `kafka.offsets_retention` if that is more often. */
 const EXPIRY_EVERY_MS = 600_000;
-/** Members that were there when the process ended come back within. */
+/** After a restart, members get this long to come back before offsets expire, or the whole retention if that is shorter. */
 const RETURN_MS = 3_600_000;
+/** Offsets of a transaction outlast a short retention, because the transaction may still commit. */
+const STAGED_MS_MIN = 7 * 86_400_000;
 
 /** Coordinates the consumer groups whose home is one log group, while this shard leads it. */
 export class Coordinator implements GroupRole {
@@ -39,13 +40,12 @@ export class Coordinator implements GroupRole {
   readonly #admitGroup: () => boolean;
   #consumers: ConsumerGroups | null = null;
   #expireAtMs: number;
-  /** No offsets expire before then. */
-  readonly #returnUntilMs: number;
+  readonly #startedMs: number;
 
   /** @param admitGroup says whether the shard has room for one more group, and counts it. */
   constructor(context: ShardContext, home: GroupLog, topics: Streams, admitGroup: () => boolean) {
-    this.#expireAtMs = context.clock.monotonicMs() + EXPIRY_EVERY_MS;
-    this.#returnUntilMs = context.clock.monotonicMs() + RETURN_MS;
+    this.#startedMs = context.clock.monotonicMs();
+    this.#expireAtMs = this.#startedMs + Math.min(EXPIRY_EVERY_MS, context.limits.offsetsRetentionMs / 10);
     this.#context = context;
     this.#home = home;
     this.#topics = topics;
@@ -227,13 +227,14 @@ export class Coordinator implements GroupRole {
     consumers.onTick(nowMs);
     for (const group of consumers.all()) this.#downgrade(group, nowMs);
     if (nowMs < this.#expireAtMs) return;
-    this.#expireAtMs = nowMs + EXPIRY_EVERY_MS;
-    if (nowMs >= this.#returnUntilMs) {
+    const retentionMs = this.#context.limits.offsetsRetentionMs;
+    this.#expireAtMs = nowMs + Math.min(EXPIRY_EVERY_MS, retentionMs / 10);
+    if (nowMs >= this.#startedMs + Math.min(RETURN_MS, retentionMs)) {
       const isInUse = (id: string): boolean =>
         (this.find(id)?.members.size ?? 0) > 0 || this.#isGuest(id) || this.shares.get(id) !== undefined;
-      this.offsets.expire(epochMs, OFFSETS_MS_MAX, isInUse);
+      this.offsets.expire(epochMs, retentionMs, isInUse);
       this.shares.forgetDeletedTopics();
-      this.transactions.expire(epochMs - OFFSETS_MS_MAX);
+      this.transactions.expire(epochMs - Math.max(retentionMs, STAGED_MS_MIN));
     }
     for (const id of this.ids()) {
       const isIdle = this.groups.get(id)?.isIdle ?? consumers.get(id)?.members.size === 0;

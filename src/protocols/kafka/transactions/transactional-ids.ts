@@ -13,8 +13,7 @@ import { isEnding, readTransaction, storedTransaction, type TopicPartitions, typ
 
 /** The transactional ids of a log group, by sessionKey of tenant-names.ts. */
 const TABLE = 'transactional-id';
-/** An id that nobody used for so long is forgotten (transactional.id.expiration.ms). */
-const UNUSED_MS_MAX = 7 * 86_400_000;
+/** Expired ids are looked for this often, or ten times within `kafka.transactional_id_expiration` if that is more often. */
 const EXPIRY_EVERY_MS = 600_000;
 /** Epochs have 15 bits; some are left for who is fenced. */
 const EPOCH_LAST = 32_700;
@@ -232,9 +231,10 @@ export class TransactionalIds implements GroupRole {
     for (const [key, transaction] of this.#live)
       if (transaction.phase === 'Ongoing' && transaction.startedMs + transaction.timeoutMs <= nowMs) this.#fence(key, transaction);
     if (nowMs < this.#expireAtMs) return;
-    this.#expireAtMs = nowMs + EXPIRY_EVERY_MS;
+    const unusedMsMax = this.#kafka.node.settings.transactionalIdExpirationMs;
+    this.#expireAtMs = nowMs + Math.min(EXPIRY_EVERY_MS, unusedMsMax / 10);
     for (const [key, stored] of [...this.#table.entries()])
-      if (!this.#live.has(key) && readTransaction(stored).usedMs < nowMs - UNUSED_MS_MAX) this.#table.delete(key);
+      if (!this.#live.has(key) && readTransaction(stored).usedMs < nowMs - unusedMsMax) this.#table.delete(key);
   }
 
   #add(key: string, producer: Producer, topics: TopicPartitions, groups: readonly string[]): ErrorCode {

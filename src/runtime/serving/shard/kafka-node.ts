@@ -54,6 +54,7 @@ export class AdvertisedNode implements KafkaNode {
         defaultPartitions: from.default_partitions || defaultPartitionsOf(this.#catalogue.reader),
         prefersBlocks: from.partition_blocks,
         transactionTimeoutMsMax: from.transaction_timeout_max,
+        transactionalIdExpirationMs: from.transactional_id_expiration,
         requestBytesMax: from.request_bytes_max,
       };
       this.#converted = { from, settings };

@@ -135,6 +135,9 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
     allowsExclusive: mqtt.exclusive_subscriptions,
     replaysMax: mqtt.replays_max,
     delayedMaxMs: mqtt.delayed_max,
+    // A producer with an open transaction must not be forgotten, or its earlier epochs could write again.
+    producerIdleMsMax: Math.max(settings.kafka.producer_id_expiration, settings.kafka.transaction_timeout_max),
+    offsetsRetentionMs: settings.kafka.offsets_retention,
     outputHighMarkBytes: mqtt.output_high_mark,
     outputLowMarkBytes: mqtt.output_low_mark,
     outputBytesMax: mqtt.output_bytes_max,

@@ -79,6 +79,23 @@ test('kafka group: offsets that nobody had to commit again are there while the g
   assert.equal(rig.offset, undefined);
 });
 
+test('kafka group: with a retention of ten minutes, offsets last while the group has members, and for about that time after', () => {
+  const rig = new GroupRig();
+  rig.limits.offsetsRetentionMs = 600_000;
+  const minutes = (count: number): void => {
+    for (let tick = 0; tick < count * 12; tick += 1) rig.tick(5000);
+  };
+  rig.join();
+  rig.coordinator.offsets.commit('g', 'id', 0, { offset: 42, leaderEpoch: 0, metadata: '' }, rig.context.nowMs);
+  minutes(30);
+  rig.group.leave(rig.memberId, null, rig.journal.clock.monotonicMs());
+  rig.memberId = '';
+  minutes(8);
+  assert.equal(rig.offset, 42);
+  minutes(3);
+  assert.equal(rig.offset, undefined);
+});
+
 test('kafka group: groups that have only offsets count towards the limit, and a deleted one makes room', () => {
   const rig = new ShardRig();
   const coordinators = new Coordinators(rig.context, rig.kafka.topics, 3);
