@@ -45,6 +45,7 @@ const ROWS: readonly (readonly string[])[] = [
     'docs/http-api.md',
     'docs/dashboard.md',
     'docs/access.md',
+    'docs/tenants.md',
   ],
   ['docs/running.md', 'docs/backup.md'],
   ['docs/kafka.md', 'docs/kafka-clients.md'],
@@ -54,7 +55,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/connectors.md'],
   ['docs/moving.md'],
   ['docs/rules.md', 'docs/state-file.md'],
-  ['docs/cluster.md'],
+  ['docs/cluster.md', 'docs/cluster-recovery.md', 'docs/grpc.md'],
   ['docs/storage.md'],
 ];
 

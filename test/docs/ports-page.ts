@@ -19,7 +19,7 @@ const PURPOSES: Readonly<Record<string, string>> = {
   'rocketmq.broker': "RocketMQ's remoting protocol",
   'rocketmq.grpc': "RocketMQ's gRPC protocol",
   http: 'the [dashboard](dashboard.md), [HTTP API](http-api.md), [schema registry](schemas.md), metrics and health checks',
-  grpc: 'the catalogue between nodes, and the [gRPC API](cluster.md#grpc)',
+  grpc: 'the catalogue between nodes, and the [gRPC API](grpc.md)',
   cluster: 'messages between the nodes of a [cluster](cluster.md)',
 };
 
