@@ -1,5 +1,5 @@
 import { TLS_FIELDS } from '../../src/settings/listener-schema.js';
-import { type SettingFact, settingFacts } from '../../src/settings/reference.js';
+import { AFTER_RESTART, AT_ONCE, type SettingFact, settingFacts } from '../../src/settings/reference.js';
 
 /* docs/settings.md, made from the schema by `npm run docs`. */
 
@@ -16,26 +16,28 @@ Every setting has a default. A setting can come from several places; later ones 
 | the environment | \`ROBUST_MQ_SERVER_MQTT_TCP_PORT=1884\` |
 | the command line | \`--set mqtt.tcp.port=1884\` |
 
-\`robust-server settings WORD\` prints entries of this page, \`robust-server check FILE\` finds mistakes in a file, and \`robust-server status -o json\` shows where
-each current value came from. [\`config/server.toml\`](../config/server.toml) is a commented example, and the
-[production checklist](production.md) has a complete file for a server.
+\`robust-server settings WORD\` prints entries of this page, \`robust-server check FILE\` finds mistakes in a file, and
+\`robust-ctl node settings\` shows where each current value came from. [\`config/server.toml\`](../config/server.toml) is a commented example.
 
-**Units.** Durations are written \`"10s"\` (\`ms s m h d\`), sizes \`"64MiB"\` (\`B kB MB GB TB KiB MiB GiB TiB\`). A number without a unit is milliseconds or bytes and
-gives a warning. It is refused if another unit was clearly meant, as in \`session_expiry_max = 3600\`. So is \`"6M"\`, which may mean months or minutes.
+**Changes.** \`robust-server reload\` applies a change while clients stay connected. A setting that is marked *(restart)* keeps its old value
+until the next start.
 
-**Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If a file or data directory exists only
-relative to the working directory, that one is used, with a warning. \`~/\` is the home folder.
+**Units.** Durations are written \`"10s"\` (\`ms s m h d\`), sizes \`"64MiB"\` (\`B kB MB GB TB KiB MiB GiB TiB\`). A number without a unit is
+milliseconds or bytes and gives a warning. It is refused if another unit was clearly meant, as in \`session_expiry_max = 3600\`. So is \`"6M"\`,
+which may mean months or minutes.
 
-**Secrets** can come from a file (\`token_file\`, \`password_file\`) or from a variable (\`"\${NAME}"\`): see [secrets](running.md#secrets).
+**Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If a file or data
+directory exists only relative to the working directory, that one is used, with a warning. \`~/\` is the home folder.
+
+**Secrets.** Where a row has two names, such as \`token\` and \`token_file\`, the second names a file that contains the value as one line.
+A [secret](running.md#secrets) can also come from a variable.
 
 **Limits for all protocols** have two names: \`[mqtt.limits]\` is also \`[limits]\`, \`[mqtt.overload]\` is also \`[overload]\`, and
 \`mqtt.connections_max\` is also \`limits.connections_max\`. This page, messages and reports use the names under \`mqtt\`.
-
-**Takes effect.** *At once*: \`robust-server reload\` applies a change while clients stay connected. *After a restart*: \`reload\` names the change, and the old
-value applies until then.
 `;
 
-const TABLE_HEAD = '| Name | Type | Default | Takes effect | Meaning |\n| --- | --- | --- | --- | --- |\n';
+const TABLE_HEAD = '| Name | Type | Default | Meaning |\n| --- | --- | --- | --- |\n';
+const WEBSOCKET_FIELDS = ['path', 'origins', 'behind_proxy', 'engine'];
 
 /** Settings that many sections have alike. They are listed once, and those sections link to them. */
 interface SharedTable {
@@ -59,6 +61,11 @@ export function settingsPage(): string {
       facts: factsOf('[mqtt.tcp]').filter((fact) => !['enabled', 'port'].includes(nameOf(fact))),
     },
     {
+      title: 'WebSocket settings',
+      intro: 'Every WebSocket listener has these settings.',
+      facts: factsOf('[mqtt.ws]').filter((fact) => WEBSOCKET_FIELDS.includes(nameOf(fact))),
+    },
+    {
       title: 'TLS settings',
       intro: 'Every listener with TLS has these settings.',
       facts: factsOf('[mqtt.tls]').filter((fact) => nameOf(fact) in TLS_FIELDS),
@@ -78,7 +85,7 @@ function sectionText(facts: readonly SettingFact[], shared: readonly SharedTable
   let rest = facts;
   const links: string[] = [];
   for (const table of shared) {
-    const rows = new Set(table.facts.map(rowOf));
+    const rows = new Set(table.facts.map((fact) => rowOf(fact)));
     const same = rest.filter((fact) => rows.has(rowOf(fact)));
     if (same.length < 2) continue; // A link would be longer than the row.
     rest = rest.filter((fact) => !same.includes(fact));
@@ -96,14 +103,36 @@ function sectionOf(path: string): string {
   return table === '' ? 'At the top of the file' : `[${table}]`;
 }
 
+/** Lists a secret and its file in one row, and names the types of a table once for the consecutive rows that belong to them. */
 function tableOf(facts: readonly SettingFact[]): string {
-  return `${TABLE_HEAD}${facts.map(rowOf).join('')}`;
+  let text = TABLE_HEAD;
+  let types = '';
+  for (const fact of facts) {
+    if (facts.some((secret) => isFileOf(fact, secret))) continue;
+    if (fact.types.join(', ') !== types) {
+      types = fact.types.join(', ');
+      text += `| **For ${types === '' ? 'all types' : types}** | | | |\n`;
+    }
+    const file = facts.find((other) => isFileOf(other, fact));
+    text += rowOf(fact, file);
+  }
+  return text;
 }
 
-function rowOf(fact: SettingFact): string {
-  const types = fact.types.length === 0 ? '' : ` Only for ${fact.types.join(', ')}.`;
+function isFileOf(file: SettingFact, secret: SettingFact): boolean {
+  const isAlike = file.change === secret.change && file.types.join() === secret.types.join();
+  return isAlike && file.path === `${secret.path}_file` && file.meaning.startsWith('File that contains the value of');
+}
+
+function rowOf(fact: SettingFact, file?: SettingFact): string {
+  const names = (file === undefined ? [fact] : [fact, file]).map((each) => `\`${nameOf(each)}\``).join(', ');
   const usual = fact.defaults.length === 0 ? 'required' : fact.defaults.map(code).join(' ');
-  return `| \`${nameOf(fact)}\` | ${cell(fact.form)} | ${usual} | ${fact.change} | ${cell(fact.meaning)}.${types} |\n`;
+  return `| ${names}${changeMarkOf(fact)} | ${cell(fact.form)} | ${usual} | ${cell(fact.meaning)}. |\n`;
+}
+
+function changeMarkOf({ change }: SettingFact): string {
+  if (change === AT_ONCE) return '';
+  return change === AFTER_RESTART ? ' *(restart)*' : ` *(${change.replace(`${AT_ONCE}, up to`, 'restart above')})*`;
 }
 
 /** Returns the name of a setting within its section. */
