@@ -24,7 +24,7 @@ import { Shell } from './shell.js';
 /** Commands that are not run here, and why. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['npm pack\nnpm install --global ./robustmq-*.tgz', '.ci/installed does it, into a folder of its own'],
-  ['connect-mirror-maker.sh mirror.properties', 'needs Apache Kafka; docs/test-reports.md says with which version it was tried'],
+  ['connect-mirror-maker.sh mirror.properties', 'needs Apache Kafka; test/reports.md says with which version it was tried'],
   ['kafka-consumer-groups.sh --bootstrap-server new.example:9092 --describe --all-groups', 'needs the groups that MirrorMaker copied'],
   ['rabbitmqctl export_definitions definitions.json', 'needs RabbitMQ; old-brokers.ts provides such a file'],
   ['robust-server demo-cluster', 'test/cluster/demo.slow.test.ts runs it, on free ports'],

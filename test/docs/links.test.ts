@@ -13,7 +13,8 @@ function allPages(): string[] {
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.md'))
       .map((name) => join(folder, name));
-  return ['README.md', 'test/README.md', ...['docs', 'src', 'bench'].flatMap(ofFolder)];
+  const ofTests = ['test/README.md', 'test/reports.md', 'test/protocols/mqtt/statements/README.md'];
+  return ['README.md', ...ofTests, ...['docs', 'src', 'bench'].flatMap(ofFolder)];
 }
 
 function manualPages(): string[] {

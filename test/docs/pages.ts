@@ -18,7 +18,7 @@ export const PAGES: readonly { readonly path: string; readonly text: () => strin
   { path: 'docs/alarms.md', text: alarmsPage },
   { path: 'docs/errors.md', text: errorsPage },
   { path: 'docs/ports.md', text: portsPage },
-  { path: 'docs/mqtt-statements.md', text: () => statementsPage(ROOT) },
+  { path: 'test/protocols/mqtt/statements/README.md', text: () => statementsPage(ROOT) },
 ];
 
 function findRoot(): string {

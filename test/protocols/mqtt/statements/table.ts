@@ -5,7 +5,7 @@ import { MQTT_5 } from './mqtt-5.js';
 import type { SpecificationName, Statement } from './statement.js';
 import { titlesIn } from './titles.js';
 
-/* Generates docs/mqtt-statements.md from the registers and the titles of the tests. */
+/* Generates README.md of this folder from the registers and the titles of the tests. */
 
 export const REGISTERS: Readonly<Record<SpecificationName, readonly Statement[]>> = { '5.0': MQTT_5, '3.1.1': MQTT_3_1_1 };
 
@@ -15,7 +15,8 @@ const HEAD = `# MQTT statements
 <!-- Made from test/protocols/mqtt by \`npm run docs\`: change it there. -->
 
 These are the numbered statements of the MQTT specifications that apply to a server, each with the test files that prove it.
-\`npm test -- mqtt/conformance\` runs them. [MQTT in detail](mqtt.md) describes what the specifications leave open.
+\`npm test -- mqtt/conformance\` runs them.
+[MQTT in detail](../../../../docs/mqtt.md) describes what the specifications leave open.
 `;
 
 /** Files whose tests prove a statement, by version and number: `5.0 MQTT-3.1.2-3`. */
