@@ -184,12 +184,16 @@ test('cluster answers: one node exports the metrics of streams for the whole clu
 test('cluster answers: a quota that holds for each node is compared with the busiest node', async (context) => {
   const { views, members } = await fakeMembers(context);
   views.isFormed = false;
-  await members[0].ask(TENANTS.put, { name: 'plant', quotas: { sessions: 9, storageBytes: 99 } });
+  await members[0].ask(TENANTS.put, { name: 'plant', quotas: { sessions: 9, retained: 99, storageBytes: 99 } });
   views.isFormed = true;
   const rates = { messagesPerSecond: 0, bytesPerSecond: 0 };
-  views.reply = () => [{ ...rates, connections: 1, sessions: 1, subscriptions: 0, retained: 0, storageBytes: 1 }];
+  views.reply = () => [{ ...rates, connections: 1, sessions: 1, subscriptions: 0, retained: 1, storageBytes: 1 }];
   const [{ usage }] = (await members[0].ask(TENANT_USAGE_LIST, { tenant: 'plant' })).items;
-  assert.deepEqual([usage.sessions, usage.connections, usage.storageBytes], [4, 10, 10], 'n1 has two fronts and two lanes');
+  assert.deepEqual(
+    [usage.sessions, usage.connections, usage.retained, usage.storageBytes],
+    [4, 10, 10, 10],
+    'n1 has two fronts and two lanes',
+  );
 });
 
 test('cluster-lanes: nodes, leaders, lag and the progress of new copies', async (context) => {

@@ -5,6 +5,9 @@ import type { ShardUsage } from '../../../../broker/operator/consumers/tenant-us
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { listOf } from './resource-answers.js';
 
+/** These quotas hold for all nodes together. Any other is reached when one node reaches it. */
+const CLUSTER_WIDE_QUOTAS: readonly (keyof ShardUsage)[] = ['storageBytes', 'retained'];
+
 /** One question to each shard, which scans its connections and sessions in several turns. */
 export async function listTenantUsage(node: AskedNode, ask: ResourceListAsk): Promise<Page<TenantUsageRow>> {
   const { items: tenants, next } = listOf(node, 'tenant', ask);
@@ -15,8 +18,7 @@ export async function listTenantUsage(node: AskedNode, ask: ResourceListAsk): Pr
   for (const { tenant } of node.streams.all) streams.set(tenant, (streams.get(tenant) ?? 0) + 1);
   const items = tenants.map(({ name, quotas, comment, revision }, at): TenantUsageRow => {
     const sumOf = (field: keyof ShardUsage): number => {
-      // In a cluster only the storage quota holds for all nodes together. Any other is reached when one node reaches it.
-      const isPerNode = quotas[field] > 0 && field !== 'storageBytes';
+      const isPerNode = quotas[field] > 0 && !CLUSTER_WIDE_QUOTAS.includes(field);
       const sums = new Map<string | undefined, number>();
       for (const [index, [, usages]] of bodies.entries()) {
         const key = isPerNode ? nodeNames[index] : undefined;
