@@ -74,6 +74,7 @@ const LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
 /** Tests of a whole broker: they mirror no room. */
 const OF_THE_WHOLE = [
   'bench',
+  'churn',
   'clients',
   'cluster',
   'connectors/suite',
@@ -82,6 +83,7 @@ const OF_THE_WHOLE = [
   'protocols/line',
   'protocols/mqtt/conformance',
   'protocols/mqtt/statements',
+  'rehearsal',
   'resilience',
   'simulation',
 ];
@@ -99,6 +101,9 @@ const ENTRIES = [
   'bench/micro/run.ts',
   'bench/micro/topic-trie-memory.ts',
 ];
+
+/** The programs that bin/testing/long-parts.js starts. */
+const LONG_PART_PROGRAMS = ['test/churn/run.ts', 'test/rehearsal/run.ts'];
 
 /** How many files of the broker other than `ports.ts` the first protocols import. The numbers may only fall; a new protocol has none. */
 const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 18, 'protocols/mqtt': 47 };
@@ -280,7 +285,7 @@ test('tidy: every file is reached from an entry', () => {
     ),
     'no longer waiting: take it off the list',
   );
-  for (const { path } of SOURCES) if (path.endsWith('.test.ts')) walk(path);
+  for (const { path } of SOURCES) if (path.endsWith('.test.ts') || LONG_PART_PROGRAMS.includes(path)) walk(path);
   expectNone(
     SOURCES.map(({ path }) => path).filter((path) => path.startsWith('test/') && !reached.has(path)),
     'no test uses it',

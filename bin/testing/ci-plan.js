@@ -31,6 +31,8 @@ const { isQuick, isSlow, QUICK_TESTS, readWeights } = require('./weights.js');
  * @property {string[]} chosen a line for each job, with its cost and the reason for it.
  * @property {string[]} leftOut the names of the jobs of the full run that the gate leaves out.
  * @property {boolean} [repeats]
+ * @property {number} [limitMs] the time for a job, if it is not the usual one.
+ * @property {boolean} [showsOutput] whether jobs that pass print their output too.
  */
 
 /** Archives come from outside the repository, so a check may lack a weight. */
@@ -87,7 +89,8 @@ function chooseParts({ isFull, names, seed, version }, costs, graph) {
 /** @param {string} part @param {string[]} names @param {ImportGraph} graph @returns {CiPlan} */
 function planLongPart(part, names, graph) {
   if (!Object.hasOwn(LONG_PARTS, part)) throw new Error(`--long takes one of: ${Object.keys(LONG_PARTS).join(', ')}.`);
-  const all = LONG_PARTS[part].jobs();
+  const { jobs: jobsOfPart, repeats, ...options } = LONG_PARTS[part];
+  const all = jobsOfPart();
   const wanted = names.length === 0 ? all.map(idOf) : named(all.map(idOf), names);
   const jobs = all.filter((job) => wanted.includes(idOf(job)));
   return {
@@ -95,7 +98,8 @@ function planLongPart(part, names, graph) {
     summary: [`The long part "${part}"`],
     chosen: wanted,
     leftOut: [],
-    repeats: LONG_PARTS[part].repeats && names.length === 0,
+    repeats: repeats && names.length === 0,
+    ...options,
   };
 }
 

@@ -36,11 +36,11 @@ async function runCi(words, seed) {
   const { values, positionals: names } = parseArgs({ args: words, options: OPTIONS, allowPositionals: true });
   const { full: isFull, long: longPart, record: isRecording } = values;
   if (longPart !== undefined && (isFull || isRecording)) throw new Error('--long cannot be combined with --full or --record.');
-  const timeoutMs = Number(values['test-timeout'] ?? (longPart === undefined ? FILE_MS_MAX : LONG_PART_MS));
-  if (!(timeoutMs > 0)) throw new Error('--test-timeout takes a number of milliseconds.');
   const { version } = JSON.parse(fs.readFileSync(path.join(ROOT, 'package.json'), 'utf8'));
   const graph = new ImportGraph();
   const plan = planRun({ isFull, longPart, isRecording, names, seed, version }, graph);
+  const timeoutMs = Number(values['test-timeout'] ?? (longPart === undefined ? FILE_MS_MAX : (plan.limitMs ?? LONG_PART_MS)));
+  if (!(timeoutMs > 0)) throw new Error('--test-timeout takes a number of milliseconds.');
   if (values.tools) {
     print(toolsOf(plan.jobs, graph).join(' '));
     return 0;
@@ -57,7 +57,7 @@ async function runCi(words, seed) {
       job.name.startsWith('failed seed ') || job.files.length === 0 ? [job.name] : job.files.filter((file) => file.endsWith('.test.ts'));
     return `TEST_SEED=${job.environment?.TEST_SEED ?? seed} ${program} ${jobNames.map((name) => `'${name}'`).join(' ')}`;
   };
-  const report = new Report({ isDetailed: false, allowedSkips: readAllowedSkips(), commandOf, print });
+  const report = new Report({ isDetailed: plan.showsOutput ?? false, allowedSkips: readAllowedSkips(), commandOf, print });
   const endMs = performance.now() + LONG_PART_MS;
   let { jobs } = plan;
   for (let round = 1; jobs.length > 0; round += 1) {

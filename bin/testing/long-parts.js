@@ -36,7 +36,7 @@ function testsWith(sizes) {
 
 /**
  * A part that repeats plays its jobs again with new seeds, until its time ends.
- * @type {Record<string, { jobs: () => Job[], repeats?: true }>}
+ * @type {Record<string, { jobs: () => Job[], repeats?: true, limitMs?: number, showsOutput?: true }>}
  */
 const LONG_PARTS = {
   packages: { jobs: wholePackageChecks },
@@ -48,6 +48,15 @@ const LONG_PARTS = {
   },
   sanitizers: { jobs: () => [check('sanitizers', 'npm run test:sanitize', 'alone')] },
   interop: { jobs: () => [check('clients in other languages', 'npm run interop', 'alone')] },
+  rehearsal: {
+    showsOutput: true,
+    jobs: () => [check('rehearsal', '.ci/rehearsal "$CLUSTER_OLD_BUILD" "$CLIENTS_PYTHON" "$ROCKETMQ_JARS"', 'alone')],
+  },
+  churn: {
+    showsOutput: true,
+    limitMs: 70 * 60_000,
+    jobs: () => [check('an hour of churn', 'node dist/test/churn/run.js "$CLIENTS_PYTHON"', 'alone')],
+  },
   seeds: {
     repeats: true,
     jobs: () => [

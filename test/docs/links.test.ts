@@ -13,7 +13,7 @@ function allPages(): string[] {
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.md'))
       .map((name) => join(folder, name));
-  const ofTests = ['test/README.md', 'test/reports.md', 'test/protocols/mqtt/statements/README.md'];
+  const ofTests = ['test/README.md', 'test/reports.md', 'test/rehearsal/README.md', 'test/protocols/mqtt/statements/README.md'];
   return ['README.md', ...ofTests, ...['docs', 'src', 'bench'].flatMap(ofFolder)];
 }
 

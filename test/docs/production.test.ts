@@ -12,8 +12,9 @@ import { ROOT } from './pages.js';
 
 const SETTINGS = readFileSync(join(ROOT, 'config/production.toml'), 'utf8');
 
-test('production settings: the checklist shows the file as it is', () => {
-  assert.equal(blocksOf('docs/production.md').find(({ language }) => language === 'toml')?.text, SETTINGS);
+test('production settings: the checklist shows the files as they are', () => {
+  const shown = blocksOf('docs/production.md').flatMap(({ language, text }) => (language === 'toml' ? [text] : []));
+  assert.deepEqual(shown, [SETTINGS, readFileSync(join(ROOT, 'config/production-cluster.toml'), 'utf8')]);
 });
 
 test('production settings: with a certificate beside the file, robust-server check finds no problem and no warning', {
