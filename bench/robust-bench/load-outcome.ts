@@ -1,8 +1,9 @@
+import type { GeneratorVerdict } from './generator-limit.js';
 import type { LatencySummary } from './latency-cells.js';
 import type { LoadPlan } from './load-plan.js';
 
 /** What one run of a load measured. Rates are per second of the measured window; times are microseconds. */
-export interface LoadOutcome {
+export interface LoadOutcome extends GeneratorVerdict {
   readonly connected: number;
   readonly connectFailed: number;
   /** Connections that the broker ended during the load. */
@@ -31,7 +32,7 @@ export interface LoadOutcome {
   readonly deliver: LatencySummary;
   readonly acknowledge: LatencySummary;
   readonly lag: LatencySummary;
-  /** CPU seconds of this program per second: close to the number of its threads means that it is the bottleneck. */
+  /** CPU seconds of this program per second, over all its threads. */
   readonly generatorCores: number;
   /** Null without --pid. */
   readonly broker: BrokerUse | null;
@@ -55,6 +56,8 @@ export interface BrokerUse {
   readonly residentMib: number;
   /** Growth while the clients connected, per client. */
   readonly kibPerConnection: number;
+  /** CPU microseconds while the clients connected, per client. */
+  readonly cpuUsPerConnection: number;
 }
 
 /** What was not as it has to be; empty if the run is sound. QoS 0 may lose messages (MQTT 5 §4.3.1). */

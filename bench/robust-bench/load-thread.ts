@@ -73,6 +73,7 @@ export class LoadThread {
   #startUs = 0; // Of the load, on the clock of all threads.
   #open = 0; // Connections that have not reported `closed`.
   #ticks = 0;
+  #spinningSinceUs = -1; // The start of the last turn if it found nothing to do and another follows at once; otherwise -1.
   #tick: NodeJS.Timeout | undefined;
   #linger: NodeJS.Timeout | undefined;
   #wakeUp: NodeJS.Timeout | undefined; // Until the next message is due.
@@ -152,6 +153,7 @@ export class LoadThread {
     const nowUs = this.#clock.now();
     const loadUs = nowUs - this.#startUs;
     const { rows, arena } = this.#transport;
+    this.#spinningSinceUs = -1;
     this.#subscribers?.beginTurn(arena);
     for (let row = 0; row < rowCount; row++) this.#onRow(rows, row * ROW_INTS, nowUs, loadUs);
     this.#subscribers?.endTurn(loadUs);
@@ -305,8 +307,13 @@ export class LoadThread {
   /** A turn of our own. */
   #pumpAlone(): void {
     if (this.#phase !== 'running') return;
-    this.#pump(this.#clock.now() - this.#startUs);
+    const nowUs = this.#clock.now();
+    const { counters } = this.#tally;
+    const sentBefore = counters[TALLY.sent];
+    if (this.#spinningSinceUs >= 0) this.#tally.add(TALLY.spinUs, nowUs - this.#spinningSinceUs);
+    this.#pump(nowUs - this.#startUs);
     this.#transport.submit();
+    this.#spinningSinceUs = this.#immediate !== undefined && counters[TALLY.sent] === sentBefore ? nowUs : -1;
   }
 
   #isPublisher(client: number): boolean {

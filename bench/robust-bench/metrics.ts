@@ -6,7 +6,7 @@ export interface Metric {
   readonly key: string;
   readonly label: string;
   /** '' for counts. */
-  readonly unit: '/s' | 'us' | 'MiB/s' | 'MiB' | 'KiB' | 's' | 'cores' | '';
+  readonly unit: '/s' | 'us' | 'MiB/s' | 'MiB' | 'KiB' | 's' | 'cores' | '%' | '';
   readonly better: 'more' | 'less' | 'neither';
   /** Null where it was not measured. */
   readonly read: (outcome: LoadOutcome) => number | null;
@@ -69,7 +69,27 @@ const METRICS: readonly (readonly [Role, Metric])[] = [
       read: (o) => o.broker?.kibPerConnection ?? null,
     },
   ],
+  [
+    'connections',
+    {
+      key: 'broker_cpu_us_per_connection',
+      label: 'broker CPU per connect',
+      unit: 'us',
+      better: 'less',
+      read: (o) => o.broker?.cpuUsPerConnection ?? null,
+    },
+  ],
   ['always', { key: 'generator_cores', label: 'generator CPU', unit: 'cores', better: 'neither', read: (o) => o.generatorCores }],
+  [
+    'always',
+    {
+      key: 'generator_busy_percent',
+      label: 'busiest generator thread',
+      unit: '%',
+      better: 'neither',
+      read: (o) => o.generatorBusyShare * 100,
+    },
+  ],
 ];
 
 /** The rows that say something about a plan. */
@@ -92,10 +112,12 @@ export function metricsOf(plan: LoadPlan): Metric[] {
 
 /** The median over the rounds; null where no round measured it. */
 export function medianOf(metric: Metric, rounds: readonly LoadOutcome[]): number | null {
-  const values = rounds
-    .map((round) => metric.read(round))
-    .filter((value) => value !== null)
-    .sort((a, b) => a - b);
+  return medianOfValues(rounds.map((round) => metric.read(round)));
+}
+
+/** Returns the median of the values that are not null, or null if there is none. */
+export function medianOfValues(measured: readonly (number | null)[]): number | null {
+  const values = measured.filter((value) => value !== null).sort((a, b) => a - b);
   if (values.length === 0) return null;
   const middle = values.length >> 1;
   return values.length % 2 === 1 ? values[middle] : (values[middle - 1] + values[middle]) / 2;

@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 import colors from 'picocolors';
+import { caveatOfRatio, limitOfRounds } from './generator-limit.js';
 import { faultsOf, type LoadOutcome } from './load-outcome.js';
 import { type LoadPlan, sourcesOf, type Target } from './load-plan.js';
 import { describeMachine } from './machine.js';
@@ -38,13 +39,21 @@ export function formatTable(plan: LoadPlan, series: readonly Series[]): string {
     const medians = series.map((each) => medianOf(metric, each.rounds));
     if (medians.every((median) => median === null)) continue;
     const label = metric.unit === '' ? metric.label : `${metric.label} (${metric.unit})`;
-    table.push([label, ...medians.map(formatNumber), ...(other === undefined ? [] : [formatRatio(metric, medians[0], medians[1])])]);
+    const ratio = other === undefined ? [] : [formatRatio(metric, medians[0], medians[1], caveatOf(ours, other))];
+    table.push([label, ...medians.map(formatNumber), ...ratio]);
     if (ours.shards !== undefined && series.length > 1 && GROWTH_METRICS.includes(metric.key))
-      table.push([`  relative to ${nameOf(ours)}`, ...medians.map((median) => formatRatio(metric, median, medians[0]))]);
+      table.push([
+        `  relative to ${nameOf(ours)}`,
+        ...medians.map((median, at) => formatRatio(metric, median, medians[0], at === 0 ? null : caveatOf(series[at], ours))),
+      ]);
   }
   const lines = [headline(plan), table.toString()];
   if (ours.rounds.length > 1)
     lines.push(`Medians of ${ours.rounds.length} rounds${other === undefined ? '' : ', brokers in turn; ratio = first / second'}.`);
+  const caveat = other === undefined ? null : caveatOf(ours, other);
+  if (caveat !== null) lines.push(colors.yellow(`* ${caveat}`));
+  else if (series.slice(1).some((each) => caveatOf(each, ours) !== null))
+    lines.push(colors.yellow('* The load generator was the limit on one side or both, so the ratio says little.'));
   const machine = describeMachine();
   lines.push(`${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}, Node ${machine.node}`);
   if (series.some(({ shards }) => shards !== undefined && shards + plan.threads > machine.cores))
@@ -65,6 +74,7 @@ export function formatJson(plan: LoadPlan, series: readonly Series[]): string {
           ratios: Object.fromEntries(
             metrics.map((metric) => [metric.key, ratioOf(medianOf(metric, series[0].rounds), medianOf(metric, series[1].rounds))]),
           ),
+          ratioCaveat: caveatOf(series[0], series[1]),
         };
   // Credentials of a broker have no business in a file of results.
   const { username: _username, password: _password, ...shown } = plan;
@@ -76,6 +86,7 @@ export function formatJson(plan: LoadPlan, series: readonly Series[]): string {
       shards: each.shards,
       median: medians(each),
       faults: each.rounds.flatMap((round) => faultsOf(round, plan)),
+      generatorLimit: limitOfRounds(each.rounds),
       rounds: each.rounds,
     })),
     ...ratios,
@@ -84,7 +95,7 @@ export function formatJson(plan: LoadPlan, series: readonly Series[]): string {
 }
 
 /** Keys as in the settings and the metrics: `received_per_second`. */
-function withSnakeKeys(value: unknown): unknown {
+export function withSnakeKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withSnakeKeys);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
@@ -136,23 +147,28 @@ function verdictLines(plan: LoadPlan, series: Series): string[] {
   for (const { fleet } of series.rounds) {
     if (fleet?.cleanupFailure) lines.push(colors.yellow(`${name}: sessions or retained messages may remain: ${fleet.cleanupFailure}`));
   }
-  // With a rate the generator spins until the next message is due: being busy says nothing, being late does.
-  if (plan.rate > 0 && series.rounds.some((round) => round.lag.p99 > LAG_US_MAX)) {
+  const limit = limitOfRounds(series.rounds);
+  if (limit !== null) {
+    lines.push(colors.yellow(`${name}: ${limit} Try --threads.`));
+  } else if (plan.rate > 0 && series.rounds.some((round) => round.lag.p99 > LAG_US_MAX)) {
     lines.push(colors.yellow(`${name}: messages left late; part of the latency is the generator's. Try --threads, or a quieter machine.`));
-  } else if (plan.rate === 0 && series.rounds.some((round) => round.generatorCores > 0.95 * plan.threads)) {
-    lines.push(colors.yellow(`${name}: the load generator was busy all the time; the broker may be faster than this. Try --threads.`));
   }
   return lines;
 }
 
-function ratioOf(ours: number | null, other: number | null): number | null {
+function caveatOf(first: Series, second: Series): string | null {
+  return caveatOfRatio(limitOfRounds(first.rounds) !== null, limitOfRounds(second.rounds) !== null);
+}
+
+export function ratioOf(ours: number | null, other: number | null): number | null {
   return ours === null || other === null || other === 0 ? null : ours / other;
 }
 
-function formatRatio(metric: Metric, ours: number | null, other: number | null): string {
+function formatRatio(metric: Metric, ours: number | null, other: number | null, caveat: string | null): string {
   const ratio = ratioOf(ours, other);
   if (ratio === null) return '';
   const text = `${ratio.toFixed(2)}x`;
+  if (caveat !== null && metric.better === 'more') return colors.yellow(`${text}*`);
   if (metric.better === 'neither' || ratio === 1) return text;
   return ratio > 1 === (metric.better === 'more') ? colors.green(text) : colors.red(text);
 }

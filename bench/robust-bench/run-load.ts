@@ -4,6 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { BrokerProcess } from './broker-process.js';
 import type { DialFailure } from './dialer.js';
+import { busyShareOf, type GeneratorVerdict, judgeGenerator, type ThreadTime, withWaiting } from './generator-limit.js';
 import { summarizeLatency } from './latency-cells.js';
 import type { FromLoadThread, LoadHandOver, ToLoadThread } from './load-messages.js';
 import type { BrokerUse, LoadOutcome } from './load-outcome.js';
@@ -42,6 +43,15 @@ interface Snapshot {
   readonly sent: number;
   readonly received: number;
   readonly bytesReceived: number;
+  readonly threads: readonly ThreadTime[];
+}
+
+/** What was measured while the clients connected. */
+interface Connecting {
+  readonly seconds: number;
+  readonly brokerKib: number;
+  readonly brokerCpuSeconds: number;
+  readonly busyShares: readonly number[];
 }
 
 /** Runs one load against one broker, from the first connection to the last message. */
@@ -132,15 +142,19 @@ class LoadRun {
 
   async measure(): Promise<LoadOutcome> {
     const kibBefore = this.#broker?.residentKib() ?? 0;
+    const cpuSecondsBefore = this.#broker?.cpuSeconds() ?? 0;
     const dialedFromUs = this.#clock.now();
     const stopLive = this.#liveLines();
     try {
-      const connectSeconds = await this.#connectAll(dialedFromUs);
-      const kibConnected = this.#broker?.residentKib() ?? 0;
+      const connecting: Connecting = {
+        seconds: await this.#connectAll(dialedFromUs),
+        brokerKib: (this.#broker?.residentKib() ?? 0) - kibBefore,
+        brokerCpuSeconds: (this.#broker?.cpuSeconds() ?? 0) - cpuSecondsBefore,
+        busyShares: this.#threadTimes().map((time) => busyShareOf({ active: 0, idle: 0 }, time)),
+      };
       const [from, to] = await this.#load();
       await this.#drain();
-      const clients = this.total(TALLY.ready);
-      return this.#outcome(from, to, connectSeconds, clients === 0 ? 0 : (kibConnected - kibBefore) / clients);
+      return this.#outcome(from, to, connecting);
     } finally {
       stopLive();
     }
@@ -229,7 +243,7 @@ class LoadRun {
     }
   }
 
-  #outcome(from: Snapshot, to: Snapshot, connectSeconds: number, kibPerConnection: number): LoadOutcome {
+  #outcome(from: Snapshot, to: Snapshot, connecting: Connecting): LoadOutcome {
     const seconds = this.#plan.durationMs / 1_000;
     const sampledSeconds = (to.atUs - from.atUs) / 1e6;
     const total = (counter: number): number => this.total(counter);
@@ -240,8 +254,8 @@ class LoadRun {
       connected: total(TALLY.ready),
       connectFailed: total(TALLY.connectFailed),
       dropped: total(TALLY.dropped),
-      connectSeconds,
-      connectsPerSecond: total(TALLY.ready) / connectSeconds,
+      connectSeconds: connecting.seconds,
+      connectsPerSecond: total(TALLY.ready) / connecting.seconds,
       sentPerSecond: total(TALLY.windowSent) / seconds,
       ackedPerSecond: total(TALLY.windowAcked) / seconds,
       receivedPerSecond: total(TALLY.windowReceived) / seconds,
@@ -262,19 +276,30 @@ class LoadRun {
       acknowledge: latency('acknowledgeLatency'),
       lag: latency('lag'),
       generatorCores: (to.ownCpuSeconds - from.ownCpuSeconds) / sampledSeconds,
-      broker: this.#brokerUse(from, to, kibPerConnection),
+      ...this.#judgeGenerator(from, to, connecting),
+      broker: this.#brokerUse(from, to, connecting),
     };
   }
 
-  #brokerUse(from: Snapshot, to: Snapshot, kibPerConnection: number): BrokerUse | null {
+  /** The rate of `conn` is that of its connects, which are over when the measured window begins. */
+  #judgeGenerator(from: Snapshot, to: Snapshot, connecting: Connecting): GeneratorVerdict {
+    const { scenario, connectRate, rate, durationMs } = this.#plan;
+    if (scenario === 'conn') return judgeGenerator(connecting.busyShares, connectRate, this.total(TALLY.ready) / connecting.seconds);
+    const busyShares = to.threads.map((time, thread) => busyShareOf(from.threads[thread], time));
+    return judgeGenerator(busyShares, rate, this.total(TALLY.windowSent) / (durationMs / 1_000));
+  }
+
+  #brokerUse(from: Snapshot, to: Snapshot, connecting: Connecting): BrokerUse | null {
     if (this.#broker === null) return null;
     const cpuSeconds = to.brokerCpuSeconds - from.brokerCpuSeconds;
+    const clients = Math.max(1, this.total(TALLY.ready));
     const messages = this.#plan.subscribers > 0 ? to.received - from.received : to.sent - from.sent;
     return {
       cores: cpuSeconds / ((to.atUs - from.atUs) / 1e6),
       cpuUsPerMessage: messages === 0 ? 0 : (cpuSeconds * 1e6) / messages,
       residentMib: this.#broker.residentKib() / 1024,
-      kibPerConnection,
+      kibPerConnection: connecting.brokerKib / clients,
+      cpuUsPerConnection: (connecting.brokerCpuSeconds * 1e6) / clients,
     };
   }
 
@@ -293,7 +318,14 @@ class LoadRun {
       sent: this.total(TALLY.sent),
       received: this.total(TALLY.received) + this.total(TALLY.foreign),
       bytesReceived: this.total(TALLY.bytesReceived),
+      threads: this.#threadTimes(),
     };
+  }
+
+  #threadTimes(): ThreadTime[] {
+    return this.#workers.map((worker, thread) =>
+      withWaiting(worker.performance.eventLoopUtilization(), this.#tallies[thread].counters[TALLY.spinUs] / 1_000),
+    );
   }
 
   total(counter: number): number {

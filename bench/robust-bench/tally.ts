@@ -39,8 +39,10 @@ export const TALLY = {
   churnRefused: 18,
   /** Publishers that have sent their last message. */
   finished: 19,
+  /** Microseconds in which the thread only turned its event loop, waiting for the next message that is due. */
+  spinUs: 20,
 } as const;
-const TALLY_CELLS = 20;
+const TALLY_CELLS = 21;
 
 const TALLY_BYTES = TALLY_CELLS * 8;
 const MEMORY_BYTES = TALLY_BYTES + 4 * LATENCY_BYTES;

@@ -36,6 +36,8 @@ function outcomeWith(changes: Partial<LoadOutcome>): LoadOutcome {
     acknowledge: NO_LATENCY,
     lag: NO_LATENCY,
     generatorCores: 0.5,
+    generatorBusyShare: 0.5,
+    generatorLimit: null,
     broker: null,
     ...changes,
   };

@@ -33,6 +33,7 @@ export class LoadTally {
   /** Came again, or before one that was sent earlier. */
   disordered = 0;
   /** Within the measured time. */
+  windowSent = 0;
   windowConfirmed = 0;
   windowReceived = 0;
   readonly confirm: LatencyCells = new LatencyCells(new SharedArrayBuffer(LATENCY_BYTES), 0);

@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 import colors from 'picocolors';
+import { type GeneratorVerdict, judgeGenerator } from '../generator-limit.js';
 import { type CpuUse, NO_LINES } from '../kafka/kafka-report.js';
 import { type LatencySummary, summarizeLatency } from '../latency-cells.js';
 import { describeMachine } from '../machine.js';
@@ -7,7 +8,7 @@ import { formatNumber } from '../report.js';
 import type { ConfirmedPlan, LoadTally } from './plan.js';
 
 /** What one load measured. Rates are those of the measured time, and latencies are microseconds. */
-export interface ConfirmedOutcome {
+export interface ConfirmedOutcome extends GeneratorVerdict {
   readonly confirmedPerSecond: number;
   readonly consumedPerSecond: number;
   readonly confirm: LatencySummary | null;
@@ -48,6 +49,7 @@ export function outcomeOf(
     confirm: plan.producers > 0 ? summarizeLatency([tally.confirm]) : null,
     deliver: plan.producers > 0 && plan.consumers > 0 ? summarizeLatency([tally.deliver]) : null,
     generatorCores: cpu.own / seconds,
+    ...judgeGenerator([cpu.busyShare], plan.rate, tally.windowSent / seconds),
     brokerCores: cpu.broker === null ? null : cpu.broker / seconds,
     brokerCpuUsPerMessage: cpu.broker === null || messages === 0 ? null : (cpu.broker * 1e6) / messages,
     brokerKibPerIdleConnection: idleKib,
@@ -77,6 +79,7 @@ export function formatOutcome(protocol: string, queues: string, plan: ConfirmedP
   add('broker CPU per message (us)', outcome.brokerCpuUsPerMessage);
   add('broker memory per idle connection (KiB)', outcome.brokerKibPerIdleConnection);
   add('generator CPU (cores)', outcome.generatorCores);
+  add('busiest generator thread (%)', outcome.generatorBusyShare * 100);
   const { cpu, cores, kernel, node } = describeMachine();
   const { producers, consumers, size, rate, durationMs } = plan;
   const pace = rate === 0 ? 'as fast as it goes' : `${formatNumber(rate)} messages/s`;
@@ -86,7 +89,6 @@ export function formatOutcome(protocol: string, queues: string, plan: ConfirmedP
     `${cpu}, ${cores} cores, Linux ${kernel}, Node ${node}`,
     ...outcome.faults.map((fault) => colors.red(fault)),
   ];
-  if (outcome.generatorCores > 0.95)
-    lines.push(colors.yellow('The load generator was busy all the time; the broker may be faster than this.'));
+  if (outcome.generatorLimit !== null) lines.push(colors.yellow(outcome.generatorLimit));
   return lines.join('\n');
 }

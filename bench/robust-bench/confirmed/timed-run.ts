@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { BrokerProcess } from '../broker-process.js';
+import { busyShareOf, type ThreadTime } from '../generator-limit.js';
 import type { CpuUse } from '../kafka/kafka-report.js';
 import type { Screen } from '../run-series.js';
 import type { ConfirmedPlan } from './plan.js';
@@ -86,16 +87,18 @@ export class TimedRun<Plan extends ConfirmedPlan> {
     for (const producer of producers) producer.start();
     if (plan.rate > 0) this.#timers.push(setInterval(pump, 1));
     if (live !== null) this.#showProgress(live);
-    const readCpu = async (atMs: number): Promise<readonly [own: number, broker: number]> => {
+    const readCpu = async (atMs: number): Promise<readonly [own: number, broker: number, thread: ThreadTime]> => {
       await delay(Math.max(0, atMs - this.nowUs() / 1000), null, { signal: this.#signal });
       const { user, system } = process.cpuUsage();
-      return [(user + system) / 1e6, broker?.cpuSeconds() ?? 0];
+      return [(user + system) / 1e6, broker?.cpuSeconds() ?? 0, performance.eventLoopUtilization()];
     };
     const from = await readCpu(plan.warmupMs);
+    const sentBefore = this.tally.sent;
     const to = await readCpu(plan.warmupMs + plan.durationMs);
+    this.tally.windowSent = this.tally.sent - sentBefore;
     pump();
     await this.#drain();
-    return { own: to[0] - from[0], broker: broker === null ? null : to[1] - from[1] };
+    return { own: to[0] - from[0], broker: broker === null ? null : to[1] - from[1], busyShare: busyShareOf(from[2], to[2]) };
   }
 
   stopTimers(): void {

@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { EVENT, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_OFFSET, type Transport } from '../../../src/transport/ports.js';
+import { type ThreadTime, withWaiting } from '../generator-limit.js';
 import { MonotonicMicros } from '../monotonic-micros.js';
 import type { BenchTopic } from './bench-topic.js';
 import { type Consumer, ConsumerSet } from './consumer-set.js';
@@ -29,6 +30,7 @@ export class KafkaLoad {
   readonly #producerOf: number[] = [];
   readonly #consumerOf: (Consumer | undefined)[] = [];
   #startUs = 0;
+  #nappedMs = 0;
   #isEnding = false;
   #failure: unknown = null;
 
@@ -46,6 +48,10 @@ export class KafkaLoad {
 
   get connections(): number {
     return this.#roles.length;
+  }
+
+  threadTime(): ThreadTime {
+    return withWaiting(performance.eventLoopUtilization(), this.#nappedMs);
   }
 
   /** @param offsets where consumers begin, by partition. */
@@ -121,14 +127,20 @@ export class KafkaLoad {
   /** What is due without anything having arrived. */
   #pump(): void {
     if (this.#isEnding || this.#producers === null) return;
+    const sentBefore = this.tally.sent;
     const isOpen = this.#producers.pumpAll(this.#nowUs());
     this.#transport.submit();
-    if (isOpen && (this.#plan.rate > 0 || this.#plan.acks === 0)) setImmediate(() => this.#pumpAfterNap());
+    if (!isOpen) return;
+    // Without acknowledgements, a turn that sends nothing means that all sockets are full.
+    if (this.#plan.rate > 0 || (this.#plan.acks === 0 && this.tally.sent === sentBefore)) setImmediate(() => this.#pumpAfterNap());
+    else if (this.#plan.acks === 0) setImmediate(() => this.#pump());
   }
 
   /** Timers are too coarse for a rate, and a thread that spins keeps the kernel's work for the disk from its core: that would count as the broker's latency. */
   #pumpAfterNap(): void {
-    if (this.#plan.rate > 0) Atomics.wait(NOBODY_WAKES, 0, 0, NAP_MS);
+    const fromMs = performance.now();
+    Atomics.wait(NOBODY_WAKES, 0, 0, NAP_MS);
+    this.#nappedMs += performance.now() - fromMs;
     this.#pump();
   }
 

@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 import colors from 'picocolors';
+import { type GeneratorVerdict, judgeGenerator } from '../generator-limit.js';
 import { type LatencySummary, summarizeLatency } from '../latency-cells.js';
 import { describeMachine } from '../machine.js';
 import { formatNumber } from '../report.js';
@@ -7,7 +8,7 @@ import type { KafkaPlan } from './kafka-plan.js';
 import type { KafkaTally } from './kafka-tally.js';
 
 /** What one load measured. Rates are those of the measured time; latencies are microseconds. */
-export interface KafkaOutcome {
+export interface KafkaOutcome extends GeneratorVerdict {
   readonly connections: number;
   readonly requestsPerSecond: number;
   readonly producedPerSecond: number;
@@ -30,6 +31,8 @@ export interface KafkaOutcome {
 export interface CpuUse {
   readonly own: number;
   readonly broker: number | null;
+  /** The share of that time in which the generator's thread had work. */
+  readonly busyShare: number;
 }
 
 /** @param stored records that the log has more than before; null: nobody produced. */
@@ -47,6 +50,7 @@ export function outcomeOf(plan: KafkaPlan, tally: KafkaTally, connections: numbe
     acknowledge: plan.producers > 0 && plan.acks !== 0 ? summarizeLatency([tally.acknowledge]) : null,
     deliver: plan.producers > 0 && plan.consumers > 0 ? summarizeLatency([tally.deliver]) : null,
     generatorCores: cpu.own / seconds,
+    ...judgeGenerator([cpu.busyShare], plan.rate, records / seconds),
     brokerCores: cpu.broker === null ? null : cpu.broker / seconds,
     brokerCpuUsPerRecord: cpu.broker === null || records === 0 ? null : (cpu.broker * 1e6) / records,
     ...{ sent: tally.sent, acknowledged: tally.acknowledged, received: tally.received + tally.foreign },
@@ -103,15 +107,14 @@ export function formatOutcome(plan: KafkaPlan, outcome: KafkaOutcome): string {
   add('broker CPU (cores)', outcome.brokerCores);
   add('broker CPU per record (us)', outcome.brokerCpuUsPerRecord);
   add('generator CPU (cores)', outcome.generatorCores);
+  add('busiest generator thread (%)', outcome.generatorBusyShare * 100);
   const { cpu, cores, kernel, node } = describeMachine();
   return [
     colors.bold(headline(plan, outcome)),
     table.toString(),
     `${cpu}, ${cores} cores, Linux ${kernel}, Node ${node}`,
     ...outcome.faults.map((fault) => colors.red(fault)),
-    ...(plan.rate === 0 && outcome.generatorCores > 0.95
-      ? [colors.yellow('The load generator was busy all the time; the broker may be faster than this.')]
-      : []),
+    ...(outcome.generatorLimit === null ? [] : [colors.yellow(outcome.generatorLimit)]),
   ].join('\n');
 }
 

@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { NativeTransport } from '../../../src/transport/native/native-transport.js';
 import { NodeTransport } from '../../../src/transport/node/node-transport.js';
 import { BrokerProcess } from '../broker-process.js';
+import { busyShareOf, type ThreadTime } from '../generator-limit.js';
 import { nativeFault } from '../open-transport.js';
 import type { Screen } from '../run-series.js';
 import { BenchTopic } from './bench-topic.js';
@@ -41,13 +42,17 @@ export async function measureKafka(plan: KafkaPlan, screen: Pick<Screen, 'live'>
     await load.connect(plan.producers === 0 ? await topic.offsets('earliest') : before);
     timer = liveLines(load, screen);
     const broker = plan.pid === 0 ? null : new BrokerProcess(plan.pid);
-    const readings: { readonly own: number; readonly broker: number }[] = [];
+    const readings: { readonly own: number; readonly broker: number; readonly thread: ThreadTime }[] = [];
     await load.run(() => {
       const { user, system } = process.cpuUsage();
-      readings.push({ own: (user + system) / 1e6, broker: broker?.cpuSeconds() ?? 0 });
+      readings.push({ own: (user + system) / 1e6, broker: broker?.cpuSeconds() ?? 0, thread: load.threadTime() });
     }, signal);
     const [from, to] = readings;
-    const cpu = { own: to.own - from.own, broker: broker === null ? null : to.broker - from.broker };
+    const cpu = {
+      own: to.own - from.own,
+      broker: broker === null ? null : to.broker - from.broker,
+      busyShare: busyShareOf(from.thread, to.thread),
+    };
     const stored = plan.producers === 0 ? null : await storedSince(topic, before, load.tally.acknowledged);
     return outcomeOf(plan, load.tally, load.connections, cpu, stored);
   } finally {

@@ -1,4 +1,5 @@
 import { BrokerProcess } from '../broker-process.js';
+import { busyShareOf, type GeneratorVerdict, judgeGenerator } from '../generator-limit.js';
 import { LATENCY_BYTES, LATENCY_US_MAX, LatencyCells, type LatencySummary, summarizeLatency } from '../latency-cells.js';
 import type { Screen } from '../run-series.js';
 import { SleeperFleet } from './sleeper-fleet.js';
@@ -20,7 +21,7 @@ export interface SleepersRequest {
   readonly output: 'table' | 'json';
 }
 
-interface PhaseOutcome {
+interface PhaseOutcome extends GeneratorVerdict {
   readonly phase: Phase;
   /** The devices, states or commands that were completed. */
   readonly count: number;
@@ -63,6 +64,7 @@ async function runPhase(fleet: SleeperFleet, phase: Phase, broker: BrokerProcess
   const latencies = new LatencyCells(new SharedArrayBuffer(LATENCY_BYTES), 0);
   const beforeKib = broker?.anonymousKib() ?? 0;
   const startMs = performance.now();
+  const threadBefore = performance.eventLoopUtilization();
   let count = 0;
   const timer = setInterval(() => live?.(`${phase}: ${count} ${UNITS[phase]}`), 1000);
   try {
@@ -75,7 +77,8 @@ async function runPhase(fleet: SleeperFleet, phase: Phase, broker: BrokerProcess
   }
   const seconds = (performance.now() - startMs) / 1000;
   const memory = broker === null ? null : { beforeKib, afterKib: broker.anonymousKib() };
-  return { phase, count, seconds, perSecond: count / seconds, latencyUs: summarizeLatency([latencies]), memory };
+  const generator = judgeGenerator([busyShareOf(threadBefore, performance.eventLoopUtilization())], 0, count / seconds);
+  return { phase, count, seconds, perSecond: count / seconds, latencyUs: summarizeLatency([latencies]), memory, ...generator };
 }
 
 function tableOf({ phases, faults }: SleepersOutcome): string {
@@ -96,6 +99,7 @@ function tableOf({ phases, faults }: SleepersOutcome): string {
     const each = count === 0 ? '' : `, ${((afterKib - beforeKib) / count).toFixed(2)} KiB for each of ${count} ${UNITS[phase]}`;
     lines.push(`broker memory in ${phase}: ${span}${each}`);
   }
+  for (const { phase, generatorLimit } of phases) if (generatorLimit !== null) lines.push(`${phase}: ${generatorLimit}`);
   if (faults === null) return lines.join('\n');
   const { missing, duplicated, outOfOrder, unexpected, lostSessions } = faults;
   const commands = `${missing} missing, ${duplicated} duplicated, ${outOfOrder} out of order, ${unexpected} unexpected`;
