@@ -6,6 +6,7 @@ import { strictPem } from '../../src/base/pem-file.js';
 import { faultOfHost, plainHost } from '../../src/settings/hosts.js';
 import { SHARDS_MAX } from '../../src/settings/shards-default.js';
 import { ambiguityOfDuration } from '../../src/settings/units.js';
+import type { Scheme } from './fleet-loads.js';
 import type { CarrierChoice, Endpoint } from './load-plan.js';
 
 /* Values of the command line, from text to what a plan holds. Each throws what commander prints with the option's name. */
@@ -118,6 +119,23 @@ export function urlOf(text: string): Endpoint {
   if (scheme === 'mqtt') return { host, port };
   const path = url.pathname === '' || url.pathname === '/' ? PATH_DEFAULT : url.pathname;
   return { host, port, carrier: { scheme, hostName: host, path, ca: null, isInsecure: false } };
+}
+
+export function endpointOver(scheme: Scheme, host: string, port: number): Endpoint {
+  if (scheme === 'mqtt') return { host, port };
+  return { host, port, carrier: { scheme, hostName: host, path: PATH_DEFAULT, ca: null, isInsecure: false } };
+}
+
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
+}
+
+/**
+ * Like `trusting`, for the fleet loads over TLS. A broker that was started for a measurement has a development or self-signed
+ * certificate, so without `--ca` the certificate of a loopback address is not verified. Those of other hosts are.
+ */
+export function trustingLoopback<E extends Endpoint>(endpoint: E, ca: string | undefined, isInsecure: boolean): E {
+  return trusting(endpoint, ca, isInsecure || (ca === undefined && isLoopback(endpoint.host)));
 }
 
 /** The endpoint, with what `--ca` and `--insecure` say of its certificate. */

@@ -1,7 +1,7 @@
 import { Argument, type Command, Option } from 'commander';
-import { countOf, urlOf } from './flags.js';
-import { FLEET_LOADS, type FleetLoad } from './fleet-loads.js';
-import { CLIENTS_MAX, type Endpoint, type LoadPlan } from './load-plan.js';
+import { countOf, endpointOver } from './flags.js';
+import { DEFAULT_PORTS, FLEET_LOADS, type FleetFields, type FleetLoad, fleetFieldsOf, schemeOf } from './fleet-loads.js';
+import { CLIENTS_MAX, type Endpoint } from './load-plan.js';
 
 /** The options of all MQTT scenarios whose default depends on the load. */
 const LOAD_OPTIONS: readonly string[] = ['qos', 'version', 'window', 'rate'];
@@ -13,8 +13,6 @@ interface FleetFlags extends FleetLoad {
   readonly against?: Endpoint;
   readonly topicPrefix?: string;
 }
-
-export type FleetFields = Pick<LoadPlan, 'publishers' | 'subscribers' | 'topics' | 'topicPrefix' | 'fleet'>;
 
 /** Adds the argument and the options that only `robust-bench mqtt fleet` has. */
 export function addFleetFlags(command: Command): void {
@@ -30,6 +28,7 @@ export function addFleetFlags(command: Command): void {
     .option('--shared', 'the subscribers are members of one shared subscription')
     .option('--persistent', 'the subscribers have persistent sessions')
     .addOption(new Option('--websocket', 'connect over WebSocket; the default port is then 8083').conflicts('url'))
+    .addOption(new Option('--tls', 'connect over TLS; the default port is then 1884, or 8084 with WebSocket').conflicts('url'))
     .option('--topic-prefix <prefix>', 'topics are <prefix>/device<n>/sensor<n> (default: fleet-<random>)')
     .addHelpText('after', `\nLoads:\n${loads.join('\n')}`);
 }
@@ -38,32 +37,20 @@ export function addFleetFlags(command: Command): void {
 export function applyFleetLoad(command: Command): FleetFields {
   const load: string = command.processedArgs[0];
   const isGiven = (option: string): boolean => command.getOptionValueSource(option) === 'cli';
-  const isCommands = load === 'commands';
-  if (isCommands && (isGiven('subscribers') || isGiven('shared')))
+  if (load === 'commands' && (isGiven('subscribers') || isGiven('shared')))
     command.error('error: --subscribers and --shared do not apply to commands, where the devices subscribe', { exitCode: 2 });
   for (const [option, value] of Object.entries(FLEET_LOADS[load])) if (!isGiven(option)) command.setOptionValue(option, value);
 
   const flags = command.opts<FleetFlags>();
-  if (flags.websocket && flags.url === undefined) {
-    if (flags.against !== undefined && flags.against.carrier === undefined)
-      command.error('error: this load uses WebSocket; give --against a URL such as ws://host:8083/mqtt', { exitCode: 2 });
-    const host = flags.host.includes(':') ? `[${flags.host}]` : flags.host;
-    command.setOptionValue('url', urlOf(isGiven('port') ? `ws://${host}:${flags.port}` : `ws://${host}`));
+  const scheme = schemeOf(flags);
+  if (scheme !== 'mqtt' && flags.url === undefined) {
+    if (flags.against !== undefined && flags.against.carrier === undefined) {
+      const example = `${scheme}://host:${DEFAULT_PORTS[scheme]}${flags.websocket ? '/mqtt' : ''}`;
+      command.error(`error: this load uses ${flags.websocket ? 'WebSocket' : 'TLS'}; give --against a URL such as ${example}`, {
+        exitCode: 2,
+      });
+    }
+    command.setOptionValue('url', endpointOver(scheme, flags.host, isGiven('port') ? flags.port : DEFAULT_PORTS[scheme]));
   }
-  return {
-    publishers: isCommands ? 1 : flags.devices,
-    subscribers: isCommands ? flags.devices : flags.subscribers,
-    topics: isCommands ? flags.devices : 1,
-    topicPrefix: flags.topicPrefix ?? `fleet-${Math.floor(Math.random() * 2 ** 31).toString(36)}`,
-    fleet: {
-      load,
-      direction: isCommands ? 'to-devices' : 'from-devices',
-      devices: flags.devices,
-      topicsPerDevice: flags.topicsPerDevice,
-      churnPerSecond: flags.churn,
-      isRetained: flags.retain,
-      isShared: flags.shared,
-      isPersistent: flags.persistent,
-    },
-  };
+  return fleetFieldsOf(load, flags, flags.topicPrefix);
 }

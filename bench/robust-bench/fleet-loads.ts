@@ -1,3 +1,5 @@
+import type { LoadPlan } from './load-plan.js';
+
 /** The defaults of one named load. The fields have the names of the flags that override them. */
 export interface FleetLoad {
   readonly summary: string;
@@ -13,7 +15,16 @@ export interface FleetLoad {
   readonly shared: boolean;
   readonly persistent: boolean;
   readonly websocket: boolean;
+  readonly tls: boolean;
 }
+
+export type FleetFields = Pick<LoadPlan, 'publishers' | 'subscribers' | 'topics' | 'topicPrefix' | 'fleet'>;
+
+/** The four kinds of listener, named by the schemes of their URLs. */
+export type Scheme = 'mqtt' | 'mqtts' | 'ws' | 'wss';
+
+/** The ports of a RobustMQ with default settings. */
+export const DEFAULT_PORTS: Readonly<Record<Scheme, number>> = { mqtt: 1883, mqtts: 1884, ws: 8083, wss: 8084 };
 
 const DEVICES: FleetLoad = {
   summary: '5,000 devices with one topic and one message in flight each, and one wildcard subscriber',
@@ -29,6 +40,7 @@ const DEVICES: FleetLoad = {
   shared: false,
   persistent: false,
   websocket: false,
+  tls: false,
 };
 
 const GATEWAYS: FleetLoad = {
@@ -41,6 +53,36 @@ const GATEWAYS: FleetLoad = {
 
 export const FLEET_LOADS: Readonly<Record<string, FleetLoad>> = {
   devices: DEVICES,
+  tls: {
+    ...DEVICES,
+    summary: '2,000 devices over TLS',
+    devices: 2_000,
+    tls: true,
+  },
+  websocket: {
+    ...DEVICES,
+    summary: '5,000 devices over WebSocket',
+    websocket: true,
+  },
+  wss: {
+    ...DEVICES,
+    summary: '2,000 devices over WebSocket with TLS',
+    devices: 2_000,
+    websocket: true,
+    tls: true,
+  },
+  production: {
+    ...DEVICES,
+    summary: '2,000 devices with 20 topics each over TLS, with MQTT 5, churn and 4 persistent shared subscribers',
+    devices: 2_000,
+    topicsPerDevice: 20,
+    version: 5,
+    subscribers: 4,
+    shared: true,
+    persistent: true,
+    churn: 50,
+    tls: true,
+  },
   gateways: GATEWAYS,
   churn: {
     ...GATEWAYS,
@@ -93,3 +135,29 @@ export const FLEET_LOADS: Readonly<Record<string, FleetLoad>> = {
     persistent: true,
   },
 };
+
+export function schemeOf({ tls, websocket }: FleetLoad): Scheme {
+  if (websocket) return tls ? 'wss' : 'ws';
+  return tls ? 'mqtts' : 'mqtt';
+}
+
+/** Returns the parts of a plan that describe the fleet. Without a prefix the topics get a random one, so that loads do not mix. */
+export function fleetFieldsOf(name: string, load: FleetLoad, topicPrefix?: string): FleetFields {
+  const isCommands = name === 'commands';
+  return {
+    publishers: isCommands ? 1 : load.devices,
+    subscribers: isCommands ? load.devices : load.subscribers,
+    topics: isCommands ? load.devices : 1,
+    topicPrefix: topicPrefix ?? `fleet-${Math.floor(Math.random() * 2 ** 31).toString(36)}`,
+    fleet: {
+      load: name,
+      direction: isCommands ? 'to-devices' : 'from-devices',
+      devices: load.devices,
+      topicsPerDevice: load.topicsPerDevice,
+      churnPerSecond: load.churn,
+      isRetained: load.retain,
+      isShared: load.shared,
+      isPersistent: load.persistent,
+    },
+  };
+}

@@ -14,10 +14,12 @@ import {
   shardCountsOf,
   sizeOf,
   trusting,
+  trustingLoopback,
   urlOf,
   versionOf,
 } from './flags.js';
-import { addFleetFlags, applyFleetLoad, type FleetFields } from './fleet-flags.js';
+import { addFleetFlags, applyFleetLoad } from './fleet-flags.js';
+import type { FleetFields } from './fleet-loads.js';
 import { addKafka } from './kafka/kafka-command.js';
 import type { KafkaRequest } from './kafka/run-kafka.js';
 import {
@@ -54,6 +56,8 @@ interface Flags {
   readonly subscribersUrl?: Endpoint;
   readonly ca?: string;
   readonly insecure?: boolean;
+  /** Only `fleet` has this option, which its loads also set. */
+  readonly tls?: boolean;
   readonly publishers?: number;
   readonly subscribers?: number;
   readonly topics?: number;
@@ -315,7 +319,8 @@ function planOf(scenario: ScenarioName, flags: Flags, fleet: FleetFields | null)
 }
 
 function targetsOf(flags: Flags): Target[] {
-  const trusted = <E extends Endpoint>(endpoint: E): E => trusting(endpoint, flags.ca, flags.insecure === true);
+  const trust = flags.tls === true ? trustingLoopback : trusting;
+  const trusted = <E extends Endpoint>(endpoint: E): E => trust(endpoint, flags.ca, flags.insecure === true);
   const elsewhere = flags.subscribersUrl === undefined ? {} : { subscribersTo: trusted(flags.subscribersUrl) };
   const ours: Target = { ...trusted(flags.url ?? { host: flags.host, port: flags.port }), ...elsewhere, pid: flags.pid ?? 0 };
   return flags.against === undefined ? [ours] : [ours, { ...trusted(flags.against), pid: flags.againstPid ?? 0 }];

@@ -10,7 +10,7 @@ export interface SeriesRequest {
   readonly plan: LoadPlan;
   /** The broker under test, and perhaps one to compare it with. */
   readonly targets: readonly Target[];
-  /** Shard counts to compare on temporary brokers. The first target then only chooses between TCP and WebSocket. */
+  /** Shard counts to compare on temporary brokers. The first target then only chooses the kind of listener. */
   readonly shards?: readonly number[];
   readonly rounds: number;
   readonly output: 'table' | 'json';
