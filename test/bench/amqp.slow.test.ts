@@ -44,7 +44,7 @@ test('robust-bench amqp: what is lost, refused or out of order is reported', asy
   const { plan } = await requestOf('--consumers 1');
   const faultsOf = (changes: Partial<LoadTally>): readonly string[] => {
     const tally = Object.assign(new LoadTally(), { sent: 10, confirmed: 10, received: 10 }, changes);
-    return outcomeOf(plan, tally, { own: 1, broker: null }, null, []).faults;
+    return outcomeOf(plan, tally, { own: 1, broker: null, busyShare: 0.1 }, null, []).faults;
   };
   assert.deepEqual(faultsOf({}), []);
   assert.deepEqual(faultsOf({ received: 9 }), ['1 confirmed messages did not arrive']);

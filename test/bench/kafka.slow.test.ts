@@ -70,7 +70,7 @@ test('robust-bench kafka: what is lost, refused or out of order is said', async 
       of,
       Object.assign(new KafkaTally(), { sent: 10, acknowledged: 10, received: 10 }, changes),
       2,
-      { own: 1, broker: null },
+      { own: 1, broker: null, busyShare: 0.1 },
       stored,
     ).faults;
   assert.deepEqual(faultsOf({}), []);

@@ -1,5 +1,6 @@
-import { type Command, Option } from 'commander';
-import { countOf, durationOf, processOf, sizeOf } from '../flags.js';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { countOf, durationOf, endpointOf, processOf, sizeOf } from '../flags.js';
+import type { Endpoint } from '../load-plan.js';
 import { CONNECTIONS_MAX, faultOfKafkaPlan, type KafkaPlan } from './kafka-plan.js';
 import type { KafkaRequest } from './run-kafka.js';
 
@@ -7,6 +8,9 @@ interface Flags extends Omit<KafkaPlan, 'acks' | 'pid' | 'durationMs' | 'warmupM
   readonly topic?: string;
   readonly acks: 'all' | '0' | '1';
   readonly pid?: number;
+  readonly against?: Endpoint;
+  readonly againstPid?: number;
+  readonly rounds?: number;
   readonly duration: number;
   readonly warmup: number;
   readonly drain: number;
@@ -15,11 +19,14 @@ interface Flags extends Omit<KafkaPlan, 'acks' | 'pid' | 'durationMs' | 'warmupM
 
 const ACKS = { all: -1, '0': 0, '1': 1 } as const;
 
+const ROUNDS_WHEN_COMPARING = 3;
+
 const EXAMPLES = `
 Examples:
   $ robust-bench kafka                                       50 producers, one record a request
   $ robust-bench kafka --consumers 4 --rate 20000            both ways at once, latency at a given rate
   $ robust-bench kafka --producers 4 --batch 500 --size 1KiB --acks 1
+  $ robust-bench kafka --against 127.0.0.1:9192              the same load on two brokers in turn
   $ robust-bench kafka --producers 0 --consumers 4 --topic mqtt   reads what a topic has`;
 
 /** `robust-bench kafka`. */
@@ -43,14 +50,40 @@ export function addKafka(program: Command, onRequest: (request: KafkaRequest) =>
       new Option('--drain <time>', 'how long the rest may take to arrive').argParser(durationOf(0, 600_000)).default(30_000, '30s'),
     )
     .option('--pid <pid>', "broker's process, to report its CPU", processOf)
+    .option('--against <host:port>', 'run the same load on a second broker, in turn', addressOf)
+    .option('--against-pid <pid>', "the second broker's process", processOf)
+    .option('--rounds <n>', `repeat and report medians (default: 1, with --against ${ROUNDS_WHEN_COMPARING})`, countOf(1, 100))
     .addOption(new Option('-o, --output <form>', 'form of the report, on standard output').choices(['table', 'json']).default('table'))
     .addHelpText('after', EXAMPLES)
     .action(async () => {
-      const { acks, pid = 0, duration, warmup, drain, output, topic = '', ...rest } = command.opts<Flags>();
+      const {
+        acks,
+        pid = 0,
+        duration,
+        warmup,
+        drain,
+        output,
+        topic = '',
+        against,
+        againstPid = 0,
+        rounds,
+        ...rest
+      } = command.opts<Flags>();
       const plan: KafkaPlan = { ...rest, topic, pid, acks: ACKS[acks], durationMs: duration, warmupMs: warmup, drainMsMax: drain };
       const fault = faultOfKafkaPlan(plan);
       if (fault !== '') command.error(`error: ${fault}`, { exitCode: 2 });
-      await onRequest({ plan, output });
+      if (against === undefined && againstPid !== 0) command.error('error: --against-pid needs --against', { exitCode: 2 });
+      await onRequest({
+        plan,
+        against: against === undefined ? null : { host: against.host, port: against.port, pid: againstPid },
+        rounds: rounds ?? (against === undefined ? 1 : ROUNDS_WHEN_COMPARING),
+        output,
+      });
     });
   return command;
+}
+
+function addressOf(text: string): Endpoint {
+  if (text.includes('://')) throw new InvalidArgumentError('Give host:port.');
+  return endpointOf(text);
 }

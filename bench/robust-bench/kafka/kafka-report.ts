@@ -118,7 +118,7 @@ export function formatOutcome(plan: KafkaPlan, outcome: KafkaOutcome): string {
   ].join('\n');
 }
 
-function headline({ producers, consumers, batch, size, acks, rate, durationMs }: KafkaPlan, { connections }: KafkaOutcome): string {
+export function headline({ producers, consumers, batch, size, acks, rate, durationMs }: KafkaPlan, { connections }: KafkaOutcome): string {
   const who = [...(producers > 0 ? [`${producers} producers`] : []), ...(consumers > 0 ? [`${consumers} consumers`] : [])].join(', ');
   const records = producers === 0 ? '' : `, ${batch} x ${size} B a request, acks ${acks === -1 ? 'all' : acks}`;
   const pace = producers === 0 ? '' : rate === 0 ? ', as fast as it goes' : `, ${formatNumber(rate)} records/s`;

@@ -7,6 +7,7 @@ import { nativeFault } from '../open-transport.js';
 import type { Screen } from '../run-series.js';
 import { BenchTopic } from './bench-topic.js';
 import { FRAME_BYTES_MAX } from './kafka-clients.js';
+import { formatKafkaSeries, formatKafkaSeriesJson } from './kafka-comparison.js';
 import { KafkaLoad } from './kafka-load.js';
 import type { KafkaPlan } from './kafka-plan.js';
 import { formatOutcome, jsonOf, type KafkaOutcome, outcomeOf } from './kafka-report.js';
@@ -19,14 +20,30 @@ const STORED_LOOK_MS = 100;
 
 export interface KafkaRequest {
   readonly plan: KafkaPlan;
+  /** A second broker that gets the same load in turn, or null. */
+  readonly against: Pick<KafkaPlan, 'host' | 'port' | 'pid'> | null;
+  readonly rounds: number;
   readonly output: 'table' | 'json';
 }
 
-/** @returns whether nothing was wrong. */
-export async function runKafka({ plan, output }: KafkaRequest, screen: Screen, signal: AbortSignal): Promise<boolean> {
-  const outcome = await measureKafka(plan, screen, signal);
-  screen.out(output === 'json' ? jsonOf(plan, outcome) : formatOutcome(plan, outcome));
-  return outcome.faults.length === 0;
+/** @returns whether every round on the first broker was sound. */
+export async function runKafka({ plan, against, rounds, output }: KafkaRequest, screen: Screen, signal: AbortSignal): Promise<boolean> {
+  if (against === null && rounds === 1) {
+    const outcome = await measureKafka(plan, screen, signal);
+    screen.out(output === 'json' ? jsonOf(plan, outcome) : formatOutcome(plan, outcome));
+    return outcome.faults.length === 0;
+  }
+  const plans = against === null ? [plan] : [plan, { ...plan, ...against }];
+  const series = plans.map((each) => ({ plan: each, rounds: [] as KafkaOutcome[] }));
+  for (let round = 1; round <= rounds; round++) {
+    for (const each of series) {
+      signal.throwIfAborted();
+      screen.live?.(`round ${round} of ${rounds}: ${each.plan.host}:${each.plan.port}`);
+      each.rounds.push(await measureKafka(each.plan, screen, signal));
+    }
+  }
+  screen.out(output === 'json' ? formatKafkaSeriesJson(series) : formatKafkaSeries(series));
+  return series[0].rounds.every(({ faults }) => faults.length === 0);
 }
 
 export async function measureKafka(plan: KafkaPlan, screen: Pick<Screen, 'live'>, signal: AbortSignal): Promise<KafkaOutcome> {
