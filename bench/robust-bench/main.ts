@@ -2,6 +2,7 @@ import { CommanderError } from 'commander';
 import { KafkaCallFailure } from '../../src/clients/kafka/kafka-calls.js';
 import { RemotingFailure } from '../../src/clients/rocketmq/remoting-calls.js';
 import { runAmqp } from './amqp/run-amqp.js';
+import { runCompare } from './compare/run-compare.js';
 import { runKafka } from './kafka/run-kafka.js';
 import { createProgram } from './program.js';
 import { runRocketMq } from './rocketmq/run-rocketmq.js';
@@ -37,6 +38,9 @@ async function run(): Promise<void> {
     },
     async (request) => {
       process.exitCode = (await runSleepers(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
+    },
+    async (request) => {
+      process.exitCode = (await runCompare(request, screen, interrupt.signal)) ? EXIT.sound : EXIT.unsound;
     },
   );
   await program.parseAsync();

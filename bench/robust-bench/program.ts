@@ -1,6 +1,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { addAmqp } from './amqp/amqp-command.js';
 import type { AmqpRequest } from './amqp/run-amqp.js';
+import { addCompare } from './compare/compare-command.js';
+import type { CompareRequest } from './compare/run-compare.js';
 import {
   addressesOf,
   certificatesOf,
@@ -136,6 +138,7 @@ export function createProgram(
   onAmqp: (request: AmqpRequest) => Promise<void> = async () => {},
   onRocketMq: (request: RocketMqRequest) => Promise<void> = async () => {},
   onSleepers: (request: SleepersRequest) => Promise<void> = async () => {},
+  onCompare: (request: CompareRequest) => Promise<void> = async () => {},
 ): Command {
   const program = new Command('robust-bench').description(
     'Load generator: measures throughput, latency, loss and order of a message broker.',
@@ -149,6 +152,7 @@ Examples:
   $ robust-bench mqtt fanout                       1 publisher, 1000 subscribers
   $ robust-bench mqtt p2p --qos 1 --rate 20000     latency at a given rate
   $ robust-bench mqtt fanin --against 10.0.0.5:1883  the same load on two brokers in turn
+  $ robust-bench compare --shards 1,3 --svg a.svg  all fleet loads beside another MQTT broker, with a chart
   $ robust-bench kafka --consumers 4               50 producers of Kafka, and 4 consumers
   $ robust-bench amqp --queue-type quorum          1 producer and 1 consumer of AMQP
   $ robust-bench rocketmq --pop                    1 producer and 1 consumer of RocketMQ
@@ -183,8 +187,9 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
   const kafka = addKafka(program, onKafka);
   const amqp = addAmqp(program, onAmqp);
   const rocketMq = addRocketMq(program, onRocketMq);
+  const compare = addCompare(program, onCompare);
   // Commander ends with 1 on wrong usage; 1 says here that a run was not sound.
-  for (const command of [program, mqtt, ...mqtt.commands, kafka, amqp, rocketMq]) {
+  for (const command of [program, mqtt, ...mqtt.commands, kafka, amqp, rocketMq, compare]) {
     command.exitOverride((error) => {
       if (error instanceof InvalidArgumentError || (error.exitCode !== 0 && error.exitCode !== 2)) error.exitCode = 2;
       throw error;

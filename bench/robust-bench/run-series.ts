@@ -1,10 +1,10 @@
-import { BrokerUnderTest } from './broker-under-test.js';
 import { faultsOf, type LoadOutcome } from './load-outcome.js';
 import type { LoadPlan, Target } from './load-plan.js';
 import { formatJson, formatSecond, formatTable, type Series } from './report.js';
 import { runLoad } from './run-load.js';
 import type { Tally } from './tally.js';
 import { totalOf } from './tally.js';
+import { withTemporaryBroker } from './temporary-broker.js';
 
 export interface SeriesRequest {
   readonly plan: LoadPlan;
@@ -43,30 +43,16 @@ export async function runSeries(request: SeriesRequest, screen: Screen, signal: 
 /** Runs the load on a fresh broker for each shard count and round. @returns whether all runs were sound. */
 async function compareShards(request: SeriesRequest, counts: readonly number[], screen: Screen, signal: AbortSignal): Promise<boolean> {
   const { plan, targets, rounds } = request;
-  const scheme = targets[0].carrier?.scheme;
+  const scheme = targets[0].carrier?.scheme ?? 'mqtt';
   const series = counts.map((shards) => ({ shards, target: targets[0], rounds: [] as LoadOutcome[] }));
-  // The default action of SIGTERM would leave the broker running.
-  const terminated = new AbortController();
-  const onTerminate = (): void => terminated.abort(new Error('terminated'));
-  const stopped = AbortSignal.any([signal, terminated.signal]);
-  process.once('SIGTERM', onTerminate);
-  try {
-    for (let round = 1; round <= rounds; round++) {
-      for (const each of series) {
-        stopped.throwIfAborted();
-        screen.live?.(`round ${round} of ${rounds}: starting a broker with runtime.shards=${each.shards}`);
-        const broker = await BrokerUnderTest.startIsolated(each.shards);
-        try {
-          const target = scheme === undefined ? broker.target : await broker.targetOver(scheme);
-          each.target = { ...target, subscribersTo: null, isTemporary: true };
-          each.rounds.push(await runLoad(plan, each.target, liveView(screen), stopped));
-        } finally {
-          await broker.stop();
-        }
-      }
+  for (let round = 1; round <= rounds; round++) {
+    for (const each of series) {
+      screen.live?.(`round ${round} of ${rounds}: starting a broker with runtime.shards=${each.shards}`);
+      await withTemporaryBroker(each.shards, scheme, signal, async (target, stopped) => {
+        each.target = target;
+        each.rounds.push(await runLoad(plan, target, liveView(screen), stopped));
+      });
     }
-  } finally {
-    process.off('SIGTERM', onTerminate);
   }
   screen.out(request.output === 'json' ? formatJson(plan, series) : formatTable(plan, series));
   return series.every((each) => each.rounds.every((outcome) => faultsOf(outcome, plan).length === 0));
