@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { CommanderError } from 'commander';
 import { type AmqpRequest, runAmqp } from '../../bench/robust-bench/amqp/run-amqp.js';
 import { LoadTally } from '../../bench/robust-bench/confirmed/plan.js';
-import { outcomeOf } from '../../bench/robust-bench/confirmed/report.js';
+import { formatOutcome, outcomeOf } from '../../bench/robust-bench/confirmed/report.js';
 import { createProgram } from '../../bench/robust-bench/program.js';
 import { amqpBroker } from '../protocols/amqp/broker.js';
 
@@ -55,4 +55,14 @@ test('robust-bench amqp: what is lost, refused or out of order is reported', asy
 test('robust-bench amqp: a load that cannot be run is wrong usage', async () => {
   for (const words of ['--producers 0', '--producers 0 --consumers 0', '--size 15', '--queues 2', '--url mqtt://h', '--url amqp://h/%'])
     await assert.rejects(requestOf(words), (error) => error instanceof CommanderError && error.exitCode === 2, words);
+});
+
+test('robust-bench amqp: a busy generator is named as the limit, unless it kept the given rate', async () => {
+  const { plan } = await requestOf('--rate 100 --duration 1s');
+  const reportOf = (windowSent: number): string => {
+    const tally = Object.assign(new LoadTally(), { windowSent });
+    return formatOutcome('amqp', '', plan, outcomeOf(plan, tally, { own: 1, broker: null, busyShare: 0.95 }, null, []));
+  };
+  assert.match(reportOf(50), /The load generator was the limit: its busiest thread was busy 95% of the time/);
+  assert.doesNotMatch(reportOf(100), /was the limit/);
 });

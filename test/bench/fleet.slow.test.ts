@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { generate, type Packet, parser } from 'mqtt-packet';
 import { BrokerUnderTest } from '../../bench/robust-bench/broker-under-test.js';
-import { FLEET_LOADS } from '../../bench/robust-bench/fleet-loads.js';
+import { runCompare } from '../../bench/robust-bench/compare/run-compare.js';
+import { FLEET_LOADS, schemeOf } from '../../bench/robust-bench/fleet-loads.js';
 import { faultsOf, type LoadOutcome } from '../../bench/robust-bench/load-outcome.js';
 import { createProgram } from '../../bench/robust-bench/program.js';
 import { formatTable } from '../../bench/robust-bench/report.js';
-import { runLoad } from '../../bench/robust-bench/run-load.js';
+import { LoadFailure, runLoad } from '../../bench/robust-bench/run-load.js';
 import { runSeries, type SeriesRequest } from '../../bench/robust-bench/run-series.js';
+import { compareRequestOf } from './requests.js';
 
 const { signal } = new AbortController();
 const SMALL = '--devices 3 --topics-per-device 2 --warmup 0 --duration 300ms --rate 200';
@@ -58,7 +62,8 @@ async function recordLoad(words: string): Promise<{ packets: Packet[]; outcome: 
 for (const load of Object.keys(FLEET_LOADS)) {
   test(`fleet: a small ${load} load on two threads delivers every message once and in order`, async () => {
     const isBrowsers = load === 'browsers';
-    const { port } = isBrowsers ? await broker.targetOver('ws') : broker.target;
+    const scheme = schemeOf(FLEET_LOADS[load]);
+    const { port } = scheme === 'mqtt' ? broker.target : await broker.targetOver(scheme);
     const { plan, targets } = await requestOf(`${load} ${SMALL} --threads 2 --port ${port}${isBrowsers ? ' --subscribers 5' : ''}`);
     const outcome = await runLoad(plan, targets[0], () => undefined, signal);
     assert.deepEqual(faultsOf(outcome, plan), []);
@@ -117,4 +122,81 @@ test('fleet: the table of shard counts gives each rate relative to the first', a
   const table = formatTable(plan, series);
   assert.match(table, /1 shard .* 4 shards .* 15 shards/);
   assert.match(table, /relative to 1 shard.*1\.00x.*4\.00x.*15\.00x/);
+});
+
+test('fleet: loads over TLS take the default ports, and skip verification only on loopback without --ca', async () => {
+  const endpointOf = async (words: string): Promise<string> => {
+    const [{ port, carrier }] = (await requestOf(words)).targets;
+    return `${carrier?.scheme} ${port} ${carrier?.isInsecure ? 'unverified' : 'verified'}`;
+  };
+  assert.equal(await endpointOf('tls'), 'mqtts 1884 unverified');
+  assert.equal(await endpointOf('browsers --tls'), 'wss 8084 unverified');
+  assert.equal(await endpointOf('production --host 127.example.com'), 'mqtts 1884 verified');
+  assert.equal(await endpointOf('devices --url mqtts://127.0.0.1:1'), 'mqtts 1 verified');
+});
+
+test('fleet: a slow paced load does not blame the generator, although it spins between messages', async () => {
+  const { plan } = await requestOf(`light ${SMALL} --rate 500 --warmup 200ms --duration 500ms`);
+  const outcome = await runLoad(plan, broker.target, () => undefined, signal);
+  assert.equal(outcome.generatorLimit, null);
+  assert.ok(outcome.generatorBusyShare > 0 && outcome.generatorBusyShare < 0.9, String(outcome.generatorBusyShare));
+});
+
+const SHORT = ['--devices', '3', '--warmup', '0', '--duration', '300ms', '-o', 'json'];
+
+async function compare(...words: string[]): Promise<{ isSound: boolean; text: string }> {
+  let text = '';
+  const out = (part: string): void => {
+    text += part;
+  };
+  const isSound = await runCompare(await compareRequestOf(...words, ...SHORT), { out, live: null }, signal);
+  return { isSound, text };
+}
+
+test('compare: a fresh broker and a peer run in turn, a load without a listener is skipped, and the files are written', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'robust-bench-test-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const peer = `127.0.0.1:,${(await broker.targetOver('mqtts')).port}`;
+  const files = ['json', 'markdown', 'svg'].flatMap((kind) => [`--${kind}`, join(folder, kind)]);
+  const { isSound, text } = await compare('production', 'wss', '--peer', peer, '--shards', '3', '--rounds', '2', ...files);
+  const { rows, skipped, ours } = JSON.parse(text);
+  assert.equal(isSound, true, text);
+  assert.deepEqual(skipped, [{ load: 'wss', reason: 'peer has no WSS listener (no port was given)' }]);
+  assert.deepEqual([rows.length, rows[0].load, ours[0].shards], [1, 'production', 3]);
+  const [result] = rows[0].ours;
+  assert.deepEqual([result.rounds.length, rows[0].peer.rounds.length, result.faults, rows[0].peer.faults], [2, 2, [], []]);
+  assert.equal(result.ratio, result.received_per_second / rows[0].peer.received_per_second);
+  assert.equal(readFileSync(join(folder, 'json'), 'utf8'), `${text}\n`);
+  assert.match(readFileSync(join(folder, 'markdown'), 'utf8'), /^\| `production` \|/m);
+  assert.ok(readFileSync(join(folder, 'svg'), 'utf8').includes(`>${result.ratio.toFixed(2)}`));
+});
+
+test('compare: a peer that fails one load leaves the other results, and the comparison is not sound', async () => {
+  const { port } = broker.target;
+  const ours = `127.0.0.1:${port},,${(await broker.targetOver('ws')).port}`;
+  const { isSound, text } = await compare(
+    'websocket',
+    'devices',
+    '--broker',
+    ours,
+    '--peer',
+    `127.0.0.1:${port},,${port}`,
+    '--rounds',
+    '1',
+  );
+  const [failed, measured] = JSON.parse(text).rows;
+  assert.equal(isSound, false);
+  assert.deepEqual([typeof failed.peer.failure, failed.ours[0].failure, failed.ours[0].ratio], ['string', null, null]);
+  assert.deepEqual([measured.peer.failure, typeof measured.ours[0].ratio], [null, 'number']);
+});
+
+test('compare: a peer that does not listen is unreachable', async () => {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  await assert.rejects(
+    compare('devices', '--shards', '3', '--peer', `127.0.0.1:${port}`),
+    new LoadFailure({ kind: 'unreachable', reason: `peer has no TCP listener (127.0.0.1:${port}: ECONNREFUSED)` }),
+  );
 });

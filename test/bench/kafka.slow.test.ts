@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CommanderError } from 'commander';
+import { formatKafkaSeries } from '../../bench/robust-bench/kafka/kafka-comparison.js';
 import type { KafkaPlan } from '../../bench/robust-bench/kafka/kafka-plan.js';
-import { outcomeOf } from '../../bench/robust-bench/kafka/kafka-report.js';
+import { formatOutcome, outcomeOf } from '../../bench/robust-bench/kafka/kafka-report.js';
 import { KafkaTally } from '../../bench/robust-bench/kafka/kafka-tally.js';
 import { type KafkaRequest, runKafka } from '../../bench/robust-bench/kafka/run-kafka.js';
 import { createProgram } from '../../bench/robust-bench/program.js';
@@ -111,4 +112,31 @@ test('robust-bench kafka: a load that cannot be is wrong usage', async () => {
     '--batch 100000 --size 1MiB',
   ])
     await assert.rejects(requestOf(...words.split(' ')), (error) => error instanceof CommanderError && error.exitCode === 2, words);
+});
+
+test('robust-bench kafka: --against loads two brokers in turn, and reports medians and their ratio', async () => {
+  const { port } = listenerOf(await sharedBroker('kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
+  const words = `--port ${port} --against 127.0.0.1:${port} --producers 2 --rate 500 --duration 300ms --warmup 0 -o json`.split(' ');
+  const said: string[] = [];
+  const isSound = await runKafka(
+    await requestOf(...words),
+    { out: (part) => void said.push(part), live: null },
+    new AbortController().signal,
+  );
+  const { brokers, ratios } = JSON.parse(said.join(''));
+  const [first, second] = brokers;
+  assert.deepEqual([isSound, first.faults, second.faults, first.rounds.length, second.rounds.length], [true, [], [], 3, 3]);
+  assert.equal(ratios.produced_per_second, first.median.produced_per_second / second.median.produced_per_second);
+  assert.equal(ratios.consumed_per_second, null);
+});
+
+test('robust-bench kafka: a saturated generator is named in the report, and marks the ratio of a comparison', async () => {
+  const { plan } = await requestOf();
+  const tally = Object.assign(new KafkaTally(), { sent: 10, acknowledged: 10, windowAcknowledged: 10 });
+  const [free, limited] = [0.5, 0.95].map((busyShare) => outcomeOf(plan, tally, 1, { own: 1, broker: null, busyShare }, 10));
+  assert.doesNotMatch(formatOutcome(plan, free), /was the limit/);
+  assert.match(formatOutcome(plan, limited), /The load generator was the limit: its busiest thread was busy 95% of the time/);
+  const text = formatKafkaSeries([limited, free].map((outcome) => ({ plan, rounds: [outcome] })));
+  assert.match(text, /produced \(records\/s\).*1\.00x\*/);
+  assert.match(text, /\* The load generator was the limit for the first broker/);
 });

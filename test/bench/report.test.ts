@@ -1,47 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
-import type { LatencySummary } from '../../bench/robust-bench/latency-cells.js';
-import { faultsOf, type LoadOutcome } from '../../bench/robust-bench/load-outcome.js';
+import { judgeGenerator } from '../../bench/robust-bench/generator-limit.js';
+import { faultsOf } from '../../bench/robust-bench/load-outcome.js';
 import { medianOf, metricsOf } from '../../bench/robust-bench/metrics.js';
 import { formatJson, formatTable } from '../../bench/robust-bench/report.js';
-import { planWith } from './plans.js';
-
-const NO_LATENCY: LatencySummary = { count: 0, p50: 0, p90: 0, p99: 0, p999: 0, max: 0 };
-
-function outcomeWith(changes: Partial<LoadOutcome>): LoadOutcome {
-  return {
-    connected: 2,
-    connectFailed: 0,
-    dropped: 0,
-    connectSeconds: 1,
-    connectsPerSecond: 2,
-    sentPerSecond: 100,
-    ackedPerSecond: 100,
-    receivedPerSecond: 100,
-    receivedMibPerSecond: 1,
-    sent: 100,
-    acked: 100,
-    refused: 0,
-    unsent: 0,
-    expected: 100,
-    received: 100,
-    lost: 0,
-    duplicates: 0,
-    reordered: 0,
-    foreign: 0,
-    downgraded: 0,
-    connect: NO_LATENCY,
-    deliver: NO_LATENCY,
-    acknowledge: NO_LATENCY,
-    lag: NO_LATENCY,
-    generatorCores: 0.5,
-    generatorBusyShare: 0.5,
-    generatorLimit: null,
-    broker: null,
-    ...changes,
-  };
-}
+import { outcomeWith, planWith } from './plans.js';
 
 const OURS = { host: 'a', port: 1, pid: 0 };
 const OTHER = { host: 'b', port: 2, pid: 0 };
@@ -100,4 +64,25 @@ test('report: rows are those that say something about the scenario', () => {
   assert.ok(keysOf({ rate: 10 }).includes('send_lag_p99_us'));
   assert.ok(!keysOf({ subscribers: 0 }).includes('latency_p99_us'));
   assert.ok(keysOf({ scenario: 'conn', publishers: 0, subscribers: 0, idle: 5 }).includes('connect_p99_us'));
+});
+
+test('report: a limited generator is named in the text and in the JSON, and marks the ratios of rates', () => {
+  const plan = planWith({ qos: 1, threads: 2 });
+  const verdict = judgeGenerator([0.98, 0.1], 0, 100);
+  const series = [
+    { target: OURS, rounds: [outcomeWith({})] },
+    { target: OTHER, rounds: [outcomeWith(verdict)] },
+  ];
+  const caveat = 'The load generator was the limit for the second broker, so the true ratio of the rates may be lower.';
+  const text = stripVTControlCharacters(formatTable(plan, series));
+  assert.match(text, /received \(\/s\).*1\.00x\*/);
+  assert.deepEqual(
+    text.split('\n').filter((line) => line.includes('was the limit')),
+    [`* ${caveat}`, `b:2: ${verdict.generatorLimit} Try --threads.`],
+  );
+  const { brokers, ratio_caveat } = JSON.parse(formatJson(plan, series));
+  assert.deepEqual([brokers[0].generator_limit, brokers[1].generator_limit, ratio_caveat], [null, verdict.generatorLimit, caveat]);
+  const byShards = series.map((each, at) => ({ ...each, shards: 3 + at }));
+  assert.match(stripVTControlCharacters(formatTable(plan, byShards)), /relative to 3 shards +│ +1\.00x │ +1\.00x\* │/);
+  assert.doesNotMatch(formatTable(plan, [series[0], series[0]]), /was the limit|x\*/);
 });
