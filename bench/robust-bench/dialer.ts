@@ -5,16 +5,9 @@ import { CarriedClients } from './carried-clients.js';
 import { fleetFilterOf } from './fleet-frames.js';
 import { topicOf } from './frame-batch.js';
 import { decodeConnack, decodeSuback, encodeConnect, encodeSubscribe, PINGREQ } from './handshake.js';
-import { type Endpoint, type LoadPlan, subscribersOfThread, type Target } from './load-plan.js';
+import { type Endpoint, frameBytesMaxOf, type LoadPlan, subscribersOfThread, type Target } from './load-plan.js';
+import { openTransport } from './open-transport.js';
 import { TALLY, type Tally } from './tally.js';
-
-/** Enough for what the broker's own packets carry beside our payload. */
-const FRAME_OVERHEAD_BYTES = 1 << 20;
-
-/** The longest frame that a run can meet. */
-export function frameBytesMaxOf(plan: LoadPlan): number {
-  return plan.size + FRAME_OVERHEAD_BYTES;
-}
 
 /** Handshakes under way at once: below the usual listen backlog, so that no SYN is dropped and retried a second later. */
 const HANDSHAKES_MAX = 100;
@@ -177,6 +170,11 @@ export class Dialer {
     }
   }
 
+  /** Closes the sockets that are not on the thread's own transport. */
+  close(): void {
+    this.#carried?.close();
+  }
+
   #open(client: number, nowUs: number): void {
     const { sourceAddresses } = this.#plan;
     const localAddress =
@@ -201,7 +199,7 @@ export class Dialer {
   #connect(endpoint: Endpoint, localAddress: string): ConnectionId {
     if (endpoint.carrier === null || endpoint.carrier === undefined)
       return this.#transport.connect(endpoint.host, endpoint.port, localAddress, this.#options);
-    this.#carried ??= new CarriedClients(this.#transport, this.#options, {
+    this.#carried ??= new CarriedClients(this.#transport, () => openTransport(this.#plan), this.#options, {
       onReady: (connection) => {
         this.onConnected(connection, 0);
         this.#transport.submit(); // No turn of the transport is under way.

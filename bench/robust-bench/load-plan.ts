@@ -95,6 +95,8 @@ export const CHURN_IN_FLIGHT_MAX = 100;
 export const WINDOW_MAX = 16_384;
 /** Publisher-subscriber pairs whose order is followed: 3 numbers of 4 bytes each. */
 const STREAMS_MAX = 32_000_000;
+/** Enough for what the broker's own packets carry beside our payload. */
+const FRAME_OVERHEAD_BYTES = 1 << 20;
 
 export interface ScenarioDefaults {
   readonly publishers: number;
@@ -140,6 +142,11 @@ export const PLAN_DEFAULTS: Omit<LoadPlan, keyof ScenarioDefaults | 'scenario'> 
 export function planOfScenario(scenario: ScenarioName, changes: Partial<LoadPlan>): LoadPlan {
   const { publishers, subscribers, topics, idle } = SCENARIOS[scenario];
   return { ...PLAN_DEFAULTS, scenario, publishers, subscribers, topics, idle, ...changes };
+}
+
+/** The longest frame that a run can meet. */
+export function frameBytesMaxOf(plan: LoadPlan): number {
+  return plan.size + FRAME_OVERHEAD_BYTES;
 }
 
 /** Counts the message sequences whose order is checked: one for each publisher, or in a fleet one for each topic. */

@@ -145,6 +145,7 @@ export class LoadThread {
     // Not within a turn of the transport that is being closed.
     setImmediate(() => {
       this.#transport.close();
+      this.#dialer.close();
       this.#events.onEnded();
     });
   }

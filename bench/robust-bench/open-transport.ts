@@ -3,8 +3,7 @@ import { loadNative } from '../../src/native/binding.js';
 import { NativeTransport } from '../../src/transport/native/native-transport.js';
 import { NodeTransport } from '../../src/transport/node/node-transport.js';
 import type { Transport } from '../../src/transport/ports.js';
-import { frameBytesMaxOf } from './dialer.js';
-import type { LoadPlan } from './load-plan.js';
+import { frameBytesMaxOf, type LoadPlan } from './load-plan.js';
 
 const TOPICS_MIN = 4096;
 /** A connection that is closing still has its number. */

@@ -1,7 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
-import type { Socket } from 'node:net';
 import { type Carried, type CarrierEnd, type CarrierSocket, NOBODY } from '../../src/transport/carried-connections.js';
-import { CLOSE, type PeerFacts } from '../../src/transport/ports.js';
+import type { PeerFacts } from '../../src/transport/ports.js';
 
 /** RFC 6455 §1.3. */
 const ACCEPT_GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
@@ -11,7 +10,15 @@ const FIN = 0x80;
 const MASKED = 0x80;
 /** A header of the broker: 2 bytes, and 8 of a long length. Its frames are not masked. */
 const HEADER_BYTES_MAX = 10;
-const END_MS_MAX = 1_000;
+/** The longest header of our frames, with its masking key. */
+const OWN_HEADER_BYTES_MAX = 14;
+/** The frames of a thread are built here one after another, since the carrier below copies what it keeps. Longer ones get their own. */
+const FRAME_SPACE: Buffer = Buffer.alloc(256 * 1024 + OWN_HEADER_BYTES_MAX);
+
+/** A carrier that begins to read once it knows who takes its bytes. */
+export interface ClientCarrier extends CarrierSocket {
+  start(carried: Carried): void;
+}
 
 /*
   A frame of ours (RFC 6455 §5.2): all that a turn has for this connection.
@@ -22,9 +29,9 @@ const END_MS_MAX = 1_000;
 */
 
 /** A WebSocket as the client has it, whose frames are read where they lie: no copy of a payload. */
-export class WebSocketCarrier implements CarrierSocket {
+export class WebSocketCarrier implements ClientCarrier {
   readonly canPause = true;
-  readonly #socket: Socket;
+  readonly #socket: ClientCarrier;
   readonly #host: string;
   readonly #path: string;
   #carried: Carried | null = null;
@@ -35,25 +42,22 @@ export class WebSocketCarrier implements CarrierSocket {
   #headerUsed = 0;
   #opcode = 0;
   #payloadLeft = 0; // Of the frame whose header was read.
-  #hasFailed = false;
   #onReady: () => void = () => undefined;
   #onRefused: (reason: string) => void = () => undefined;
-  readonly #onWritten = (): void => this.#carried?.onDrain();
 
-  constructor(socket: Socket, host: string, path: string) {
+  constructor(socket: ClientCarrier, host: string, path: string) {
     this.#socket = socket;
     this.#host = host;
     this.#path = path;
   }
 
   start(carried: Carried): void {
-    const socket = this.#socket;
     this.#carried = carried;
-    socket.on('data', (bytes: Buffer) => this.#onData(bytes));
-    socket.on('error', () => {
-      this.#hasFailed = true; // `close` follows.
+    this.#socket.start({
+      onBytes: (bytes) => this.#onData(bytes),
+      onDrain: () => carried.onDrain(),
+      onGone: (reason) => carried.onGone(reason),
     });
-    socket.on('close', () => carried.onGone(this.#hasFailed ? CLOSE.error : CLOSE.byPeer));
   }
 
   /** The socket is connected. One of both is called, once, unless the socket fails. */
@@ -62,8 +66,10 @@ export class WebSocketCarrier implements CarrierSocket {
     this.#onRefused = onRefused;
     const key = randomBytes(16).toString('base64');
     this.#accept = createHash('sha1').update(`${key}${ACCEPT_GUID}`).digest('base64');
-    this.#socket.write(
-      `GET ${this.#path} HTTP/1.1\r\nHost: ${this.#host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: ${key}\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n`,
+    this.#socket.send(
+      Buffer.from(
+        `GET ${this.#path} HTTP/1.1\r\nHost: ${this.#host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: ${key}\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n`,
+      ),
     );
   }
 
@@ -72,7 +78,7 @@ export class WebSocketCarrier implements CarrierSocket {
   }
 
   buffered(): number {
-    return this.#socket.writableLength;
+    return this.#socket.buffered();
   }
 
   pause(): void {
@@ -83,12 +89,11 @@ export class WebSocketCarrier implements CarrierSocket {
     this.#socket.resume();
   }
 
-  end(_why: CarrierEnd): void {
+  end(why: CarrierEnd): void {
+    if (this.#phase === 'ending') return;
     if (this.#phase === 'open') this.#write(OPCODE.close, Uint8Array.of(0x03, 0xe8)); // 1000: normal.
     this.#phase = 'ending';
-    this.#socket.end();
-    const timer = setTimeout(() => this.#socket.destroy(), END_MS_MAX);
-    this.#socket.once('close', () => clearTimeout(timer));
+    this.#socket.end(why);
   }
 
   peer(): PeerFacts {
@@ -96,26 +101,26 @@ export class WebSocketCarrier implements CarrierSocket {
   }
 
   #write(opcode: number, payload: Uint8Array): void {
-    if (!this.#socket.writable || this.#phase === 'ending') return;
+    if (this.#phase === 'ending') return;
     const { length } = payload;
     const extended = length < 126 ? 0 : length < 65_536 ? 2 : 8;
     const payloadAt = 6 + extended;
-    const frame = Buffer.allocUnsafe(payloadAt + length);
+    const frame = payloadAt + length <= FRAME_SPACE.length ? FRAME_SPACE : Buffer.allocUnsafe(payloadAt + length);
     frame[0] = FIN | opcode;
     frame[1] = MASKED | (extended === 0 ? length : extended === 2 ? 126 : 127);
     if (extended === 2) frame.writeUInt16BE(length, 2);
     else if (extended === 8) frame.writeBigUInt64BE(BigInt(length), 2);
     frame.writeUInt32LE(0, payloadAt - 4);
     frame.set(payload, payloadAt);
-    this.#socket.write(frame, this.#onWritten);
+    this.#socket.send(new Uint8Array(frame.buffer, frame.byteOffset, payloadAt + length));
   }
 
-  #onData(bytes: Buffer): void {
+  #onData(bytes: Uint8Array): void {
     if (this.#phase === 'opening') this.#onResponse(bytes);
     else this.#onFrames(bytes);
   }
 
-  #onResponse(bytes: Buffer): void {
+  #onResponse(bytes: Uint8Array): void {
     this.#response = Buffer.concat([this.#response, bytes]);
     const end = this.#response.indexOf('\r\n\r\n');
     if (end < 0 && this.#response.length <= RESPONSE_BYTES_MAX) return;
@@ -123,7 +128,7 @@ export class WebSocketCarrier implements CarrierSocket {
     const isGood = /^HTTP\/1\.1 101 /.test(head) && /^sec-websocket-accept: *(.*?) *$/im.exec(head)?.[1] === this.#accept;
     if (!isGood) {
       this.#onRefused(`no WebSocket: ${head.split('\r\n', 1)[0]}`);
-      this.#socket.destroy();
+      this.end('normal');
       return;
     }
     const rest = this.#response.subarray(end + 4);
@@ -133,7 +138,7 @@ export class WebSocketCarrier implements CarrierSocket {
     this.#onFrames(rest);
   }
 
-  #onFrames(bytes: Buffer): void {
+  #onFrames(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length) {
       if (this.#payloadLeft === 0) {
@@ -149,7 +154,7 @@ export class WebSocketCarrier implements CarrierSocket {
   }
 
   /** @returns where to go on; with a whole header `#payloadLeft` is set. */
-  #readHeader(bytes: Buffer, from: number): number {
+  #readHeader(bytes: Uint8Array, from: number): number {
     const header = this.#header;
     let at = from;
     while (at < bytes.length) {
@@ -161,7 +166,7 @@ export class WebSocketCarrier implements CarrierSocket {
       this.#headerUsed = 0;
       this.#opcode = header[0] & 0x0f;
       this.#payloadLeft = needed === 2 ? short : needed === 4 ? header.readUInt16BE(2) : Number(header.readBigUInt64BE(2));
-      if (this.#opcode === OPCODE.close) this.#socket.end();
+      if (this.#opcode === OPCODE.close) this.end('normal');
       else if (this.#opcode === OPCODE.ping && this.#payloadLeft === 0) this.#write(OPCODE.pong, bytes.subarray(0, 0));
       break;
     }

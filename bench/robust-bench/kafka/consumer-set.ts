@@ -33,6 +33,9 @@ export class ConsumerSet {
   readonly #writer = new KafkaWriter();
   /** Number of the record that comes next, by producer. */
   readonly #next: Float64Array;
+  /** The records of one batch share their bytes, and so one view. */
+  #viewed: Uint8Array | null = null;
+  #view: DataView = new DataView(new ArrayBuffer(0));
 
   constructor(plan: KafkaPlan, topic: string, run: number, tally: KafkaTally, window: Window) {
     this.#plan = plan;
@@ -65,7 +68,11 @@ export class ConsumerSet {
   }
 
   #onRecord({ recordsBytes, valueOffset: at, valueLength: length }: BatchView, nowUs: number): void {
-    const bytes = new DataView(recordsBytes.buffer, recordsBytes.byteOffset);
+    if (recordsBytes !== this.#viewed) {
+      this.#viewed = recordsBytes;
+      this.#view = new DataView(recordsBytes.buffer, recordsBytes.byteOffset);
+    }
+    const bytes = this.#view;
     const tally = this.#tally;
     const isWithin = nowUs >= this.#window.fromUs && nowUs < this.#window.toUs;
     if (length < VALUE_BYTES_MIN || bytes.getUint32(at, true) !== this.#run) {
