@@ -68,7 +68,7 @@ export function addCompare(program: Command, onRequest: (request: CompareRequest
         .conflicts(['broker', 'pid']),
     )
     .option('--rounds <n>', 'runs of each load on each broker; the report has their medians', countOf(1, 100), 3)
-    .addOption(new Option('--duration <time>', 'measured time of a run').argParser(durationOf(100, 1_800_000)).default(3_000, '3s'))
+    .addOption(new Option('--duration <time>', 'measured time of a run').argParser(durationOf(100, 1_800_000)).default(2_000, '2s'))
     .option(
       '--warmup <time>',
       'load before measuring begins (default: 3s, and 1s more for each shard of a fresh broker)',
