@@ -131,7 +131,7 @@ export function isLoopback(host: string): boolean {
 }
 
 /**
- * Like `trusting`, for the fleet loads over TLS. A broker that was started for a measurement has a development or self-signed
+ * Like `trusting`, for `--tls` and the fleet loads over TLS. A broker that was started for a measurement has a development or self-signed
  * certificate, so without `--ca` the certificate of a loopback address is not verified. Those of other hosts are.
  */
 export function trustingLoopback<E extends Endpoint>(endpoint: E, ca: string | undefined, isInsecure: boolean): E {

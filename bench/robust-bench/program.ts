@@ -9,6 +9,7 @@ import {
   countOf,
   durationOf,
   endpointOf,
+  endpointOver,
   hostOf,
   passwordIn,
   processOf,
@@ -21,7 +22,7 @@ import {
   versionOf,
 } from './flags.js';
 import { addFleetFlags, applyFleetLoad } from './fleet-flags.js';
-import type { FleetFields } from './fleet-loads.js';
+import { DEFAULT_PORTS, type FleetFields } from './fleet-loads.js';
 import { addKafka } from './kafka/kafka-command.js';
 import type { KafkaRequest } from './kafka/run-kafka.js';
 import {
@@ -58,7 +59,7 @@ interface Flags {
   readonly subscribersUrl?: Endpoint;
   readonly ca?: string;
   readonly insecure?: boolean;
-  /** Only `fleet` has this option, which its loads also set. */
+  /** Only `conn` and `fleet` have this option. Some fleet loads set it. */
   readonly tls?: boolean;
   readonly publishers?: number;
   readonly subscribers?: number;
@@ -165,10 +166,15 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
     addClientFlags(command, scenario);
     addRunFlags(command, scenario);
     if (scenario === 'fleet') addFleetFlags(command);
+    if (scenario === 'conn') command.addOption(new Option('--tls', 'connect over TLS; the default port is then 1884').conflicts('url'));
     command.addHelpText('after', `\nExamples:\n${EXAMPLES[scenario].map((example) => `  $ ${example}`).join('\n')}`);
     command.action(async () => {
       const fleet = scenario === 'fleet' ? applyFleetLoad(command) : null;
       const flags = command.opts<Flags>();
+      if (flags.tls === true && flags.url === undefined) {
+        const port = command.getOptionValueSource('port') === 'cli' ? flags.port : DEFAULT_PORTS.mqtts;
+        command.setOptionValue('url', endpointOver('mqtts', flags.host, port));
+      }
       const isWarmupGiven = command.getOptionValueSource('warmup') === 'cli';
       const furtherShards = isWarmupGiven || flags.shards === undefined ? 0 : Math.max(...flags.shards) - 1;
       const plan = planOf(scenario, { ...flags, warmup: flags.warmup + furtherShards * WARMUP_MS_PER_SHARD }, fleet);
@@ -176,7 +182,7 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
       if (fault !== '') command.error(`error: ${fault}`, { exitCode: 2 });
       await onRequest({
         plan,
-        targets: targetsOf(flags),
+        targets: targetsOf(command.opts<Flags>()),
         ...(flags.shards === undefined ? {} : { shards: flags.shards }),
         rounds: flags.rounds ?? (flags.against === undefined ? 1 : ROUNDS_WHEN_COMPARING),
         output: flags.output,

@@ -200,3 +200,21 @@ test('compare: a peer that does not listen is unreachable', async () => {
     new LoadFailure({ kind: 'unreachable', reason: `peer has no TCP listener (127.0.0.1:${port}: ECONNREFUSED)` }),
   );
 });
+
+test('conn: --tls reaches the TLS listener of a temporary broker, and the report has the CPU time of a connect', async () => {
+  const requests: SeriesRequest[] = [];
+  const words = 'mqtt conn --tls --shards 3 --connections 50 --warmup 0 --duration 100ms -o json'.split(' ');
+  await createProgram(async (request) => void requests.push(request)).parseAsync(words, { from: 'user' });
+  const texts: string[] = [];
+  assert.equal(await runSeries(requests[0], { out: (text) => void texts.push(text), live: null }, signal), true);
+  const [{ carrier, median }] = JSON.parse(texts[0]).brokers;
+  assert.deepEqual([carrier.scheme, median.connected], ['mqtts', 50]);
+  assert.ok(median.broker_cpu_us_per_connection > 0);
+});
+
+test('fleet: a WebSocket that fills its socket with large messages delivers them all', async () => {
+  const { port } = await broker.targetOver('ws');
+  const { plan, targets } = await requestOf(`websocket --port ${port} --devices 2 --size 300KiB --window 16 --warmup 0 --duration 300ms`);
+  const outcome = await runLoad(plan, targets[0], () => undefined, signal);
+  assert.deepEqual([faultsOf(outcome, plan), outcome.received], [[], outcome.sent]);
+});
