@@ -4,7 +4,7 @@
 #   compare.sh rocketmq   sends a second, against Apache RocketMQ with SYNC_FLUSH
 #   compare.sh amqp       confirmed and consumed messages a second, and the p99 of a confirm at 5,000/s, against RabbitMQ
 #   compare.sh kafka      MiB a second and CPU for a record, without and with consumers, against Apache Kafka
-#   compare.sh blocks     the same without consumers, against a RobustMQ with kafka.partition_blocks = false
+#   compare.sh blocks     the same for single records, against a RobustMQ with kafka.partition_blocks = false
 #
 # The first two use the peer's own Java client, and the others `robust-bench kafka`. SHARDS changes the number of shards.
 # It needs Java 17 and Maven, and micromamba for RabbitMQ. The first run installs the peer into PEERS (~/.cache/robustmq-peers).
@@ -72,11 +72,17 @@ kafka_load() { # further options
 
 robustmq ours $((port + 2)) "$port" $((port + 1))
 
-if [[ $protocol == kafka || $protocol == blocks ]]; then
-  if [[ $protocol == kafka ]]; then apache_kafka; else robustmq unblocked $((port + 10)) 0 0 'kafka.partition_blocks = false'; fi
-  kafka_load --consumers 4 --rounds 2 > /dev/null # Both brokers compile their code first.
+# The runs without output let both brokers compile their code.
+if [[ $protocol == kafka ]]; then
+  apache_kafka
+  kafka_load --consumers 4 --rounds 2 > /dev/null
   kafka_load
-  if [[ $protocol == kafka ]]; then kafka_load --consumers 4; fi
+  kafka_load --consumers 4
+  exit
+elif [[ $protocol == blocks ]]; then
+  robustmq unblocked $((port + 10)) 0 0 'kafka.partition_blocks = false'
+  kafka_load --batch 1 --window 1 --rounds 2 > /dev/null
+  kafka_load --batch 1 --window 1
   exit
 fi
 
