@@ -7,7 +7,7 @@ import type { Infer } from './infer.js';
 
 /* Who is let in: which sources are asked in which order, and what a node does with those who fail. Durations are milliseconds. */
 
-/** A thread keeps up to 64 MiB for Argon2; together they get an eighth of the memory. */
+/** A common Argon2 hash takes up to 64 MiB while it is computed. Together the threads then take an eighth of the memory. */
 const HASHING_THREAD_BYTES = 512 * 2 ** 20;
 /** After a restart everybody comes at once, and a password costs some 15 ms of a core. */
 const HASHING_THREADS = Math.max(1, Math.floor(Math.min(64, MACHINE.cores / 2, MACHINE.memoryBytes / HASHING_THREAD_BYTES)));

@@ -61,7 +61,7 @@ export const KAFKA_SCHEMA = z.strictObject({
     7 * DAY,
     60 * SECOND,
     3650 * DAY,
-    "Time that a Kafka or RocketMQ consumer group without members keeps its offsets (Kafka's offsets.retention.minutes)",
+    "Time that a consumer group without members keeps its offsets (Kafka's offsets.retention.minutes)",
   ),
   producer_id_expiration: duration(
     DAY,

@@ -178,3 +178,17 @@ test('transactions: an id keeps its producer id until it was unused for kafka.tr
   assert.equal(await initAfter(119_000), first);
   assert.notEqual(await initAfter(121_000), first);
 });
+
+test('transactions: after an outage that is longer than the expiration, a producer can still learn that it has committed', async () => {
+  const disk = new MemoryDisk();
+  const first = new Scene(disk);
+  const producer = await first.init();
+  await first.ask((home, done) => home.addPartitions(KEY, producer, TOPICS, done));
+  assert.equal(await first.ask((home, done) => home.endTransaction(KEY, producer, true, done)), ERROR.none);
+
+  const second = new Scene(disk);
+  second.rig.settings.transactionalIdExpirationMs = 60_000;
+  second.rig.pass(600_000);
+  await second.settle();
+  assert.equal(await second.ask((home, done) => home.endTransaction(KEY, producer, true, done)), ERROR.none);
+});

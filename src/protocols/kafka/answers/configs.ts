@@ -100,12 +100,12 @@ function* settingsOf(
 }
 
 function brokerSettings(
-  { node }: KafkaContext,
+  { node, broker }: KafkaContext,
   { listener }: Client,
   cluster: KafkaCluster,
   { host, port }: KafkaBroker,
 ): readonly ShownSetting[] {
-  const { autoCreatesTopics, defaultPartitions, requestBytesMax, transactionTimeoutMsMax } = node.settings;
+  const { autoCreatesTopics, defaultPartitions, requestBytesMax, transactionTimeoutMsMax, transactionalIdExpirationMs } = node.settings;
   const number = (name: string, value: number, isDefault: boolean): ShownSetting => {
     return { name, value: String(value), type: CONFIG_TYPE.int, isDefault };
   };
@@ -116,8 +116,11 @@ function brokerSettings(
     number('message.max.bytes', MESSAGE_BYTES_MAX, true),
     ...(cluster.inSyncMin === null ? [] : [number('min.insync.replicas', cluster.inSyncMin, cluster.inSyncMin === 1)]),
     number('num.partitions', defaultPartitions, defaultPartitions === 1),
+    number('offsets.retention.minutes', Math.ceil(broker.limits.offsetsRetentionMs / 60_000), false),
+    number('producer.id.expiration.ms', broker.limits.producerIdleMsMax, false),
     number('socket.request.max.bytes', requestBytesMax, false),
     number('transaction.max.timeout.ms', transactionTimeoutMsMax, false),
+    number('transactional.id.expiration.ms', transactionalIdExpirationMs, false),
   ];
 }
 

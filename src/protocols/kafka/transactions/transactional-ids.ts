@@ -15,6 +15,8 @@ import { isEnding, readTransaction, storedTransaction, type TopicPartitions, typ
 const TABLE = 'transactional-id';
 /** Expired ids are looked for this often, or ten times within `kafka.transactional_id_expiration` if that is more often. */
 const EXPIRY_EVERY_MS = 600_000;
+/** After an outage, a producer gets this long to ask for the outcome of its transaction, or the whole expiration if that is shorter. */
+const RETURN_MS = 3_600_000;
 /** Epochs have 15 bits; some are left for who is fenced. */
 const EPOCH_LAST = 32_700;
 /** The groups of one transaction. All are stored again when one is added, and all are told of its end at once. */
@@ -50,7 +52,8 @@ export class TransactionalIds implements GroupRole {
   readonly #untold: string[] = [];
   /** Requests that wait for the markers of an id. */
   readonly #waiting = new Map<string, Done[]>();
-  #expireAtMs = 0;
+  /** Null until the first tick. */
+  #expireAtMs: number | null = null;
   #hasEnded = false;
 
   /** @param hasRoom says whether a new id may be added. */
@@ -230,8 +233,9 @@ export class TransactionalIds implements GroupRole {
     }
     for (const [key, transaction] of this.#live)
       if (transaction.phase === 'Ongoing' && transaction.startedMs + transaction.timeoutMs <= nowMs) this.#fence(key, transaction);
-    if (nowMs < this.#expireAtMs) return;
     const unusedMsMax = this.#kafka.node.settings.transactionalIdExpirationMs;
+    this.#expireAtMs ??= nowMs + Math.min(RETURN_MS, unusedMsMax);
+    if (nowMs < this.#expireAtMs) return;
     this.#expireAtMs = nowMs + Math.min(EXPIRY_EVERY_MS, unusedMsMax / 10);
     for (const [key, stored] of [...this.#table.entries()])
       if (!this.#live.has(key) && readTransaction(stored).usedMs < nowMs - unusedMsMax) this.#table.delete(key);
