@@ -31,6 +31,8 @@ export interface Decision {
   readonly founds: boolean;
 }
 
+const PEERS_IGNORED =
+  'metadata.peers has no effect, because this data directory has run as a single node; start with an empty data_path, or use `robust-ctl cluster join`';
 const ALONE: NodeMode = { kind: 'alone' };
 const WAITING: NodeMode = { kind: 'waiting' };
 export const UNDECIDED: Decision = forming(WAITING, 'waiting for the metadata of the cluster');
@@ -46,6 +48,7 @@ export function decide(reader: CatalogueReader, self: OwnFacts): Decision {
   const nodes = dataNodes(reader);
   const isNewCluster = self.firstPeers > 1 && self.journal === 'none' && liveNodes(reader).length === reader.count('node');
   if (nodes.every(({ id }) => id === self.id) && !isNewCluster) {
+    if (hasBothRoles && self.firstPeers > 1 && reader.count('node') === 1) return separate(PEERS_IGNORED);
     const lacking = self.roles.includes('broker') ? 'journal' : 'broker';
     return separate(hasBothRoles ? '' : `no node has the role ${lacking}; join this node to a cluster with \`robust-ctl cluster join\``);
   }

@@ -44,6 +44,17 @@ test('formation: a single node is alone, writes nothing into the catalogue, and 
   assert.deepEqual([node.kind, unionOf(cluster.reader)], ['alone', null], 'a node with only metadata changes nothing');
 });
 
+test('formation: a single node that is given metadata.peers stays alone, and says why', async (context) => {
+  const cluster = new FormingCluster(context);
+  const node = cluster.add({ past: 'own', settings: PEERS });
+  await cluster.settle();
+  assert.equal(node.kind, 'alone');
+  assert.match(
+    node.formation?.decision.reason ?? '',
+    /^metadata.peers has no effect, because this data directory has run as a single node/,
+  );
+});
+
 test('formation: a single node that lacks a role waits, and says for what', async (context) => {
   const cluster = new FormingCluster(context);
   const node = cluster.add({ settings: { roles: ['broker'] } });
