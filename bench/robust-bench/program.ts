@@ -172,6 +172,8 @@ Exit codes: 0 sound, 1 messages lost, out of order or connections dropped, 2 wro
       const fleet = scenario === 'fleet' ? applyFleetLoad(command) : null;
       const flags = command.opts<Flags>();
       if (flags.tls === true && flags.url === undefined) {
+        if (flags.against !== undefined && flags.against.carrier === undefined)
+          command.error('error: this load uses TLS; give --against a URL such as mqtts://host:1884', { exitCode: 2 });
         const port = command.getOptionValueSource('port') === 'cli' ? flags.port : DEFAULT_PORTS.mqtts;
         command.setOptionValue('url', endpointOver('mqtts', flags.host, port));
       }

@@ -40,7 +40,7 @@ export interface CompareRequest {
 
 /**
  * Runs each load on all brokers in turn, so that a change in the machine's speed hits them alike.
- * @returns whether every run took place and those of RobustMQ were sound. @throws LoadFailure if no load can run.
+ * @returns false if a run failed or RobustMQ had a fault; skipped loads do not count. @throws LoadFailure if no load can run.
  */
 export async function runCompare(request: CompareRequest, screen: Screen, signal: AbortSignal): Promise<boolean> {
   const skipped = await skippedLoadsOf(request);
