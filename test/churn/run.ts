@@ -75,6 +75,9 @@ async function watch(broker: BrokerProcess, counts: Map<string, number>): Promis
 
 const broker = new BrokerProcess({ nodeFlags: [], defaults: FREE_PORTS, settings: SETTINGS });
 const end = new AbortController();
+const interrupted = new Promise<never>((_, reject) => {
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, reject);
+});
 try {
   await broker.start();
   await shortenRetention(broker);
@@ -82,7 +85,7 @@ try {
   const count = (kind: string): void => void counts.set(kind, (counts.get(kind) ?? 0) + 1);
   const url = `mqtt://127.0.0.1:${broker.portOf('mqtt.tcp')}`;
   const clients = Promise.all([churnDevices(url, end.signal, () => count('device')), churnKafkaAndAmqp(broker, end.signal, count)]);
-  const [samples] = await Promise.all([watch(broker, counts).finally(() => end.abort()), clients]);
+  const [samples] = await Promise.all([Promise.race([watch(broker, counts), interrupted]).finally(() => end.abort()), clients]);
   console.log([...counts].map(([kind, number]) => `${number} ${kind}`).join(', '));
   const trends = Object.entries(samples).map(([name, values]) => ({ name, ...trendOf(values) }));
   for (const { name, earlier, later } of trends) console.log(`${name}: ${earlier} MiB in the third quarter, ${later} MiB in the last`);

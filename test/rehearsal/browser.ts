@@ -5,7 +5,7 @@ import { dial, idOf, PERSISTENT_5, subscribe, WSS } from './mqtt-clients.js';
 import { PASSWORD, type Site } from './site.js';
 
 /** A slow browser takes this long for each message, which is less than a fifth of the fleet's rate. */
-const SLOW_MS = 100;
+const SLOW_MS = 250;
 
 /** A page that shows all readings, with MQTT.js over WebSocket. With a clean session it misses those that come while it reconnects. */
 export class Browser {

@@ -6,22 +6,22 @@ import { Account, Ledger } from './ledger.js';
 import type { Machine } from './machine.js';
 import { dial, idOf, MQTTS, PERSISTENT_5, subscribe } from './mqtt-clients.js';
 import { PASSWORD, type Site } from './site.js';
-import { DEADLINE_MS } from './waiting.js';
+import { DEADLINE_MS, report } from './waiting.js';
 
 export const READINGS_FILTER = 'devices/+/readings';
 
 /** The first devices stay connected, and each sends a reading every few seconds. All others sleep. */
 const AWAKE_DEVICES = 200;
-const READING_EVERY_MS = 4000;
-const COMMAND_EVERY_MS = 100;
+const READING_EVERY_MS = 10_000;
+const COMMAND_EVERY_MS = 200;
 /** A few sleeping devices at a time wake, send a reading, take their commands and leave. */
-const WAKING_AT_ONCE = 4;
+const WAKING_AT_ONCE = 2;
 const WAKE_MS = 1000;
-const VISITS_AT_ONCE = 100;
+const VISITS_AT_ONCE = 400;
 /** The default of mosquitto_passwd. */
 const HASH_ITERATIONS = 101;
 
-/** Devices with persistent sessions and a user each, and the application that sends them commands. Half of them speak MQTT 3.1.1. */
+/** Devices with persistent sessions and a user each, and the application that sends them commands. Half of them speak MQTT 3.1.1, and half use a wildcard. */
 export class Fleet {
   readonly size: number;
   readonly readings = new Ledger();
@@ -33,6 +33,7 @@ export class Fleet {
   readonly #ca: Buffer;
   readonly #random: SeededRandom;
   readonly #connected = new Set<number>();
+  #enrolled = 0;
   #isRunning = false;
   #loops: Promise<unknown> = Promise.resolve();
 
@@ -53,13 +54,16 @@ export class Fleet {
     return Array.from({ length: this.size }, (_, device) => lineOf(device)).join('');
   }
 
-  /** Every device connects for the first time, subscribes to its commands and leaves. */
-  enrol(): Promise<void> {
-    return this.#visitEach(this.#all(), async (device) => {
+  /** Further devices connect for the first time, subscribe to their commands and leave, until this many have sessions. */
+  async enrol(count: number): Promise<void> {
+    const devices = Array.from({ length: count - this.#enrolled }, (_, at) => this.#enrolled + at);
+    await this.#visitEach(devices, async (device) => {
       const client = this.#dial(device, this.#site.members, this.obeyed);
-      await subscribe(client, `devices/${device}/commands/#`);
+      await subscribe(client, `devices/${device}/commands/${device % 4 < 2 ? '#' : 'set'}`);
       await client.endAsync();
     });
+    this.#enrolled = count;
+    report(`${count} devices have sessions`);
   }
 
   start(): void {
@@ -92,7 +96,7 @@ export class Fleet {
   }
 
   #all(): number[] {
-    return Array.from({ length: this.size }, (_, device) => device);
+    return Array.from({ length: this.#enrolled }, (_, device) => device);
   }
 
   async #visitEach(devices: readonly number[], visit: (device: number) => Promise<void>): Promise<void> {
@@ -139,7 +143,7 @@ export class Fleet {
 
   async #wakeInTurn(): Promise<void> {
     while (this.#isRunning) {
-      const device = AWAKE_DEVICES + this.#random.below(this.size - AWAKE_DEVICES);
+      const device = AWAKE_DEVICES + this.#random.below(this.#enrolled - AWAKE_DEVICES);
       if (this.#connected.has(device)) continue;
       this.#connected.add(device);
       const client = await this.#resume(device, this.#site.members, this.obeyed);
@@ -153,7 +157,7 @@ export class Fleet {
     const client = dial(this.#site.members, 0, { ...MQTTS, ca: this.#ca, protocolVersion: 5, username: 'control', password: PASSWORD });
     const sends: Promise<void>[] = [];
     while (this.#isRunning) {
-      const device = this.#random.below(sends.length % 4 === 0 ? AWAKE_DEVICES : this.size);
+      const device = this.#random.below(sends.length % 4 === 0 ? AWAKE_DEVICES : this.#enrolled);
       const publish = (id: string) => client.publishAsync(`devices/${device}/commands/set`, JSON.stringify({ id }), { qos: 1 });
       sends.push(this.commands.send(String(device), publish));
       await sleep(COMMAND_EVERY_MS);

@@ -14,11 +14,15 @@ import { report } from './waiting.js';
 
 const [RELEASED_TARBALL, CURRENT_TARBALL] = process.argv.slice(2);
 const DEVICES = countOf('REHEARSAL_DEVICES', 20_000);
+/** The others come right after the upgrade. The release takes several times as long to create a session. */
+const DEVICES_ON_RELEASE = 1000;
 const KEEPS_FILES = process.env.CLUSTER_KEEP !== undefined;
 
+/** Every step must test this checkout, so the upgrade comes before them. The release may get a kill or new certificates as well. */
 function shuffledSteps(random: SeededRandom): string[] {
-  const left = Object.keys(STEPS);
-  return left.slice().map(() => left.splice(random.below(left.length), 1)[0]);
+  const onRelease = [[], ['kill'], ['certificates']][random.below(3)];
+  const left = Object.keys(STEPS).filter((step) => step !== 'upgrade');
+  return [...onRelease, 'upgrade', ...left.slice().map(() => left.splice(random.below(left.length), 1)[0])];
 }
 
 async function play(site: Site, database: PostgresqlRig): Promise<void> {
@@ -30,7 +34,7 @@ async function play(site: Site, database: PostgresqlRig): Promise<void> {
   report('three nodes have formed a cluster');
   // The fleet draws numbers at times that vary, so it must not share them with the steps.
   const traffic = new Traffic(site, new Fleet(site, DEVICES, new SeededRandom(TEST_SEED + 1)), database);
-  await traffic.start();
+  await traffic.start(steps.includes('upgrade') ? Math.min(DEVICES, DEVICES_ON_RELEASE) : DEVICES);
   await traffic.expectService();
   for (const step of steps) {
     report(`step: ${step}`);
@@ -41,12 +45,15 @@ async function play(site: Site, database: PostgresqlRig): Promise<void> {
   await traffic.balance();
 }
 
+assert.ok(DEVICES >= 500, 'REHEARSAL_DEVICES must be at least 500, so that most devices sleep.');
 const hosts = await makeHosts(5);
+// The network goes last, when no client is left. Without its routes, their packets would leave the machine.
+process.once('exit', () => hosts.close());
 assert.ok(hosts.hasNetwork, 'The rehearsal needs root and iproute2, because each node has a network namespace.');
 const site = new Site(hosts);
 let database: PostgresqlRig | undefined;
 const interrupted = new Promise<never>((_, reject) => {
-  for (const event of ['SIGINT', 'SIGTERM', 'uncaughtException', 'unhandledRejection']) process.on(event, reject);
+  for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'uncaughtException', 'unhandledRejection']) process.on(event, reject);
 });
 try {
   database = await startPostgresql([`listen_addresses=127.0.0.1,${site.ownAddress}`]);

@@ -24,13 +24,11 @@ export class Site {
   readonly members: Machine[];
   /** The address at which the machines reach this process. */
   readonly ownAddress: string;
-  readonly #hosts: Hosts;
   readonly #publicAuthority = new TestAuthority('clients trust this');
   readonly #clusterAuthority = new TestAuthority('nodes trust this');
   readonly #secrets = { 'cluster.token': randomBytes(32).toString('hex'), 'encryption-key': randomBytes(32).toString('hex') };
 
   constructor(hosts: Hosts) {
-    this.#hosts = hosts;
     this.machines = ['n1', 'n2', 'n3', 'n4', 'trial'].map((name, at) => new Machine(name, hosts.hosts[at], this.folder));
     this.members = this.machines.slice(0, 3);
     this.ownAddress = this.machines[0].address.replace(/\d+$/, '254');
@@ -62,16 +60,20 @@ export class Site {
     await this.#prepare(machine, tarball, `${settings}\n[encryption]\nkey_file = "encryption-key"\n`);
   }
 
-  /** Gives a machine new certificates and keys. @returns the certificate that clients must now see. */
-  issueCertificates(machine: Machine): string {
+  /** What a client of the ports between nodes needs. */
+  nodeCredentials(): { ca: Buffer; cert: string; key: string } {
+    return { ca: this.#clusterAuthority.read('ca.pem'), ...this.#clusterAuthority.pair('n1') };
+  }
+
+  /** Gives a machine new certificates and keys. @returns the certificates that clients and other nodes must now see. */
+  issueCertificates(machine: Machine): Record<'server' | 'node', string> {
     const issue = (authority: TestAuthority, file: string): string => {
       const { cert, key } = authority.issue(machine.name, `/CN=${machine.name}`, `IP:${machine.address}`);
       machine.putFile(`${file}.key`, key);
       machine.putFile(`${file}.pem`, cert);
       return cert;
     };
-    issue(this.#clusterAuthority, 'node');
-    return issue(this.#publicAuthority, 'server');
+    return { server: issue(this.#publicAuthority, 'server'), node: issue(this.#clusterAuthority, 'node') };
   }
 
   /** Waits until `cluster status` lists all members and no problems, on every member. */
@@ -98,7 +100,6 @@ export class Site {
 
   async close(keepsFiles: boolean): Promise<void> {
     await Promise.all(this.machines.map((machine) => machine.close()));
-    this.#hosts.close();
     if (!keepsFiles) rmSync(this.folder, { recursive: true, force: true });
   }
 

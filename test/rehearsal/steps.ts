@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from 'node:tls';
+import { type ConnectionOptions, connect } from 'node:tls';
 import { LEVEL_MAX } from '../../src/base/features.js';
 import type { SeededRandom } from '../../src/base/random.js';
 import { startKafkaConsumer } from './applications.js';
@@ -22,7 +22,8 @@ export interface Stage {
 }
 
 /** MQTT, MQTT over WebSocket, Kafka, AMQP, RocketMQ's name server and broker, and the dashboard. */
-const TLS_PORTS = [8883, 8084, 9093, 5671, 9876, 10911, 58080];
+const CLIENT_PORTS = [8883, 8084, 9093, 5671, 9876, 10911, 58080];
+const NODE_PORTS = [1228, 1238];
 /** A disk must be full for 30 seconds before the cluster moves lanes off it. */
 const FULL_DISK_MS = 35_000;
 
@@ -51,24 +52,28 @@ async function upgrade({ site, traffic, currentTarball }: Stage): Promise<void> 
     const { level } = JSON.parse(await site.members[0].ctl('cluster', 'status', '-o', 'json'));
     return level === LEVEL_MAX ? [] : [`it is ${level}`];
   });
+  await traffic.fleet.enrol(traffic.fleet.size);
 }
 
 /** The files are replaced, without a reload or a restart. */
 async function renewCertificates({ site }: Stage): Promise<void> {
-  const serials = site.members.map((machine) => new X509Certificate(site.issueCertificates(machine)).serialNumber);
-  const faultOf = async (machine: Machine, port: number, wanted: string): Promise<string[]> => {
-    const serial = await serialAt(machine, port, site.ca);
-    return serial === wanted ? [] : [`${machine.name}:${port} has ${serial}`];
+  const issued = site.members.map((machine) => site.issueCertificates(machine));
+  const faultOf = async ({ name, address }: Machine, port: number, options: ConnectionOptions, wanted: string): Promise<string[]> => {
+    const serial = await serialAt({ ...options, host: address, port }).catch((error: Error) => error.message);
+    return serial === new X509Certificate(wanted).serialNumber ? [] : [`${name}:${port} has ${serial}`];
   };
   await until('every port has the new certificate', async () => {
-    const faults = site.members.flatMap((machine, at) => TLS_PORTS.map((port) => faultOf(machine, port, serials[at])));
+    const faults = site.members.flatMap((machine, at) => [
+      ...CLIENT_PORTS.map((port) => faultOf(machine, port, { ca: site.ca }, issued[at].server)),
+      ...NODE_PORTS.map((port) => faultOf(machine, port, site.nodeCredentials(), issued[at].node)),
+    ]);
     return (await Promise.all(faults)).flat();
   });
 }
 
-function serialAt({ address }: Machine, port: number, ca: Buffer): Promise<string> {
+function serialAt(options: ConnectionOptions): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: address, port, ca }, () => {
+    const socket = connect(options, () => {
       resolve(socket.getPeerCertificate().serialNumber);
       socket.end();
     });

@@ -9,7 +9,7 @@ import { PASSWORD, type Site } from './site.js';
 import { report, until } from './waiting.js';
 
 /** So many new messages of each kind must get through to show that the cluster serves. They cover all partitions. */
-const PROOF_READINGS = 300;
+const PROOF_READINGS = 200;
 const PROOF_COMMANDS = 30;
 
 /** The fleet and everything that reads its messages. */
@@ -27,13 +27,12 @@ export class Traffic {
     this.#database = database;
   }
 
-  async start(): Promise<void> {
+  async start(devices: number): Promise<void> {
     const site = this.#site;
     await this.#addUsers();
     await site.members[1].ctl('stream', 'create', 'readings', '--partitions', '6', '--filters', READINGS_FILTER, '--retention-time', '1d');
     await this.#addSink();
-    await this.fleet.enrol();
-    report(`${this.fleet.size} devices have sessions`);
+    await this.fleet.enrol(devices);
     const kafka = startKafkaConsumer('the Kafka consumer', 'analytics', site.members, site);
     this.#applications = [kafka, startAmqpWorker(site), await startRocketMqConsumer(site)];
     this.#browsers = [

@@ -12,6 +12,7 @@ import sys
 import time
 
 import pika
+from pika.adapters.utils.connection_workflow import AMQPConnectorException
 
 CREDENTIALS = pika.PlainCredentials("worker", os.environ["PASSWORD"])
 TLS = ssl.create_default_context(cafile=os.environ["CA_FILE"])
@@ -37,6 +38,6 @@ def work(host):
 for host in itertools.cycle(sys.argv[1:]):
     try:
         work(host)
-    except (pika.exceptions.AMQPError, OSError) as error:
+    except (pika.exceptions.AMQPError, AMQPConnectorException, OSError) as error:
         print(host, repr(error), file=sys.stderr)
     time.sleep(1)
