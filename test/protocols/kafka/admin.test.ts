@@ -83,6 +83,18 @@ test('kafka admin: the broker says by which address clients reach it', async () 
   client.close();
 });
 
+test('kafka admin: the broker says how long it keeps offsets, producer ids and transactional ids', async () => {
+  const client = await withTopic();
+  const configurationKeys = ['offsets.retention.minutes', 'producer.id.expiration.ms', 'transactional.id.expiration.ms'];
+  const resources = [{ resourceType: BROKER, resourceName: '0', configurationKeys }];
+  const { results } = await client.ask(DESCRIBE_CONFIGS, 4, { resources, includeSynonyms: false, includeDocumentation: false });
+  assert.deepEqual(
+    results[0].configs.map(({ value }) => value),
+    ['10080', '86400000', '604800000'],
+  );
+  client.close();
+});
+
 test('kafka admin: a topic gets more partitions, and never fewer', async () => {
   const client = await withTopic();
   const countOf = async (): Promise<number> => (await client.ask(METADATA, 12, metadataOf(['kept']))).topics[0].partitions.length;
