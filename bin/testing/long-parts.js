@@ -50,6 +50,7 @@ const LONG_PARTS = {
   interop: { jobs: () => [check('clients in other languages', 'npm run interop', 'alone')] },
   rehearsal: {
     showsOutput: true,
+    limitMs: 45 * 60_000,
     jobs: () => [check('rehearsal', '.ci/rehearsal "${CLUSTER_OLD_BUILD:-}" "$CLIENTS_PYTHON" "$ROCKETMQ_JARS"', 'alone')],
   },
   churn: {
