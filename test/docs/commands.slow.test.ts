@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -73,6 +74,7 @@ describe('docs', { concurrency: ROWS_AT_ONCE }, () => {
   test('docs: every example of settings is accepted', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'robustmq-docs-'));
     for (const name of ['client.password', 'operator.password']) writeFileSync(join(folder, name), 'a-password\n');
+    for (const name of ['cluster.token', 'encryption-key']) writeFileSync(join(folder, name), `${randomBytes(32).toString('hex')}\n`);
     for (const { page, line, text } of userPages()
       .flatMap(blocksOf)
       .filter(({ language }) => language === 'toml')) {

@@ -29,15 +29,13 @@ which may mean months or minutes.
 **Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If a file or data
 directory exists only relative to the working directory, that one is used, with a warning. \`~/\` is the home folder.
 
-**Secrets.** Where a row has two names, such as \`token\` and \`token_file\`, the second names a file that contains the value as one line.
-A [secret](running.md#secrets) can also come from a variable.
+**Secrets** can come from a file, as with \`token_file\`, or from a [variable](running.md#secrets).
 
 **Limits for all protocols** have two names: \`[mqtt.limits]\` is also \`[limits]\`, \`[mqtt.overload]\` is also \`[overload]\`, and
 \`mqtt.connections_max\` is also \`limits.connections_max\`. This page, messages and reports use the names under \`mqtt\`.
 `;
 
 const TABLE_HEAD = '| Name | Type | Default | Meaning |\n| --- | --- | --- | --- |\n';
-const WEBSOCKET_FIELDS = ['path', 'origins', 'behind_proxy', 'engine'];
 
 /** Settings that many sections have alike. They are listed once, and those sections link to them. */
 interface SharedTable {
@@ -59,11 +57,6 @@ export function settingsPage(): string {
       title: 'Listener settings',
       intro: 'Every MQTT, Kafka, AMQP and RocketMQ listener has these settings.',
       facts: factsOf('[mqtt.tcp]').filter((fact) => !['enabled', 'port'].includes(nameOf(fact))),
-    },
-    {
-      title: 'WebSocket settings',
-      intro: 'Every WebSocket listener has these settings.',
-      facts: factsOf('[mqtt.ws]').filter((fact) => WEBSOCKET_FIELDS.includes(nameOf(fact))),
     },
     {
       title: 'TLS settings',
@@ -103,31 +96,23 @@ function sectionOf(path: string): string {
   return table === '' ? 'At the top of the file' : `[${table}]`;
 }
 
-/** Lists a secret and its file in one row, and names the types of a table once for the consecutive rows that belong to them. */
+/** Names the types of a table once for the consecutive rows that belong to them. */
 function tableOf(facts: readonly SettingFact[]): string {
   let text = TABLE_HEAD;
   let types = '';
   for (const fact of facts) {
-    if (facts.some((secret) => isFileOf(fact, secret))) continue;
     if (fact.types.join(', ') !== types) {
       types = fact.types.join(', ');
       text += `| **For ${types === '' ? 'all types' : types}** | | | |\n`;
     }
-    const file = facts.find((other) => isFileOf(other, fact));
-    text += rowOf(fact, file);
+    text += rowOf(fact);
   }
   return text;
 }
 
-function isFileOf(file: SettingFact, secret: SettingFact): boolean {
-  const isAlike = file.change === secret.change && file.types.join() === secret.types.join();
-  return isAlike && file.path === `${secret.path}_file` && file.meaning.startsWith('File that contains the value of');
-}
-
-function rowOf(fact: SettingFact, file?: SettingFact): string {
-  const names = (file === undefined ? [fact] : [fact, file]).map((each) => `\`${nameOf(each)}\``).join(', ');
+function rowOf(fact: SettingFact): string {
   const usual = fact.defaults.length === 0 ? 'required' : fact.defaults.map(code).join(' ');
-  return `| ${names}${changeMarkOf(fact)} | ${cell(fact.form)} | ${usual} | ${cell(fact.meaning)}. |\n`;
+  return `| \`${nameOf(fact)}\`${changeMarkOf(fact)} | ${cell(fact.form)} | ${usual} | ${cell(fact.meaning)}. |\n`;
 }
 
 function changeMarkOf({ change }: SettingFact): string {
