@@ -1,7 +1,6 @@
-import { type ChannelCredentials, Client, credentials, Metadata } from '@grpc/grpc-js';
+import { type Client, Metadata } from '@grpc/grpc-js';
 import { assert } from '../../base/assert.js';
-import { peerNameCheck } from '../../base/peer-name.js';
-import { channelTargetOf } from './name-resolver.js';
+import { Channels, type ClientTls } from './channels.js';
 
 /** Of an answer: a page has some MiB at most. */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
@@ -10,18 +9,10 @@ const RECONNECT_MS_MAX = 1000;
 const KEEPALIVE_MS = 10_000;
 const KEEPALIVE_ANSWER_MS = 5000;
 
-export interface ClientTls {
-  readonly ca: Buffer;
-  /** The value of `grpc.tls.peer_name`. */
-  readonly peerName?: string | undefined;
-  /** null: the node asks for none. */
-  readonly own: { readonly cert: Buffer; readonly key: Buffer } | null;
-}
-
 /** The nodes that a client knows, one of which it uses until that fails. Connections are made when they are needed. */
 export class Endpoints {
   readonly #addresses: readonly string[];
-  readonly #credentials: ChannelCredentials;
+  readonly #channels: Channels;
   readonly #clients = new Map<string, Client>();
   #at = 0;
 
@@ -29,10 +20,7 @@ export class Endpoints {
   constructor(addresses: readonly string[], tls: ClientTls | null) {
     assert(addresses.length > 0, 'a client knows at least one address');
     this.#addresses = addresses;
-    this.#credentials =
-      tls === null
-        ? credentials.createInsecure()
-        : credentials.createSsl(tls.ca, tls.own?.key ?? null, tls.own?.cert ?? null, peerNameCheck(tls.peerName));
+    this.#channels = new Channels(tls);
   }
 
   get count(): number {
@@ -44,7 +32,7 @@ export class Endpoints {
     const address = this.#addresses[this.#at];
     const known = this.#clients.get(address);
     if (known !== undefined) return known;
-    const client = new Client(channelTargetOf(address), this.#credentials, {
+    const client = this.#channels.open(address, {
       'grpc.max_receive_message_length': ANSWER_BYTES_MAX,
       'grpc.initial_reconnect_backoff_ms': RECONNECT_MS_MIN,
       'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,

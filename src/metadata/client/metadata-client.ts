@@ -3,7 +3,8 @@ import { status } from '@grpc/grpc-js';
 import type { Clock } from '../../base/clock.js';
 import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
 import { brokerErrorOf, isWorthRepeating } from './call-errors.js';
-import { type ClientTls, Endpoints, metadataOf } from './endpoints.js';
+import type { ClientTls } from './channels.js';
+import { Endpoints, metadataOf } from './endpoints.js';
 import { MetadataSession } from './metadata-session.js';
 
 export const DEADLINE_MS_DEFAULT = 10_000;

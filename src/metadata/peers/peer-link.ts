@@ -1,10 +1,10 @@
-import { type ChannelCredentials, type ChannelOptions, Client, type ClientDuplexStream } from '@grpc/grpc-js';
+import type { ChannelOptions, Client, ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import { encodedLengthOf, encodeMessages } from '../../raft/codec/message-codec.js';
 import type { Message, NodeId } from '../../raft/messages.js';
 import { WireViolation } from '../../wire/violation.js';
-import { channelTargetOf } from '../client/name-resolver.js';
+import type { Channels } from '../client/channels.js';
 import { type ForwardDone, Forwards } from './forwards.js';
 import {
   decodeForwardAnswers,
@@ -80,8 +80,8 @@ export class PeerLink {
   readonly liveness: LinkLiveness = new LinkLiveness();
   readonly #peer: NodeId;
   readonly #owner: PeerLinkOwner;
-  /** Of the next connection. */
-  credentials: ChannelCredentials;
+  /** Opens the next connection. It is replaced when the certificates are renewed. */
+  channels: Channels;
   #phase: Phase = 'waiting';
   /** One for each dial: the kernel may keep a connection that broke for minutes, and the next one should not wait for it. */
   #client: Client | null = null;
@@ -105,11 +105,11 @@ export class PeerLink {
   readonly #forwards: Forwards;
   readonly #chunks = new FrameQueue(CHUNK_FRAMES_MAX, CHUNK_BYTES_MAX);
 
-  constructor(peer: NodeId, address: string, credentials: ChannelCredentials, owner: PeerLinkOwner) {
+  constructor(peer: NodeId, address: string, channels: Channels, owner: PeerLinkOwner) {
     this.address = address;
     this.#peer = peer;
     this.#owner = owner;
-    this.credentials = credentials;
+    this.channels = channels;
     this.#forwards = new Forwards(owner.clock);
     this.#dial();
   }
@@ -233,7 +233,7 @@ export class PeerLink {
   /** null: the address is none, as others told it. It is tried again: nobody else would say so. */
   #open(): Client | null {
     try {
-      return new Client(channelTargetOf(this.#dialled), this.credentials, CHANNEL_OPTIONS);
+      return this.channels.open(this.#dialled, CHANNEL_OPTIONS);
     } catch (error) {
       this.#owner.log.warn('metadata.bad-address', 'another node has an invalid address', { peer: this.#peer, error });
       this.#backoffMs = BACKOFF_MS_MAX;

@@ -1,10 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
-import { peerNameCheck } from '../../base/peer-name.js';
 import type { ChunkAnswer, RaftTransport, SnapshotChunk } from '../../raft/driver/ports.js';
 import type { Message, NodeId } from '../../raft/messages.js';
+import { Channels } from '../client/channels.js';
 import type { ForwardDone } from './forwards.js';
 import { encodeChunk, encodeChunkAnswer, type Hello, type Refusal } from './frames.js';
 import type { GuestOwner } from './guest.js';
@@ -51,7 +50,7 @@ export class PeerTransport implements RaftTransport {
   readonly #options: PeerTransportOptions;
   readonly #token: PeerToken;
   readonly #incarnation = randomUUID();
-  #credentials: ChannelCredentials;
+  #channels: Channels;
   readonly #links = new Map<NodeId, PeerLink>();
   /** Runs while there are others. */
   #timer: NodeJS.Timeout | null = null;
@@ -63,7 +62,7 @@ export class PeerTransport implements RaftTransport {
   constructor(options: PeerTransportOptions) {
     const { tls, token, demandsToken } = options;
     this.#options = options;
-    this.#credentials = tls === null ? credentials.createInsecure() : credentialsOf(tls);
+    this.#channels = tls === null ? new Channels(null) : channelsWith(tls);
     this.#token = new PeerToken(tls === null ? '' : token);
     const admission = { demandsCertificate: tls !== null, token: this.#token, demandsToken };
     const onMessages = (from: NodeId, messages: readonly Message[]): void => {
@@ -77,8 +76,8 @@ export class PeerTransport implements RaftTransport {
 
   /** Certificates of this node, for connections that begin from now on. */
   renew(tls: PeerTls): void {
-    this.#credentials = credentialsOf(tls);
-    for (const link of this.#links.values()) link.credentials = this.#credentials;
+    this.#channels = channelsWith(tls);
+    for (const link of this.#links.values()) link.channels = this.#channels;
   }
 
   /** Where the peers are, from now on. Whoever is not among them is left. */
@@ -138,7 +137,7 @@ export class PeerTransport implements RaftTransport {
   #dial(peer: NodeId, address: string): PeerLink {
     this.#keepTicking();
     const { drawBelow, clock, log } = this.#options;
-    return new PeerLink(peer, address, this.#credentials, {
+    return new PeerLink(peer, address, this.#channels, {
       hello: () => ({ ...this.#options.self(), caller: { to: peer, address: this.#options.ownAddress(), incarnation: this.#incarnation } }),
       addresses: () => {
         const announced = this.acceptor.guestOf(peer)?.caller?.address || address;
@@ -183,6 +182,6 @@ export class PeerTransport implements RaftTransport {
   }
 }
 
-function credentialsOf({ cert, key, ca, peerName }: PeerTls): ChannelCredentials {
-  return credentials.createSsl(ca, key, cert, peerNameCheck(peerName));
+function channelsWith({ cert, key, ca, peerName }: PeerTls): Channels {
+  return new Channels({ ca, peerName, own: { cert, key } });
 }

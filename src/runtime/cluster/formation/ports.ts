@@ -91,7 +91,7 @@ export type Propose = (commands: readonly Command[]) => Promise<readonly Command
 
 export type ClusterQuestion =
   | { readonly verb: 'cluster-status' | 'cluster-members' | 'cluster-health' }
-  /** `hasLostLanes`: main has seen lanes without a leader for a long time. */
+  /** `hasLostLanes` is true if the main thread has seen lanes without a leader for a long time. */
   | { readonly verb: 'cluster-begin-anew'; readonly hasLostLanes?: boolean; readonly discardsLanes?: boolean | undefined }
   /** `holdings`: what the journal of this node has, in words, as main found it. */
   | {
@@ -108,7 +108,7 @@ export type ClusterQuestion =
   /** `discardsMessages`: what the other nodes have is given up. */
   | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
 
-/** What the formation needs of the metadata thread. `main/metadata-link.ts` provides it. */
+/** The formation reaches the metadata thread through this interface, which `main/metadata-link.ts` implements. */
 export interface MetadataPort {
   readonly catalogue: ThreadCatalogue;
   /** Null until the metadata thread has read the node's identity. */

@@ -1,0 +1,44 @@
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
+import { type ChannelCredentials, type ChannelOptions, Client, credentials, experimental } from '@grpc/grpc-js';
+import { peerNameCheck } from '../../base/peer-name.js';
+import { channelTargetOf } from './name-resolver.js';
+
+/**
+ * gRPC always sends a TLS server name, and takes the host for it. RFC 6066 forbids an IP address there: Node.js prints a warning, and from
+ * version 25 it refuses to connect. Nodes ignore the server name.
+ */
+const SERVER_NAME_FOR_ADDRESSES = 'robustmq.invalid';
+
+export interface ClientTls {
+  readonly ca: Buffer;
+  /** The value of `grpc.tls.peer_name`. */
+  readonly peerName?: string | undefined;
+  /** The client's certificate, or null if the node asks for none. */
+  readonly own: { readonly cert: Buffer; readonly key: Buffer } | null;
+}
+
+/** Opens gRPC channels to nodes. With TLS, a node's certificate must have the name or the address that was dialled. */
+export class Channels {
+  readonly #tls: ClientTls | null;
+  readonly #credentials: ChannelCredentials;
+
+  constructor(tls: ClientTls | null) {
+    this.#tls = tls;
+    this.#credentials = tls === null ? credentials.createInsecure() : credentialsOf(tls, checkServerIdentity);
+  }
+
+  /** @param address host:port. */
+  open(address: string, options: ChannelOptions): Client {
+    const target = channelTargetOf(address);
+    const host = experimental.splitHostPort(address)?.host ?? '';
+    if (this.#tls === null || isIP(host) === 0) return new Client(target, this.#credentials, options);
+    const check = peerNameCheck(this.#tls.peerName).checkServerIdentity ?? checkServerIdentity;
+    const forAddress = credentialsOf(this.#tls, (_serverName, certificate) => check(host, certificate));
+    return new Client(target, forAddress, { ...options, 'grpc.ssl_target_name_override': SERVER_NAME_FOR_ADDRESSES });
+  }
+}
+
+function credentialsOf({ ca, own }: ClientTls, check: typeof checkServerIdentity): ChannelCredentials {
+  return credentials.createSsl(ca, own?.key ?? null, own?.cert ?? null, { checkServerIdentity: check });
+}
