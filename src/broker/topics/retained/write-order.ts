@@ -3,6 +3,9 @@ import { NO_NODE } from '../routes/level-tree.js';
 /** The memory of one generation of deleted topics, and the overhead of each entry. */
 const GENERATION_BYTES = 1024 * 1024;
 const ENTRY_BYTES = 64;
+/** A smaller generation ends too once it is old. Otherwise a steady trickle of deletions would make the broker grow for many hours. */
+const OLD_GENERATION_BYTES = 64 * 1024;
+const GENERATION_US = 300_000_000;
 
 interface LastWrite {
   readonly way: number;
@@ -13,7 +16,8 @@ interface LastWrite {
  * Finds retained messages that were overtaken. A QoS 0 message goes straight to its store, while a logged one takes a commit and an outbox,
  * so the messages of one client can arrive in the wrong order. Writes that take the same way keep the order of that way, which is the
  * order of the log. Among different ways the time of publishing decides. A way is the source group of an outbox, or a negative number for
- * direct writes. The last write of every stored message is remembered, and so are about the last ten thousand deletions.
+ * direct writes. The last write of every stored message is remembered. So are the deletions of the last five minutes, but at least the
+ * last few hundred and at most about the last ten thousand.
  */
 export class WriteOrder {
   /** The last writes of the stored messages, by their nodes in the store. */
@@ -22,6 +26,9 @@ export class WriteOrder {
   #deleted = new Map<string, LastWrite>();
   #deletedEarlier = new Map<string, LastWrite>();
   #deletedBytes = 0;
+  /** The latest time of publishing among all deletions, now and when the current generation began. */
+  #latestUs = 0;
+  #generationStartUs = 0;
 
   /** Whether a later write of the topic has arrived already. @param node of the topic's message in the store, or NO_NODE. */
   isOvertaken(topic: string, node: number, way: number, orderUs: number): boolean {
@@ -55,7 +62,10 @@ export class WriteOrder {
   noteDeleted(topic: string, way: number, orderUs: number): void {
     if (!this.#deleted.has(topic)) this.#deletedBytes += topic.length + ENTRY_BYTES;
     this.#deleted.set(topic, { way, orderUs });
-    if (this.#deletedBytes <= GENERATION_BYTES) return;
+    this.#latestUs = Math.max(this.#latestUs, orderUs);
+    const isOld = this.#latestUs - this.#generationStartUs > GENERATION_US;
+    if (this.#deletedBytes <= (isOld ? OLD_GENERATION_BYTES : GENERATION_BYTES)) return;
+    this.#generationStartUs = this.#latestUs;
     this.#deletedEarlier = this.#deleted;
     this.#deleted = new Map();
     this.#deletedBytes = 0;

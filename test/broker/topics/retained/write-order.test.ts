@@ -15,3 +15,24 @@ test('write order: an earlier write of another way is overtaken, however many me
   }
   assert.equal(order.isOvertaken('new', NO_NODE, 3, 1), false);
 });
+
+function remembered(deletions: number, everyUs: number): number {
+  const order = new WriteOrder();
+  const topics = Array.from({ length: deletions }, (_, number) => `devices/${number}/state`);
+  for (const [number, topic] of topics.entries()) order.noteDeleted(topic, -1, 1e15 + number * everyUs);
+  return topics.filter((topic) => order.isOvertaken(topic, NO_NODE, 3, 1)).length;
+}
+
+test('write order: steady deletions are remembered for five to ten minutes', () => {
+  const perMinute = 300;
+  for (const minutes of [20, 33, 47, 60]) {
+    const keptMinutes = remembered(minutes * perMinute, 60_000_000 / perMinute) / perMinute;
+    assert.ok(keptMinutes >= 5 && keptMinutes <= 10.1, `${keptMinutes} minutes are kept after ${minutes}`);
+  }
+});
+
+test('write order: rare deletions are remembered for longer, and a burst up to a limit', () => {
+  assert.equal(remembered(500, 3_600_000_000), 500);
+  const ofBurst = remembered(100_000, 1);
+  assert.ok(ofBurst > 10_000 && ofBurst < 30_000, `${ofBurst} are kept`);
+});
