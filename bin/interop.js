@@ -211,6 +211,8 @@ async function compareAmqpHistories() {
     const player = spawn('node', [path.join(ROOT, 'dist/test/interop/amqp-histories/run.js'), String(broker.amqpPort), given ?? '25672'], {
       stdio: 'inherit',
     });
+    // RabbitMQ has a process group of its own, and would outlive a signal that ends this process.
+    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => player.kill());
     return (await new Promise((resolve) => player.once('exit', resolve))) === 0;
   } finally {
     await broker?.stop();
