@@ -5,7 +5,7 @@ const LOOPS = 4;
 const PAUSE_MS = 100;
 const EXPIRY_SECONDS = 60;
 /** A device clears the retained message of the device that came this many before it. */
-const RETAINED_ALIVE = 1000;
+export const RETAINED_ALIVE = 1000;
 const PAYLOAD = 'x'.repeat(200);
 
 /** Connects devices whose client identifiers and topics are never used again, until the signal aborts. Any error rejects. */

@@ -9,12 +9,13 @@ import { BrokerProcess } from '../harness/broker-process.js';
 import { ctlAt } from '../harness/cluster-node.js';
 import { residentBytesOf } from '../harness/resources.js';
 import { ROOT } from '../source-files.js';
+import { expectNoLeftovers } from './leftovers.js';
 import { churnDevices } from './mqtt-churn.js';
 import { trendOf } from './trend.js';
 
 /*
   `.ci/run --long churn`: clients come and go for an hour, and none uses a name twice. All that they leave behind has a short expiry, so the
-  broker's memory and disk must be level in the second half. CHURN_MINUTES changes the duration.
+  broker's memory and disk must be level in the second half, and in the end all must expire. CHURN_MINUTES changes the duration.
 */
 
 const MINUTES = countOf('CHURN_MINUTES', 60);
@@ -89,6 +90,7 @@ try {
   console.log([...counts].map(([kind, number]) => `${number} ${kind}`).join(', '));
   const trends = Object.entries(samples).map(([name, values]) => ({ name, ...trendOf(values) }));
   for (const { name, earlier, later } of trends) console.log(`${name}: ${earlier} MiB in the third quarter, ${later} MiB in the last`);
+  await Promise.race([expectNoLeftovers(broker.dataPath), interrupted]);
   assert.equal(broker.crash, null);
   assert.deepEqual(
     broker.warnings.filter(({ event }) => event.endsWith('.died')),

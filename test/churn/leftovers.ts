@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
+import { ctlAt } from '../harness/cluster-node.js';
+import { RETAINED_ALIVE } from './mqtt-churn.js';
+
+/** The longest chain is a consumer that was killed: its session times out, and then its group's offsets expire. */
+const EXPIRY_MS_MAX = 300_000;
+const POLL_MS = 10_000;
+const NOTHING = { sessions: 0, subscriptions: 0, surplusRetained: 0, groups: 0, queues: 0, transactions: 0 };
+
+/** Waits until all that the clients have left behind has expired. A leak of small rows would hide in the noise of the memory samples. */
+export async function expectNoLeftovers(dataPath: string): Promise<void> {
+  const endMs = performance.now() + EXPIRY_MS_MAX;
+  let left = await countLeftovers(dataPath);
+  console.log(`when the clients have ended: ${JSON.stringify(left)}`);
+  while (!isDeepStrictEqual(left, NOTHING) && performance.now() < endMs) {
+    await sleep(POLL_MS);
+    left = await countLeftovers(dataPath);
+  }
+  assert.deepEqual(left, NOTHING);
+  console.log('all of that has expired');
+}
+
+async function countLeftovers(dataPath: string): Promise<typeof NOTHING> {
+  const itemsOf = async (...words: string[]) => JSON.parse(await ctlAt(dataPath, ...words, '-o', 'json')).items;
+  const { sessions, subscriptions, retained } = (await itemsOf('tenant', 'usage', 'default'))[0].usage;
+  return {
+    sessions,
+    subscriptions,
+    // The last devices have no successors that clear their retained messages.
+    surplusRetained: Math.max(0, retained - RETAINED_ALIVE),
+    groups: (await itemsOf('group', 'list')).length,
+    queues: (await itemsOf('amqp', 'queue', 'list')).length,
+    transactions: (await itemsOf('transaction', 'list')).length,
+  };
+}
