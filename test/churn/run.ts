@@ -15,7 +15,8 @@ import { trendOf } from './trend.js';
 
 /*
   `.ci/run --long churn`: clients come and go for an hour, and none uses a name twice. All that they leave behind has a short expiry, so the
-  broker's memory and disk must be level in the second half, and in the end all must expire. CHURN_MINUTES changes the duration.
+  broker's memory and disk must be level in the second half. In the end, everything that the clients left must have expired.
+  CHURN_MINUTES changes the duration.
 */
 
 const MINUTES = countOf('CHURN_MINUTES', 60);

@@ -5,8 +5,8 @@ import { peerNameCheck } from '../../base/peer-name.js';
 import { channelTargetOf } from './name-resolver.js';
 
 /**
- * gRPC always sends a TLS server name, and takes the host for it. RFC 6066 forbids an IP address there: Node.js prints a warning, and from
- * version 25 it refuses to connect. Nodes ignore the server name.
+ * gRPC always sends the dialled host as the TLS server name. RFC 6066 forbids an IP address there: Node.js prints a warning, and from
+ * version 25 it refuses to connect. The servers of RobustMQ's nodes ignore this name.
  */
 const SERVER_NAME_FOR_ADDRESSES = 'robustmq.invalid';
 
@@ -18,7 +18,10 @@ export interface ClientTls {
   readonly own: { readonly cert: Buffer; readonly key: Buffer } | null;
 }
 
-/** Opens gRPC channels to nodes. With TLS, a node's certificate must have the name or the address that was dialled. */
+/**
+ * Opens gRPC channels to nodes. With TLS, a node's certificate must have the host that was dialled. If that is an IP address, the peer name
+ * is accepted too.
+ */
 export class Channels {
   readonly #tls: ClientTls | null;
   readonly #credentials: ChannelCredentials;

@@ -16,8 +16,8 @@ interface LastWrite {
  * Finds retained messages that were overtaken. A QoS 0 message goes straight to its store, while a logged one takes a commit and an outbox,
  * so the messages of one client can arrive in the wrong order. Writes that take the same way keep the order of that way, which is the
  * order of the log. Among different ways the time of publishing decides. A way is the source group of an outbox, or a negative number for
- * direct writes. The last write of every stored message is remembered. So are the deletions of the last five minutes, but at least the
- * last few hundred and at most about the last ten thousand.
+ * direct writes. The last write of every stored message is remembered. A deletion is remembered for five minutes after it was published,
+ * unless 1 MiB of others (about ten thousand) follow it sooner. The last 64 KiB of deletions are always kept.
  */
 export class WriteOrder {
   /** The last writes of the stored messages, by their nodes in the store. */
@@ -26,8 +26,9 @@ export class WriteOrder {
   #deleted = new Map<string, LastWrite>();
   #deletedEarlier = new Map<string, LastWrite>();
   #deletedBytes = 0;
-  /** The latest time of publishing among all deletions, now and when the current generation began. */
+  /** The latest time of publishing among all deletions. */
   #latestUs = 0;
+  /** The value of `#latestUs` when the current generation began. */
   #generationStartUs = 0;
 
   /** Whether a later write of the topic has arrived already. @param node of the topic's message in the store, or NO_NODE. */
