@@ -250,7 +250,8 @@ test('kafka: kcat and MQTT clients share one log, with each codec', { skip: hasK
 
 test('kafka: a group of kcat goes on where it was, also over kill -9', { skip: hasKcat ? false : 'kcat is not installed' }, async () => {
   const other = await KafkaClient.connect(port);
-  await other.ask(PRODUCE, 9, produceOf(TOPIC, 6, batchOf('first')));
+  const { responses } = await other.ask(PRODUCE, 9, produceOf(TOPIC, 6, batchOf('first')));
+  assert.equal(responses[0].partitionResponses[0].errorCode, 0);
   const consume = (count: number): string[] =>
     execFileSync(
       'kcat',
@@ -259,12 +260,20 @@ test('kafka: a group of kcat goes on where it was, also over kill -9', { skip: h
         ...{ encoding: 'utf8', timeout: 60_000 },
       },
     ).split('\n');
+  // The number of partitions of a built-in stream depends on the number of shards.
+  const { topics: described } = await other.ask(METADATA, 4, {
+    topics: [{ name: TOPIC, topicId: NO_ID }],
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  });
   const { topics } = await other.ask(LIST_OFFSETS, 7, {
     ...{ replicaId: -1, isolationLevel: 0, timeoutMs: 0 },
-    topics: [{ name: TOPIC, partitions: Array.from({ length: 16 }, (_, partitionIndex) => ({ partitionIndex, timestamp: -1 })) }],
+    topics: [{ name: TOPIC, partitions: described[0].partitions.map(({ partitionIndex }) => ({ partitionIndex, timestamp: -1 })) }],
   });
   const all = topics[0].partitions.reduce((sum, { offset }) => sum + offset, 0);
-  assert.ok(consume(all).includes('first'));
+  const read = consume(all).map((line) => line.slice(0, 20));
+  assert.ok(read.includes('first'), JSON.stringify({ read, ends: topics[0].partitions }));
   await crash();
   const again = await KafkaClient.connect(port);
   await again.ask(PRODUCE, 9, produceOf(TOPIC, 6, batchOf('second')));
