@@ -5,8 +5,8 @@ import { peerNameCheck } from '../../base/peer-name.js';
 import { channelTargetOf } from './name-resolver.js';
 
 /**
- * gRPC always sends the dialled host as the TLS server name. RFC 6066 forbids an IP address there: Node.js prints a warning, and from
- * version 25 it refuses to connect. The servers of RobustMQ's nodes ignore this name.
+ * gRPC always sends the dialled host as the TLS server name. RFC 6066 forbids an IP address there: Node.js 20 prints a warning, and
+ * Node.js 26 refuses to connect. The servers of RobustMQ's nodes ignore this name.
  */
 const SERVER_NAME_FOR_ADDRESSES = 'robustmq.invalid';
 
@@ -25,6 +25,8 @@ export interface ClientTls {
 export class Channels {
   readonly #tls: ClientTls | null;
   readonly #credentials: ChannelCredentials;
+  /** Credentials by IP address. Each has a TLS context, which is too costly to build for every dial of a node that is down. */
+  readonly #forAddresses = new Map<string, ChannelCredentials>();
 
   constructor(tls: ClientTls | null) {
     this.#tls = tls;
@@ -37,7 +39,8 @@ export class Channels {
     const host = experimental.splitHostPort(address)?.host ?? '';
     if (this.#tls === null || isIP(host) === 0) return new Client(target, this.#credentials, options);
     const check = peerNameCheck(this.#tls.peerName).checkServerIdentity ?? checkServerIdentity;
-    const forAddress = credentialsOf(this.#tls, (_serverName, certificate) => check(host, certificate));
+    const forAddress = this.#forAddresses.get(host) ?? credentialsOf(this.#tls, (_serverName, certificate) => check(host, certificate));
+    this.#forAddresses.set(host, forAddress);
     return new Client(target, forAddress, { ...options, 'grpc.ssl_target_name_override': SERVER_NAME_FOR_ADDRESSES });
   }
 }
