@@ -219,8 +219,8 @@ export const MUTANTS: readonly BrokerMutant[] = [
     file: `${BROKER}/topics/homes/home-filters.js`,
     find: 'this.#startAtWants(key, known, stored.progress);',
     replace: '',
-    faults: ['change-stream'],
-    seed: 1,
+    faults: ['change-stream', 'hop'],
+    seed: 7,
   },
   {
     name: 'a start forgets the wants of sleeping sessions',
