@@ -41,6 +41,7 @@ function testsWith(sizes) {
 const LONG_PARTS = {
   packages: { jobs: wholePackageChecks },
   planted: {
+    showsOutput: true,
     jobs: () => [
       simulation('planted bugs: metadata', 'find-mutants.js'),
       ...HUNTS.map((name) => simulation(`planted bugs: ${name}`, `broker/hunt.js --${name}`)),

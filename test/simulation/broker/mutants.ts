@@ -40,7 +40,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'id.log.table(RECEIVED_TABLE).put(keyOf(id), NOTHING);',
     replace: '',
     faults: ['kill-process'],
-    seed: 1,
+    seed: 2,
   },
   {
     name: 'QoS 1 deliveries kept in memory',
@@ -210,7 +210,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     find: 'this.#flush(revision);',
     replace: 'if (versions.hasActive) versions.activate(revision); this.#flush(revision);',
     faults: ['change-stream', 'pause-shard'],
-    seed: 9,
+    seed: 11,
   },
   {
     name: 'a sleeping session gets no starts',
@@ -229,8 +229,8 @@ export const MUTANTS: readonly BrokerMutant[] = [
     file: `${BROKER}/topics/homes/session-home.js`,
     find: 'this.filters.loadSleeping(sleep);',
     replace: '',
-    faults: ['kill-shard'],
-    seed: 1,
+    faults: ['kill-shard', 'hop'],
+    seed: 8,
   },
   {
     name: 'shared indexes are not read',
