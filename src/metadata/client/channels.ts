@@ -9,6 +9,8 @@ import { channelTargetOf } from './name-resolver.js';
  * Node.js 26 refuses to connect. The servers of RobustMQ's nodes ignore this name.
  */
 const SERVER_NAME_FOR_ADDRESSES = 'robustmq.invalid';
+/** Far more than a cluster has nodes. Only nodes whose addresses keep changing, such as pods, fill the cache. */
+const CACHED_ADDRESSES_MAX = 256;
 
 export interface ClientTls {
   readonly ca: Buffer;
@@ -40,6 +42,7 @@ export class Channels {
     if (this.#tls === null || isIP(host) === 0) return new Client(target, this.#credentials, options);
     const check = peerNameCheck(this.#tls.peerName).checkServerIdentity ?? checkServerIdentity;
     const forAddress = this.#forAddresses.get(host) ?? credentialsOf(this.#tls, (_serverName, certificate) => check(host, certificate));
+    if (this.#forAddresses.size >= CACHED_ADDRESSES_MAX) this.#forAddresses.clear();
     this.#forAddresses.set(host, forAddress);
     return new Client(target, forAddress, { ...options, 'grpc.ssl_target_name_override': SERVER_NAME_FOR_ADDRESSES });
   }
