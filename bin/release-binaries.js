@@ -1,3 +1,4 @@
+// @ts-check
 'use strict';
 
 /*
@@ -8,8 +9,9 @@
 const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
-const { cpu } = require('../package.json');
 
+/** The processors on which the broker runs. */
+const ARCHITECTURES = ['x64', 'arm64'];
 const NATIVE = path.resolve(__dirname, '../native-bindings');
 /** Symbol versions that RHEL 8 lacks: it has glibc 2.28 and the libstdc++ of GCC 8. */
 const NEWER_VERSION = /(?<=\0)(GLIBC_2\.(29|[3-9]\d)|GLIBCXX_3\.4\.(2[6-9]|[3-9]\d)|CXXABI_1\.3\.(1[2-9]|[2-9]\d))(?=\0)/g;
@@ -26,7 +28,7 @@ function build(name, options, consequence) {
   if (newer !== null) process.stderr.write(`Warning: ${name} needs ${newer.join(', ')}. To support glibc 2.28, pack on Debian 12.\n`);
 }
 
-for (const arch of cpu) {
+for (const arch of ARCHITECTURES) {
   build(`robustmq-napi8-${arch}.node`, ['--arch', arch], `on ${arch} the broker will use Node's slower sockets`);
   build(`lmdb-${arch}.node`, ['--arch', arch, '--lmdb'], `on ${arch} the broker will need glibc 2.34`);
 }
