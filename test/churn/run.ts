@@ -91,7 +91,7 @@ try {
   console.log([...counts].map(([kind, number]) => `${number} ${kind}`).join(', '));
   const trends = Object.entries(samples).map(([name, values]) => ({ name, ...trendOf(values) }));
   for (const { name, earlier, later } of trends) console.log(`${name}: ${earlier} MiB in the third quarter, ${later} MiB in the last`);
-  await Promise.race([expectNoLeftovers(broker.dataPath), interrupted]);
+  await Promise.race([expectNoLeftovers(broker), interrupted]);
   assert.equal(broker.crash, null);
   assert.deepEqual(
     broker.warnings.filter(({ event }) => event.endsWith('.died')),
