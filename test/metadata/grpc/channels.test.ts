@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createSecureServer } from 'node:http2';
 import { type AddressInfo, isIP } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { credentials } from '@grpc/grpc-js';
 import { Channels } from '../../../src/metadata/client/channels.js';
 import { withoutOpenssl } from '../../harness/requirements.js';
 import { makeCertificates } from './certificates.js';
@@ -42,4 +43,17 @@ test('channels: a certificate must have the address that was dialled, or the pee
   assert.match(await dial(context, '127.0.0.2'), /^error .*127\.0\.0\.2 is not in the cert's list/);
   assert.match(await dial(context, '127.0.0.2', 'other.test'), /^error .*other\.test/);
   assert.match(await dial(context, '127.0.0.2', 'localhost'), /^name /);
+});
+
+test('channels: the TLS context of an address is reused, until 256 addresses fill the cache', options, (context) => {
+  assert.ok(certificates !== null);
+  const channels = new Channels({ ca: certificates.ca, own: null });
+  const { mock } = context.mock.method(credentials, 'createSsl');
+  // A channel does not connect before its first call.
+  const open = (number: number): void => channels.open(`127.1.${number >> 8}.${number & 255}:1`, {}).close();
+  for (const number of [0, 1, 0, 1]) open(number);
+  assert.equal(mock.callCount(), 2);
+  for (let number = 2; number <= 256; number += 1) open(number);
+  open(0);
+  assert.equal(mock.callCount(), 258);
 });
