@@ -18,7 +18,7 @@ const { writeWeights } = require('./weights.js');
 /** @typedef {import('./pool.js').Job} Job */
 
 const FILE_MS_MAX = 900_000;
-/** A long part takes at most 25 minutes, of which the setup takes about three. */
+/** A long part aims at 25 minutes, of which the setup takes about three. */
 const LONG_PART_MS = 22 * 60_000;
 /** No job plays this many seeds, so two rounds never play the same one. */
 const ROUND_SEEDS = 10_000;
