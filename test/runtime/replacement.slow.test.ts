@@ -51,7 +51,7 @@ test('node: a shard that hangs is ended where it stands, with the process and th
       const died = log.records.find((record) => record.event === 'shard.died');
       const error = died?.fields.error;
       assert.ok(error instanceof Error && error.cause instanceof Error);
-      assert.match(error.cause.message, /while executing \S*#onOrder \(\S*src\/runtime\/shard\/shard\.[jt]s:\d+/);
+      assert.match(error.cause.message, /while executing \S*#onOrder \(\S*src\/runtime\/serving\/shard\/shard\.[jt]s:\d+/);
       const got = nextMessage(survivor);
       await survivor.subscribeAsync('t');
       await survivor.publishAsync('t', 'alive');
