@@ -20,6 +20,7 @@ export async function expectNoLeftovers(broker: BrokerProcess): Promise<void> {
   const endMs = performance.now() + EXPIRY_MS_MAX;
   let left = await countLeftovers(broker);
   console.log(`when the clients have ended: ${JSON.stringify(left)}`);
+  assert.ok(left.transactionalIds > 0, 'the broker must list the transactional ids that have not expired yet');
   while (!isDeepStrictEqual(left, NOTHING) && performance.now() < endMs) {
     await sleep(POLL_MS);
     left = await countLeftovers(broker);
