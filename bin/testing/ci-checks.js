@@ -10,14 +10,16 @@ const path = require('node:path');
 /** @typedef {import('./seed.js').FailedSeed} FailedSeed */
 
 const TLS_TESTS = '--test --test-concurrency=1 --test-reporter=dot dist/test/transport/{tls/*,native-stream-edges}.test.js';
-/** The tests of robust-ctl that use a broker. */
-const CTL_TESTS = [
-  'clients/robust-ctl',
-  ...['all-protocols', 'amqp', 'storage', 'tier', 'users'].map((name) => `launcher/ctl-${name}`),
+/** The tests of robust-ctl that use a broker. The full run repeats the first list over HTTPS, and `--long matrices` the second. */
+const CTL_TESTS = ['clients/robust-ctl', 'launcher/ctl-all-protocols', 'backup/commands'];
+const FURTHER_CTL_TESTS = [
+  ...['amqp', 'storage', 'tier', 'users'].map((name) => `launcher/ctl-${name}`),
   'ctl/import/into-broker',
   'operators/connectors/commands',
-  'backup/commands',
 ];
+/** The compatibility scripts use fixed ports, so each gets a network of its own. They start Node often, and need no extra certificates. */
+const PYTHON = `env -u NODE_EXTRA_CA_CERTS unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$CLIENTS_PYTHON" -B`;
+const STORED = '"$SHARED_DIR"/stored-data';
 /** The checks of the packages, each with the variable that shortens it. */
 const PACKAGES = [
   { name: 'npm package', command: '.ci/installed', short: 'SHORT=1' },
@@ -57,7 +59,7 @@ function check(name, command, load = 'heavy') {
 function listChecks(failedSeeds = []) {
   return [
     ...protocolChecks(),
-    check('robust-ctl over HTTPS', `CTL_REMOTE=1 node bin/test.js ${CTL_TESTS.join(' ')}`),
+    ctlOverHttps('robust-ctl over HTTPS', CTL_TESTS),
     ...compatibilityChecks(),
     ...PACKAGES.map(({ name, command, short }) => check(`${name} (short)`, `${short} ${command}`)),
     ...simulations(1, failedSeeds),
@@ -78,24 +80,34 @@ function protocolChecks() {
   ];
 }
 
+/** @param {string} name @param {string[]} tests parts of the paths of test files. */
+function ctlOverHttps(name, tests) {
+  return check(name, `CTL_REMOTE=1 node bin/test.js ${tests.join(' ')}`);
+}
+
+function furtherCtlOverHttps() {
+  return ctlOverHttps('further commands of robust-ctl over HTTPS', FURTHER_CTL_TESTS);
+}
+
 function compatibilityChecks() {
-  // These scripts use fixed ports, so each gets a network of its own. They start Node often, and need no extra certificates.
-  const python = `env -u NODE_EXTRA_CA_CERTS unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$CLIENTS_PYTHON" -B`;
-  const stored = '"$SHARED_DIR"/stored-data';
   const released = '"$SHARED_DIR"/interface';
-  const upgradeFrom = (/** @type {string} */ variable) =>
-    `if [[ -z \${${variable}:-} ]]; then echo 'skipped: the released commit is not in this clone'; ` +
-    `else ${python} ${stored}/rolling-upgrade.py "$${variable}" .; fi`;
   const archives = (listShared('stored-data') ?? []).filter((file) => /^format-[\w-]+\.tar\.xz$/.test(file)).sort();
   return [
-    sharedCheck('released interface', 'interface', `${python} ${released}/interface.py check . ${released}/released.json`),
+    sharedCheck('released interface', 'interface', `${PYTHON} ${released}/interface.py check . ${released}/released.json`),
     ...archives.map((file) =>
-      check(`stored data: ${path.basename(file, '.tar.xz')}`, `${python} ${stored}/old-data.py check . ${stored}/${file}`),
+      check(`stored data: ${path.basename(file, '.tar.xz')}`, `${PYTHON} ${STORED}/old-data.py check . ${STORED}/${file}`),
     ),
     ...(archives.length > 0 ? [] : [sharedCheck('stored data', 'stored-data', `echo 'stored-data has no archive'; exit 1`)]),
-    sharedCheck('rolling upgrade from the latest release', 'stored-data', upgradeFrom('CLUSTER_OLD_BUILD')),
-    sharedCheck('rolling upgrade from the release before', 'stored-data', upgradeFrom('CLUSTER_OLDER_BUILD')),
+    rollingUpgrade('rolling upgrade from the latest release', 'CLUSTER_OLD_BUILD'),
   ];
+}
+
+/** @param {string} name @param {string} variable that names the built checkout of the release. */
+function rollingUpgrade(name, variable) {
+  const command =
+    `if [[ -z \${${variable}:-} ]]; then echo 'skipped: the released commit is not in this clone'; ` +
+    `else ${PYTHON} ${STORED}/rolling-upgrade.py "$${variable}" .; fi`;
+  return sharedCheck(name, 'stored-data', command);
 }
 
 /** @param {string} folder below SHARED_DIR. @returns {string[] | null} its files, or null if it is not there. */
@@ -140,4 +152,4 @@ function simulation(name, ...programs) {
   return check(name, programs.map((program) => `${node} ${SIMULATOR}/${program}`).join('; '), 'spare');
 }
 
-module.exports = { check, listChecks, simulation, simulations, wholePackageChecks };
+module.exports = { check, furtherCtlOverHttps, listChecks, rollingUpgrade, simulation, simulations, wholePackageChecks };

@@ -3,7 +3,7 @@
 
 /* The parts of `.ci/run --long PART`. They have the checks and the sizes for which the gate and the full run have no time. */
 
-const { check, simulation, simulations, wholePackageChecks } = require('./ci-checks.js');
+const { check, furtherCtlOverHttps, rollingUpgrade, simulation, simulations, wholePackageChecks } = require('./ci-checks.js');
 const { jobOfTest } = require('./plan.js');
 
 /** @typedef {import('./pool.js').Job} Job */
@@ -116,8 +116,9 @@ const LONG_PARTS = {
   },
   cluster: {
     repeats: true,
-    jobs: () =>
-      testsWith({
+    jobs: () => [
+      rollingUpgrade('rolling upgrade from the release before', 'CLUSTER_OLDER_BUILD'),
+      ...testsWith({
         'cluster/amqp-leaders.slow': { AMQP_LEADER_KILLS: 3 },
         'cluster/faults/crashes.slow': { CLUSTER_LEADER_KILLS: 2, CLUSTER_STOP_SECONDS: 20 },
         'cluster/faults/direct.slow': { CLUSTER_DIRECT_KILLS: 2, CLUSTER_DIRECT_TOTAL_KILLS: 1 },
@@ -129,23 +130,28 @@ const LONG_PARTS = {
         'cluster/outage.slow': { CLUSTER_KILLS: 3, CLUSTER_PAUSE_MS: 30_000 },
         'cluster/rocketmq-leaders.slow': { ROCKETMQ_LEADER_KILLS: 3 },
       }),
+    ],
   },
   matrices: {
-    jobs: () =>
-      testsWith({
+    jobs: () => [
+      furtherCtlOverHttps(),
+      ...testsWith({
         'admin/fuzz.slow': { API_FUZZ_ROUNDS: 1 },
         'auth/acl-matrix.slow': { ACL_MATRIX: 'all' },
         'auth/operations.slow': { TEST_MATRIX: 'all', OPERATIONS_ALL: 1 },
         'clients/long-texts.slow': { LONG_TEXTS: 'all' },
         'cluster/damage/damage.slow': { DAMAGE_MATRIX: 'all' },
+        'cluster/full-disks.slow': { TEST_MATRIX: 'all' },
         'cluster/old-data.slow': { CLUSTER_FAULTS: 'full' },
         'dashboard/every-page.slow': { TEST_MATRIX: 'all' },
         'durability/direct.slow': { TIERING_FAULTS: 'all' },
+        'durability/faults/missing-segment.slow': { TEST_MATRIX: 'all' },
         'durability/mixed-crashes.slow': { MIXED_PROOF: 1 },
         'durability/tiering-faults.slow': { TIERING_FAULTS: 'all' },
         'launcher/ctl/import/real-mosquitto.slow': { TEST_MATRIX: 'all' },
         'resilience/live/live-settings.slow': { LIVE_SETTINGS: 'all' },
       }),
+    ],
   },
 };
 

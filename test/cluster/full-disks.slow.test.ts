@@ -7,6 +7,7 @@ import { Cluster } from '../harness/cluster.js';
 import { type ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { withoutMounts } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
+import { isSampled } from '../seed.js';
 
 const MIB = 2 ** 20;
 const RESERVE_MIB = 32;
@@ -95,17 +96,19 @@ test('full disks: a node without a free byte starts and serves reads, and deleti
   }),
 );
 
-test('full disks: a shorter retention heals the cluster', OPTIONS, () =>
-  withFullDisks(({ members: [first] }) => first.ctl('stream', 'change', 'logs', '--retention-time', '1s')),
-);
+if (isSampled(0))
+  test('full disks: a shorter retention heals the cluster', OPTIONS, () =>
+    withFullDisks(({ members: [first] }) => first.ctl('stream', 'change', 'logs', '--retention-time', '1s')),
+  );
 
-test('full disks: larger nodes heal the cluster, and nothing is lost', OPTIONS, () =>
-  withFullDisks(async (cluster, stored) => {
-    for (const _ of [4, 5]) await cluster.add(async ({ settings }) => void settings.push(...SETTINGS), '--no-wait');
-    await cluster.healthy();
-    await expectReadable(cluster.members[4], stored);
-  }),
-);
+if (isSampled(1))
+  test('full disks: larger nodes heal the cluster, and nothing is lost', OPTIONS, () =>
+    withFullDisks(async (cluster, stored) => {
+      for (const _ of [4, 5]) await cluster.add(async ({ settings }) => void settings.push(...SETTINGS), '--no-wait');
+      await cluster.healthy();
+      await expectReadable(cluster.members[4], stored);
+    }),
+  );
 
 test('full disks: a copy that has no room for its fill raises an alarm, and is filled once there is room', OPTIONS, () =>
   withSmallDisks(async (cluster) => {

@@ -6,6 +6,7 @@ import { SEGMENT_FILE } from '../../../src/storage/lmdb/names.js';
 import { run, said } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
+import { isSampled } from '../../seed.js';
 import { publish } from '../tiered-broker.js';
 
 const WAIT_MS = 30_000;
@@ -45,16 +46,20 @@ async function offsetsOf(broker: BrokerProcess, hasUnreadable: boolean): Promise
   return lines.map((line) => Number(JSON.parse(line).offset));
 }
 
-for (const [which, at] of [
+const SEGMENTS = [
   ['sealed', 1],
   ['active', -1],
-] as const)
-  for (const [ending, end] of [
-    ['.mdb', 'stop'],
-    ['.mdb', 'kill'],
-    ['.data', 'stop'],
-    ['.data', 'kill'],
-  ] as const)
+] as const;
+/** In this order, each half of the cases has both kinds of file and both ways to end. */
+const LOSSES = [
+  ['.mdb', 'stop'],
+  ['.mdb', 'kill'],
+  ['.data', 'kill'],
+  ['.data', 'stop'],
+] as const;
+
+for (const [row, [which, at]] of SEGMENTS.entries())
+  for (const [ending, end] of LOSSES.filter((_, column) => isSampled(row + column)))
     test(`missing segment: without the ${which} ${ending} file after a ${end}, a single node raises the alarm and serves`, async (context) => {
       const broker = await startFilled(context);
       await broker[end]();
