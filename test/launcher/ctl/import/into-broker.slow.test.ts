@@ -84,7 +84,12 @@ test('import emqx: users log in with their passwords, under the rules and bans o
   assert.equal((await run(broker, 'import', 'emqx', EMQX_EXPORT)).code, 1);
   assert.deepEqual(await stateOf('default'), []);
   await said(broker, 'import', 'emqx', EMQX_EXPORT, '--allow-wider');
-  const as = (username: string, clientId = 'device'): mqtt.IClientOptions => ({ username, password: `secret of ${username}`, clientId });
+  // Each user has its own client id. The broker refuses another user's id until it has seen that user's connection close.
+  const as = (username: string, clientId = `device-${username}`): mqtt.IClientOptions => ({
+    username,
+    password: `secret of ${username}`,
+    clientId,
+  });
   for (const name of ['ann', 'jörg', 'root', 'sam']) await eventually(`${name} logs in`, () => may(as(name)));
   const cases: [boolean, mqtt.IClientOptions, Action?][] = [
     [false, { ...as('ann'), password: 'wrong' }],
