@@ -120,11 +120,16 @@ async function isAudited(stage: Stage): Promise<boolean> {
 async function auditFiles(stage: Stage): Promise<boolean> {
   const directory = join(stage.broker.dataPath, 'audit');
   const before = readdirSync(directory).length;
-  for (let i = 0; i < 30; i += 1) await entry({ username: `${'x'.repeat(200)}${i}`, password: Buffer.from('no') })(stage);
+  const failLogin = (suffix: number) => entry({ username: `${'x'.repeat(200)}${suffix}`, password: Buffer.from('no') })(stage);
+  for (let i = 0; i < 30; i += 1) await failLogin(i);
   return lastSeen(
-    () => readdirSync(directory).length > before,
+    async () => {
+      // Those refusals may share one write, and only the next write starts a new file.
+      await failLogin(0);
+      return readdirSync(directory).length > before;
+    },
     (isMore) => isMore,
-    2500,
+    4000,
   );
 }
 
