@@ -4,6 +4,7 @@ import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.j
 import { messageOf, QueueEngine, SHARED, textOf } from '../../../broker/queues/queue-engine.js';
 import { type History, NEVER } from '../history.js';
 import type { Actor } from '../scheduler.js';
+import { TICK_PAUSE_MS_MAX } from '../tick-pause.js';
 import { DEAD, type Enqueued, type QueueDelivery } from './queue-history.js';
 
 const TO_DEAD: QueueOptions = { ...QUEUE_DEFAULTS, deadLetters: { route: DEAD, isGuaranteed: true } };
@@ -58,7 +59,7 @@ export class QueueCrowd {
 
   async #findLeftOver(director: Actor): Promise<string[]> {
     const leftOver: string[] = [];
-    const engine = this.#clients.find((client) => director.nowMs - client.status.servedMs <= 2 * TICK_MS)?.engine;
+    const engine = this.#clients.find((client) => director.nowMs - client.status.servedMs <= TICK_PAUSE_MS_MAX)?.engine;
     const unanswered = new Set(NAMES);
     engine?.context.later(() => {
       for (const name of NAMES)
