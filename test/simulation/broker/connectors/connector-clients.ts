@@ -11,7 +11,6 @@ import type { Stage } from '../clients/stage.js';
 import type { History } from '../history.js';
 import type { Machine } from '../machine/machine.js';
 import type { Actor } from '../scheduler.js';
-import { TICK_PAUSE_MS_MAX } from '../tick-pause.js';
 import { CHECKED, publishInvalid } from './invalid-publisher.js';
 
 /*
@@ -80,15 +79,15 @@ export class ConnectorCrowd {
 
   async audit(director: Actor): Promise<void> {
     await director.sleep(REST_MS);
-    const client = this.#served(director, TICK_PAUSE_MS_MAX);
+    const client = this.#served(director);
     client?.engine.context.later(() => client.audit());
     await director.sleep(REST_MS);
     const { connectors, diverted, unfinished } = this.history;
     if (connectors.final === null || diverted.stored === null) unfinished.push('connectors are not served');
   }
 
-  #served({ nowMs }: Actor, withinMs = 2 * TICK_MS): CountingSource | undefined {
-    return this.#clients.find(({ servedMs }) => nowMs - servedMs <= withinMs);
+  #served({ nowMs }: Actor): CountingSource | undefined {
+    return this.#clients.find(({ servedMs }) => nowMs - servedMs <= 2 * TICK_MS);
   }
 }
 

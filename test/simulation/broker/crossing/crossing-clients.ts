@@ -8,7 +8,6 @@ import { QueueEngine } from '../../../broker/queues/queue-engine.js';
 import { DELAY_SECONDS } from '../clients/mqtt-publisher.js';
 import { type History, NEVER, newMessage, type Subscription } from '../history.js';
 import type { Actor } from '../scheduler.js';
-import { TICK_PAUSE_MS_MAX } from '../tick-pause.js';
 
 /*
   A queue and a stream are bound to all of `amq.topic`, and stand in the history as subscriptions with QoS 2. AMQP publishes to topics
@@ -77,7 +76,7 @@ export class CrossingCrowd {
   /** Reads the queue and the stream when no fault can make them deliver a message again. */
   async audit(director: Actor): Promise<void> {
     await director.sleep(REST_MS);
-    const client = this.#clients.find(({ servedMs }) => director.nowMs - servedMs <= TICK_PAUSE_MS_MAX);
+    const client = this.#clients.find(({ servedMs }) => director.nowMs - servedMs <= 2 * TICK_MS);
     if (client === undefined || !this.isBound) this.history.unfinished.push('AMQP does not serve');
     else client.engine.context.later(() => client.read());
     await director.sleep(READ_MS);

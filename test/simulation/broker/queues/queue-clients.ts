@@ -4,7 +4,6 @@ import type { OpenProtocol } from '../../../../src/runtime/serving/shard/parts.j
 import { messageOf, QueueEngine, SHARED, textOf } from '../../../broker/queues/queue-engine.js';
 import { type History, NEVER } from '../history.js';
 import type { Actor } from '../scheduler.js';
-import { TICK_PAUSE_MS_MAX } from '../tick-pause.js';
 import { DEAD, type Enqueued, type QueueDelivery } from './queue-history.js';
 
 const TO_DEAD: QueueOptions = { ...QUEUE_DEFAULTS, deadLetters: { route: DEAD, isGuaranteed: true } };
@@ -21,6 +20,8 @@ const ACTIONS_PER_TICK = 3;
 /** About one action in this number also moves messages, as an operator does. */
 const MOVE_EVERY = 16;
 const TICK_MS = 100;
+/** A shard without connections rests for 2 s (resting-ticks.ts). The audit asks the shard that has served last within this time. */
+const TICK_PAUSE_MS_MAX = 2500;
 const AUDIT_MS = 2000;
 /** The messages of a node that never returns come back after 10 s. */
 const AUDITS_MAX = 7;
@@ -59,7 +60,8 @@ export class QueueCrowd {
 
   async #findLeftOver(director: Actor): Promise<string[]> {
     const leftOver: string[] = [];
-    const engine = this.#clients.find((client) => director.nowMs - client.status.servedMs <= TICK_PAUSE_MS_MAX)?.engine;
+    const servedMs = Math.max(director.nowMs - TICK_PAUSE_MS_MAX, ...this.#clients.map(({ status }) => status.servedMs));
+    const engine = this.#clients.find(({ status }) => status.servedMs === servedMs)?.engine;
     const unanswered = new Set(NAMES);
     engine?.context.later(() => {
       for (const name of NAMES)

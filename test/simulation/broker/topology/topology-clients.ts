@@ -9,9 +9,10 @@ import { bind, deleteExchange, exchange, linesOf, policy, queue, unbind, VHOST }
 import { Stored } from '../../../protocols/amqp/topology/stored.js';
 import type { History } from '../history.js';
 import type { Actor } from '../scheduler.js';
-import { TICK_PAUSE_MS_MAX } from '../tick-pause.js';
 
 const TICK_MS = 100;
+/** The shard of an idle lane runs four ticks at once (src/runtime/cluster/member/bundled-ticks.ts). A shard that pauses for longer has ended. */
+const TICK_PAUSE_MS_MAX = 5 * TICK_MS;
 const ACTIONS_PER_TICK = 3;
 /** Queues expire within this time. A cluster also waits for fronts that are gone. */
 const QUIET_MS = 2000;
