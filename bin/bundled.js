@@ -24,13 +24,11 @@ const ROOT = path.resolve(__dirname, '..');
 const BUNDLES = path.join(ROOT, 'dist/bundle');
 /** A thread writes its cache after this time, or a multiple of it if the server is still starting. */
 const SETTLED_MS = 3000;
-/** Later the server has set an option itself (src/runtime/main/memory-keeper.ts). */
-const OWN_FLAGS_S = 10;
 const hasOptions = process.execArgv.length > 0 || Boolean(process.env.NODE_OPTIONS);
 /** The program that is the server also talks to it: then it compiles other parts. */
 const isServing = isMainThread && process.argv.includes('--foreground');
 
-/** All threads share these cells with src/runtime/main/code-caches.ts. */
+/** All threads share these cells with src/runtime/core/threads/code-caches.ts. */
 const CELLS_KEY = 'robustmq.code-caches';
 const UNWRITTEN_CACHES = 0;
 const HAS_CHANGED_FLAGS = 1;
@@ -45,11 +43,10 @@ exports.run = function run(name) {
   const file = path.join(BUNDLES, `${name}.js`);
   nameSources(file);
   const source = fs.readFileSync(file, 'latin1'); // It is ASCII.
-  const hasFlags = hasOptions || Atomics.load(cells, HAS_CHANGED_FLAGS) === 1 || process.uptime() > OWN_FLAGS_S;
-  const tag = hasFlags ? `-${require('node:v8').cachedDataVersionTag().toString(16)}` : '';
+  const tag = flagsTag();
   // V8 accepts code that was compiled on another kind of processor, and then crashes. The package has caches from Linux.
   const machine = process.platform === 'linux' ? process.arch : `${process.platform}-${process.arch}`;
-  const kept = new KeptCode(`${file}-${process.versions.v8}-${machine}${isServing ? '-serving' : ''}${tag}.cache`);
+  const kept = new KeptCode(`${file}-${process.versions.v8}-${machine}${isServing ? '-serving' : ''}${tag}.cache`, tag);
   const script = new vm.Script(`(function (exports, require, module, __urlOf, __addon) {${source}\n})`, {
     filename: file,
     cachedData: kept.read(),
@@ -60,6 +57,12 @@ exports.run = function run(name) {
   if (!isMainThread) Atomics.add(cells, LOADED_THREADS, 1);
   return module.exports;
 };
+
+/** The part of a cache's name that stands for V8's flags. It is empty unless the user or the server has set one. */
+function flagsTag() {
+  const hasFlags = hasOptions || Atomics.load(cells, HAS_CHANGED_FLAGS) === 1;
+  return hasFlags ? `-${require('node:v8').cachedDataVersionTag().toString(16)}` : '';
+}
 
 /** Of the module that a part of the bundle was. */
 function urlOf(place) {
@@ -95,10 +98,12 @@ function addon(name) {
 
 class KeptCode {
   #file;
+  #tag;
   #isThere = false;
 
-  constructor(file) {
+  constructor(file, tag) {
     this.#file = file;
+    this.#tag = tag;
   }
 
   /** V8 itself looks whether it made it, and whether all of it is there is looked at here. */
@@ -123,7 +128,8 @@ class KeptCode {
     const finish = () => {
       clearInterval(timer);
       process.off('exit', finish);
-      if (!isStarting()) this.#write(script.createCachedData());
+      // V8 marks a cache with the flags of this moment. If they have changed, the threads that look for this file would refuse it.
+      if (!isStarting() && flagsTag() === this.#tag) this.#write(script.createCachedData());
       Atomics.sub(cells, UNWRITTEN_CACHES, 1);
     };
     const timer = setInterval(() => {

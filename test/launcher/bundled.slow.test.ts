@@ -70,7 +70,7 @@ test('bundled: a start with other options of V8 keeps its own code, and reads it
 });
 
 test('bundled: a server keeps its code only after a successful start', async () => {
-  const caches = new URL('../../src/runtime/main/code-caches.js', import.meta.url).href;
+  const caches = new URL('../../src/runtime/core/threads/code-caches.js', import.meta.url).href;
   writeFileSync(join(folder, BUNDLES, 'server.js'), '');
   const serve = async (ending: string): Promise<number> => {
     await run('-e', `require('./bin/bundled.js').run('server'); ${ending}`, '--', '--foreground');
@@ -78,6 +78,19 @@ test('bundled: a server keeps its code only after a successful start', async () 
   };
   assert.equal(await serve(''), 0);
   assert.equal(await serve(`import('${caches}').then((module) => module.allowCodeCaches())`), 1);
+});
+
+test('bundled: a thread writes no cache if the flags of V8 have changed since it loaded its code', async () => {
+  writeFileSync(join(folder, BUNDLES, 'flagged.js'), '');
+  const collector = new URL('../../src/runtime/core/threads/collector.js', import.meta.url).href;
+  const start = async (ending: string): Promise<number> => {
+    // With `-e`, the process would count as one that was started with options.
+    writeFileSync(join(folder, 'start.cjs'), `require('./bin/bundled.js').run('flagged'); ${ending}`);
+    await run('start.cjs');
+    return kept().filter((file) => file.startsWith('flagged')).length;
+  };
+  assert.equal(await start(`import('${collector}').then((module) => module.exposeCollector())`), 0);
+  assert.equal(await start(''), 1);
 });
 
 test('bundled: the threshold of the compiler changes only when the caches are written, and not against an option', async () => {

@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
-import { hasUnwrittenCodeCaches, loadedThreads, noteChangedFlags } from './code-caches.js';
+import { hasUnwrittenCodeCaches, loadedThreads, noteChangedFlags } from '../core/threads/code-caches.js';
 
 /** V8's default for the bytes of bytecode that a function runs between two checks for optimisation. */
 const DEFAULT_BUDGET_BYTES = 66 * 1024;

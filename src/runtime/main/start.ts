@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.js';
 import type { Settings } from '../../settings/schema.js';
+import { allowCodeCaches } from '../core/threads/code-caches.js';
 import { dropEarly } from '../core/threads/early-threads.js';
-import { allowCodeCaches } from './code-caches.js';
 import { MetadataOnlyNode } from './metadata-only-node.js';
 import { type RunningNode, startNode } from './node.js';
 

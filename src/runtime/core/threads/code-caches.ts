@@ -1,6 +1,6 @@
 import { getEnvironmentData } from 'node:worker_threads';
 
-/* The cells through which the main thread talks to `bin/bundled.js`, which reads and writes V8's code cache on each thread. */
+/* The cells through which the server talks to `bin/bundled.js`, which reads and writes V8's code cache on each thread. */
 
 const UNWRITTEN_CACHES = 0;
 const HAS_CHANGED_FLAGS = 1;
@@ -25,7 +25,7 @@ export function hasUnwrittenCodeCaches(): boolean {
   return Atomics.load(cells, UNWRITTEN_CACHES) > 0;
 }
 
-/** Makes later threads use separate caches, because V8 refuses code that was written with other flags. */
+/** Call it before setting a flag of V8, which refuses code that was written with other flags. Later threads then use separate caches. */
 export function noteChangedFlags(): void {
   Atomics.store(cells, HAS_CHANGED_FLAGS, 1);
 }
