@@ -5,6 +5,7 @@ import { authorityOf } from '../../base/authority.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import { decodeBounded } from '../../wire/bounded-protobuf.js';
 import { CertificatesOnRequest } from '../peers/certificates-on-request.js';
 import type { PeerTls } from '../peers/peer-transport.js';
 import { CallGate } from './call-gate.js';
@@ -58,6 +59,8 @@ export interface GrpcServerOptions {
   readonly offers: readonly Offer[];
   /** Replaces the usual limit of connections. */
   readonly connectionsMax?: number;
+  /** Is told the size of each request to the public API. */
+  readonly onRequest?: (bytes: number) => void;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -100,12 +103,17 @@ export class GrpcServer {
         ),
       ],
     });
-    server.addService(checkedDefinition(clusterDefinition), clusterCalls(access, gate));
-    server.addService(checkedDefinition(catalogueDefinition), catalogueCalls(access, gate, history));
-    server.addService(checkedDefinition(streamsDefinition), streamCalls(access, gate, options.streamDefaults));
+    const checked = (definition: Definition, decode = decodeBounded): Definition =>
+      checkedDefinition(definition, (deserialize, bytes) => {
+        options.onRequest?.(bytes.length);
+        return decode(deserialize, bytes);
+      });
+    server.addService(checked(clusterDefinition), clusterCalls(access, gate));
+    server.addService(checked(catalogueDefinition), catalogueCalls(access, gate, history));
+    server.addService(checked(streamsDefinition), streamCalls(access, gate, options.streamDefaults));
     // These requests stay bytes here, and the main thread decodes them.
     server.addService(
-      checkedDefinition(MQTT_DEFINITION, (asIs, bytes) => asIs(bytes)),
+      checked(MQTT_DEFINITION, (asIs, bytes) => asIs(bytes)),
       mqttCalls(options.mqtt, gate),
     );
     for (const { definition, implementation } of offers) server.addService(definition, implementation);

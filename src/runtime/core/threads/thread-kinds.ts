@@ -2,7 +2,14 @@ import type { ThreadKind } from './hand-over.js';
 
 /* The threads of a node beside main. */
 
-export const METADATA_THREAD: ThreadKind = { entry: new URL('../../../../workers/raft.js', import.meta.url), name: 'raft' };
+/** With V8's default of 48, a burst of large gRPC requests would add more than 20 MiB to the process. */
+const METADATA_YOUNG_GENERATION_MB = 12;
+
+export const METADATA_THREAD: ThreadKind = {
+  entry: new URL('../../../../workers/raft.js', import.meta.url),
+  name: 'raft',
+  resourceLimits: { maxYoungGenerationSizeMb: METADATA_YOUNG_GENERATION_MB },
+};
 
 export const AUTH_THREAD: ThreadKind = { entry: new URL('../../../../workers/auth.js', import.meta.url), name: 'auth' };
 

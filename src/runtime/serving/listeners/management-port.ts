@@ -5,7 +5,7 @@ import { BrokerError, systemCodeOf } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
 import type { AmqpManagementSettings } from '../../../settings/amqp-schema.js';
 import type { TlsMaterial } from '../../../transport/tls/material.js';
-import { GarbageWatch } from '../shard/garbage-watch.js';
+import { bufferAndHeapBytes, GarbageWatch } from '../shard/garbage-watch.js';
 import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 import { placeOf } from './http-port.js';
 
@@ -125,9 +125,13 @@ export class ManagementPort {
 
 /** A body of 20 MiB leaves several copies of itself behind, which V8 would keep even when the process is near its memory limit. */
 function withGarbageWatch(onRequest: RequestListener, { node }: ManagementAppOptions): RequestListener {
-  const garbage = new GarbageWatch(1);
+  const garbage = new GarbageWatch(1, bufferAndHeapBytes);
+  const look = (): void => garbage.look(node.memoryBytesMax);
   return (request, response) => {
-    response.once('close', () => garbage.look(node.memoryBytesMax));
+    // This look lowers the baseline, because V8 frees buffers only some time after a collection.
+    look();
+    // While the event is emitted, the request still refers to its body.
+    response.once('close', () => setImmediate(look));
     onRequest(request, response);
   };
 }

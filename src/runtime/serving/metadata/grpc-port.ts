@@ -8,6 +8,7 @@ import { FRAME_BYTES_MAX } from '../../../metadata/peers/peer-link.js';
 import type { PeerTls } from '../../../metadata/peers/peer-transport.js';
 import type { Settings } from '../../../settings/schema.js';
 import { grpcTokenOf } from '../../core/data-directory/grpc-token.js';
+import { BufferGarbage } from '../../core/threads/buffer-garbage.js';
 import type { MetadataHandOver } from './orders.js';
 
 const DRAIN_MS_MAX = 1000;
@@ -44,6 +45,7 @@ export async function openGrpcPort(
   const { grpc } = settings;
   if (!grpc.enabled) return CLOSED;
   const token = grpcTokenOf(settings);
+  const garbage = new BufferGarbage(2); // A request arrives in chunks, which are then joined.
   const server = await GrpcServer.start({
     host: grpc.host,
     port: grpc.port,
@@ -54,6 +56,7 @@ export async function openGrpcPort(
     mqtt,
     streamDefaults,
     offers: [{ ...peerExchange, messageBytesMax: FRAME_BYTES_MAX }],
+    onRequest: (bytes) => garbage.onReceived(bytes),
     clock,
     log,
   });

@@ -1,4 +1,4 @@
-import { getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { loadNative } from '../../../native/binding.js';
 import { type Collect, exposeCollector } from '../../core/threads/collector.js';
 import { residentBytes } from '../../core/threads/resident-memory.js';
@@ -12,26 +12,39 @@ const IDLE_TICKS = 10;
 /** Less growth in one tick does not count, because the heartbeats of a cluster allocate small buffers all the time. */
 const IDLE_GROWTH_BYTES = 64 * 1024;
 
+function bufferBytes(): number {
+  return getHeapStatistics().external_memory;
+}
+
+/** The measure for a thread that parses long texts. It leaves out small young objects, which V8 frees without a full collection. */
+export function bufferAndHeapBytes(): number {
+  const spaces = getHeapSpaceStatistics().filter(({ space_name: name }) => name !== 'new_space');
+  return spaces.reduce((sum, space) => sum + space.space_used_size, bufferBytes());
+}
+
 /**
- * Collects a shard's garbage early when the process nears its memory limit. V8 lets each thread pile up 64 MiB and more of dead buffers,
+ * Collects a thread's garbage early when the process nears its memory limit. V8 lets each thread pile up 64 MiB and more of dead buffers,
  * which long requests do within a fraction of a second, and it knows nothing of the other threads.
  */
 export class GarbageWatch {
   readonly #shardCount: number;
+  readonly #usedBytes: () => number;
   readonly #native = loadNative();
   #collect: Collect | null = null;
-  /** The least that this thread's buffers took since the last collection. */
+  /** The lowest measurement since the last collection. */
   #lowestBytes = 0;
   #previousBytes = 0;
   #ticks = 0;
 
-  constructor(shardCount: number) {
+  /** @param usedBytes measures the memory whose growth is taken for garbage. */
+  constructor(shardCount: number, usedBytes: () => number = bufferBytes) {
     this.#shardCount = shardCount;
+    this.#usedBytes = usedBytes;
   }
 
-  /** Called on every tick. */
+  /** Called on every tick, or before and after each request. */
   look(memoryMaxBytes: number): void {
-    const bytes = getHeapStatistics().external_memory;
+    const bytes = this.#usedBytes();
     const hasGrown = bytes > this.#previousBytes + IDLE_GROWTH_BYTES;
     this.#previousBytes = bytes;
     this.#ticks += 1;
@@ -44,6 +57,6 @@ export class GarbageWatch {
       if (!('unavailable' in this.#native)) this.#native.releaseLargeBlocksAtOnce();
     }
     this.#collect('major');
-    this.#lowestBytes = getHeapStatistics().external_memory;
+    this.#lowestBytes = this.#usedBytes();
   }
 }
