@@ -6,7 +6,7 @@
   What V8 compiled is kept beside the file, as of the first run, and read by all later ones: compiling is the greater part of a start.
 
     dist/bundle/shard-HASH.js-VERSION OF V8-CPU.cache        CRC-32 u32 | code
-    dist/bundle/shard-HASH.js-VERSION OF V8-CPU-TAG.cache    of starts with options, such as --max-old-space-size: V8 takes no code made without them
+    dist/bundle/shard-HASH.js-VERSION OF V8-CPU-TAG.cache    of threads that load with other flags, from the user or the server: V8 refuses the first
 
   Where that folder cannot be written to, each start compiles again, and nothing else is different.
 */

@@ -5,13 +5,12 @@ import { authorityOf } from '../../base/authority.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
-import { decodeBounded } from '../../wire/bounded-protobuf.js';
 import { CertificatesOnRequest } from '../peers/certificates-on-request.js';
 import type { PeerTls } from '../peers/peer-transport.js';
 import { CallGate } from './call-gate.js';
 import { catalogueCalls } from './catalogue-calls.js';
 import { ChangeHistory } from './change-history.js';
-import { checkedDefinition, REQUEST_BYTES_MAX } from './checked-definition.js';
+import { checkedDefinitions, REQUEST_BYTES_MAX } from './checked-definition.js';
 import { clusterCalls } from './cluster-calls.js';
 import { ConnectionLimits } from './connection-limits.js';
 import { checkCallersEarly } from './early-check.js';
@@ -103,11 +102,7 @@ export class GrpcServer {
         ),
       ],
     });
-    const checked = (definition: Definition, decode = decodeBounded): Definition =>
-      checkedDefinition(definition, (deserialize, bytes) => {
-        options.onRequest?.(bytes.length);
-        return decode(deserialize, bytes);
-      });
+    const checked = checkedDefinitions(options.onRequest);
     server.addService(checked(clusterDefinition), clusterCalls(access, gate));
     server.addService(checked(catalogueDefinition), catalogueCalls(access, gate, history));
     server.addService(checked(streamsDefinition), streamCalls(access, gate, options.streamDefaults));

@@ -128,7 +128,7 @@ function withGarbageWatch(onRequest: RequestListener, { node }: ManagementAppOpt
   const garbage = new GarbageWatch(1, bufferAndHeapBytes);
   const look = (): void => garbage.look(node.memoryBytesMax);
   return (request, response) => {
-    // This look lowers the baseline, because V8 frees buffers only some time after a collection.
+    // This look is needed for a low baseline, because V8 frees buffers only some time after a collection.
     look();
     // While the event is emitted, the request still refers to its body.
     response.once('close', () => setImmediate(look));

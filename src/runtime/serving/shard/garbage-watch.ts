@@ -5,9 +5,9 @@ import { residentBytes } from '../../core/threads/resident-memory.js';
 
 /** Garbage is left to V8 while the process uses less than this share of its memory limit. */
 const RELAXED_SHARE = 0.4;
-/** Beyond that, a shard collects when its buffers have grown by its part of this share of the limit. */
+/** Beyond that, a thread collects when it has grown by this share of the limit. The shards divide the share among them. */
 const GARBAGE_SHARE = 1 / 32;
-/** Reading the resident size opens a file. While a shard's buffers do not grow, it does so only once in this number of ticks. */
+/** Reading the resident size opens a file. While a thread does not grow, it does so only once in this number of ticks. */
 const IDLE_TICKS = 10;
 /** Less growth in one tick does not count, because the heartbeats of a cluster allocate small buffers all the time. */
 const IDLE_GROWTH_BYTES = 64 * 1024;
@@ -36,7 +36,7 @@ export class GarbageWatch {
   #previousBytes = 0;
   #ticks = 0;
 
-  /** @param usedBytes measures the memory whose growth is taken for garbage. */
+  /** @param shardCount is 1 on the main thread. @param usedBytes measures the memory whose growth is taken for garbage. */
   constructor(shardCount: number, usedBytes: () => number = bufferBytes) {
     this.#shardCount = shardCount;
     this.#usedBytes = usedBytes;
