@@ -20,6 +20,7 @@ AMQP = pika.URLParameters(sys.argv[2])
 TOPIC = "events"
 PAYLOAD = b"x" * 200
 TIMEOUT_SECONDS = 60
+STARTED = time.monotonic()
 
 warnings.filterwarnings("ignore", "BlockingConnection is deprecated")
 
@@ -68,20 +69,20 @@ def temporary_queues(number):
             channel.basic_publish("", queue, PAYLOAD, pika.BasicProperties(delivery_mode=2), mandatory=True)
 
 
-def repeat(work, numbers, pause_seconds):
+def repeat(work, numbers, per_second):
     try:
         for number in numbers:
+            time.sleep(max(0, STARTED + number / per_second - time.monotonic()))
             work(number)
             os.write(1, f"{work.__name__}\n".encode())
-            time.sleep(pause_seconds)
     except BaseException:
         traceback.print_exc()
         os._exit(1)
 
 
-# Each kind has its number of threads, and the seconds that a thread pauses.
-PACES = {idempotent_producer: (4, 0.3), transactional_producer: (2, 0.5), consumer_group: (6, 0.5), temporary_queues: (1, 0.2)}
-for work, (threads, pause_seconds) in PACES.items():
+# Each kind has its number of threads, and of clients per second. The threads are enough to keep that rate on a busy machine.
+PACES = {idempotent_producer: (10, 4.5), transactional_producer: (5, 2.5), consumer_group: (14, 2.5), temporary_queues: (3, 2.5)}
+for work, (threads, per_second) in PACES.items():
     numbers = itertools.count()
     for _ in range(threads):
-        threading.Thread(target=repeat, args=(work, numbers, pause_seconds)).start()
+        threading.Thread(target=repeat, args=(work, numbers, per_second)).start()

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import mqtt from 'mqtt';
 
-const LOOPS = 4;
-const PAUSE_MS = 100;
+const DEVICES_PER_SECOND = 25;
+/** These are enough to keep that rate on a busy machine. */
+const LOOPS = 12;
 const EXPIRY_SECONDS = 60;
 /** A device clears the retained message of the device that came this many before it. */
 export const RETAINED_ALIVE = 1000;
@@ -10,12 +11,14 @@ const PAYLOAD = 'x'.repeat(200);
 
 /** Connects devices whose client identifiers and topics are never used again, until the signal aborts. Any error rejects. */
 export async function churnDevices(url: string, signal: AbortSignal, onDevice: () => void): Promise<void> {
+  const startedMs = performance.now();
   let next = 0;
   const loop = async (): Promise<void> => {
     while (!signal.aborted) {
-      await visit(url, next++);
+      const number = next++;
+      await sleep(Math.max(0, startedMs + (1000 * number) / DEVICES_PER_SECOND - performance.now()));
+      await visit(url, number);
       onDevice();
-      await sleep(PAUSE_MS);
     }
   };
   await Promise.all(Array.from({ length: LOOPS }, loop));

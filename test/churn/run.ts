@@ -16,7 +16,7 @@ import { trendOf } from './trend.js';
 /*
   `.ci/run --long churn`: clients come and go for an hour, and none uses a name twice. All that they leave behind has a short expiry, so the
   broker's memory and disk must be level in the second half. In the end, everything that the clients left must have expired.
-  CHURN_MINUTES changes the duration.
+  Clients arrive at fixed rates, because the broker holds more when more arrive. CHURN_MINUTES changes the duration.
 */
 
 const MINUTES = countOf('CHURN_MINUTES', 60);
@@ -69,7 +69,8 @@ async function watch(broker: BrokerProcess, counts: Map<string, number>): Promis
       samples.memory.push(Math.round(residentBytesOf(broker) / MIB));
       samples.disk.push(Math.round((10 * diskBytesOf(broker)) / MIB) / 10);
     }
-    console.log(`minute ${minute}: memory ${samples.memory.at(-1)} MiB, disk ${samples.disk.at(-1)} MiB`);
+    const clients = KINDS.map((kind) => (counts.get(kind) ?? 0) - (before.get(kind) ?? 0)).join(' + ');
+    console.log(`minute ${minute}: memory ${samples.memory.at(-1)} MiB, disk ${samples.disk.at(-1)} MiB, ${clients} clients`);
     for (const kind of KINDS) assert.notEqual(counts.get(kind), before.get(kind), `no ${kind} has finished in the last minute`);
   }
   return samples;
