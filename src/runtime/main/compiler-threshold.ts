@@ -1,5 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
-import { hasUnwrittenCodeCaches, loadedThreads, noteChangedFlags } from '../core/threads/code-caches.js';
+import { hasUnwrittenCodeCaches, loadedThreads, setV8Flag } from '../core/threads/code-caches.js';
 
 /** V8's default for the bytes of bytecode that a function runs between two checks for optimisation. */
 const DEFAULT_BUDGET_BYTES = 66 * 1024;
@@ -39,7 +38,6 @@ export class CompilerThreshold {
   #setBudget(bytes: number): void {
     if (bytes === this.#budgetBytes) return;
     this.#budgetBytes = bytes;
-    noteChangedFlags();
-    setFlagsFromString(`--interrupt-budget=${bytes}`);
+    setV8Flag(`--interrupt-budget=${bytes}`);
   }
 }

@@ -1,8 +1,7 @@
-import { setFlagsFromString } from 'node:v8';
 import { loadNative } from '../../native/binding.js';
-import { noteChangedFlags } from '../core/threads/code-caches.js';
+import { setV8Flag } from '../core/threads/code-caches.js';
+import { GarbageWatch } from '../core/threads/garbage-watch.js';
 import { residentBytes } from '../core/threads/resident-memory.js';
-import { GarbageWatch } from '../serving/shard/garbage-watch.js';
 
 /** Ticks between two returns of free memory to the system: else the process stays as large as it was at its busiest. */
 const RELEASE_TICKS = 150;
@@ -52,8 +51,7 @@ export class MemoryKeeper {
     const mayGrow = this.#ticks < this.#busyUntilTick && usedShare < ROOMY_SHARE;
     const percent = mayGrow ? BUSY_HEAP_GROWTH_PERCENT : HEAP_GROWTH_PERCENT;
     if (percent === this.#growthPercent) return;
-    noteChangedFlags();
-    setFlagsFromString(`--heap-growing-percent=${percent}`);
+    setV8Flag(`--heap-growing-percent=${percent}`);
     this.#growthPercent = percent;
   }
 }

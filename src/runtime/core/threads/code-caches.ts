@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 import { getEnvironmentData } from 'node:worker_threads';
 
 /* The cells through which the server talks to `bin/bundled.js`, which reads and writes V8's code cache on each thread. */
@@ -25,7 +26,8 @@ export function hasUnwrittenCodeCaches(): boolean {
   return Atomics.load(cells, UNWRITTEN_CACHES) > 0;
 }
 
-/** Call it before setting a flag of V8, which refuses code that was written with other flags. Later threads then use separate caches. */
-export function noteChangedFlags(): void {
+/** V8 refuses code that was written with other flags, so threads that start after this call use separate caches. */
+export function setV8Flag(flag: string): void {
   Atomics.store(cells, HAS_CHANGED_FLAGS, 1);
+  setFlagsFromString(flag);
 }

@@ -1,14 +1,12 @@
-import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { noteChangedFlags } from './code-caches.js';
+import { setV8Flag } from './code-caches.js';
 
 /** Collects this thread's garbage: all of it, or only the young generation. */
 export type Collect = (type: 'major' | 'minor') => void;
 
 /** Call it at the first need, because V8 discards its cached code when a flag is set, and threads then start more slowly. */
 export function exposeCollector(): Collect {
-  noteChangedFlags();
-  setFlagsFromString('--expose-gc');
+  setV8Flag('--expose-gc');
   const collect: unknown = runInNewContext('gc');
   // Node 20 takes any options for a minor collection, so a major one gets none.
   return (type) => typeof collect === 'function' && (type === 'major' ? collect() : collect({ type }));

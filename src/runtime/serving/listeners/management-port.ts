@@ -5,7 +5,7 @@ import { BrokerError, systemCodeOf } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
 import type { AmqpManagementSettings } from '../../../settings/amqp-schema.js';
 import type { TlsMaterial } from '../../../transport/tls/material.js';
-import { bufferAndHeapBytes, GarbageWatch } from '../shard/garbage-watch.js';
+import { bufferAndHeapBytes, GarbageWatch } from '../../core/threads/garbage-watch.js';
 import { HTTP_DEADLINES, limitConnections } from './http-limits.js';
 import { placeOf } from './http-port.js';
 

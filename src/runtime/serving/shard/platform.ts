@@ -20,8 +20,8 @@ import type { HubPort } from '../../cluster/hub/ports.js';
 import { type LaneDisks, openLaneDisks } from '../../cluster/member/lane-disks.js';
 import { openInventoriedStore } from '../../core/data-directory/segment-inventory.js';
 import { LINK_LIMITS_DEFAULT, type LinkLimits } from '../../core/links/outbound-link.js';
+import { GarbageWatch } from '../../core/threads/garbage-watch.js';
 import { RemoteLink } from '../storage/remote-link.js';
-import { GarbageWatch } from './garbage-watch.js';
 import type { ShardHandOver } from './orders.js';
 
 /** Everything that a shard takes from its thread and its machine. The simulator in test/simulation/broker has the other implementation. */

@@ -1,7 +1,7 @@
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { loadNative } from '../../../native/binding.js';
-import { type Collect, exposeCollector } from '../../core/threads/collector.js';
-import { residentBytes } from '../../core/threads/resident-memory.js';
+import { type Collect, exposeCollector } from './collector.js';
+import { residentBytes } from './resident-memory.js';
 
 /** Garbage is left to V8 while the process uses less than this share of its memory limit. */
 const RELAXED_SHARE = 0.4;
