@@ -80,7 +80,7 @@ def repeat(work, numbers, per_second):
         os._exit(1)
 
 
-# Each kind has its number of threads, and of clients per second. The threads are enough to keep that rate on a busy machine.
+# Each kind has its number of threads, and of clients per second. Threads that fall behind catch up later.
 PACES = {idempotent_producer: (10, 4.5), transactional_producer: (5, 2.5), consumer_group: (14, 2.5), temporary_queues: (3, 2.5)}
 for work, (threads, per_second) in PACES.items():
     numbers = itertools.count()

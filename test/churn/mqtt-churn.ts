@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import mqtt from 'mqtt';
 
 const DEVICES_PER_SECOND = 25;
-/** These are enough to keep that rate on a busy machine. */
+/** Loops that fall behind on a busy machine catch up later. */
 const LOOPS = 12;
 const EXPIRY_SECONDS = 60;
 /** A device clears the retained message of the device that came this many before it. */
