@@ -2,11 +2,14 @@ import { loadNative } from '../../native/binding.js';
 import { setV8Flag } from '../core/threads/code-caches.js';
 import { GarbageWatch } from '../core/threads/garbage-watch.js';
 import { residentBytes } from '../core/threads/resident-memory.js';
+import { shrinkYoungGeneration } from './young-generation.js';
 
 /** Ticks between two returns of free memory to the system: else the process stays as large as it was at its busiest. */
 const RELEASE_TICKS = 150;
 /** It must divide RELEASE_TICKS. */
 const LOOK_TICKS = 10;
+/** Ticks between two attempts to shrink this thread's young generation. LOOK_TICKS must divide it. */
+const SHRINK_TICKS = 3000;
 /** A heap is collected when it has grown by so much of what was alive. By itself V8 waits for up to 300 %, on every thread. */
 const HEAP_GROWTH_PERCENT = 50;
 /** Under load a small heap grows by half every few seconds. Full collections at that rate would raise the p99 latency. */
@@ -39,6 +42,7 @@ export class MemoryKeeper {
     this.#storeBytes = storeBytes;
     if (messagesPerSecond >= BUSY_MESSAGES_PER_SECOND || readsStore) this.#busyUntilTick = this.#ticks + RELEASE_TICKS;
     if (this.#ticks % LOOK_TICKS !== 0) return;
+    if (this.#ticks % SHRINK_TICKS === 0 && this.#ticks >= this.#busyUntilTick) shrinkYoungGeneration();
     const usedShare = residentBytes() / memoryMaxBytes;
     const isStarting = this.#ticks < RELEASE_TICKS;
     // Once a flag is set, V8 discards its cached code, and a thread needs twice the time to start. So the keeper waits, if there is room.

@@ -26,6 +26,37 @@ async function growthAfter(ticks: number, messagesPerSecond = 0, memoryMaxBytes 
   return Number((await promisify(execFile)(process.execPath, [...flags, '--eval', program])).stdout);
 }
 
+/** The MiB of the main thread's young generation when it has grown to its largest size, and after the ticks. */
+async function youngMibAround(ticks: number, messagesPerSecond: number, aliveArrays = 0): Promise<number[]> {
+  const program = `
+    import { setTimeout as sleep } from 'node:timers/promises';
+    import { getHeapSpaceStatistics } from 'node:v8';
+    import { MemoryKeeper } from '${KEEPER}';
+    const youngMib = () => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size / 2 ** 20;
+    globalThis.alive = Array.from({ length: ${aliveArrays} }, () => new Array(100).fill(0));
+    const recent = new Array(5000);
+    for (let i = 0; youngMib() < 30; i += 1) recent[i % recent.length] = Array.from({ length: 100 }, () => i);
+    gc();
+    const before = youngMib();
+    const keeper = new MemoryKeeper();
+    for (let i = 0; i < ${ticks}; i += 1) keeper.onTick(${messagesPerSecond}, 2 ** 34);
+    // The collection runs in a later turn of the event loop.
+    for (let turn = 0; turn < 10; turn += 1) await sleep(10);
+    process.stdout.write(JSON.stringify([before, youngMib()]));`;
+  const flags = ['--expose-gc', '--max-semi-space-size=16', '--input-type=module'];
+  return JSON.parse((await promisify(execFile)(process.execPath, [...flags, '--eval', program])).stdout);
+}
+
+test('memory: every five minutes, the young generation of the main thread shrinks', async () => {
+  const [before, after] = await youngMibAround(3000, 0);
+  assert.ok(before > 8 && after <= 8, `${before} MiB, then ${after} MiB`);
+});
+
+test('memory: the young generation stays as it is before five minutes, on a busy node, and when the heap is large', async () => {
+  const runs = await Promise.all([youngMibAround(2999, 0), youngMibAround(3000, 5000), youngMibAround(3000, 0, 100_000)]);
+  for (const [before, after] of runs) assert.ok(after > 8, `${before} MiB, then ${after} MiB`);
+});
+
 test('memory: after the start a heap stays near what is alive in it', async () => {
   const growth = await growthAfter(150);
   assert.ok(growth < 2, `${growth} times`);

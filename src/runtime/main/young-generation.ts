@@ -1,0 +1,26 @@
+import { Session } from 'node:inspector';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+
+/** A shard's `new_space` reaches this size: two semi-spaces of 4 MiB. */
+const YOUNG_BYTES_MAX = 8 * 2 ** 20;
+/** The collection stops the thread. With a larger heap, the pause would cost more than the memory is worth. */
+const HEAP_BYTES_MAX = 64 * 2 ** 20;
+
+/**
+ * Shrinks the main thread's young generation if it has grown. Unlike a worker's, its size cannot be limited once the process runs. V8
+ * doubles it whenever the survivors since it last grew add up to its capacity, so a steady trickle of connections takes it to 32 MiB
+ * within an hour. An ordinary full collection does not undo that, but the one that the inspector offers does.
+ */
+export function shrinkYoungGeneration(): void {
+  const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
+  if (young === undefined || young.space_size <= YOUNG_BYTES_MAX) return;
+  if (getHeapStatistics().used_heap_size - young.space_used_size > HEAP_BYTES_MAX) return;
+  const session = new Session();
+  try {
+    session.connect();
+  } catch {
+    return; // Node's permission model can forbid the inspector. The node then keeps the memory.
+  }
+  // Disconnecting inside the callback would deadlock, because V8 holds a lock there.
+  session.post('HeapProfiler.collectGarbage', () => setImmediate(() => session.disconnect()));
+}
