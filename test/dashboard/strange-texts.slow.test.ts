@@ -26,6 +26,8 @@ const TEXTS = countOf('STRANGE_TEXTS', 400);
 const BATCH = 400;
 /** As many as one page of records holds. */
 const KAFKA_TEXTS = 50;
+/** The broker refuses a longer group ID. */
+const GROUP_ID_BYTES_MAX = 400;
 /** With the publisher, and some of the batch before. */
 const ROWS = 500;
 /** Of each batch so many have their own pages opened. */
@@ -152,7 +154,9 @@ test('dashboard: strange names of users, and comments on them, are shown as text
 test('dashboard: strange Kafka client IDs, groups, transactional IDs and keys are shown as text', { skip: NO_BROWSER }, async (context) => {
   const broker = await sharedBroker('http.enabled=true', 'node.id=65', 'kafka.tcp.enabled=true');
   await broker.query({ verb: 'ask', question: 'stream-create', ask: { name: 'strange', partitions: 1 } });
-  const names = strangeTexts(KAFKA_TEXTS, new SeededRandom(TEST_SEED)).map(({ name }) => wellFormed(name.slice(-200)));
+  const drawn = strangeTexts(KAFKA_TEXTS - 1, new SeededRandom(TEST_SEED)).map(({ name }) => name);
+  // The last name has three bytes for each character, so it has to be shortened with every seed.
+  const names = [...drawn, '語'.repeat(200)].map(groupIdOf);
   const { port } = listenerOf(broker, 'kafka.tcp');
   const clients = names.map((name) => dialKafka(port, name));
   context.after(() => {
@@ -178,6 +182,13 @@ test('dashboard: strange Kafka client IDs, groups, transactional IDs and keys ar
     assert.deepEqual(await intruders(page), [], place);
   }
 });
+
+/** Keeps the end of the name, because the number there makes it unique. */
+function groupIdOf(name: string): string {
+  const characters = [...wellFormed(name.slice(-200))];
+  while (Buffer.byteLength(characters.join('')) > GROUP_ID_BYTES_MAX) characters.shift();
+  return characters.join('');
+}
 
 /** Objects and arrays have lines of their own; of long ones the beginning is shown. */
 function shownWhole(text: string): string {
