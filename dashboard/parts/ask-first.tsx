@@ -53,13 +53,22 @@ export function AskFirst({
     if (isOpen) dialog.current?.showModal();
   }, [isOpen]);
   if (!isForViewers && !(isForAdmins ? isAdmin() : mayChange())) return null;
-  const onSubmit = async (fields: FormData): Promise<string> => {
-    setDone(await onDo(fields));
+  // This removes the dialog at once. The `close` event can come a frame later, and until then the dialog could not be reopened.
+  const close = (target: EventTarget | null): void => {
+    // A late event or response of an earlier dialog must not close the current one.
+    if (target !== dialog.current) return;
     dialog.current?.close();
+    setIsOpen(false);
+  };
+  const onClose = (event: Event): void => close(event.target);
+  const onSubmit = async (fields: FormData): Promise<string> => {
+    const submitted = dialog.current;
+    setDone(await onDo(fields));
+    close(submitted);
     return '';
   };
   const cancel = (
-    <button type="button" onClick={() => dialog.current?.close()}>
+    <button type="button" onClick={() => close(dialog.current)}>
       {t.parts.cancel}
     </button>
   );
@@ -72,7 +81,7 @@ export function AskFirst({
         {done}
       </span>
       {isOpen && (
-        <dialog ref={dialog} class={isWide ? 'wide' : ''} aria-label={action} onClose={() => setIsOpen(false)}>
+        <dialog ref={dialog} class={isWide ? 'wide' : ''} aria-label={action} onCancel={onClose} onClose={onClose}>
           <h2>{action}</h2>
           <p class="quiet">{about}</p>
           <Form submit={submit} isDanger={isDanger} onSubmit={onSubmit} onEdit={onEdit} isDisabled={isDisabled} buttons={cancel}>
