@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { SeededRandom } from '../../src/base/random.js';
+import { isGroupId } from '../../src/broker/topics/groups/group-offsets.js';
 import type { RunningNode } from '../../src/launcher/ports.js';
 import { connectClient, urlOf } from '../clients/running-broker.js';
 import { sharedBroker } from '../clients/shared-broker.js';
@@ -26,8 +27,6 @@ const TEXTS = countOf('STRANGE_TEXTS', 400);
 const BATCH = 400;
 /** As many as one page of records holds. */
 const KAFKA_TEXTS = 50;
-/** The broker refuses a longer group ID. */
-const GROUP_ID_BYTES_MAX = 400;
 /** With the publisher, and some of the batch before. */
 const ROWS = 500;
 /** Of each batch so many have their own pages opened. */
@@ -186,7 +185,7 @@ test('dashboard: strange Kafka client IDs, groups, transactional IDs and keys ar
 /** Keeps the end of the name, because the number there makes it unique. */
 function groupIdOf(name: string): string {
   const characters = [...wellFormed(name.slice(-200))];
-  while (Buffer.byteLength(characters.join('')) > GROUP_ID_BYTES_MAX) characters.shift();
+  while (characters.length > 0 && !isGroupId(characters.join(''))) characters.shift();
   return characters.join('');
 }
 

@@ -35,7 +35,7 @@ async function youngMibAround(ticks: number, messagesPerSecond: number, aliveArr
     const youngMib = () => getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size / 2 ** 20;
     globalThis.alive = Array.from({ length: ${aliveArrays} }, () => new Array(100).fill(0));
     const recent = new Array(5000);
-    for (let i = 0; youngMib() < 30; i += 1) recent[i % recent.length] = Array.from({ length: 100 }, () => i);
+    for (let i = 0; i < 10_000_000 && youngMib() < 30; i += 1) recent[i % recent.length] = Array.from({ length: 100 }, () => i);
     gc();
     const before = youngMib();
     const keeper = new MemoryKeeper();
