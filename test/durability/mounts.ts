@@ -1,6 +1,6 @@
 import { type ChildProcessWithoutNullStreams, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { withoutMounts } from '../harness/requirements.js';
@@ -114,7 +114,10 @@ export class Disk {
     await eventually('the disk is unmounted', isUnmounted, 60_000).catch(() => {
       throw reason;
     });
-    // It is the same file system still, and dead, while a process with mounts of its own has it.
+    // If another job created a mount namespace while the disk was mounted, its copy of the mount keeps the dead file system in use.
+    // Removing the mount point detaches such copies, as mount_namespaces(7) describes.
+    rmdirSync(this.mountPath);
+    mkdirSync(this.mountPath);
     await eventually('nobody else has the disk', () => !this.#isInUse(), 60_000);
     this.mount();
   }

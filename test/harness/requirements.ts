@@ -28,6 +28,10 @@ export function withoutMounts(): string | false {
   });
 }
 
+export function withoutMountNamespaces(): string | false {
+  return probeOnce('mount namespace', () => !succeeds('unshare', '--mount', 'true') && 'needs root and unshare for a mount namespace');
+}
+
 /**
  * Skips the whole test file if there is a reason. It is for files that cannot be loaded or set up without the requirement, and comes before
  * their first test. bin/testing/run-files.mjs catches the error.
