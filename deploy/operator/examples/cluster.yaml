@@ -5,7 +5,7 @@ metadata:
 spec:
   image:
     repository: robustmq
-    tag: 0.11.0-dev.6
+    tag: 0.11.0
   replicas: 3
   storage:
     size: 50Gi
