@@ -98,16 +98,15 @@ function compatibilityChecks() {
       check(`stored data: ${path.basename(file, '.tar.xz')}`, `${PYTHON} ${STORED}/old-data.py check . ${STORED}/${file}`),
     ),
     ...(archives.length > 0 ? [] : [sharedCheck('stored data', 'stored-data', `echo 'stored-data has no archive'; exit 1`)]),
-    rollingUpgrade('rolling upgrade from the latest release', 'CLUSTER_OLD_BUILD'),
+    rollingUpgrade(),
   ];
 }
 
-/** @param {string} name @param {string} variable that names the built checkout of the release. */
-function rollingUpgrade(name, variable) {
+function rollingUpgrade() {
   const command =
-    `if [[ -z \${${variable}:-} ]]; then echo 'skipped: the released commit is not in this clone'; ` +
-    `else ${PYTHON} ${STORED}/rolling-upgrade.py "$${variable}" .; fi`;
-  return sharedCheck(name, 'stored-data', command);
+    `if [[ -z \${CLUSTER_OLD_BUILD:-} ]]; then echo 'skipped: the released commit is not in this clone'; ` +
+    `else ${PYTHON} ${STORED}/rolling-upgrade.py "$CLUSTER_OLD_BUILD" .; fi`;
+  return sharedCheck('rolling upgrade from the latest release', 'stored-data', command);
 }
 
 /** @param {string} folder below SHARED_DIR. @returns {string[] | null} its files, or null if it is not there. */
@@ -152,4 +151,4 @@ function simulation(name, ...programs) {
   return check(name, programs.map((program) => `${node} ${SIMULATOR}/${program}`).join('; '), 'spare');
 }
 
-module.exports = { check, furtherCtlOverHttps, listChecks, rollingUpgrade, simulation, simulations, wholePackageChecks };
+module.exports = { check, furtherCtlOverHttps, listChecks, simulation, simulations, wholePackageChecks };

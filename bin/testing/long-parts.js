@@ -3,7 +3,7 @@
 
 /* The parts of `.ci/run --long PART`. They have the checks and the sizes for which the gate and the full run have no time. */
 
-const { check, furtherCtlOverHttps, rollingUpgrade, simulation, simulations, wholePackageChecks } = require('./ci-checks.js');
+const { check, furtherCtlOverHttps, simulation, simulations, wholePackageChecks } = require('./ci-checks.js');
 const { jobOfTest } = require('./plan.js');
 
 /** @typedef {import('./pool.js').Job} Job */
@@ -116,9 +116,8 @@ const LONG_PARTS = {
   },
   cluster: {
     repeats: true,
-    jobs: () => [
-      rollingUpgrade('rolling upgrade from the release before', 'CLUSTER_OLDER_BUILD'),
-      ...testsWith({
+    jobs: () =>
+      testsWith({
         'cluster/amqp-leaders.slow': { AMQP_LEADER_KILLS: 3 },
         'cluster/faults/crashes.slow': { CLUSTER_LEADER_KILLS: 2, CLUSTER_STOP_SECONDS: 20 },
         'cluster/faults/direct.slow': { CLUSTER_DIRECT_KILLS: 2, CLUSTER_DIRECT_TOTAL_KILLS: 1 },
@@ -130,7 +129,6 @@ const LONG_PARTS = {
         'cluster/outage.slow': { CLUSTER_KILLS: 3, CLUSTER_PAUSE_MS: 30_000 },
         'cluster/rocketmq-leaders.slow': { ROCKETMQ_LEADER_KILLS: 3 },
       }),
-    ],
   },
   matrices: {
     jobs: () => [

@@ -28,6 +28,7 @@ export const LEVELS: readonly Level[] = [
   { firstVersion: [0, 11], firstBuild: 4, format: 19 },
   { firstVersion: [0, 11], firstBuild: 5, format: 20 },
   { firstVersion: [0, 11], firstBuild: 6, format: 21 },
+  { firstVersion: [0, 12], format: 22 },
 ];
 
 /** The highest level that this build supports. */

@@ -14,7 +14,7 @@ function allPages(): string[] {
       .filter((name) => name.endsWith('.md'))
       .map((name) => join(folder, name));
   const ofTests = ['test/README.md', 'test/reports.md', 'test/rehearsal/README.md', 'test/protocols/mqtt/statements/README.md'];
-  return ['README.md', ...ofTests, ...['docs', 'src', 'bench'].flatMap(ofFolder)];
+  return ['README.md', 'CHANGELOG.md', ...ofTests, ...['docs', 'src', 'bench'].flatMap(ofFolder)];
 }
 
 function manualPages(): string[] {

@@ -5,7 +5,7 @@ metadata:
 spec:
   image:
     repository: robustmq
-    tag: 0.11.0
+    tag: 0.12.0-dev
   replicas: 3
   storage:
     size: 50Gi

@@ -5,4 +5,4 @@ resources: [crds.yaml, rights.yaml, deployment.yaml]
 images:
   - name: robustmq-operator
     newName: robustmq-operator # Put your registry in front.
-    newTag: 0.11.0
+    newTag: 0.12.0-dev

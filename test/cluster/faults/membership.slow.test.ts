@@ -7,7 +7,7 @@ import { Cluster } from '../../harness/cluster.js';
 import { ROOT } from '../../source-files.js';
 import { Load } from './load.js';
 
-/** A built checkout of the release to upgrade from, 0.9 or later. Without it, the rolling restart has this build on both sides. */
+/** A built checkout of the latest release, to upgrade from. Without it, the rolling restart has this build on both sides. */
 const OLD_BUILD = resolve(process.env.CLUSTER_OLD_BUILD ?? ROOT);
 
 function seedOf(context: TestContext): number {

@@ -242,11 +242,11 @@ test('feature level: it follows from the version, and a version below the level 
       '1.0.0-rc.1',
       'test',
     ].map(levelOfVersion),
-    [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 12, 12, 12, 0],
+    [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 12, 13, 13, 0],
   );
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
-  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 12, and version 0\.3\.0 supports only level 0/);
+  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 13, and version 0\.3\.0 supports only level 0/);
 });
 
 test('feature level: a stream with blocks of partitions keeps out every older node, also before the level is recorded', (context) => {

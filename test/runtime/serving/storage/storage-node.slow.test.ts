@@ -42,9 +42,9 @@ test('storage thread: it serves a folder, is replaced when it dies, and marks th
     await storage.remote.remove('test/a');
     assert.equal(await storage.remote.read('test/a'), null);
   });
-  assert.equal(formatOf(local), 21);
+  assert.equal(formatOf(local), 22);
   await withNode(local, async ({ storage }) => assert.equal(storage, null));
-  assert.equal(formatOf(local), 21);
+  assert.equal(formatOf(local), 22);
 });
 
 test('storage thread: a store that is away raises an alarm, which ends by itself', { timeout: DEADLINE_MS }, async () => {
