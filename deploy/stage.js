@@ -19,7 +19,7 @@ const { arch, versions } = process;
 
 /** The product's own files, by folder. Every entry must match a file. @type {[folder: string, names: RegExp][]} */
 const PRODUCT_FILES = [
-  ['.', /^(LICENSE|package\.json)$/],
+  ['.', /^(CHANGELOG\.md|LICENSE|package\.json)$/],
   ['bin', /^(robust.*|package\.json|(bundled|child-broker|platform|programs|signals|stacks)\.js)$/],
   ['config', /\.toml$/],
   ['config/monitoring', /\.(json|yml)$/],
