@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { USER_PUT } from '../../src/admin/questions/mqtt-access.js';
 import { ACCESS_TEST } from '../../src/admin/questions/mqtt-access-test.js';
 import { TENANT_CLEAR } from '../../src/admin/questions/mqtt-rules.js';
-import { STREAM_CHANGE, STREAM_CREATE } from '../../src/admin/questions/streams.js';
+import { STREAM_CHANGE } from '../../src/admin/questions/streams.js';
 import type { AccessRule } from '../../src/auth/ports.js';
 import { CREATE_ACLS, DELETE_ACLS } from '../../src/protocols/kafka/messages/access.js';
 import { FETCH, PRODUCE } from '../../src/protocols/kafka/messages/records.js';
 import type { RawClient } from '../clients/raw-client.js';
 import { sharedBroker } from '../clients/shared-broker.js';
 import { batchOf, fetchOf, produceOf } from '../protocols/kafka/requests.js';
-import { eventually } from '../resilience/deadline.js';
 import { sharedNode } from '../runtime/shared-node.js';
 import { hasHeard, SCENE_SETTINGS, Scene, subscribe } from './operations/scene.js';
 import { Operator } from './operator.js';
@@ -164,12 +164,15 @@ test('stream rights: the Kafka connections of a deleted tenant end, so the next 
   await client.closed;
 });
 
-test('stream rights: the stream of retained messages cannot be read by a client from which another stream is withheld', async () => {
-  const operator = new Operator(await sharedNode(...SCENE_SETTINGS)); // With other tenants only superusers read it.
-  const verdict = async (): Promise<string> => (await operator.ask(ACCESS_TEST, { action: 'read-stream', topic: 'mqtt.retained' })).verdict;
-  await operator.ask(STREAM_CREATE, { name: 'withheld', partitions: 1 });
-  await operator.allow('all', '*', { actions: ['read-stream'], order: 1 });
-  await eventually('it may read every stream', async () => (await verdict()) === 'allow');
-  await operator.deny('one', 'withheld', { actions: ['read-stream'], order: 0 });
-  await eventually('it may not', async () => (await verdict()) === 'deny');
+test('stream rights: no rule opens the stream of retained messages, which has those of all tenants', async () => {
+  const operator = new Operator(await sharedNode(...SCENE_SETTINGS));
+  await operator.ask(USER_PUT, { name: 'root', password: 'secret', isSuperuser: true });
+  const actions = ['read-stream', 'describe-stream', 'configure-stream', 'alter-stream', 'delete-stream'] as const;
+  await operator.allow('all', '*', { actions: [...actions], order: 1 });
+  const verdicts = (topic: string, user: string): Promise<string[]> =>
+    Promise.all(actions.map(async (action) => (await operator.ask(ACCESS_TEST, { action, topic, user })).verdict));
+  for (const user of ['alice', 'root']) {
+    assert.deepEqual(await verdicts('mqtt', user), new Array(actions.length).fill('allow'));
+    assert.deepEqual(await verdicts('mqtt.retained', user), new Array(actions.length).fill('deny'));
+  }
 });

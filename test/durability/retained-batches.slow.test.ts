@@ -2,16 +2,19 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { generate } from 'mqtt-packet';
 import { RETAINED_DELETE, RETAINED_LIST, RETAINED_SHOW } from '../../src/admin/questions/mqtt-retained.js';
-import { partitionOfKey } from '../../src/base/murmur2.js';
+import { STREAM_RECORDS } from '../../src/admin/questions/stream-records.js';
 import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
-import { KafkaClient } from '../protocols/kafka/kafka-client.js';
-import { readPartition } from '../protocols/kafka/read-partition.js';
 import { eventually } from '../resilience/deadline.js';
 
 type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
 
-const PARTITIONS = 18;
+/** The values in the log of `mqtt.retained`. */
+async function storedValues(broker: BrokerProcess): Promise<string[]> {
+  const ask = { name: 'mqtt.retained', from: 'earliest' };
+  const { items } = STREAM_RECORDS.answers.parse(await broker.ask({ verb: 'ask', question: STREAM_RECORDS.name, ask }));
+  return items.flatMap(({ payload }) => (payload !== null && 'text' in payload ? [payload.text] : []));
+}
 
 /** Sends retained publishes with one write, so that they share batches, and waits until the broker has taken them. */
 async function publishTogether(context: TestContext, broker: BrokerProcess, publishes: readonly Publish[]): Promise<void> {
@@ -36,7 +39,7 @@ async function expectRetained(context: TestContext, broker: BrokerProcess, filte
 
 for (const qos of [0, 1] as const)
   test(`retained batches: only the last accepted change of a topic is written, and it survives a crash (QoS ${qos})`, async (context) => {
-    const broker = await BrokerProcess.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'mqtt.retained_payload_bytes_max=100');
+    const broker = await BrokerProcess.start(context, 'mqtt.retained_payload_bytes_max=100');
     const rounds = [
       { replaced: '1', deleted: '1', revived: '1', refused: '1' },
       { replaced: '2', deleted: '2', revived: '', refused: '2' },
@@ -48,8 +51,7 @@ for (const qos of [0, 1] as const)
     await publishTogether(context, broker, publishes);
     const expected = ['t/replaced=replaced3', 't/revived=revived3', 't/refused=refused2'];
     await expectRetained(context, broker, 't/#', expected);
-    const kafka = await KafkaClient.connect(broker.portOf('kafka.tcp'));
-    const { values } = await readPartition(kafka, 'mqtt.retained', partitionOfKey(Buffer.from('t/replaced'), PARTITIONS));
+    const values = await storedValues(broker);
     const written = values.filter((value) => value.startsWith('replaced'));
     assert.deepEqual(written, ['replaced3']);
     await broker.kill();
@@ -100,15 +102,13 @@ test('retained batches: collected messages reach a new subscriber at once, and s
 });
 
 test('retained batches: a collected message that is rebuilt after a crash does not replace a later one', async (context) => {
-  const broker = await BrokerProcess.start(context, COLLECTING, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');
-  const kafka = await KafkaClient.connect(broker.portOf('kafka.tcp'));
+  const broker = await BrokerProcess.start(context, COLLECTING);
   const client = await RawClient.connect(context, broker.url);
   await publishAcknowledged(client, [['state', 'logged']]);
   client.sayBytes(
     generate({ cmd: 'publish', topic: 'state', payload: 'direct', qos: 0, retain: true, dup: false }, { protocolVersion: 5 }),
   );
-  const partition = partitionOfKey(Buffer.from('state'), PARTITIONS);
-  await eventually('the later message', async () => (await readPartition(kafka, 'mqtt.retained', partition)).values.includes('direct'));
+  await eventually('the later message', async () => (await storedValues(broker)).includes('direct'));
   await broker.kill();
   await broker.start();
   await expectRetained(context, broker, 'state', ['state=direct']);

@@ -84,10 +84,6 @@ export class ClientRights implements Rights {
     return this.mayReceive(topic);
   }
 
-  mayReadEveryStream(): boolean {
-    return true;
-  }
-
   rulingOn(action: NamedAction, name: string): Ruling {
     return this.#named.rulingOn(action, name);
   }

@@ -66,10 +66,6 @@ export class CopyRights implements Rights {
     return this.#base.mayReplay(streamId, topic) && this.#closedStreamOf(topic) === undefined;
   }
 
-  mayReadEveryStream(): boolean {
-    return this.#base.mayReadEveryStream();
-  }
-
   rulingOn(action: NamedAction, name: string): Ruling {
     const ruling = this.#base.rulingOn(action, name);
     return action === 'read-stream' && ruling.verdict !== 'deny' && this.#isClosed(name) ? DENIED : ruling;

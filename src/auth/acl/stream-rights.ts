@@ -45,7 +45,6 @@ export class StreamRights implements Rights {
   readonly isUnlimited = false;
   readonly hasTopicRules: boolean;
   readonly #parts: StreamRightsParts;
-  #mayReadEveryStream: boolean | null = null;
 
   constructor(parts: StreamRightsParts) {
     this.#parts = parts;
@@ -71,12 +70,6 @@ export class StreamRights implements Rights {
   mayReplay(streamId: number, topic: string): boolean {
     const stream = this.#parts.streams.byId(streamId);
     return stream !== undefined && this.mayReceive(topic) && this.#readObstacle(stream, topic) === null;
-  }
-
-  mayReadEveryStream(): boolean {
-    const { streams, tenant } = this.#parts;
-    this.#mayReadEveryStream ??= [...streams.ofTenant(tenant)].every((stream) => this.#filterObstacle(stream, '#') === null);
-    return this.#mayReadEveryStream;
   }
 
   coversStream(action: TopicAction, filters: readonly string[]): boolean {

@@ -102,10 +102,6 @@ export class PermittedRights implements Rights {
     return isReadable && this.#allows('read', topic) && this.#base.mayReplay(streamId, topic);
   }
 
-  mayReadEveryStream(): boolean {
-    return false;
-  }
-
   rulingOn(action: NamedAction, name: string): Ruling {
     const right = RIGHT_OF[action];
     const isAllowed = this.#isAmqp || (right === null ? this.#permission.isGranted : this.#permission.allows(right, name));

@@ -36,7 +36,7 @@ export class IdentityGrants implements Grants {
   may(action: NamedAction, name: string): boolean {
     this.rightsBy();
     const stream = this.#streams.find(this.identity.tenant, name);
-    if (stream === null || stream.isInternal) return may(this.#context, this, action, stream ?? heldTopics(name, []));
+    if (stream === null) return may(this.#context, this, action, heldTopics(name, []));
     const key = `${action} ${name}`;
     const known = this.#answers.get(key);
     if (known !== undefined) return known;

@@ -2,12 +2,16 @@ import { type Identity, isAllowedInAmqp, type Rights, type RightsBook } from '..
 import type { NamedAction } from '../../../base/access-actions.js';
 import { isSessionKey } from '../../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
+import { RETAINED } from './definition.js';
 import type { HeldTopics } from './held-topics.js';
 
 /*
   What a client may do with a whole stream is what a stream rule says for it. Where none does, it follows from the rules about the MQTT
   topics whose messages are in the stream: a client that may subscribe to all of them may read it, and one that may publish to all of them
   may write to it. Once there are stream rules, only topic rules that name these topics count (auth/acl/stream-rights.ts).
+
+  No client has any right on the internal stream `mqtt.retained`, not even a superuser: it has the retained messages of all tenants, and
+  of deleted ones until compaction removes them.
 */
 
 const MANAGING_STREAMS = ['alter-stream', 'configure-stream', 'delete-stream'] as const;
@@ -34,10 +38,9 @@ function mayDo(
 }
 
 export function mayRead(context: ShardContext, client: Claimant, { name, isInternal, filters }: HeldTopics): boolean {
-  const own = client.rightsBy(context.rights);
-  // The retained messages of all tenants and of all streams are in it.
-  if (isInternal && client.identity?.isSuperuser !== true && (context.tenants.facts.size > 1 || !own.mayReadEveryStream())) return false;
-  return mayDo(context, client, 'read-stream', name, () => own.coversStream('subscribe', filters));
+  return (
+    !isInternal && mayDo(context, client, 'read-stream', name, () => client.rightsBy(context.rights).coversStream('subscribe', filters))
+  );
 }
 
 export function mayWrite(context: ShardContext, client: Claimant, { name, isInternal, filters }: HeldTopics): boolean {
@@ -53,7 +56,7 @@ export function mayDescribe(context: ShardContext, client: Claimant, topic: Held
     mayRead(context, client, topic) ||
     mayWrite(context, client, topic) ||
     MANAGING_STREAMS.some((action) => own.rulingOn(action, topic.name).verdict === 'allow');
-  return mayDo(context, client, 'describe-stream', topic.name, mayOtherwise);
+  return !topic.isInternal && mayDo(context, client, 'describe-stream', topic.name, mayOtherwise);
 }
 
 /** Who makes a topic without a rule that says so is to use it both ways. @param filters of MQTT topics whose messages would be in it. */
@@ -70,6 +73,7 @@ export function mayCreate(context: ShardContext, client: Claimant, name: string,
 
 /** What changes or takes away what others have: without a rule that allows it, it is for tenants without rules, and for superusers. */
 export function mayManage(context: ShardContext, client: Claimant, action: Managing, name: string): boolean {
+  if (name === RETAINED && action !== 'delete-group') return false;
   return mayDo(context, client, action, name, (verdict) => verdict === 'open' && !client.rightsBy(context.rights).hasTopicRules);
 }
 
