@@ -1,5 +1,5 @@
 import { anonymousOf } from './open.js';
-import { ANONYMOUS, type ConnectFacts, type Verdict } from './ports.js';
+import { ANONYMOUS, type ConnectFacts, type RefusedVerdict, type Verdict } from './ports.js';
 import { isValidInTenant, provenName } from './sources/shown-identity.js';
 import type { UserBook } from './user-book.js';
 
@@ -16,7 +16,7 @@ export interface LoginRules {
   What can be said of a client at once, on its shard, without asking anybody:
 
     the client              nobody has to prove anything here (1)      somebody has to
-    says nothing            in, as nobody                              in as nobody, or refused: auth.anonymous
+    says nothing            in, as nobody                              in as nobody, or refused: takesAnonymous
     shows a proven name     in, as that                                the chain is asked
     says a name             in, as nobody (2)                          the chain is asked
 
@@ -45,4 +45,9 @@ const OTHER_TENANT: Verdict = {
   why: 'not-authorized',
   sentence: 'the certificate or pre-shared key is valid only in the tenant of the listener',
 };
-const NAMELESS: Verdict = { kind: 'refused', why: 'bad-credentials', sentence: 'anonymous clients are not allowed' };
+export const NAMELESS: RefusedVerdict = {
+  kind: 'refused',
+  why: 'bad-credentials',
+  sentence: 'anonymous clients are not allowed: log in, or set auth.anonymous = true',
+  isPublic: true,
+};

@@ -15,6 +15,7 @@ export function openAuthenticator(): Authenticator {
     },
     abandon() {},
     takesAnonymous: () => true,
+    whyUnwelcome: () => null,
     hasTenant: () => false,
     hasUser: () => false,
     methodsOf: () => [],

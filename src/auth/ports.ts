@@ -1,6 +1,7 @@
 import { AMQP_ACTIONS, type AmqpAction, type NamedAction, type TopicAction } from '../base/access-actions.js';
 import type { ProtocolName } from '../base/protocols.js';
 import type { StoredAclRule } from '../metadata/ports.js';
+import { UNVERIFIED_SOURCE } from '../settings/auth-chain.js';
 
 /*
   What protocols and the runtime see of authentication and authorization. Nothing here names a protocol's packets.
@@ -155,10 +156,27 @@ export type RefusalKind =
 export interface RefusedVerdict {
   readonly kind: 'refused';
   readonly why: RefusalKind;
-  /** The sentence is for the log. The client gets it too, unless it tells something about an account. */
+  /** The sentence is for the log. The client gets `sentenceForClient`. */
   readonly sentence: string;
+  /** The sentence tells nothing about an account, whatever the kind of the refusal. */
+  readonly isPublic?: true;
   /** The attempt is delayed because of earlier wrong passwords. */
   readonly isBackOff?: true;
+}
+
+/** Whether the client was admitted without a checked credential. */
+export function isUnverified({ source }: Identity): boolean {
+  return source === '' || source === UNVERIFIED_SOURCE;
+}
+
+/** The exact reason of these refusals would tell a client whether the account exists. */
+const VAGUE_SENTENCES: Partial<Record<RefusalKind, string>> = {
+  'bad-credentials': 'bad user name or password',
+  'not-authorized': 'not authorized',
+};
+
+export function sentenceForClient({ why, sentence, isPublic }: Omit<RefusedVerdict, 'kind'>): string {
+  return isPublic === true ? sentence : (VAGUE_SENTENCES[why] ?? sentence);
 }
 
 /** Whether the refusal says nothing about the credentials, so that the client should try them again. */
@@ -187,8 +205,10 @@ export interface Authenticator {
   authenticate(facts: ConnectFacts, done: (verdict: Verdict) => void): number;
   /** The connection is gone: `done` is not called. */
   abandon(ticket: number): void;
-  /** Whether the listener lets in clients that present no credentials. */
-  takesAnonymous(listener: string): boolean;
+  /** Whether a client of this origin gets in without credentials. */
+  takesAnonymous(origin: Origin): boolean;
+  /** Returns why a client that has logged in earlier could not do so in the same way now, or null. Its source is not asked. */
+  whyUnwelcome(origin: Origin, identity: Identity): string | null;
   /** Whether the catalogue has this tenant, even if it has no stream and so admits no clients. */
   hasTenant(tenant: string): boolean;
   /** Whether the catalogue has this user. Other sources are not asked. */
@@ -245,8 +265,6 @@ export interface Rights {
   mayReceive(topic: string): boolean;
   /** Likewise for a record that is read from a stream, which need not be the one that its topic goes to now. */
   mayReplay(streamId: number, topic: string): boolean;
-  /** Whether stream rules withhold none of the tenant's streams from it. */
-  mayReadEveryStream(): boolean;
   rulingOn(action: NamedAction, name: string): Ruling;
   /** The answer of `mayPublish` or `maySubscribe`, and which rules decide. */
   decide(action: TopicAction, topic: string, qos: 0 | 1 | 2, isRetained: boolean): Decision;
@@ -265,7 +283,6 @@ export const UNLIMITED: Rights = {
   maySubscribe: () => 'yes',
   mayReceive: () => true,
   mayReplay: () => true,
-  mayReadEveryStream: () => true,
   rulingOn: () => OPEN,
   decide: () => ({ verdict: 'allow', rules: [] }),
   explain: () => 'there are no rules',

@@ -1,4 +1,5 @@
-import { type CatalogueReader, isClosedToAnonymous } from '../metadata/ports.js';
+import type { CatalogueReader } from '../metadata/ports.js';
+import { hasHadCredentials, isOpenToAnonymous } from '../metadata/ports.js';
 
 /** A user of the catalogue. */
 export interface KnownUser {
@@ -33,8 +34,13 @@ export class UserBook {
     return this.#reader().get('tenant', { name }) !== null;
   }
 
-  isClosedToAnonymous(tenant: string): boolean {
-    return isClosedToAnonymous(this.#reader(), tenant);
+  get hasHadCredentials(): boolean {
+    return hasHadCredentials(this.#reader());
+  }
+
+  /** Whether the tenant admits the anonymous clients of listeners that belong to other tenants. */
+  admitsAnonymousVisitors(tenant: string): boolean {
+    return isOpenToAnonymous(this.#reader(), tenant, false);
   }
 
   hasAny(tenant: string): boolean {

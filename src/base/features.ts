@@ -141,6 +141,9 @@ const RULES = {
   'rolling-splits': { level: 12, needsCluster: true },
   /** A shard that starts while a lane is down gets AMQP's topology and the active version of the streams from other fronts. */
   'outage-starts': { level: 12, needsCluster: true },
+
+  /** The catalogue remembers that the broker has had a user or an authentication source. */
+  'credentials-mark': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

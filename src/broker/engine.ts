@@ -1,4 +1,3 @@
-import type { Identity, Origin } from '../auth/ports.js';
 import { finishSteps, runInSteps, type Steps } from '../base/steps.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupId, GroupLog } from '../journal/ports.js';
@@ -202,10 +201,14 @@ export class BrokerEngine {
     if (this.context.spare.length > 0) tell();
   }
 
-  /** Applies changed settings, within a turn. @param letsStay checks connected clients again; null if the rules for login are the same. */
-  takeRules(rules: BrokerRules, letsStay: ((origin: Origin, identity: Identity) => boolean) | null): void {
+  /** Applies changed settings, within a turn. */
+  takeRules(rules: BrokerRules): void {
     takeRules(this.context, rules);
-    if (letsStay !== null) runInSteps(this.context, endUnwelcome(this.context, letsStay));
+  }
+
+  /** Checks the connected clients again, within a turn. */
+  onLoginRulesChanged(): void {
+    runInSteps(this.context, endUnwelcome(this.context));
   }
 
   /** Within a turn. With a reason, all clients are disconnected and new ones are refused. Null lets them in again. */

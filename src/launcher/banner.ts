@@ -1,13 +1,12 @@
 import { relative } from 'node:path';
 import { authorityOf } from '../base/authority.js';
 import { PROTOCOLS } from '../base/protocols.js';
-import { takesAnonymous } from '../settings/auth-chain.js';
 import { isLoopback } from '../settings/contradictions.js';
 import { grpcNeedsToken } from '../settings/grpc-access.js';
 import type { LoadedSettings } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { hiddenFilters } from '../settings/stream-routing.js';
-import type { RunningListener, RunningNode } from './ports.js';
+import type { RunningNode } from './ports.js';
 
 /*
   What a person reads when the server is ready. Only what is true of this very server: addresses that answer, the engines in use,
@@ -45,8 +44,8 @@ export function banner(facts: BannerFacts): string {
     ...loaded.warnings.map(({ where, what }) => `  Warning   ${where === '' ? '' : `${where}: `}${what}`),
     ...hiddenFilters(settings.streams).map(({ text }) => `  Warning   ${text}`),
     `  Engines   transport ${node.transportKind}${settings.mqtt.ws.enabled ? `, WebSocket ${node.webSocketEngine}` : ''}`,
-    `  ${reachNote(node.listeners, settings)}`,
-    ...tryLines(node.listeners, settings, node.certificates.authorityPath),
+    `  ${reachNote(node)}`,
+    ...tryLines(node, settings),
     `Ready in ${(facts.readyMs / 1000).toFixed(2)} s. ${facts.howToStop}.`,
   ];
   return `${lines.join('\n')}\n`;
@@ -80,11 +79,12 @@ function publicUrl(url: string, { node: { advertised_host: host } }: Settings): 
   return host === '' ? url : url.replace(/\/\/(?:0\.0\.0\.0|\[::\]):(\d+)/, (_, port: string) => `//${authorityOf(host, Number(port))}`);
 }
 
-function reachNote(listeners: readonly RunningListener[], { auth, security }: Settings): string {
+function reachNote(node: RunningNode): string {
+  const { listeners } = node;
   if (listeners.length === 0) return 'No clients: this node does not have the role broker.';
   const far = listeners.filter((listener) => !isLoopback(listener.host));
   if (far.length === 0) return 'Local only: other machines cannot connect.';
-  const open = far.filter(({ name, secondPortOf }) => takesAnonymous(auth, security.profile, secondPortOf ?? name)).map(({ name }) => name);
+  const open = far.filter(({ name, secondPortOf }) => node.takesAnonymous?.(secondPortOf ?? name)).map(({ name }) => name);
   if (open.length === 0) return 'Other machines can connect, and must log in.';
   return `OPEN TO EVERYONE: other machines can connect without a login (${open.join(', ')}).`;
 }
@@ -93,7 +93,11 @@ function reachNote(listeners: readonly RunningListener[], { auth, security }: Se
 const SCHEMES = ['mqtt', 'ws', 'mqtts', 'wss'];
 
 /** Commands for the MQTT listener that is easiest to try: Mosquitto's clients, or MQTT.js for WebSocket. */
-function tryLines(listeners: readonly RunningListener[], { auth, security, node }: Settings, authorityPath: string): string[] {
+function tryLines(running: RunningNode, { node }: Settings): string[] {
+  const {
+    listeners,
+    certificates: { authorityPath },
+  } = running;
   const [first] = SCHEMES.flatMap((scheme) => listeners.filter(({ url }) => url.startsWith(`${scheme}://`)));
   if (first === undefined) return [];
   const [scheme] = first.url.split(':');
@@ -106,7 +110,7 @@ function tryLines(listeners: readonly RunningListener[], { auth, security, node 
     `-h ${host} -p ${first.port}`,
     ...(isWebSocket ? [`--path ${new URL(first.url).pathname}`] : []),
     ...(scheme === 'mqtts' || scheme === 'wss' ? [`${isWebSocket ? '--ca' : '--cafile'} ${trust}`] : []),
-    ...(takesAnonymous(auth, security.profile, first.name) ? [] : ['-u USER -P PASSWORD']),
+    ...(running.takesAnonymous?.(first.name) ? [] : ['-u USER -P PASSWORD']),
   ].join(' ');
   const [sub, pub] = isWebSocket ? ['npx mqtt sub', 'npx mqtt pub'] : ['mosquitto_sub', 'mosquitto_pub'];
   return ['', 'Try it:', `  ${sub} ${at} -t 'demo/#' -v`, `  ${pub} ${at} -t demo/hello -m hi`, ''];

@@ -46,6 +46,8 @@ export interface RunningNode {
   readonly managementUrl?: string;
   /** Where the dashboard is, for people to open; empty: nowhere. While there is no operator it signs in, once. */
   dashboardUrl(): string;
+  /** Whether the listener admits clients without credentials now. Absent on a node that has only the role meta. */
+  takesAnonymous?(listener: string): boolean;
   connections(): number;
   /** Plain data; see control-wire.ts. Rejects with BrokerError. */
   query(question: NodeQuestion): Promise<object>;

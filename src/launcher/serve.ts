@@ -328,7 +328,9 @@ export class ServerProcess {
       uptimeMs: Math.round(process.uptime() * 1000),
       dataPath: settings.data_path,
       configFiles: files,
-      listeners: (node?.listeners ?? []).map(({ name, url, host, port }) => ({ name, url, host, port })),
+      listeners: (node?.listeners ?? []).map(({ name, secondPortOf, url, host, port }) => {
+        return { name, url, host, port, needsLogin: node?.takesAnonymous?.(secondPortOf ?? name) !== true };
+      }),
       shards: node?.shardCount ?? 0,
       connections: node?.connections() ?? 0,
       transport: node?.transportKind ?? 'none yet',

@@ -25,7 +25,13 @@ export interface StatusReport {
   readonly uptimeMs: number;
   readonly dataPath: string;
   readonly configFiles: readonly string[];
-  readonly listeners: readonly { readonly name: string; readonly url: string; readonly host: string; readonly port: number }[];
+  readonly listeners: readonly {
+    readonly name: string;
+    readonly url: string;
+    readonly host: string;
+    readonly port: number;
+    readonly needsLogin?: boolean | undefined;
+  }[];
   readonly shards: number;
   readonly connections: number;
   readonly transport: string;
@@ -51,7 +57,7 @@ export const STATUS_REPORT: z.ZodType<StatusReport> = z.object({
   uptimeMs: z.number(),
   dataPath: z.string(),
   configFiles: z.array(z.string()),
-  listeners: z.array(z.object({ name: z.string(), url: z.string(), host: z.string(), port: z.int() })),
+  listeners: z.array(z.object({ name: z.string(), url: z.string(), host: z.string(), port: z.int(), needsLogin: z.boolean().optional() })),
   shards: z.int(),
   connections: z.int(),
   transport: z.string(),

@@ -126,16 +126,32 @@ export function isGuestRetired(reader: CatalogueReader): boolean {
   return reader.get('amqp-user', { tenant: DEFAULT_TENANT, name: '' })?.tags.includes(GUEST_RETIRED) ?? false;
 }
 
+/*
+  The catalogue's records about clients without credentials:
+
+    setting      scope 0, key "has-had-credentials"   true: the broker has had a user or an authentication source (format 22)
+    permission   of the empty user name               opens a tenant to anonymous clients, or closes it
+
+  Without the setting, deleting the last user or starting without the settings file would open the stored messages to every local program.
+  Its key is not reserved, so backups keep it.
+*/
+
+export const CREDENTIALS_MARK_KEY: ResourceKey<'setting'> = { scope: 0, key: 'has-had-credentials' };
+
+export function hasHadCredentials(reader: CatalogueReader): boolean {
+  return reader.count('user') > 0 || reader.get('setting', CREDENTIALS_MARK_KEY) !== null;
+}
+
+/** Unless a permission decides, anonymous clients can enter only the tenant of their listener. */
+export function isOpenToAnonymous(reader: CatalogueReader, tenant: string, isListenerTenant: boolean): boolean {
+  return reader.get('permission', { tenant, user: '', vhostTenant: tenant })?.isGranted ?? isListenerTenant;
+}
+
 export function knownNamesOf(reader: CatalogueReader): KnownNames {
   return {
     hasTenant: (name) => reader.get('tenant', { name }) !== null,
     hasUser: (tenant, name) => reader.get('user', { tenant, name }) !== null,
   };
-}
-
-/** The empty user name stands for the anonymous clients of a tenant. */
-export function isClosedToAnonymous(reader: CatalogueReader, tenant: string): boolean {
-  return reader.get('permission', { tenant, user: '', vhostTenant: tenant })?.isGranted === false;
 }
 
 /** A version that was stored by `put-schema` has no registration, so its id is derived from its revision. */

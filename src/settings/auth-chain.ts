@@ -10,11 +10,17 @@ export const UNVERIFIED_SOURCE = 'unverified-name';
 
 export type SecurityProfile = 'local' | 'hardened' | 'open';
 
-/** Whether clients that say nothing of themselves are let in by a listener. */
-export function takesAnonymous(auth: AuthSettings, profile: SecurityProfile, listenerName: string): boolean {
+/**
+ * Whether a listener admits clients without credentials. By default it does until the broker has a user or an authentication source.
+ * @param hasHadCredentials is the catalogue's answer. With false, the result says whether the settings alone allow such clients.
+ */
+export function takesAnonymous(auth: AuthSettings, profile: SecurityProfile, listenerName: string, hasHadCredentials: boolean): boolean {
   const own = auth.listeners.find(({ name }) => name === listenerName)?.anonymous ?? 'auto';
   const wanted = own === 'auto' ? auth.anonymous : own;
-  return wanted === 'auto' ? profile !== 'hardened' : wanted;
+  if (wanted !== 'auto') return wanted;
+  if (profile === 'hardened') return false;
+  // A chain with this source admits every client on purpose.
+  return chainOf(auth, listenerName).includes(UNVERIFIED_SOURCE) || (auth.sources.length === 0 && !hasHadCredentials);
 }
 
 export function chainOf(auth: AuthSettings, listenerName: string): readonly string[] {

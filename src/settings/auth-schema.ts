@@ -30,7 +30,9 @@ const listener = z.strictObject({
 });
 
 export const AUTH_SCHEMA = z.strictObject({
-  anonymous: anonymous.describe('Allow anonymous clients; auto: unless security.profile is hardened'),
+  anonymous: anonymous.describe(
+    'Allow anonymous clients; auto: only until the first user or authentication source, and never if security.profile is hardened',
+  ),
   chain: chain.default([...BUILT_IN_SOURCES]).describe('Authentication sources, in the order in which they are tried'),
   methods: z
     .array(z.enum(['SCRAM-SHA-256', 'SCRAM-SHA-512']))

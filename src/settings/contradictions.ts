@@ -9,7 +9,6 @@ import { faultsOfListeners } from './listener-schema.js';
 import { listenerNamesOf, listenersOf } from './listeners.js';
 import { faultsOfMetadata } from './metadata-schema.js';
 import { faultsOfOidc } from './oidc-schema.js';
-import { doubtsOfProxies } from './proxy-doubts.js';
 import type { Settings } from './schema.js';
 import { faultsOfStorage } from './storage-schema.js';
 import { faultsOfSharedTls } from './tls-schema.js';
@@ -57,7 +56,7 @@ export function contradictionsIn(settings: Settings): (readonly [path: string, w
 function faultsOfUnverifiedNames(settings: Settings): (readonly [path: string, what: string])[] {
   const { auth, security } = settings;
   const closed = listenerNamesOf(settings).find(
-    (name) => chainOf(auth, name).includes(UNVERIFIED_SOURCE) && !takesAnonymous(auth, security.profile, name),
+    (name) => chainOf(auth, name).includes(UNVERIFIED_SOURCE) && !takesAnonymous(auth, security.profile, name, false),
   );
   if (closed === undefined) return [];
   const path = chainOf(auth, closed) === auth.chain ? 'auth.chain' : 'auth.listeners';
@@ -71,7 +70,6 @@ export function doubtsIn(settings: Settings, isGiven: (path: string) => boolean)
     ...doubtsOfPublicHost(settings),
     ...doubtsOfFilters(settings),
     ...doubtsOfTokenSources(settings),
-    ...doubtsOfProxies(settings),
     ...unusedSettingsIn(settings, isGiven),
   ];
 }
@@ -100,7 +98,7 @@ export function exposureOf(settings: Settings): string | null {
   const hasManagement = management.enabled !== false && settings.roles.includes('broker');
   const managementPort = hasManagement ? [{ name: 'amqp.management', kind: 'tcp', host: management.host }] : [];
   const open = [...listenersOf(settings), ...managementPort].find(({ name, kind, host }) => {
-    return kind !== 'unix' && !isLoopback(host) && takesAnonymous(auth, security.profile, name);
+    return kind !== 'unix' && !isLoopback(host) && takesAnonymous(auth, security.profile, name, false);
   });
   return open === undefined ? null : `${open.name}.host = "${open.host}"`;
 }

@@ -158,7 +158,9 @@ export const SETTINGS_SCHEMA = z.strictObject({
       profile: z
         .enum(['local', 'hardened', 'open'])
         .default('local')
-        .describe('Who may connect without credentials; local: clients on this machine, open: all clients, hardened: none'),
+        .describe(
+          'Who may connect without credentials while auth.anonymous allows it; local: clients on this machine, open: all clients, hardened: none by default',
+        ),
     })
     .prefault({}),
   tls: TLS_SCHEMA.prefault({}),

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import mqtt from 'mqtt';
 import { PERMISSION_PUT } from '../../src/admin/questions/amqp-access.js';
-import { loadSettings } from '../../src/settings/parse.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { freePort } from '../harness/free-port.js';
 import { GrpcClient } from '../protocols/rocketmq/grpc-client.js';
@@ -94,13 +93,4 @@ test('a request that a proxy has forwarded is not local', async (context) => {
     await publish({});
     await assert.rejects(publish(SIGNS[0]), /Not authorized/);
   });
-});
-
-test('the settings warn of a listener that admits anonymous clients through a TCP proxy', () => {
-  const warningsOf = (...more: string[]): string[] =>
-    loadSettings({ configPath: null, environment: {}, assignments: ['mqtt.tcp.proxy_protocol=v2', ...more] }).warnings.map(
-      ({ what }) => what,
-    );
-  assert.match(warningsOf().join('\n'), /^mqtt\.tcp\.proxy_protocol lets every client .* set auth\.anonymous = false$/);
-  for (const cure of ['auth.anonymous=false', 'security.profile=open']) assert.deepEqual(warningsOf(cure), []);
 });

@@ -15,12 +15,13 @@ import { changesBetween, threadsOf } from '../../src/settings/changes.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import type { Settings } from '../../src/settings/schema.js';
 import { FAILURE_LOGGER } from '../harness/failure-log.js';
+import { forgetUsers } from './empty-catalogue.js';
 import { NO_PARTITION_BLOCKS, THREE_SHARDS } from './three-shards.js';
 
 /*
   A start of a broker costs more than most tests. Those of one process share brokers, one after the other: one broker for each set of settings that a running one
   cannot take over, such as the number of its shards. What it can take over is set for each test, which finds neither sessions nor retained or delayed messages of
-  those before it. Rules stay: who makes some names a node of its own (`node.id=...`). Who stops a broker, or harms it, starts his own.
+  those before it. Rules stay, so a test that makes some names its own node (`node.id=...`), where users stay too. Who stops a broker, or harms it, starts his own.
 */
 
 /** A test enables any other listener that it needs, because each adds to the time of a start. */
@@ -51,6 +52,7 @@ export async function sharedBrokerWith(change: (settings: Settings) => Settings,
     if (!broker.canTake(settings)) continue;
     await broker.forget();
     await broker.take(settings); // Bridges begin with their settings, and have sessions.
+    if (!assignments.some((assignment) => assignment.startsWith('node.id='))) await forgetUsers(broker.node);
     return broker.node;
   }
   const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-shared-'));

@@ -32,9 +32,8 @@ test('tenant names: an operator of the tenant a* sees nothing of acme, while a* 
   };
 
   const unrestricted = await tokenOf('unrestricted', null);
-  await ask('mqtt-tenant-put', { name: 'a*' });
+  await openTenant(context, node, 'a*');
   const restricted = await tokenOf('restricted', 'a*');
-  context.after(() => ask('mqtt-tenant-clear', { name: 'a*' }));
   await openTenant(context, node, 'acme');
   for (const tenant of ['a*', 'acme']) {
     const client = await connectOf(context, node, tenant, { clientId: 'sensor', properties: { sessionExpiryInterval: 60 } });

@@ -3,12 +3,14 @@ import { test } from 'node:test';
 import { banner } from '../../src/launcher/banner.js';
 import type { RunningListener, RunningNode } from '../../src/launcher/ports.js';
 import { type StatusReport, statusTable, uptimeText } from '../../src/launcher/status-page.js';
+import { takesAnonymous } from '../../src/settings/auth-chain.js';
 import { loadSettings } from '../../src/settings/parse.js';
 
 const TCP: RunningListener = { name: 'mqtt.tcp', url: 'mqtt://127.0.0.1:1883', host: '127.0.0.1', port: 1883 };
 const WS: RunningListener = { name: 'mqtt.ws', url: 'ws://127.0.0.1:8083/mqtt', host: '127.0.0.1', port: 8083 };
 
 function bannerOf(listeners: readonly RunningListener[], shardCount = 1, ...assignments: string[]): string {
+  const loaded = loadSettings({ configPath: null, assignments, environment: {} });
   const node: RunningNode = {
     listeners,
     shardCount,
@@ -20,6 +22,7 @@ function bannerOf(listeners: readonly RunningListener[], shardCount = 1, ...assi
     httpAddress: '127.0.0.1:58080',
     managementUrl: 'http://127.0.0.1:15672',
     dashboardUrl: () => 'http://127.0.0.1:58080/dashboard/',
+    takesAnonymous: (listener) => takesAnonymous(loaded.settings.auth, 'local', listener, false),
     connections: () => 0,
     query: () => Promise.resolve({}),
     status: () => ({}),
@@ -29,7 +32,6 @@ function bannerOf(listeners: readonly RunningListener[], shardCount = 1, ...assi
     onAskOrigins: () => {},
     onFatal: () => {},
   };
-  const loaded = loadSettings({ configPath: null, assignments, environment: {} });
   return banner({ version: '1.2.3', node, loaded, readyMs: 1210, howToStop: 'Ctrl-C to stop' });
 }
 

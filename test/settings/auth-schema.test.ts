@@ -43,10 +43,20 @@ test('auth settings: a listener can have a chain of its own, and its own mind ab
   const { auth } = load(sources(FILE), 'auth.listeners=[{"name":"mqtt.ws","chain":["file"],"anonymous":false}]');
   assert.deepEqual(chainOf(auth, 'mqtt.ws'), ['file']);
   assert.deepEqual(chainOf(auth, 'mqtt.tcp'), ['certificate', 'psk', 'users']);
-  assert.deepEqual(
-    [takesAnonymous(auth, 'open', 'mqtt.ws'), takesAnonymous(auth, 'local', 'mqtt.tcp'), takesAnonymous(auth, 'hardened', 'mqtt.tcp')],
-    [false, true, false],
-  );
+  assert.equal(takesAnonymous(auth, 'open', 'mqtt.ws', false), false);
+});
+
+test('auth settings: anonymous access ends with the first user or source, unless the settings keep it', () => {
+  const byProfile = (hasHadCredentials: boolean, ...settings: string[]) =>
+    (['local', 'open', 'hardened'] as const).map((profile) =>
+      takesAnonymous(load(...settings).auth, profile, 'mqtt.tcp', hasHadCredentials),
+    );
+  assert.deepEqual(byProfile(false), [true, true, false]);
+  assert.deepEqual(byProfile(true), [false, false, false]);
+  assert.deepEqual(byProfile(false, sources(FILE)), [false, false, false]);
+  assert.deepEqual(byProfile(true, sources(FILE), 'auth.anonymous=true'), [true, true, true]);
+  assert.deepEqual(byProfile(true, 'auth.listeners=[{"name":"mqtt.tcp","anonymous":true}]'), [true, true, true]);
+  assert.deepEqual(byProfile(true, 'auth.chain=users,unverified-name'), [true, true, false]);
 });
 
 test('auth settings: a token needs one kind of key, and algorithms that go with it', () => {

@@ -85,7 +85,9 @@ export const VHOST_PUT = defineQuestion({
       .enum(['allow', 'deny', 'deny-if-new'])
       .nullable()
       .default(null)
-      .describe('Access for anonymous clients of all protocols and the built-in guest, where a listener takes them; null: unchanged'),
+      .describe(
+        'Access for anonymous clients of all protocols and the built-in guest, where a listener takes them; by default they enter only the tenant of their listener; null: unchanged',
+      ),
   }),
   answers: SAVED,
   http: { method: 'PUT', path: '/amqp/vhosts/{name}' },

@@ -4,7 +4,7 @@ import type { RestRule } from './rule-tests.js';
 
 /*
   Some changes turn the whole of a tenant around, and nobody sees it coming: its first rule forbids what no rule allows, its first user makes
-  others prove their names, and with the last of them everything is open again. What people are told, before and after.
+  clients log in, and with its last rule everything is open again. What people are told, before and after.
 */
 
 /** A new rule that allows everybody everything locks nobody out. */
@@ -69,13 +69,18 @@ export function lastRuleText(tenant: string, thing: AccessThing): string {
   return `That was the last rule of tenant "${tenant}": all clients can now publish and subscribe to everything`;
 }
 
-/** @param takesAnonymous some listener accepts clients without a user name. */
-export function firstUserText(tenant: string, takesAnonymous: boolean): string {
-  const first = `This is the first user of tenant "${tenant}"`;
-  if (!takesAnonymous) return `${first}: clients can now log in with its password. Clients without credentials are refused, as before`;
-  return `${first}: from now on, user names and passwords are checked. Clients without a user name can still connect`;
+const FIRST_USER_EFFECTS = {
+  none: 'clients can now log in with its password. Clients without credentials are refused, as before',
+  stays: 'from now on, user names and passwords are checked. Clients without a user name can still connect',
+  ends: 'clients must log in from now on, and anonymous ones are disconnected. To admit them too, set auth.anonymous = true',
+} as const;
+
+/** @param anonymousAccess what becomes of it with this user. */
+export function firstUserText(tenant: string, anonymousAccess: keyof typeof FIRST_USER_EFFECTS): string {
+  return `This is the first user of tenant "${tenant}": ${FIRST_USER_EFFECTS[anonymousAccess]}`;
 }
 
+/** @param takesAnonymous some listener accepts clients without a user name. */
 export function lastUserText(tenant: string, takesAnonymous: boolean): string {
   const last = `That was the last user of tenant "${tenant}"`;
   if (!takesAnonymous) return `${last}: only clients that another authentication source accepts can connect there now`;

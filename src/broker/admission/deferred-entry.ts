@@ -35,7 +35,7 @@ export class ConnectionEntry implements DeferredEntry {
   }
 
   get takesAnonymous(): boolean {
-    return this.#context.authenticator.takesAnonymous(this.origin.listener);
+    return this.#context.authenticator.takesAnonymous(this.origin);
   }
 
   get identity(): Identity | null {

@@ -3,9 +3,10 @@ import {
   type ConnectFacts,
   type Identity,
   isTemporary,
+  isUnverified,
   type Origin,
-  type RefusalKind,
   type RefusedVerdict,
+  sentenceForClient,
 } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { PROTOCOLS, type ProtocolName } from '../../base/protocols.js';
@@ -29,8 +30,6 @@ const NO_BYTES = new Uint8Array(0);
 const NO_CREDENTIALS: Credentials = { userName: null, password: null };
 const UNCHECKED: Refused = { why: 'bad-credentials', sentence: 'no authentication source knows this client' };
 const WRONG_CREDENTIALS = 'bad user name or password';
-/** The client gets these in place of the exact reason, which would tell it whether the account exists. */
-const SENTENCES: Partial<Record<RefusalKind, string>> = { 'bad-credentials': WRONG_CREDENTIALS, 'not-authorized': 'not authorized' };
 
 export class ConnectionLogin implements Login {
   mechanism: string | null = null;
@@ -195,11 +194,14 @@ export class ConnectionLogin implements Login {
     return true;
   }
 
-  /** Applies bans and quotas. @returns why the client is refused, or null if it is connected now. */
+  /** Applies bans, the limits of anonymous access, and quotas. @returns why the client is refused, or null if it is connected now. */
   #enter(identity: Identity): LoginRefusal | null {
     const context = this.#context;
     const connection = this.#connection;
     if (this.#isBanned(identity)) return { refusal: 'banned' };
+    // A deferred entry chooses its tenant after the login, and anonymous access may have ended in between.
+    const sentence = isUnverified(identity) ? context.authenticator.whyUnwelcome(this.#origin, identity) : null;
+    if (sentence !== null) return this.#refuse(identity.clientId, identity.user, { why: 'not-authorized', sentence, isPublic: true });
     if (connection.identity === null) {
       const itsTenant = context.tenantOf(identity.tenant);
       const excess = enterByOrigin(context, connection, this.#origin) ?? enterByIdentity(context, connection, itsTenant, identity);
@@ -231,7 +233,7 @@ export class ConnectionLogin implements Login {
     context.turnedAway.note('refused', { tenant, clientId, user, address }, sentence, context.nowMs);
     context.log.debug('client.not-admitted', sentence, { connection: id, protocol, why, client: clientId, user, address });
     this.#logRefusal(user, sentence);
-    return { refusal: SENTENCES[why] ?? sentence, isTemporary: isTemporary(refused) };
+    return { refusal: sentenceForClient(refused), isTemporary: isTemporary(refused) };
   }
 
   #logRefusal(user: string, sentence: string): void {

@@ -22,8 +22,8 @@ export class ShardAdmission implements Admission {
   }
 
   needsSasl(connection: ConnectionId): boolean {
-    const { listener, certificate, pskIdentity } = this.#context.originOf(connection);
-    return !this.#context.authenticator.takesAnonymous(listener) && certificate === null && pskIdentity === '';
+    const origin = this.#context.originOf(connection);
+    return !this.#context.authenticator.takesAnonymous(origin) && origin.certificate === null && origin.pskIdentity === '';
   }
 
   enter(connection: Connection): Login {

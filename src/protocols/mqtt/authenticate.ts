@@ -1,4 +1,13 @@
-import type { AuthExchange, ConnectFacts, ExchangeStep, Identity, RefusalKind, Verdict } from '../../auth/ports.js';
+import {
+  type AuthExchange,
+  type ConnectFacts,
+  type ExchangeStep,
+  type Identity,
+  type RefusalKind,
+  type RefusedVerdict,
+  sentenceForClient,
+  type Verdict,
+} from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { HISTOGRAM } from '../../telemetry/metrics/histogram.js';
 import { AUTHENTICATION } from '../../telemetry/metrics/refusals.js';
@@ -39,12 +48,6 @@ const REASON_BY_REFUSAL = {
   unavailable: REASON.serverUnavailable,
   'bad-method': REASON.badAuthenticationMethod,
 } as const satisfies Record<RefusalKind, number>;
-
-/** What a client hears that has to do with its account: which of the two was wrong is nobody's business. */
-const SENTENCE_FOR_CLIENT: Partial<Record<RefusalKind, string>> = {
-  'bad-credentials': 'bad user name or password',
-  'not-authorized': 'not authorized',
-};
 
 /** What is known of a connection, without name and password. */
 export function factsOf(context: MqttContext, connection: MqttConnection, tenant: string, clientId: string): ConnectFacts {
@@ -138,12 +141,8 @@ function takeStep(connection: MqttConnection, exchange: AuthExchange, data: Uint
   });
 }
 
-function refusedBy(
-  context: MqttContext,
-  connection: MqttConnection,
-  facts: ConnectFacts,
-  { why, sentence }: { readonly why: RefusalKind; readonly sentence: string },
-): Outcome {
+function refusedBy(context: MqttContext, connection: MqttConnection, facts: ConnectFacts, refused: RefusedVerdict): Outcome {
+  const { why, sentence } = refused;
   const { tenant, clientId: client, userName: user, address, listener } = facts;
   context.shard.accessEvents.refused({ what: 'authentication', why, tenant, clientId: client, user: user ?? '', address });
   // In the words of the source: the client hears less.
@@ -152,7 +151,7 @@ function refusedBy(
   context.log.debug('client.not-admitted', sentence, { connection: connection.id, why, tenant, client, user, address, listener });
   connection.isEndLogged = true;
   context.loginLog.info('login.refused', `a login was refused: ${sentence}`, { listener, address, user: user ?? '' });
-  return { identity: null, refusal: { reasonCode: REASON_BY_REFUSAL[why], sentence: SENTENCE_FOR_CLIENT[why] ?? sentence } };
+  return { identity: null, refusal: { reasonCode: REASON_BY_REFUSAL[why], sentence: sentenceForClient(refused) } };
 }
 
 const NO_DATA: Uint8Array = new Uint8Array(0);

@@ -1,4 +1,4 @@
-import { type ConnectFacts, type Identity, visitorIn } from '../../auth/ports.js';
+import { type ConnectFacts, type Identity, type Origin, visitorIn } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { sessionKey } from '../../base/tenant-names.js';
 import { homeOf } from '../../broker/core/leadership/ports.js';
@@ -9,7 +9,7 @@ import { SHED } from '../../broker/topics/flow/overload.js';
 import { enterByIdentity, enterByOrigin, mayOpenSession } from '../../broker/topics/gate/connections.js';
 import { REFUSED } from '../../broker/topics/homes/ports.js';
 import { rewriteWill } from '../../broker/topics/rewrite/rewrite-names.js';
-import { attachSession, bringOnline, claimSession, whenReady } from '../../broker/topics/sessions/attach.js';
+import { attachSession, bringOnline, claimSession, endIfUnwelcome, whenReady } from '../../broker/topics/sessions/attach.js';
 import { decodeSessionState, restoreSubscriptions } from '../../broker/topics/sessions/session-state.js';
 import { chooseTenant, chooseVhost, type MqttTenantChoice } from '../../broker/topics/tenants/tenant-choice.js';
 import type { Refusal } from './authenticate.js';
@@ -36,6 +36,7 @@ const HELD_CONNECT_BYTES_MAX = 4096;
 
 /** Who was let in, and with what last word of an enhanced authentication. */
 interface Entrant extends Pick<ConnectFacts, 'tenant' | 'clientId' | 'userName' | 'address'> {
+  readonly origin: Origin;
   readonly identity: Identity;
   readonly data: Uint8Array | null;
 }
@@ -106,6 +107,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
         clientId,
         userName,
         address: origin.address,
+        origin,
         identity: homeTenant === tenant ? outcome.identity : visitorIn(tenant, outcome.identity),
         data: outcome.data,
       });
@@ -246,6 +248,8 @@ function welcome(
     });
   whenReady(context.shard, connection, session, prepare, () => {
     admit(context, connection, session, packet, isPresent, entrant);
+    // The check of all connected clients may have run while this one claimed its session.
+    if (connection.phase === 'connected') endIfUnwelcome(context.shard, connection, entrant.origin, entrant.identity);
     if (connection.session === session) then?.();
   });
 }

@@ -33,8 +33,8 @@ export interface AuthSupervisorOptions {
   readonly spawn: SpawnAuth;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Users of the catalogue, as main has it now. */
-  readonly userCount: () => number;
+  /** Whether the catalogue, as main has it now, has or has had users. */
+  readonly hasHadCredentials: () => boolean;
   /** `onFull` follows. */
   readonly wantFull: () => void;
   readonly isServing: (shard: ShardId) => boolean;
@@ -196,7 +196,7 @@ export class AuthSupervisor {
   }
 
   #maybeWant(): void {
-    if (!this.#isWanted && this.#options.userCount() > 0) this.#want();
+    if (!this.#isWanted && this.#options.hasHadCredentials()) this.#want();
   }
 
   #want(): void {
@@ -261,5 +261,5 @@ export class AuthSupervisor {
 function isNeededBy({ auth, security }: Settings): boolean {
   const names = ['', ...auth.listeners.map(({ name }) => name)]; // Empty: any listener without settings of its own.
   const hasSource = auth.sources.length > 0 || names.some((name) => chainOf(auth, name).includes(UNVERIFIED_SOURCE));
-  return hasSource || names.some((name) => !takesAnonymous(auth, security.profile, name));
+  return hasSource || names.some((name) => !takesAnonymous(auth, security.profile, name, false));
 }

@@ -1,7 +1,9 @@
 import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
+import { hasHadCredentials } from '../../metadata/ports.js';
 import { isPausedByRestore } from '../../metadata/restore-pause.js';
+import { takesAnonymous } from '../../settings/auth-chain.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
@@ -126,6 +128,11 @@ export class RunningNode {
     return hasOperators ? dashboardUrl(http, settings.inForce) : dashboardLink(http, links, settings.inForce).url;
   }
 
+  takesAnonymous(listener: string): boolean {
+    const { auth, security } = this.#parts.settings.inForce;
+    return takesAnonymous(auth, security.profile, listener, hasHadCredentials(this.#parts.metadata.catalogue.reader));
+  }
+
   connections(): number {
     return this.#parts.cells.connections;
   }
@@ -208,6 +215,11 @@ export class RunningNode {
     this.#parts.auth.failThread();
   }
 
+  /** The catalogue and the way to change it. For tests. */
+  get metadata(): NodeParts['metadata'] {
+    return this.#parts.metadata;
+  }
+
   /** The remote store; null without `storage.remote.url`. */
   get storage(): NodeParts['storage'] {
     return this.#parts.storage;
@@ -282,6 +294,7 @@ export class RunningNode {
     shards.tick();
     membership.tick();
     auth.tick();
+    this.#parts.credentialsMark.maybePropose();
     this.#parts.storage?.tick();
     this.connectors.tick();
     watch.tick();

@@ -6,6 +6,7 @@ import type { Logger } from '../../base/logger.js';
 import { SystemRandom } from '../../base/random.js';
 import { RefusalLog } from '../../base/refusal-log.js';
 import type { JournalShape } from '../../journal/placement.js';
+import { hasHadCredentials } from '../../metadata/ports.js';
 import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { Propose } from '../cluster/formation/ports.js';
@@ -34,6 +35,7 @@ import { spawnStorage } from '../serving/storage/spawn.js';
 import { StorageSupervisor } from '../serving/storage/storage-supervisor.js';
 import { aboutNode } from './about-node.js';
 import { AuthSupervisor } from './auth-supervisor.js';
+import { CredentialsMark } from './credentials-mark.js';
 import { dashboardLink } from './dashboard-link.js';
 import { FlappingBans } from './flapping-bans.js';
 import { holdingsOfShards } from './holdings.js';
@@ -78,6 +80,7 @@ export interface NodeParts extends OpenedParts {
   readonly audit: AuditTrail;
   readonly backups: () => Promise<BackupHistory>;
   readonly bans: FlappingBans;
+  readonly credentialsMark: CredentialsMark;
   readonly catalogue: StreamCatalogue;
   readonly enquiries: Enquiries;
   readonly answers: NodeAnswers;
@@ -129,7 +132,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     spawn: spawnAuth,
     clock,
     log,
-    userCount: () => metadata.catalogue.reader.count('user'),
+    hasHadCredentials: () => hasHadCredentials(metadata.catalogue.reader),
     wantFull: () => metadata.wantFull(),
     isServing: (shard) => supervisor.isServing(shard),
     postToShard: (shard, order, ports) => supervisor.post(shard, order, ports),
@@ -213,6 +216,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     audit,
     backups,
     bans: new FlappingBans({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
+    credentialsMark: new CredentialsMark({ settings: inForce, catalogue: metadata.catalogue, propose, clock, log }),
     catalogue,
     enquiries,
     answers,

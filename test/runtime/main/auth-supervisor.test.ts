@@ -26,7 +26,7 @@ test('authentication: a thread that hangs is ended and another one started; one 
     },
     clock,
     log,
-    ...{ userCount: () => 0, wantFull: () => {}, isServing: () => false, postToShard: () => {} },
+    ...{ hasHadCredentials: () => false, wantFull: () => {}, isServing: () => false, postToShard: () => {} },
   });
   const pass = (ms: number): void => {
     for (let passedMs = 0; passedMs < ms; passedMs += 100) {

@@ -39,7 +39,7 @@ test('WebSocket: anonymous access is for this machine', { timeout: DEADLINE_MS }
         { name: 'any-name', kind: 'ws' },
       ],
     },
-    auth: { answer_within: '60s', listeners: [{ name: 'any-name', chain: ['unverified-name'] }] },
+    auth: { anonymous: true, answer_within: '60s', listeners: [{ name: 'any-name', chain: ['unverified-name'] }] },
   });
   const { listeners } = given.mqtt;
   const settings = { ...usual, auth: given.auth, mqtt: { ...usual.mqtt, listeners, overload: { ...usual.mqtt.overload, enabled: false } } };

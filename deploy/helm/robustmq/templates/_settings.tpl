@@ -12,6 +12,9 @@ node.advertised_host: {{ $values.advertisedHost | replace "{pod}" "$(POD_NAME)" 
 runtime.shards: {{ . }}
 {{- end }}
 security.profile: {{ ternary "open" "hardened" $values.auth.allowAnonymous }}
+{{- if $values.auth.allowAnonymous }}
+auth.anonymous: true
+{{- end }}
 bootstrap.password_file: /secrets/auth/client-password
 bootstrap.secret_key: {{ $values.protocols.rocketmq }}
 bootstrap.operator_password_file: /secrets/auth/dashboard-password

@@ -1,7 +1,8 @@
-import type { Identity } from '../../../auth/ports.js';
+import type { Identity, Origin } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
+import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
@@ -137,6 +138,12 @@ export function bringOnline(context: ShardContext, session: Session, resend: (()
   onSharedOnline(context, session);
   onOnline(context, session); // Before anything is pulled: the limits of its queue are looked at.
   session.drain();
+}
+
+/** Disconnects a client whose way of logging in is no longer allowed. */
+export function endIfUnwelcome(context: ShardContext, connection: Connection, origin: Origin, identity: Identity): void {
+  const why = origin.internal === undefined ? context.authenticator.whyUnwelcome(origin, identity) : null;
+  if (why !== null) connection.end(CAUSE.notAuthorized, why);
 }
 
 /** Parts session and connection: the will is scheduled, the session waits for its client or ends. @param willIsDue false where the client took its will back. */

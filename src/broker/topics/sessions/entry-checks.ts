@@ -1,4 +1,4 @@
-import { type Identity, identityIn, type Origin, visitorIn } from '../../../auth/ports.js';
+import { type Identity, identityIn, visitorIn } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
 import type { Steps } from '../../../base/steps.js';
 import type { ConnectionId } from '../../../transport/ports.js';
@@ -7,6 +7,7 @@ import type { Connection } from '../clients/connection.js';
 import { eachConnection } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { endIfUnwelcome } from './attach.js';
 import { storeSessionRow } from './life.js';
 import { takeIdentity } from './rights.js';
 import { endSession } from './session-end.js';
@@ -57,14 +58,12 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
   deferred.onChanged();
 }
 
-/** Disconnects the clients whose way of logging in the changed settings no longer allow. */
-export function endUnwelcome(context: ShardContext, letsStay: (origin: Origin, identity: Identity) => boolean): Steps {
+/** Disconnects the clients whose way of logging in is no longer allowed. */
+export function endUnwelcome(context: ShardContext): Steps {
   return eachConnection(context, (connection) => {
     const identity = connection.session?.identity ?? connection.identity;
-    if (identity === null || connection.phase !== 'connected') return;
-    const origin = context.originOf(connection.id);
-    if (origin.internal === undefined && !letsStay(origin, identity))
-      connection.end(CAUSE.notAuthorized, 'this way of logging in is no longer allowed');
+    if (identity !== null && connection.phase === 'connected')
+      endIfUnwelcome(context, connection, context.originOf(connection.id), identity);
   });
 }
 

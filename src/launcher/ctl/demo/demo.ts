@@ -1,8 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { Option } from 'commander';
+import { USER_DELETE, USER_PUT } from '../../../admin/questions/mqtt-access.js';
 import { PUBLISH } from '../../../admin/questions/mqtt-messages.js';
 import { BrokerError } from '../../../base/errors.js';
+import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { EXIT } from '../../command-line.js';
+import type { StatusReport } from '../../status-page.js';
 import { json } from '../columns.js';
 import { placeOf } from '../mqtt/subscribe.js';
 import { subscribe } from '../mqtt/subscriber.js';
@@ -38,45 +41,65 @@ export const DEMO_VERB: Verb = verb<DemoFlags>({
   summary: 'Send messages between MQTT, Kafka, AMQP and RocketMQ, and show each step',
   description:
     'Send messages between MQTT, Kafka, AMQP and RocketMQ, and show each step. A protocol whose port is closed is left out. ' +
-    `The messages stay in the stream ${STREAM}, under a unique topic that begins with demo/`,
+    `The messages stay in the stream ${STREAM}, under a unique topic that begins with demo/. ` +
+    'If clients must log in and --user is not given, a superuser is created for the duration of the command',
   args: [],
   options: [
-    new Option('--user <name>', 'user name, if clients must log in'),
+    new Option('--user <name>', 'log in as this user'),
     new Option('--password-file <file>', 'file with the password in its first line; - reads standard input'),
   ],
   examples: ['demo', 'demo --user alice --password-file alice.password', 'demo -o json'],
   faultOf: (_args, { user, passwordFile }) =>
     (user === undefined) === (passwordFile === undefined) ? null : '--user and --password-file must be used together',
   run: async (call, _args, { user, passwordFile }) => {
-    const login = user === undefined || passwordFile === undefined ? null : { userName: user, password: firstLine(passwordFile) };
-    const steps: Step[] = [];
-    const tell = async (protocol: Step['protocol'], text: string): Promise<void> => {
-      steps.push({ protocol, text });
-      if (call.form === 'table') await call.terminal.out(`${protocol.padEnd(8)}  ${text}\n`);
-    };
     const { listeners } = await call.node.status();
-    const kafka = listeners.find(({ name }) => name === 'kafka.tcp');
-    const amqp = listeners.find(({ name }) => name === 'amqp.tcp');
-    const kafkaSide = kafka === undefined ? null : await openKafka(reachable(kafka), login);
-    const amqpSide = amqp === undefined ? null : new (await import('./amqp-side.js')).AmqpSide(reachable(amqp));
-    const rocketMq = listeners.find(({ name }) => name === 'rocketmq.broker');
-    const rocketMqSide =
-      rocketMq === undefined ? null : new (await import('./rocketmq-side.js')).RocketMqSide(reachable(rocketMq), STREAM, login);
-    await show(call, { kafka: kafkaSide, amqp: amqpSide, rocketMq: rocketMqSide }, login, tell);
-    if (call.form === 'json')
-      await call.terminal.out(
-        json({ steps, isKafkaOpen: kafka !== undefined, isAmqpOpen: amqp !== undefined, isRocketMqOpen: rocketMq !== undefined }),
-      );
-    else {
-      if (kafka === undefined) await call.terminal.out(`${KAFKA_CLOSED}\n`);
-      if (amqp === undefined) await call.terminal.out(`${AMQP_CLOSED}\n`);
-      if (rocketMq === undefined) await call.terminal.out(`${ROCKETMQ_CLOSED}\n`);
-    }
+    const runAs = (login: Login): Promise<void> => runDemo(call, listeners, login);
+    if (user !== undefined && passwordFile !== undefined) await runAs({ userName: user, password: firstLine(passwordFile) });
+    else if (listeners.some(({ needsLogin }) => needsLogin)) await withTemporaryUser(call, runAs);
+    else await runAs(null);
     return EXIT.ok;
   },
 });
 
 type Login = { readonly userName: string; readonly password: string } | null;
+
+/** Access to the control socket gives the right to create users. RocketMQ's clients need the password as a secret key. */
+async function withTemporaryUser({ node }: RunCall, run: (login: Login) => Promise<void>): Promise<void> {
+  const user = { tenant: DEFAULT_TENANT, name: `robust-ctl-demo-${randomBytes(4).toString('hex')}` };
+  const password = randomBytes(24).toString('hex');
+  const fields = { password, passwordHash: null, hasSecretKey: true, isSuperuser: true, comment: 'Temporary user of robust-ctl demo' };
+  await node.put(USER_PUT, { ...user, ...fields, when: 'create', expected: null });
+  try {
+    await run({ userName: user.name, password });
+  } finally {
+    await node.put(USER_DELETE, { ...user, expected: null });
+  }
+}
+
+async function runDemo(call: RunCall, listeners: StatusReport['listeners'], login: Login): Promise<void> {
+  const steps: Step[] = [];
+  const tell = async (protocol: Step['protocol'], text: string): Promise<void> => {
+    steps.push({ protocol, text });
+    if (call.form === 'table') await call.terminal.out(`${protocol.padEnd(8)}  ${text}\n`);
+  };
+  const kafka = listeners.find(({ name }) => name === 'kafka.tcp');
+  const amqp = listeners.find(({ name }) => name === 'amqp.tcp');
+  const kafkaSide = kafka === undefined ? null : await openKafka(reachable(kafka), login);
+  const amqpSide = amqp === undefined ? null : new (await import('./amqp-side.js')).AmqpSide(reachable(amqp));
+  const rocketMq = listeners.find(({ name }) => name === 'rocketmq.broker');
+  const rocketMqSide =
+    rocketMq === undefined ? null : new (await import('./rocketmq-side.js')).RocketMqSide(reachable(rocketMq), STREAM, login);
+  await show(call, { kafka: kafkaSide, amqp: amqpSide, rocketMq: rocketMqSide }, login, tell);
+  if (call.form === 'json')
+    await call.terminal.out(
+      json({ steps, isKafkaOpen: kafka !== undefined, isAmqpOpen: amqp !== undefined, isRocketMqOpen: rocketMq !== undefined }),
+    );
+  else {
+    if (kafka === undefined) await call.terminal.out(`${KAFKA_CLOSED}\n`);
+    if (amqp === undefined) await call.terminal.out(`${AMQP_CLOSED}\n`);
+    if (rocketMq === undefined) await call.terminal.out(`${ROCKETMQ_CLOSED}\n`);
+  }
+}
 
 /** A side is null if its port is closed. */
 interface Sides {

@@ -50,12 +50,6 @@ async function checkTenants(call: RunCall, plan: ImportPlan): Promise<void> {
   if (!tenants.has(plan.tenant))
     throw inputError(BROKER, `tenant "${plan.tenant}" does not exist`, 'Create it with `robust-ctl tenant set`');
   if (tenants.size === 1) return;
-  if (plan.settings?.security !== undefined)
-    plan.note(
-      'wider',
-      BROKER,
-      'anonymous clients from other machines could also enter the other tenants, under the rules of those tenants',
-    );
   for (const name of plan.users.keys())
     if (name.includes('@') && tenants.has(name.split('@')[0]))
       plan.note('differs', BROKER, `user "${name}" begins with the name of a tenant, so it must log in as "${plan.tenant}@${name}"`);

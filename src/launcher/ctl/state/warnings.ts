@@ -84,7 +84,8 @@ function guardsOf(entries: Entries): Map<string, Guard> {
 }
 
 function firstGuardText(thing: Guard['thing']): string {
-  if (thing === 'login') return 'gets its first user: clients with an unknown user name or a wrong password will be refused';
+  if (thing === 'login')
+    return 'gets its first user: clients with an unknown user name or a wrong password will be refused, and anonymous ones unless auth.anonymous = true';
   const others =
     thing === 'topic' || thing === 'stream' ? ', in every protocol; AMQP queues and exchanges then need a rule or permission' : '';
   return `gets its first access rule for ${THINGS[thing]}: what no rule allows will be denied${others}`;

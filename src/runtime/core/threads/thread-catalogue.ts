@@ -7,6 +7,7 @@ import { priorityOf } from '../../../metadata/catalogue/stream-priority.js';
 import { tierOf } from '../../../metadata/catalogue/stream-tier.js';
 import { CatalogueView, type ViewListener } from '../../../metadata/catalogue/view.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import { CREDENTIALS_MARK_KEY } from '../../../metadata/ports.js';
 import { paceOf } from '../../../protocols/kafka/topic-pace.js';
 import { collectSoon } from './collector.js';
 
@@ -20,7 +21,7 @@ export interface CatalogueFollower {
   /** Streams changed: all there are, and whether some were deleted since the last time. */
   onStreams(streams: readonly StreamDefinition[], wereSomeDeleted: boolean): void;
   onTenants(): void;
-  /** Rules of access, bans, permissions or limits of AMQP changed, after each of them was told to those that follow. */
+  /** Users, rules of access, bans, permissions or limits of AMQP changed, after each of them was told to those that follow. */
   onAccess(): void;
   /** Rules of topic rewrite changed, or auto-subscriptions. */
   onMqttRules(): void;
@@ -60,6 +61,9 @@ export class ThreadCatalogue {
       this.#view.onChange(kind, () => {
         this.#hasNewAccess = true;
       });
+    this.#view.onChange('setting', (change) => {
+      this.#hasNewAccess ||= change === 'reset' || change.key.key === CREDENTIALS_MARK_KEY.key;
+    });
     for (const kind of ['topic-rewrite', 'auto-subscription'] as const)
       this.#view.onChange(kind, () => {
         this.#hasNewMqttRules = true;

@@ -4,7 +4,7 @@ import { splitUserName } from '../../../base/user-names.js';
 import { CATCH_ALL } from '../../../broker/topics/streams/definition.js';
 import type { PermissionValue } from '../../../metadata/catalogue/amqp-resources.js';
 import { RECORDS_MAX } from '../../../metadata/catalogue/limits.js';
-import { type CatalogueReader, isGuestRetired, knownNamesOf } from '../../../metadata/ports.js';
+import { type CatalogueReader, hasHadCredentials, isGuestRetired, knownNamesOf } from '../../../metadata/ports.js';
 import { takesAnonymous } from '../../../settings/auth-chain.js';
 import type { Settings } from '../../../settings/schema.js';
 
@@ -35,11 +35,15 @@ export class AmqpAccounts {
     this.#settings = settings;
   }
 
+  takesAnonymous(listener: string): boolean {
+    const { auth, security } = this.#settings;
+    return takesAnonymous(auth, security.profile, listener, hasHadCredentials(this.#reader));
+  }
+
   get hasBuiltInGuest(): boolean {
-    const { amqp, auth, security } = this.#settings;
-    const isOpen = ['amqp.tcp', MANAGEMENT_LISTENER].some((listener) => takesAnonymous(auth, security.profile, listener));
+    const isOpen = ['amqp.tcp', MANAGEMENT_LISTENER].some((listener) => this.takesAnonymous(listener));
     const isReplaced = this.#reader.get('user', { tenant: DEFAULT_TENANT, name: GUEST }) !== null;
-    return amqp.guest !== 'off' && isOpen && !isReplaced && !isGuestRetired(this.#reader);
+    return this.#settings.amqp.guest !== 'off' && isOpen && !isReplaced && !isGuestRetired(this.#reader);
   }
 
   /** Splits `tenant@user` as a login does. The account need not exist. */
@@ -63,7 +67,7 @@ export class AmqpAccounts {
   tagsOf(account: Account): readonly string[] {
     const tags = this.#reader.get('amqp-user', account)?.tags;
     if (account.name !== ANONYMOUS) return tags ?? [];
-    return this.#isUnprotected ? (tags ?? ['administrator']) : [];
+    return this.#isUnprotected ? (tags ?? ['policymaker']) : [];
   }
 
   /** The permission of an account in the vhost of a tenant. Null: it has none, and no topic permission either. */
@@ -71,7 +75,9 @@ export class AmqpAccounts {
     const key = { tenant: user === ANONYMOUS ? vhostTenant : tenant, user, vhostTenant };
     const stored = this.#reader.get('permission', key);
     if (stored !== null || key.tenant !== vhostTenant) return stored;
-    return { ...key, isGranted: true, configure: '.*', write: '.*', read: '.*', topics: [], revision: 0 };
+    const isGranted = user !== ANONYMOUS || vhostTenant === DEFAULT_TENANT;
+    const names = isGranted ? '.*' : '';
+    return { ...key, isGranted, configure: names, write: names, read: names, topics: [], revision: 0 };
   }
 
   /** In the order of the tenants' names. It includes those that are not granted. */
@@ -96,8 +102,7 @@ export class AmqpAccounts {
     const { auth } = this.#settings;
     const amqpUsers = reader.count('amqp-user') - (reader.get('amqp-user', BUILT_IN_GUEST) === null ? 0 : 1);
     const hasRecords = (['acl-rule', 'operator', 'api-token'] as const).some((kind) => reader.count(kind) > 0);
-    const hasClosedListener = auth.listeners.some(({ name }) => !takesAnonymous(auth, this.#settings.security.profile, name));
-    const isClosed = hasClosedListener || !takesAnonymous(auth, this.#settings.security.profile, '');
+    const isClosed = ['', ...auth.listeners.map(({ name }) => name)].some((listener) => !this.takesAnonymous(listener));
     return !hasRecords && !isClosed && auth.sources.length === 0 && reader.count('user') <= amqpUsers;
   }
 }

@@ -9,7 +9,7 @@ import type { Settings } from '../../../settings/schema.js';
 import { type Account, AmqpAccounts, MANAGEMENT_LISTENER } from './amqp-accounts.js';
 
 const BASIC = /^basic +([A-Za-z0-9+/]+={0,2}) *$/i;
-/** The tags that reach all vhosts, and what is left of each for a user who belongs to another tenant than the default one. */
+/** The tags that reach all vhosts, and what is left of each for the built-in guest and for users outside the default tenant. */
 const WITHIN_TENANT: ReadonlyMap<string, string> = new Map([
   ['administrator', 'policymaker'],
   ['monitoring', 'management'],
@@ -64,6 +64,7 @@ export function managementAccess({ reader, settings, logIn }: ManagementAccessPa
 function tagsOf(accounts: AmqpAccounts, account: Account, { isSuperuser, rules }: Identity): readonly string[] {
   if (rules !== null) return []; // The rules of its source would not follow it to the shard that serves a request.
   const stored = accounts.tagsOf(account);
-  const tags = account.tenant === DEFAULT_TENANT ? stored : stored.map((tag) => WITHIN_TENANT.get(tag) ?? tag);
+  const reachesAllVhosts = account.tenant === DEFAULT_TENANT && account.name !== ANONYMOUS;
+  const tags = reachesAllVhosts ? stored : stored.map((tag) => WITHIN_TENANT.get(tag) ?? tag);
   return [...new Set(isSuperuser && account.name !== ANONYMOUS ? [...tags, 'policymaker'] : tags)];
 }

@@ -2,6 +2,7 @@ import type { RegistryRequest } from '../../../admin/ports.js';
 import type { Identity } from '../../../auth/ports.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { heldTopics } from '../../../broker/topics/streams/held-topics.js';
+import { hasHadCredentials } from '../../../metadata/ports.js';
 import type { RegistryChange } from '../../../schemas/registry/confluent-routes.js';
 import { RegistryError } from '../../../schemas/registry/registry-error.js';
 import type { TenantSchemas } from '../../../schemas/tenant-schemas.js';
@@ -46,9 +47,12 @@ function operatorOf(operator: NonNullable<RegistryRequest['operator']>, wanted: 
 }
 
 /** The HTTP port may be reachable where the listeners are not, so anonymous callers from other machines need the open profile. */
-function welcomesAnonymous({ auth, security }: Settings, isLocal: boolean): boolean {
+function welcomesAnonymous({ catalogue }: AskedNode, { auth, security }: Settings, isLocal: boolean): boolean {
   const listeners = [LISTENER, ...auth.listeners.map(({ name }) => name)];
-  return (isLocal || security.profile === 'open') && listeners.every((name) => takesAnonymous(auth, security.profile, name));
+  return (
+    (isLocal || security.profile === 'open') &&
+    listeners.every((name) => takesAnonymous(auth, security.profile, name, hasHadCredentials(catalogue)))
+  );
 }
 
 async function clientOf(
@@ -57,12 +61,15 @@ async function clientOf(
   { credentials: given, address, isLocal }: RegistryRequest,
 ): Promise<RegistryCaller> {
   const credentials = given && { userName: given.userName, password: Buffer.from(given.password).toString('base64') };
-  const mayTry = credentials !== null || welcomesAnonymous(settings, isLocal);
+  const mayTry = credentials !== null || welcomesAnonymous(node, settings, isLocal);
   const identity = mayTry
     ? await node.askAny('log-in', { listener: LISTENER, address, credentials, refusedUser: null, takesUnchecked: true })
     : null;
   if (identity === null)
-    throw new RegistryError('unauthenticated', 'Unauthorized: use basic authentication with a user of the broker, or an API token');
+    throw new RegistryError(
+      'unauthenticated',
+      'Unauthorized: use basic authentication with a user of the broker, or an API token; anonymous clients need auth.anonymous = true',
+    );
   if ('uncheckedBecause' in identity) throw new RegistryError('busy', `The login cannot be checked now: ${identity.uncheckedBecause}`);
   return {
     tenant: identity.tenant,

@@ -1,19 +1,23 @@
 import type { MessagePort } from 'node:worker_threads';
 import type { AdmissionStep, Admitted, Refused } from '../../../auth/admission.js';
-import { decideLocally, type LoginRules } from '../../../auth/local-admission.js';
-import { isUnverified, whyLoginIsRequired } from '../../../auth/local-only.js';
+import { decideLocally, type LoginRules, NAMELESS } from '../../../auth/local-admission.js';
+import { whyLoginIsRequired } from '../../../auth/local-only.js';
 import {
   ANONYMOUS,
   type AuthExchange,
   type Authenticator,
   type ConnectFacts,
   type ExchangeStep,
+  GUEST,
   type Identity,
+  isUnverified,
   type Origin,
   type Verdict,
 } from '../../../auth/ports.js';
 import type { UserBook } from '../../../auth/user-book.js';
 import type { Clock } from '../../../base/clock.js';
+import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
+import { vhostOfTenant } from '../../../base/vhost-names.js';
 import { BUILT_IN_SOURCES, chainOf, type SecurityProfile, takesAnonymous } from '../../../settings/auth-chain.js';
 import type { AuthSettings } from '../../../settings/auth-schema.js';
 import type { Settings } from '../../../settings/schema.js';
@@ -55,6 +59,7 @@ export class AuthLink implements Authenticator {
   inTurn: (run: () => void) => void = (run) => run();
   #options: AuthLinkOptions;
   readonly #logins = new Map<string, LoginRules>();
+  #hasHadCredentials: boolean;
   readonly #pending = new Map<number, Pending>();
   readonly #held = new Map<number, Pending>();
   readonly #exchanges = new Map<number, OpenExchange>();
@@ -73,20 +78,31 @@ export class AuthLink implements Authenticator {
 
   constructor(options: AuthLinkOptions) {
     this.#options = options;
+    this.#hasHadCredentials = options.users.hasHadCredentials;
   }
 
-  /** Other settings from now on. Connected clients are looked at with `letsStay`. */
+  /** Other settings from now on. Connected clients are checked with `whyUnwelcome`. */
   takeSettings({ auth, security }: Pick<Settings, 'auth' | 'security'>): void {
     this.#options = { ...this.#options, auth, profile: security.profile };
     this.#logins.clear();
   }
 
-  /** Whether a client that logged in by a listener earlier could log in the same way now. What its source says of it is asked by the other thread. */
-  letsStay(origin: Origin, identity: Identity): boolean {
-    if (isUnverified(identity) && whyLoginIsRequired(origin, this.#options.profile) !== null) return false;
-    const { source, user } = identity;
+  /** Follows a change of the catalogue. @returns whether anonymous access may have ended. */
+  takeCatalogue(): boolean {
+    const { hasHadCredentials } = this.#options.users;
+    if (hasHadCredentials === this.#hasHadCredentials) return false;
+    this.#hasHadCredentials = hasHadCredentials;
+    this.#logins.clear();
+    return true;
+  }
+
+  whyUnwelcome(origin: Origin, identity: Identity): string | null {
+    const { source, user, tenant } = identity;
     const rules = this.#loginRulesOf(origin.listener);
-    return source === '' && user === ANONYMOUS ? rules.takesAnonymous : rules.chain.includes(source);
+    const isAnonymous = source === '' && user === ANONYMOUS;
+    if (isAnonymous && !rules.takesAnonymous) return NAMELESS.sentence;
+    if (!isAnonymous && !rules.chain.includes(source)) return 'this way of logging in is no longer allowed';
+    return isUnverified(identity) ? this.#whyLoginIsRequired(origin, tenant, tenant !== (origin.tenant || DEFAULT_TENANT)) : null;
   }
 
   /** Logins that count towards `auth.requests_max`. */
@@ -95,10 +111,10 @@ export class AuthLink implements Authenticator {
   }
 
   authenticate(facts: ConnectFacts, onVerdict: (verdict: Verdict) => void): number {
-    // A client of AMQP logs in at the tenant of its listener and may then open another vhost, so only a named tenant is checked here.
-    const isClosed = facts.namesOtherTenant === true && this.#options.users.isClosedToAnonymous(facts.tenant);
-    const sentence = isClosed ? 'the tenant does not allow anonymous clients' : whyLoginIsRequired(facts, this.#options.profile);
-    const done = sentence === null ? onVerdict : refusingUnverified(sentence, onVerdict);
+    // A client of AMQP logs in at the tenant of its listener. The vhost that it opens is checked with `whyUnwelcome`.
+    const sentence = this.#whyLoginIsRequired(facts, facts.tenant, facts.namesOtherTenant === true);
+    const checked = sentence === null ? onVerdict : refusingUnverified(sentence, onVerdict);
+    const done = facts.userName === GUEST && !this.takesAnonymous(facts) ? explainingGuest(checked) : checked;
     this.#ticketLast += 1;
     const ticket = this.#ticketLast;
     const atOnce = decideLocally(this.#loginRulesOf(facts.listener), this.#options.users, facts);
@@ -118,8 +134,8 @@ export class AuthLink implements Authenticator {
     if (this.#pending.delete(ticket) || this.#held.delete(ticket)) this.#tellOver(ticket); // No hash is computed for it.
   }
 
-  takesAnonymous(listener: string): boolean {
-    return this.#loginRulesOf(listener).takesAnonymous;
+  takesAnonymous(origin: Origin): boolean {
+    return this.#loginRulesOf(origin.listener).takesAnonymous && whyLoginIsRequired(origin, this.#options.profile) === null;
   }
 
   hasTenant(tenant: string): boolean {
@@ -228,6 +244,13 @@ export class AuthLink implements Authenticator {
     this.#letGo = [];
   }
 
+  /** Returns why a client needs a credential for this tenant even if its listener takes anonymous clients, or null. */
+  #whyLoginIsRequired(origin: Origin, tenant: string, isOtherTenant: boolean): string | null {
+    const { users, profile } = this.#options;
+    if (!isOtherTenant || users.admitsAnonymousVisitors(tenant)) return whyLoginIsRequired(origin, profile);
+    return `the tenant does not allow anonymous clients: log in, or run robust-ctl amqp vhost put '${vhostOfTenant(tenant)}' --anonymous allow`;
+  }
+
   #loginRulesOf(listener: string): LoginRules {
     const known = this.#logins.get(listener);
     if (known !== undefined) return known;
@@ -235,7 +258,7 @@ export class AuthLink implements Authenticator {
     const chain = chainOf(auth, listener);
     const rules: LoginRules = {
       chain,
-      takesAnonymous: takesAnonymous(auth, profile, listener),
+      takesAnonymous: takesAnonymous(auth, profile, listener, this.#hasHadCredentials),
       hasOutside: chain.some((name) => !BUILT_IN_SOURCES.includes(name)),
     };
     this.#logins.set(listener, rules);
@@ -326,7 +349,16 @@ const BAD_METHOD: Refused = { kind: 'refused', why: 'bad-method', sentence: 'the
 function refusingUnverified(sentence: string, done: (verdict: Verdict) => void): (verdict: Verdict) => void {
   return (verdict) => {
     const isRefused = verdict.kind === 'admitted' && isUnverified(verdict.identity);
-    done(isRefused ? { kind: 'refused', why: 'not-authorized', sentence } : verdict);
+    done(isRefused ? { kind: 'refused', why: 'not-authorized', sentence, isPublic: true } : verdict);
+  };
+}
+
+/** RabbitMQ's clients default to `guest`, so the log must say why that name has stopped working. */
+function explainingGuest(done: (verdict: Verdict) => void): (verdict: Verdict) => void {
+  return (verdict) => {
+    if (verdict.kind === 'admitted' || verdict.why !== 'bad-credentials') done(verdict);
+    else
+      done({ ...verdict, sentence: `${verdict.sentence}; the built-in guest is an anonymous client, which needs auth.anonymous = true` });
   };
 }
 

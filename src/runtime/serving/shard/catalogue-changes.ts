@@ -1,3 +1,4 @@
+import { ANONYMOUS } from '../../../auth/ports.js';
 import { METER, METERS_COUNT, type TenantLimits } from '../../../broker/topics/quotas/ports.js';
 import { ResolvedStreams } from '../../../broker/topics/streams/stream-index.js';
 import type { TenantFacts } from '../../../broker/topics/tenants/tenants.js';
@@ -19,25 +20,35 @@ export function followCatalogue(
   turns: Turns,
   whenStarted: (kind: 'tenants' | 'streams', apply: () => void) => void = (_kind, apply) => apply(),
 ): () => void {
-  const { broker, journal, engine, engines, resolver, access } = parts;
+  const { broker, journal, engine, engines, resolver, access, auth } = parts;
   const takeTopicRules = (): void => {
     engine.onRewritesChanged(catalogue.topicRewrites);
     engines.mqtt.onAutoSubscriptionsChanged(catalogue.autoSubscriptions);
   };
+  let hasNewAnonymousPermission = false;
+  const stopPermissions = catalogue.follow('permission', (change) => {
+    hasNewAnonymousPermission ||= change === 'reset' || change.key.user === ANONYMOUS;
+  });
+  const takeAccess = (): void => {
+    access.commit();
+    if (auth.takeCatalogue() || hasNewAnonymousPermission) engine.onLoginRulesChanged();
+    hasNewAnonymousPermission = false;
+  };
   const takeClientQuotas = (): void => engine.onClientQuotasChanged(catalogue.clientQuotas);
   access.rules.takeStreams(new ResolvedStreams(resolver));
   engine.onTenantsChanged(tenantFacts(catalogue));
+  auth.takeCatalogue();
   takeTopicRules();
   takeClientQuotas();
   let hasDeletedStreams = false;
-  return catalogue.addFollower({
+  const stopFollowing = catalogue.addFollower({
     onTenants: () => {
       const tenants = tenantFacts(catalogue);
       whenStarted('tenants', () => engine.onTenantsChanged(tenants));
     },
     onMqttRules: takeTopicRules,
     onClientQuotas: () => turns.run(takeClientQuotas),
-    onAccess: () => turns.run(() => access.commit()),
+    onAccess: () => turns.run(takeAccess),
     onStreams: (streams, wereSomeDeleted) => {
       const revision = catalogue.streamsRevision;
       const tenants = tenantFacts(catalogue);
@@ -56,6 +67,10 @@ export function followCatalogue(
       whenStarted('streams', () => turns.run(takeStreams));
     },
   });
+  return () => {
+    stopPermissions();
+    stopFollowing();
+  };
 }
 
 /** The tenants whose clients are let in: those that have a catch-all stream. */

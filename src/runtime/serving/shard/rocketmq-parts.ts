@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { unzipSync } from 'node:zlib';
-import { isUnverified } from '../../../auth/local-only.js';
 import type { Identity, Origin } from '../../../auth/ports.js';
+import { isUnverified } from '../../../auth/ports.js';
 import { authorityOf } from '../../../base/authority.js';
 import { FEATURES } from '../../../base/features.js';
 import { partitionOfKey } from '../../../base/murmur2.js';

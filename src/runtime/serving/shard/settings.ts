@@ -30,7 +30,8 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
   const isEntrySame = isSame(before.auth, settings.auth) && isSame(before.security, settings.security);
   if (!isEntrySame) auth.takeSettings(settings);
   const rules = mqttRules(handOver);
-  engine.takeRules(rules, isEntrySame ? null : (origin, identity) => auth.letsStay(origin, identity));
+  engine.takeRules(rules);
+  if (!isEntrySame) engine.onLoginRulesChanged();
   engines.mqtt.takeRules(rules);
   broker.takeRules(brokerLimits(settings));
   journal.takeLimits(journalLimits(settings));
@@ -50,7 +51,7 @@ export function setBudgets({ transport, engine, cells }: ShardParts, { settings,
       const { context } = engine;
       const connection = context.connections[id] ?? null;
       if (connection === null || connection.phase === 'connected') return false;
-      return !context.authenticator.takesAnonymous(context.originOf(id).listener);
+      return !context.authenticator.takesAnonymous(context.originOf(id));
     },
     oversizeLock: {
       tryLock: () => cells.tryLockOversize(shard),

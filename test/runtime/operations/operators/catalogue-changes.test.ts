@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { SignJWT } from 'jose';
 import type { Origin } from '../../../../src/auth/ports.js';
 import { RecordingLogger } from '../../../../src/base/logger.js';
 import { chooseTenant } from '../../../../src/broker/topics/tenants/tenant-choice.js';
@@ -8,6 +9,7 @@ import type { Command } from '../../../../src/metadata/catalogue/commands.js';
 import { NO_QUOTAS } from '../../../../src/metadata/catalogue/resources.js';
 import { BrokerShards } from '../../../../src/runtime/operations/operators/broker-shards.js';
 import { CatalogueChanges } from '../../../../src/runtime/operations/operators/catalogue-changes.js';
+import { SETTINGS_SCHEMA } from '../../../../src/settings/schema.js';
 import { idOf, openClient } from '../../../metadata/grpc/public-client.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { OneCatalogue } from '../../one-catalogue.js';
@@ -96,7 +98,11 @@ test('catalogue changes: the client of a tenant that has no stream is refused, a
 
 test('catalogue changes: the first device of a new tenant is in that tenant, after an admin operation and after gRPC', async (context) => {
   const usual = settingsFor(TRANSPORTS[0], 3);
-  await withNode({ ...usual, grpc: { ...usual.grpc, enabled: true } }, async (node) => {
+  const secret = 'of a test and of nothing else, 32 bytes';
+  const sources = [{ name: 'tokens', type: 'jwt', algorithms: ['HS256'], secret, tenants: ['*'] }];
+  const { auth } = SETTINGS_SCHEMA.parse({ auth: { anonymous: true, chain: ['tokens'], sources } });
+  const password = await new SignJWT({}).setProtectedHeader({ alg: 'HS256' }).setSubject('device').sign(Buffer.from(secret));
+  await withNode({ ...usual, auth, grpc: { ...usual.grpc, enabled: true } }, async (node) => {
     const { url } = node.listeners[0];
     const grpc = openClient(context, node.grpcAddress);
     const overGrpc = (name: string, number: number): Promise<unknown> => {
@@ -111,7 +117,7 @@ test('catalogue changes: the first device of a new tenant is in that tenant, aft
     for (let number = 1; number <= 20; number += 1) {
       const name = `plant${number}`;
       await (number % 2 === 0 ? overGrpc(name, number) : node.query({ verb: 'ask', question: 'mqtt-tenant-put', ask: { name } }));
-      const device = await open(url, { clientId: `${name}@device` });
+      const device = await open(url, { clientId: `${name}@device`, username: 'device', password });
       await device.publishAsync('readings', name, { qos: 1 });
       await device.endAsync();
     }

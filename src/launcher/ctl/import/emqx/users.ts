@@ -29,7 +29,8 @@ export function planUsers(plan: ImportPlan, config: Hocon, rowsOf: (table: strin
       );
   }
   if (chain.length === 0) plan.note('differs', WHERE, 'no authenticator was found; here, rules for a user apply only after a login');
-  else plan.note('differs', WHERE, 'EMQX refused anonymous clients, but no settings are imported: make sure that auth.anonymous is false');
+  else
+    plan.note('differs', WHERE, 'EMQX refused anonymous clients, but no settings are imported: make sure that auth.anonymous is not true');
   const tables = { emqx_authn_mnesia: 'password_based', emqx_authn_scram_mnesia: 'scram', emqx_enhanced_authn_scram_mnesia: 'scram' };
   for (const [table, mechanism] of Object.entries(tables)) {
     const authenticator = chain.find((entry) => isBuiltIn(entry) && textAt(entry, 'mechanism') === mechanism);

@@ -23,12 +23,13 @@ import type { Command } from '../../../../metadata/catalogue/commands.js';
 import { keyText } from '../../../../metadata/catalogue/keys.js';
 import { NO_QUOTAS, type ResourceRecord } from '../../../../metadata/catalogue/resources.js';
 import { faultOfCommandLevel } from '../../../../metadata/feature-level.js';
-import { GUEST_RETIRED, isClosedToAnonymous } from '../../../../metadata/ports.js';
+import { GUEST_RETIRED, isOpenToAnonymous } from '../../../../metadata/ports.js';
+import { listenersOf } from '../../../../settings/listeners.js';
 import { type Account, AmqpAccounts, BUILT_IN_GUEST } from '../amqp-accounts.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { cursorOf, partsOf } from './pages.js';
 import { change, deleteWithEverything, doneText } from './resource-answers.js';
-import { isOpenToAnonymous, newCredentials, noteOfNewUser } from './user-answers.js';
+import { newCredentials, noteOfNewUser } from './user-answers.js';
 
 /* Vhosts and users as RabbitMQ has them. */
 
@@ -73,7 +74,12 @@ function vhostRow(node: AskedNode, { name: tenant, comment }: ResourceRecord<'te
     connectionsMax = NO_LIMIT,
     queuesMax = NO_LIMIT,
   } = node.catalogue.get('vhost', { tenant }) ?? {};
-  const allowsAnonymous = isOpenToAnonymous(node) && !isClosedToAnonymous(node.catalogue, tenant);
+  const accounts = accountsOf(node);
+  const allowsAnonymous = listenersOf(node.about().settings).some(
+    (listener) =>
+      accounts.takesAnonymous(listener.secondPortOf ?? listener.name) &&
+      isOpenToAnonymous(node.catalogue, tenant, (listener.tenant || DEFAULT_TENANT) === tenant),
+  );
   return { name: vhostOfTenant(tenant), tenant, description: comment, tags, defaultQueueType, connectionsMax, queuesMax, allowsAnonymous };
 }
 
@@ -106,20 +112,21 @@ async function putVhost(node: AskedNode, ask: VhostPutAsk): Promise<Saved> {
   if (known?.comment !== comment) {
     const asTenant = { name: tenant, quotas: known?.quotas ?? NO_QUOTAS, comment };
     // Both commands go into one entry of the log, so a new vhost is never open by accident.
-    const closing = known === null && (ask.anonymous === 'deny' || ask.anonymous === 'deny-if-new') ? [denyAnonymous(tenant)] : [];
+    const closing =
+      known === null && (ask.anonymous === 'deny' || ask.anonymous === 'deny-if-new') ? [anonymousPermission(tenant, false)] : [];
     await change(node, { kind: 'put-tenant', value: asTenant, expected: known?.revision ?? 0 }, what, closing);
   }
-  const isClosed = isClosedToAnonymous(node.catalogue, tenant);
-  if (ask.anonymous === 'deny' && !isClosed) await change(node, denyAnonymous(tenant), what);
-  if (ask.anonymous === 'allow' && isClosed)
-    await change(node, { kind: 'delete-permission', key: { tenant, user: ANONYMOUS, vhostTenant: tenant }, expected: null }, what);
+  const isGranted = node.catalogue.get('permission', { tenant, user: ANONYMOUS, vhostTenant: tenant })?.isGranted;
+  if (ask.anonymous === 'deny' && isGranted !== false) await change(node, anonymousPermission(tenant, false), what);
+  if (ask.anonymous === 'allow' && isGranted !== true) await change(node, anonymousPermission(tenant, true), what);
   if (!accountsOf(node).isVhost(tenant)) throw new BrokerError('RMQ-1029', `(${what} has no stream yet, so clients cannot enter it)`);
   await change(node, command, what);
   return { text: `${known === null ? 'created' : 'changed'} ${what}`, isNew: known === null };
 }
 
-function denyAnonymous(tenant: string): Command {
-  const value = { tenant, user: ANONYMOUS, vhostTenant: tenant, isGranted: false, configure: '', write: '', read: '', topics: [] };
+function anonymousPermission(tenant: string, isGranted: boolean): Command {
+  const names = isGranted ? '.*' : '';
+  const value = { tenant, user: ANONYMOUS, vhostTenant: tenant, isGranted, configure: names, write: names, read: names, topics: [] };
   return { kind: 'put-permission', value, expected: null };
 }
 

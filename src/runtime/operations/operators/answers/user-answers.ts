@@ -8,7 +8,7 @@ import { BrokerError } from '../../../../base/errors.js';
 import { includesSecretKey, secretKeyText, withoutSecretKey } from '../../../../base/secret-keys.js';
 import { parseStoredPassword, whyUnsupported } from '../../../../base/stored-password.js';
 import type { ResourceRecord } from '../../../../metadata/catalogue/resources.js';
-import { reachesOtherTenants } from '../../../../metadata/ports.js';
+import { hasHadCredentials, reachesOtherTenants } from '../../../../metadata/ports.js';
 import { takesAnonymous } from '../../../../settings/auth-chain.js';
 import { listenersOf } from '../../../../settings/listeners.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
@@ -77,12 +77,16 @@ async function renewedCredentials(password: string, known: Credentials | null): 
 
 /** What else a new user changes. Call it before the user is created. */
 export function noteOfNewUser(node: AskedNode, tenant: string): string {
-  return countOfUsers(node, tenant) === 0 ? firstUserText(tenant, isOpenToAnonymous(node)) : '';
+  if (countOfUsers(node, tenant) > 0) return '';
+  const staysOpen = countOpenListeners(node, true);
+  const isClosing = countOpenListeners(node, hasHadCredentials(node.catalogue)) > staysOpen;
+  return firstUserText(tenant, isClosing ? 'ends' : staysOpen > 0 ? 'stays' : 'none');
 }
 
-export function isOpenToAnonymous(node: AskedNode): boolean {
+/** Counts the listeners that admit anonymous clients. */
+function countOpenListeners(node: AskedNode, withCredentials: boolean): number {
   const { settings } = node.about();
-  return listenersOf(settings).some(({ name }) => takesAnonymous(settings.auth, settings.security.profile, name));
+  return listenersOf(settings).filter(({ name }) => takesAnonymous(settings.auth, settings.security.profile, name, withCredentials)).length;
 }
 
 /** SCRAM keys are made of the password as SASLprep normalizes it (RFC 5802), a step that Kafka's clients leave out. */
@@ -123,7 +127,7 @@ export const USER_ANSWERS: readonly Answerer[] = [
   }),
   answerer(USER_PUT, putUser),
   answerer(USER_DELETE, async (node, { expected, ...key }) => {
-    const note = countOfUsers(node, key.tenant) === 1 ? lastUserText(key.tenant, isOpenToAnonymous(node)) : '';
+    const note = countOfUsers(node, key.tenant) === 1 ? lastUserText(key.tenant, countOpenListeners(node, true) > 0) : '';
     await change(node, { kind: 'delete-user', key, expected }, `user "${key.name}"`);
     return doneText(`deleted user "${key.name}"`, note);
   }),
