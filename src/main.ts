@@ -10,7 +10,7 @@ void runCommand({
   scriptPath: process.argv[1],
   sendDatagram,
   startNode: startByRoles,
-  checkWorld: async (settings, running) => (await import('./runtime/main/settings-check.js')).faultsOfWorld(settings, running), // `check` alone needs it.
+  checkWorld: async (...request) => (await import('./runtime/main/settings-check.js')).faultsOfWorld(...request), // `check` alone needs it.
   restoreBackup: async (...request) => (await import('./runtime/operations/restore/restore-backup.js')).restoreBackup(...request),
   restoreFromStore: async (settings, request) =>
     (await import('./runtime/operations/restore/restore-from-store.js')).restoreFromStore(settings, request),

@@ -188,7 +188,7 @@ export const ERROR_TABLE = {
     title: 'not authenticated',
     cause:
       "A gRPC call lacked the token or a client certificate of the cluster's CA, or an HTTP request other than for health and metrics had no token.",
-    cure: 'For gRPC, send metadata.token or the token in data_path/secrets/grpc-token, and with grpc.tls also a client certificate; for HTTP, an API token, http.token or the token in data_path/secrets/http-token',
+    cure: 'For gRPC, send "authorization: Bearer TOKEN" with the token of the cluster, or without one that in data_path/secrets/grpc-token, and with grpc.tls also a client certificate; for HTTP, an API token, http.token or the token in data_path/secrets/http-token',
   },
   'RMQ-1033': {
     title: 'limit exceeded',

@@ -84,8 +84,6 @@ const RULES = {
   'lane-splits': { level: 6 },
   /** The Raft log of a lane may write into the data files of segments. */
   'borrowed-files': { level: 6 },
-  /** The catalogue's stream between nodes needs the cluster's token beside a certificate. */
-  'peer-token': { level: 6, needsCluster: true },
   /** Brokers without state are retired when their lease ends. */
   'broker-leases': { level: 6, needsCluster: true },
   /** Voters are spread over zones, and Kafka's consumers read from a copy in their zone. */
@@ -144,6 +142,8 @@ const RULES = {
 
   /** The catalogue remembers that the broker has had a user or an authentication source. */
   'credentials-mark': { level: 13 },
+  /** The catalogue's stream between nodes carries the cluster's token also without TLS. */
+  'plain-peer-token': { level: 13, needsCluster: true },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -2,7 +2,6 @@ import { relative } from 'node:path';
 import { authorityOf } from '../base/authority.js';
 import { PROTOCOLS } from '../base/protocols.js';
 import { isLoopback } from '../settings/contradictions.js';
-import { grpcNeedsToken } from '../settings/grpc-access.js';
 import type { LoadedSettings } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { hiddenFilters } from '../settings/stream-routing.js';
@@ -22,8 +21,6 @@ export interface BannerFacts {
   readonly howToStop: string;
 }
 
-const GRPC_WITHOUT_TOKEN = '   every local program is an admin; grpc.require_token = true closes it';
-
 export function banner(facts: BannerFacts): string {
   const { node, loaded, version } = facts;
   const { settings } = loaded;
@@ -33,7 +30,7 @@ export function banner(facts: BannerFacts): string {
   const lines = [
     `RobustMQ ${version}   ${settings.node.id}   profile: ${settings.security.profile}   Node ${process.version}   ${shards}`,
     ...addressLines(node, settings),
-    ...(node.grpcAddress === '' ? [] : [`  gRPC      ${node.grpcAddress}${grpcNeedsToken(settings) ? '' : GRPC_WITHOUT_TOKEN}`]),
+    ...(node.grpcAddress === '' ? [] : [`  gRPC      ${node.grpcAddress}`]),
     ...(node.certificates.authorityPath === ''
       ? []
       : [`  TLS       clients that trust ${shownPath(node.certificates.authorityPath)} can verify this server`]),

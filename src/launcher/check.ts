@@ -2,7 +2,6 @@ import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { PRODUCT_VERSION } from '../base/version.js';
 import { settingAt } from '../settings/changes.js';
-import { grpcExposureOf } from '../settings/grpc-access.js';
 import type { Problem } from '../settings/layers.js';
 import { dataPathOf, type ExaminedSettings, examineSettings, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
@@ -57,6 +56,8 @@ const COMPARED = z.object({
   problems: z.array(z.string()).default([]),
 });
 
+const CLUSTER_STATUS = z.object({ voters: z.array(z.unknown()), learners: z.array(z.unknown()) });
+
 const ANSWER_MS_MAX = 40_000;
 
 /** @returns the exit code. */
@@ -84,9 +85,10 @@ export async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld):
   const running = loaded === null ? null : await statusOf(loaded.settings.data_path);
   const warnings = [...(loaded?.warnings ?? [])];
   const notes: string[] = [];
-  const faults = loaded === null ? [] : await faultsOfWorld(loaded.settings, running?.pid ?? null);
+  const needsJoinToken = loaded?.settings.metadata.token === '' && running !== null && (await hasOtherMembers(loaded.settings.data_path));
+  const faults = loaded === null ? [] : await faultsOfWorld(loaded.settings, running?.pid ?? null, needsJoinToken);
   for (const [path, what, severity] of faults) {
-    const isRepeated = path.endsWith('.port') && wrong.some((known) => known.what.startsWith(`${path}:`));
+    const isRepeated = (path.endsWith('.port') || path === 'metadata.token') && wrong.some((known) => known.what.startsWith(`${path}:`));
     if (severity === 'note') notes.push(what);
     else if (!isRepeated) (severity === undefined ? problems : warnings).push({ where: whereOf(path), what });
   }
@@ -97,8 +99,6 @@ export async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld):
   warnings.push(...compared.warnings.map((what) => ({ where: '', what })));
   const { changes } = compared;
   const dataPath = loaded?.settings.data_path ?? null;
-  const grpcExposure = loaded === null ? null : grpcExposureOf(loaded.settings);
-  if (grpcExposure !== null) warnings.push({ where: whereOf('grpc.require_token'), what: grpcExposure });
   const report = { isGood: problems.length === 0, problems, warnings, notes, dataPath, running: running?.pid ?? null, changes };
   return faults.some(([, , severity]) => severity === 'refuses-clients') ? { ...report, refusesClients: true } : report;
 }
@@ -116,6 +116,17 @@ function examine(input: SettingsInput): ExaminedSettings | string {
 async function statusOf(dataPath: string): Promise<StatusReport | null> {
   const answer = await askControl(dataPath, { verb: 'status' }, ANSWER_MS_MAX);
   return answer === null ? null : STATUS_REPORT.parse(answer.body);
+}
+
+/** Returns false if the running server cannot tell, as while it starts. */
+async function hasOtherMembers(dataPath: string): Promise<boolean> {
+  try {
+    const { data } = CLUSTER_STATUS.safeParse((await askControl(dataPath, { verb: 'cluster-status' }, ANSWER_MS_MAX))?.body);
+    return data !== undefined && data.voters.length + data.learners.length > 1;
+  } catch (error) {
+    if (error instanceof RemoteError) return false;
+    throw error;
+  }
 }
 
 async function compare(input: SettingsInput, running: StatusReport, settings: Settings): Promise<Comparison> {

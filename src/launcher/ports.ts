@@ -108,8 +108,10 @@ export interface LaneCheck {
 /**
  * What is wrong with the files, the data directory and the ports that settings name, by setting. `runtime/main/settings-check.ts` looks.
  * @param running pid of the broker that has the data directory; null: none runs.
+ * @param needsJoinToken that broker is in a cluster with other nodes, and the settings have no `metadata.token`.
  */
 export type CheckWorld = (
   settings: Settings,
   running: number | null,
+  needsJoinToken: boolean,
 ) => Promise<readonly (readonly [path: string, what: string, severity?: 'warning' | 'refuses-clients' | 'note'])[]>;

@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { BrokerError } from '../base/errors.js';
 import { settingAt } from '../settings/changes.js';
 import { dataPathOf, loadSettings, type SettingsInput } from '../settings/parse.js';
+import { REMOVED_SETTINGS } from '../settings/removed-settings.js';
 import { shownSetting } from '../settings/secrets.js';
 import { askControl, RemoteError } from './control-client.js';
 import { STATUS_REPORT, type StatusReport } from './status-page.js';
@@ -26,6 +27,11 @@ export async function settingsForRestart(given: SettingsInput): Promise<Settings
       cure: 'Restart the service or the container, for example with `systemctl restart robustmq`',
     });
   const { config, set } = known ?? { config: running.configFiles.find((file) => basename(file) !== 'override.toml') ?? null, set: [] };
+  const removed = set.map(nameOf).find((name) => REMOVED_SETTINGS.has(name));
+  if (removed !== undefined)
+    throw new BrokerError('RMQ-1002', `(the server keeps running with --set ${removed}, which ${REMOVED_SETTINGS.get(removed)})`, {
+      cure: 'Use `stop`, and then `start` without that argument',
+    });
   const replaced = new Set(given.assignments.map(nameOf));
   const assignments = [...set.filter((assignment) => !replaced.has(nameOf(assignment))), ...given.assignments];
   const input = { ...given, configPath: given.configPath ?? config, assignments };

@@ -3,7 +3,6 @@ import picocolors from 'picocolors';
 import { BrokerError, describeError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 import { changesBetween, type SettingChange, settingAt, threadsOf, withLiveChanges } from '../settings/changes.js';
-import { grpcExposureOf } from '../settings/grpc-access.js';
 import { type LoadedSettings, loadSettings, notifySocket, type SettingsInput, settingsFileOf } from '../settings/parse.js';
 import type { Settings } from '../settings/schema.js';
 import { rotationsBetween, secretFilesOf } from '../settings/secret-rotation.js';
@@ -219,10 +218,8 @@ export class ServerProcess {
   }
 
   /** What was read otherwise than its writer may think. */
-  #warnOf({ settings, warnings }: LoadedSettings): void {
+  #warnOf({ warnings }: LoadedSettings): void {
     for (const { where, what } of warnings) this.#log.warn('settings.doubtful', what, { where });
-    const grpcExposure = grpcExposureOf(settings);
-    if (grpcExposure !== null) this.#log.warn('grpc.no-token', grpcExposure);
   }
 
   /** What `reload` would do. */

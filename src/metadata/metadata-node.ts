@@ -13,11 +13,10 @@ import type { Delta } from './catalogue/delta.js';
 import { isDrawnFrom } from './cluster-id.js';
 import { SecretEncryption } from './encryption/secret-encryption.js';
 import { withoutEndedPassword } from './ended-passwords.js';
-import { hasFeature } from './feature-level.js';
 import { faultOfLeaving, takeMembershipStep } from './membership.js';
 import { type MemberRow, membersOf, type NodeStatus, statusOf } from './node-status.js';
 import type { Refusal } from './peers/frames.js';
-import { peerAddresses, refusalOf } from './peers/known-peers.js';
+import { hasPeerWithoutToken, peerAddresses, refusalOf } from './peers/known-peers.js';
 import { type PeerTls, PeerTransport } from './peers/peer-transport.js';
 import type { CatalogueReader } from './ports.js';
 import { Registration, type SelfDescription } from './registration.js';
@@ -119,7 +118,8 @@ export class MetadataNode {
       onForward: (_from, bytes, answer) => this.requests.onForwarded(bytes, answer),
       tls,
       token: options.token,
-      demandsToken: () => hasFeature(this.reader, 'peer-token'),
+      // A catalogue that is being replayed may show the versions from before an upgrade.
+      demandsToken: () => tls !== null || this.isReplaying || !hasPeerWithoutToken(this.#identity.nodeId, this.reader),
       clock,
       drawBelow,
       log,

@@ -3,6 +3,7 @@ import { nearest } from '../base/nearest.js';
 import { asMeant, type Remark, type SchemaNode } from './as-meant.js';
 import { nodeWideNameOf } from './node-wide-names.js';
 import type { Places } from './places.js';
+import { REMOVED_SETTINGS } from './removed-settings.js';
 import { SETTINGS_SCHEMA } from './schema.js';
 import { shownSetting } from './secrets.js';
 
@@ -135,8 +136,7 @@ export function fromEnvironment(environment: Readonly<Record<string, string | un
     if (!variable.startsWith(ENVIRONMENT_PREFIX) || text === undefined) continue;
     const path = PATH_BY_VARIABLE.get(variable);
     if (path === undefined) {
-      const near = nearest(variable, PATH_BY_VARIABLE.keys());
-      layer.problems.push({ where: 'environment', what: `unknown variable ${variable}${near === null ? '' : `; did you mean ${near}?`}` });
+      layer.problems.push(unknownVariable(variable));
       continue;
     }
     layer.entries.push({ path, value: typedValue(path, text), source: { kind: 'environment', where: variable } });
@@ -166,7 +166,15 @@ function shownAssignment(assignment: string, path: string, value: unknown): stri
   return shown === value ? assignment : `${path}=${String(shown)}`;
 }
 
+function unknownVariable(variable: string): Problem {
+  const removed = [...REMOVED_SETTINGS.keys()].find((path) => variable === variableOf(path, '_') || variable === variableOf(path, '__'));
+  if (removed !== undefined) return { where: variable, what: unknownKey(removed) };
+  const near = nearest(variable, PATH_BY_VARIABLE.keys());
+  return { where: 'environment', what: `unknown variable ${variable}${near === null ? '' : `; did you mean ${near}?`}` };
+}
+
 function unknownKey(path: string): string {
+  if (REMOVED_SETTINGS.has(path)) return `${path} ${REMOVED_SETTINGS.get(path)}`;
   const near = namesLike(path);
   return `unknown key ${path}${near.length === 0 ? '' : `; did you mean ${near.join(' or ')}?`}`;
 }

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { count, file, MIB, secretFile, size } from './forms.js';
 import { host, isReachableAddress } from './hosts.js';
 import type { Infer } from './infer.js';
-import { peersOf, VOTERS_MAX } from './peers.js';
+import { CLUSTER_TOKEN_STEP, peersOf, VOTERS_MAX } from './peers.js';
 
 /* Settings of the metadata service and of the gRPC port, by which nodes and operators reach it. Sizes are bytes. */
 
@@ -41,7 +41,7 @@ export const METADATA_SCHEMA = z.strictObject({
     .string()
     .regex(/^$|^[\x21-\x7e]{16,256}$/, 'must be 16 to 256 printable characters without spaces')
     .default('')
-    .describe('Shared secret of the cluster, for joining nodes and for gRPC clients'),
+    .describe('Shared secret of a cluster, for its nodes and gRPC clients; without one, clients send data_path/secrets/grpc-token'),
   token_file: secretFile('token'),
   snapshot_bytes: size(64 * MIB, 64 * 1024, 1024 * MIB, 'Size of the metadata log at which a snapshot is taken'),
 });
@@ -52,10 +52,6 @@ export const GRPC_SCHEMA = z.strictObject({
   host: host('listen', 'Address to listen on'),
   port: count(1228, 0, 65_535, 'Port to listen on; 0 picks a free one'),
   advertised: advertisedAddress('Address (host:port) at which other nodes reach this one; empty: host and port'),
-  require_token: z
-    .boolean()
-    .default(false)
-    .describe('Without metadata.token, require the one generated in data_path/secrets/grpc-token; the hardened profile always does'),
   tls: z
     .strictObject({
       cert: file('Certificate of this node (PEM file)'),
@@ -95,5 +91,6 @@ export function faultsOfMetadata(
     faults.push(['grpc.host', 'is reachable from other machines, which requires grpc.tls.cert, key and ca']);
   if (grpc.enabled && !isLoopback && metadata.token === '')
     faults.push(['metadata.token', 'is required when grpc.host is reachable from other machines']);
+  else if (names.length > 1 && !joins && metadata.token === '') faults.push(['metadata.token', CLUSTER_TOKEN_STEP]);
   return faults;
 }

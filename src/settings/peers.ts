@@ -8,6 +8,11 @@ export const VOTERS_MAX = 7;
 /** The port of the links between nodes while `cluster.port` is "auto", unless it is taken. */
 export const CLUSTER_PORT_USUAL = 1238;
 
+/** Follows the name `metadata.token` in the refusal of a cluster without it. */
+export const CLUSTER_TOKEN_STEP: string =
+  'is required in a cluster, because any local program could otherwise pose as a node; ' +
+  'stop all nodes, give them the same token of 16 or more characters, and start them';
+
 export interface PeerAddress {
   readonly name: string;
   readonly address: string;

@@ -31,6 +31,7 @@ const SETTINGS = [
   ...['http', 'grpc', 'amqp.tcp', 'amqp.management'].flatMap((name) => [`${name}.enabled=true`, `${name}.port=0`]),
   ...WITH_ROCKETMQ,
   `http.token=${TOKEN}`,
+  `metadata.token=${TOKEN}`,
 ];
 const GRPC_FAULTS = new Map([
   [2, 'UNKNOWN'],

@@ -35,17 +35,11 @@ test('a request that a proxy has forwarded is not local', async (context) => {
     'http.enabled=true',
     `http.token=${TOKEN}`,
     'mqtt.ws.enabled=true',
-    'grpc.enabled=true',
-    'grpc.port=0',
     'amqp.management.enabled=true',
     `amqp.management.port=${managementPort}`,
   );
   const http = `http://${(await broker.status()).httpAddress}`;
   const ask = (question: string, fields: object): Promise<unknown> => broker.ask({ verb: 'ask', question, ask: fields });
-
-  await context.test('the start warns of the gRPC port, and names the setting that closes it', () => {
-    assert.match(broker.warnings.find(({ event }) => event === 'grpc.no-token')?.msg ?? '', /set grpc\.require_token = true/);
-  });
 
   await context.test('metrics, the schema registry and guest of the management API need more', async () => {
     const guest = { authorization: `Basic ${btoa('guest:guest')}` };

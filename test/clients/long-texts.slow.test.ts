@@ -10,7 +10,7 @@ import type { RunningNode } from '../../src/runtime/main/node.js';
 import type { Settings } from '../../src/settings/schema.js';
 import { freePort } from '../harness/free-port.js';
 import { settingsWithListeners } from '../harness/settings.js';
-import { openClient } from '../metadata/grpc/public-client.js';
+import { generatedToken, openClient } from '../metadata/grpc/public-client.js';
 import { call } from '../metadata/grpc/raw-calls.js';
 import { Peer } from '../protocols/mqtt/conformance/peer.js';
 import { settingsWithAllPorts, withNode } from '../runtime/running-node.js';
@@ -120,7 +120,7 @@ async function readLists(context: TestContext, node: RunningNode, settings: Sett
     }
   }
   for (const list of ['slow-subscriptions', 'traces']) await ask(node, settings, 'GET', `/mqtt/${list}`);
-  const grpc = openClient(context, node.grpcAddress);
+  const grpc = openClient(context, node.grpcAddress, generatedToken(settings.data_path));
   const any = { match: '', topic: '', tenant: '', user: '', address: '', listener: '' };
   for (const method of [M.listClients, M.listSessions, M.listSubscriptions, M.listRetained, M.listDelayed, M.listSharedGroups]) {
     let pageToken = '';

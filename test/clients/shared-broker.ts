@@ -61,6 +61,12 @@ export async function sharedBrokerWith(change: (settings: Settings) => Settings,
   return brokers[brokers.length - 1].node;
 }
 
+export function sharedDataPath(node: RunningNode): string {
+  const broker = brokers.find((candidate) => candidate.node === node);
+  assert.ok(broker !== undefined, 'the node is a shared broker');
+  return broker.dataPath;
+}
+
 class SharedBroker {
   readonly node: RunningNode;
   readonly dataPath: string;

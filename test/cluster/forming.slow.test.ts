@@ -82,7 +82,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
     /RMQ-1032/,
   );
   assert.match(await second.ctl('mqtt', 'retained', 'show', 'retained'), /of the second/, 'a refused join changes nothing');
-  assert.deepEqual([formatOf(first), formatOf(second)], [21, 21]);
+  assert.deepEqual([formatOf(first), formatOf(second)], [22, 22]);
 
   assert.match(
     await second.join(first, '--discard-messages'),
@@ -92,7 +92,7 @@ test('forming: a broker with data grows to three nodes, shrinks to one, and lose
   await publish(second, 'two');
   await third.join(second);
   await publish(third, 'three');
-  assert.deepEqual([formatOf(first), formatOf(second), formatOf(third)], [21, 21, 21]);
+  assert.deepEqual([formatOf(first), formatOf(second), formatOf(third)], [22, 22, 22]);
   assert.match(await third.ctl('mqtt', 'retained', 'show', 'retained'), /of the first/);
   await eventually(
     'all is healthy',
@@ -159,7 +159,7 @@ test('forming: the survivor of two nodes begins anew with its copies, and a new 
   await eventually('nobody leads', async () => /Leader +none/.test(await second.ctl('cluster', 'status')), DEADLINE_MS);
   assert.match(await second.ctl('cluster', 'begin-anew', '--yes'), /only member of cluster .*\n.*missing/);
   await publish(second, 'after');
-  assert.equal(formatOf(second), 21);
+  assert.equal(formatOf(second), 22);
   assert.match(await second.ctl('cluster', 'status'), /Mode +alone/);
 
   const third = await ClusterNode.startAlone(context, 'n3');
@@ -170,10 +170,10 @@ test('forming: the survivor of two nodes begins anew with its copies, and a new 
 
 test('forming: brokers stay separate while a node has an old version, and until an operator unites them', OPTIONS, async (context) => {
   const [first, second] = [await ClusterNode.startAlone(context, 'n1'), await ClusterNode.startAlone(context, 'n2')];
-  const client = openClient(context, first.grpcAddress);
+  const client = openClient(context, first.grpcAddress, TOKEN);
   // It never connects, so it does not become a voter.
   const old = { uuid: 'of-the-old-node', name: 'old', address: '', roles: [NODE_ROLE.toWire('meta')], version: '0.3.0' };
-  await answerOf(client, ClusterService.join, old, { token: TOKEN });
+  await answerOf(client, ClusterService.join, old);
   assert.match(await second.join(first), /cannot form one broker until these are upgraded: old/);
   await publish(first, 'of the first', true);
   await subscribeAndLeave(second);
@@ -182,9 +182,9 @@ test('forming: brokers stay separate while a node has an old version, and until 
   await assert.rejects(first.ctl('cluster', 'leave', 'n2', '--yes'), /RMQ-1034 .*exist on no other node/);
 
   await first.ctl('cluster', 'leave', 'old', '--yes');
-  await eventually('the level rises', async () => /Level +12;/.test(await first.ctl('cluster', 'status')), DEADLINE_MS);
+  await eventually('the level rises', async () => /Level +13;/.test(await first.ctl('cluster', 'status')), DEADLINE_MS);
   const refused = await failureOf(client, ClusterService.join, { ...old, uuid: 'of-another' }, { token: TOKEN });
-  assert.match(refused.details, /feature level 12, and version 0\.3\.0 supports only level 0/);
+  assert.match(refused.details, /feature level 13, and version 0\.3\.0 supports only level 0/);
   const key = { key: { $case: 'setting', value: { scope: 0, key: 'formation.level' } } } as const;
   const deletion = CatalogueService.delete.requestDeserialize(Buffer.alloc(0));
   const guarded = await failureOf(client, CatalogueService.delete, { ...deletion, key, requestId: NO_ID }, { token: TOKEN });
@@ -192,7 +192,7 @@ test('forming: brokers stay separate while a node has an old version, and until 
 
   await assert.rejects(second.ctl('cluster', 'unite', 'n2', '--yes'), /RMQ-1034 .*n1 has \d+ stored or retained message/);
   assert.match(await second.ctl('cluster', 'status'), /Mode +alone: n1, n2 are separate brokers/);
-  assert.deepEqual([formatOf(first), formatOf(second)], [21, 21]);
+  assert.deepEqual([formatOf(first), formatOf(second)], [22, 22]);
   assert.match(await first.ctl('cluster', 'unite', 'n2', '--discard-messages', '--yes'), /this node is a member/);
   assert.ok(existsSync(join(first.dataPath, 'journal.set-aside-1/lane-0')));
   await expectQueue(first, ['of the second']);

@@ -56,7 +56,7 @@ const ROWS: readonly (readonly string[])[] = [
   ['docs/connectors.md'],
   ['docs/moving.md'],
   ['docs/rules.md', 'docs/state-file.md'],
-  ['docs/cluster.md', 'docs/cluster-recovery.md', 'docs/grpc.md'],
+  ['docs/grpc.md', 'docs/cluster.md', 'docs/cluster-recovery.md'],
   ['docs/storage.md'],
 ];
 

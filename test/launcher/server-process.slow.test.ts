@@ -101,7 +101,7 @@ test('server: SIGTERM drains and ends with 0; restart works without one running'
   assert.deepEqual(
     lines.map(({ event, name = '' }) => `${event} ${name}`.trim()),
     [
-      ...['server.starting', 'grpc.no-token', 'listener.ready mqtt.tcp', 'listener.ready grpc', 'listener.ready http'],
+      ...['server.starting', 'listener.ready mqtt.tcp', 'listener.ready grpc', 'listener.ready http'],
       ...['server.ready', 'server.stopping', 'server.stopped'],
     ],
   );
@@ -151,7 +151,7 @@ test('server: a file elsewhere names the broker beside it; check compares, reloa
   ]);
   assert.deepEqual([same.code, changed.code, wrong.code, status.code], [0, 0, 1, 0], same.out + changed.out + wrong.out);
   assert.match(same.out, /: OK[\s\S]*\(pid \d+\) already has these settings/);
-  assert.match(same.out, /Warnings:\n +the gRPC port needs no token, so every program on this machine can administer/);
+  assert.doesNotMatch(same.out, /Warnings:/);
   const report = JSON.parse(changed.out);
   assert.deepEqual([report.isGood, report.running, report.problems], [true, server.child.pid, []]);
   const ofLevel = report.changes.find(({ path }: { path: string }) => path === 'log.level');

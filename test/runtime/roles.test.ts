@@ -8,7 +8,7 @@ import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { MqttService } from '../../src/metadata/grpc/generated/robustmq/v1/mqtt.js';
 import { startByRoles } from '../../src/runtime/main/start.js';
 import { SETTINGS_SCHEMA } from '../../src/settings/schema.js';
-import { openClient } from '../metadata/grpc/public-client.js';
+import { generatedToken, openClient } from '../metadata/grpc/public-client.js';
 import { failureOf } from '../metadata/grpc/raw-calls.js';
 import { eventually } from '../resilience/deadline.js';
 
@@ -27,7 +27,10 @@ test('roles: a node with meta alone keeps the metadata, and serves no clients', 
     assert.ok('role' in status && 'voters' in status);
     assert.deepEqual([status.role, status.voters], ['leader', [1]]);
     await assert.rejects(node.query({ verb: 'stream-list' }), /RMQ-1024 .*only the role meta/);
-    const asked = await failureOf(openClient(context, node.grpcAddress), MqttService.listTraces, { pageSize: 0, pageToken: '' });
+    const asked = await failureOf(openClient(context, node.grpcAddress, generatedToken(directory)), MqttService.listTraces, {
+      pageSize: 0,
+      pageToken: '',
+    });
     assert.deepEqual([asked.status, asked.code], [callStatus.UNAVAILABLE, 'RMQ-1024']);
 
     const ask = (question: string): Promise<object> => node.query({ verb: 'ask', question, ask: {} });

@@ -265,3 +265,24 @@ test('settings: a mistake under the other name of a limit is reported with its l
     /server.toml:4:1: limits.connections_max is already set by its other name, at server.toml:2:1/,
   );
 });
+
+test('settings: a removed setting is refused with its upgrade step, wherever it is given', () => {
+  const step = /grpc\.require_token was removed in 0\.12, because .*; remove it, and send .*data_path\/secrets\/grpc-token/;
+  for (const [input, where] of [
+    [{ toml: '[grpc]\nrequire_token = false' }, 'server.toml:2:1'],
+    [{ environment: { ROBUST_MQ_SERVER_GRPC_REQUIRE_TOKEN: 'true' } }, 'ROBUST_MQ_SERVER_GRPC_REQUIRE_TOKEN'],
+    [{ environment: { ROBUST_MQ_SERVER_GRPC__REQUIRE_TOKEN: 'true' } }, 'ROBUST_MQ_SERVER_GRPC__REQUIRE_TOKEN'],
+    [{ assignments: ['grpc.require_token=true'] }, '--set grpc.require_token=true'],
+  ] as const) {
+    const { message } = failure(input);
+    assert.match(message, step);
+    assert.ok(message.includes(`${where}: `), message);
+  }
+});
+
+test('settings: several peers need metadata.token, also on loopback', () => {
+  const assignments = ['node.id=n1', 'metadata.peers=n1=127.0.0.1:1228,n2=127.0.0.1:1229'];
+  assert.match(failure({ assignments }).message, /metadata\.token: is required in a cluster, .*give them the same token/);
+  load({ assignments: [...assignments, 'metadata.token=the-token-of-the-cluster'] });
+  load({ assignments: ['node.id=n1', 'metadata.peers=n1=127.0.0.1:1228'] });
+});

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,6 +19,7 @@ type Lane = z.infer<typeof LANES>['lanes'][number];
 /** Three nodes on this machine that are one broker. Nodes are numbered from 0. */
 export class LocalCluster {
   readonly #folder = mkdtempSync(join(tmpdir(), 'robust-cluster-'));
+  readonly #token = randomUUID();
   readonly #running = new Map<number, NodeProcess>();
   readonly #grpcPorts: readonly number[];
   readonly #httpPorts: readonly number[];
@@ -53,7 +55,7 @@ export class LocalCluster {
   async start(node: number): Promise<void> {
     const peers = NAMES.map((name, at) => `${name}=127.0.0.1:${this.#grpcPorts[at]}`).join(',');
     const own = [`node.id=${NAMES[node]}`, `grpc.port=${this.#grpcPorts[node]}`, `http.port=${this.#httpPorts[node]}`];
-    const shared = [`metadata.peers=${peers}`, 'cluster.port=0', ...this.#settings];
+    const shared = [`metadata.peers=${peers}`, `metadata.token=${this.#token}`, 'cluster.port=0', ...this.#settings];
     this.#running.set(node, await NodeProcess.start(join(this.#folder, NAMES[node]), ...LISTENERS, ...own, ...shared));
   }
 

@@ -1,4 +1,4 @@
-import { randomFillSync } from 'node:crypto';
+import { randomFillSync, randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -78,11 +78,13 @@ async function measureCluster(count: number, { callers, seconds }: Options): Pro
   const folder = mkdtempSync(join(tmpdir(), 'robust-metadata-'));
   const ports = await Promise.all(Array.from({ length: count }, freePort));
   const peers = ports.map((port, at) => `n${at + 1}=127.0.0.1:${port}`).join(',');
+  const token = randomUUID();
   const nodes = await Promise.all(
     ports.map((port, at) => {
       const settings = [
         `node.id=n${at + 1}`,
         `grpc.port=${port}`,
+        `metadata.token=${token}`,
         'runtime.shards=1',
         'http.enabled=false',
         ...(count === 1 ? [] : [`metadata.peers=${peers}`]),
@@ -92,7 +94,7 @@ async function measureCluster(count: number, { callers, seconds }: Options): Pro
   );
   const clock = new SystemClock();
   const clientOf = (...addresses: readonly string[]): MetadataClient =>
-    new MetadataClient({ addresses, token: '', tls: null, clock, fillRandom: (bytes) => void randomFillSync(bytes) });
+    new MetadataClient({ addresses, token, tls: null, clock, fillRandom: (bytes) => void randomFillSync(bytes) });
   const asking = clientOf(`127.0.0.1:${ports[0]}`);
   const { leader } = await asking.call(ClusterService.status, {});
   const client = clientOf(`127.0.0.1:${ports[leader - 1]}`);

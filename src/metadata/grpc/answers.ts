@@ -48,7 +48,8 @@ export function join(access: MetadataAccess, node: JoiningNode, { deadlineMs, by
     const onAnswer = (answer: JoinAnswer): void => {
       if (answer.kind === 'joined') resolve(answer);
       else if (answer.kind === 'refused') reject(clusterRefuses(answer.why));
-      else if (answer.kind === 'denied') reject(notAuthenticated('invalid cluster token'));
+      else if (answer.kind === 'denied')
+        reject(notAuthenticated('invalid cluster token; nodes can join only with the metadata.token that the cluster has'));
       else reject(requestFailure(answer));
     };
     access.join(node, deadlineMs, onAnswer, by);

@@ -1,6 +1,6 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type handleUnaryCall, type Metadata, status } from '@grpc/grpc-js';
-import { AssertionFailure } from '../../base/assert.js';
+import { AssertionFailure, assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import { isForwarded } from '../../base/forwarded-request.js';
 import type { Logger } from '../../base/logger.js';
@@ -16,9 +16,13 @@ const DEADLINE_MS_MAX = 60_000;
 const CALLS_MAX = 10_000;
 /** Watches and sessions, of all connections together. */
 const STREAMS_MAX = 1024;
+/** Most clients show only the text of a status, and not the remedy in its metadata. */
+const WHICH_TOKEN =
+  'send "authorization: Bearer TOKEN" with the token of the cluster (metadata.token), ' +
+  'or without one the token in data_path/secrets/grpc-token';
 
 export interface CallGateOptions {
-  /** The token that every call needs; empty: none. */
+  /** The token that every call needs. */
   readonly token: string;
   /** Every call needs a client certificate of the cluster's CA, in addition to the token. */
   readonly asksForCertificates: boolean;
@@ -29,7 +33,7 @@ export interface CallGateOptions {
 /** What a verb needs to know of its call beside the request. */
 export interface CallFacts {
   readonly deadlineMs: number;
-  /** What it came with; empty: none. */
+  /** The token that the call came with. */
   readonly token: string;
   /** Who calls, for the audit log: `grpc 10.0.0.7:49152`. */
   readonly by: string;
@@ -55,30 +59,25 @@ export interface StreamCall extends AnyCall {
 export class CallGate {
   readonly #options: CallGateOptions;
   readonly #streams = new Set<StreamCall>();
-  /** Null if calls need no token. */
-  #tokenHash: Buffer | null = null;
+  #tokenHash: Buffer;
   #calls = 0;
   #isServing = false;
   #isClosed = false;
 
   constructor(options: CallGateOptions) {
     this.#options = options;
-    this.requireToken(options.token);
+    this.#tokenHash = requiredHashOf(options.token);
   }
 
-  /** Replaces the token, and ends the streams that were opened without it. @param token empty if calls need none. */
-  requireToken(token: string): void {
-    this.#tokenHash = token === '' ? null : hashOf(token);
+  /** Also ends the streams that were opened with the former token. */
+  replaceToken(token: string): void {
+    this.#tokenHash = requiredHashOf(token);
     for (const call of [...this.#streams]) {
       const refusal = this.#faultOfToken(call);
       if (refusal === null) continue;
       this.#streams.delete(call);
       call.emit('error', statusOf(refusal));
     }
-  }
-
-  get needsCredentials(): boolean {
-    return this.#tokenHash !== null || this.#options.asksForCertificates;
   }
 
   /** Calls that are under way, streams among them. */
@@ -190,21 +189,16 @@ export class CallGate {
     return this.#faultOfToken(call);
   }
 
-  /** Without TLS, other nodes are trusted only because they are on this machine, whether the port has a token or not. */
+  /** Without TLS, other nodes must be on this machine, because their token and the catalogue travel unencrypted. */
   faultOfPeer(metadata: Metadata): CallFailure | null {
     if (this.#options.asksForCertificates || !isForwardedCall(metadata)) return null;
     return notAuthenticated('a node that calls through a proxy needs grpc.tls');
   }
 
   #faultOfToken(call: Pick<AnyCall, 'metadata'>): CallFailure | null {
-    // Without a token, the port relies on being reachable only from this machine.
-    if (this.#tokenHash === null)
-      return isForwardedCall(call.metadata)
-        ? notAuthenticated('a call through a proxy needs a token, and this port has none; set grpc.require_token = true')
-        : null;
     const given = tokenOf(call.metadata);
-    if (given === '') return notAuthenticated('a token is required');
-    return timingSafeEqual(hashOf(given), this.#tokenHash) ? null : notAuthenticated('invalid cluster token');
+    if (given === '') return notAuthenticated(`a token is required; ${WHICH_TOKEN}`);
+    return timingSafeEqual(hashOf(given), this.#tokenHash) ? null : notAuthenticated(`invalid token; ${WHICH_TOKEN}`);
   }
 
   #deadlineMsOf(call: AnyCall): number {
@@ -226,6 +220,11 @@ function isForwardedCall(metadata: Metadata): boolean {
 function tokenOf(metadata: Metadata): string {
   const [given] = metadata.get('authorization');
   return typeof given === 'string' && /^bearer /i.test(given) ? given.slice('bearer '.length) : '';
+}
+
+function requiredHashOf(token: string): Buffer {
+  assert(token !== '', 'the port has a token');
+  return hashOf(token);
 }
 
 /** Of the same length for every token, so that comparing takes the same time. */

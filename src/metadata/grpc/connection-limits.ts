@@ -25,16 +25,14 @@ interface Connection {
  */
 export class ConnectionLimits {
   readonly #clock: Clock;
-  readonly #needsLogin: () => boolean;
   readonly #connectionsMax: number;
   readonly #connections = new Map<string, Connection>();
   /** The connections that have shown no credentials, oldest first. */
   readonly #anonymous = new Set<Connection>();
   readonly #deadlines = new LoginDeadlines<Connection>();
 
-  constructor(clock: Clock, needsLogin: () => boolean, connectionsMax: number = CONNECTIONS_MAX) {
+  constructor(clock: Clock, connectionsMax: number = CONNECTIONS_MAX) {
     this.#clock = clock;
-    this.#needsLogin = needsLogin;
     this.#connectionsMax = connectionsMax;
   }
 
@@ -73,7 +71,7 @@ export class ConnectionLimits {
     socket.once('close', connection.close);
     this.#connections.set(key, connection);
     this.#anonymous.add(connection);
-    this.#deadlines.add(connection, this.#needsLogin(), this.#clock.monotonicMs());
+    this.#deadlines.add(connection, true, this.#clock.monotonicMs());
     const [oldest] = this.#anonymous;
     if (this.#connections.size > this.#connectionsMax) oldest.close();
   }

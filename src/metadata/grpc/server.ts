@@ -1,6 +1,5 @@
 import type { ServiceDefinition as Definition, UntypedServiceImplementation as Implementation } from '@grpc/grpc-js';
 import { logVerbosity, Server, ServerCredentials, setLogVerbosity } from '@grpc/grpc-js';
-import { assert } from '../../base/assert.js';
 import { authorityOf } from '../../base/authority.js';
 import type { Clock } from '../../base/clock.js';
 import { BrokerError } from '../../base/errors.js';
@@ -48,10 +47,8 @@ export interface GrpcServerOptions {
   /** 0: a free one. */
   readonly port: number;
   readonly tls: ServerTls | null;
-  /** Of the cluster. Empty: nobody is asked for one. */
+  /** Every call of the public API needs it. */
   readonly token: string;
-  /** Without token and certificate everybody may do everything: only on loopback, or if the settings say so. */
-  readonly allowsStrangers: boolean;
   readonly access: MetadataAccess;
   readonly mqtt: MqttAccess;
   readonly streamDefaults: StreamDefaults;
@@ -84,10 +81,9 @@ export class GrpcServer {
   static async start(options: GrpcServerOptions): Promise<GrpcServer> {
     const { access, tls, token, clock, log, offers } = options;
     const asksForCertificates = tls !== null && tls.ca !== null;
-    assert(options.allowsStrangers || token !== '' || asksForCertificates, 'strangers are known from others');
     setLogVerbosity(logVerbosity.NONE); // It would write to standard error what is reported here anyway.
     const gate = new CallGate({ token, asksForCertificates, clock, log });
-    const connections = new ConnectionLimits(clock, () => gate.needsCredentials, options.connectionsMax);
+    const connections = new ConnectionLimits(clock, options.connectionsMax);
     const history = new ChangeHistory(access.reader.revision);
     const server = new Server({
       'grpc.max_receive_message_length': Math.max(REQUEST_BYTES_MAX, ...offers.map(({ messageBytesMax }) => messageBytesMax)),
@@ -131,9 +127,9 @@ export class GrpcServer {
     if (credentials instanceof CertificatesOnRequest) credentials.renew(tls);
   }
 
-  /** See `CallGate.requireToken`. */
-  requireToken(token: string): void {
-    this.#parts.gate.requireToken(token);
+  /** See `CallGate.replaceToken`. */
+  replaceToken(token: string): void {
+    this.#parts.gate.replaceToken(token);
   }
 
   /** Public calls that are under way. */

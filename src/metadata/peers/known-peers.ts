@@ -1,13 +1,16 @@
+import { levelHas, levelOfVersion } from '../../base/features.js';
 import type { ConfigurationState, NodeId } from '../../raft/messages.js';
 import { isBrokerOnly, isRetired } from '../catalogue/apply-nodes.js';
 import { mayBeSameCluster } from '../cluster-id.js';
+import { liveNodes } from '../cluster-records.js';
+import { hasFeature } from '../feature-level.js';
 import type { CatalogueReader } from '../ports.js';
 import type { NodeIdentity } from '../store/identity.js';
 import type { Hello, Refusal } from './frames.js';
 
 /**
- * Why another node may not connect to this one; null: it may. The stream between nodes carries no token, so a refusal must not reveal the
- * cluster's id or a node's UUID: a caller who knows both passes for that node.
+ * Why another node may not connect to this one; null: it may. A refusal must not reveal the cluster's id or a node's UUID: while
+ * `hasPeerWithoutToken` holds, a caller who knows both passes for that node.
  * @param introduced the members that this node knows from joining, while its own copy of the catalogue is behind.
  */
 export function refusalOf(
@@ -29,6 +32,16 @@ export function refusalOf(
   if (known.state === 'removed') return { code: 'removed', text: `node ${nodeId} was removed from the cluster` };
   if (nodeId === self.nodeId) return { code: 'unknown', text: `node ${nodeId} is the node that was called` };
   return null;
+}
+
+export function sendsTokenWithoutTls(version: string): boolean {
+  return levelHas(levelOfVersion(version), 'plain-peer-token');
+}
+
+/** Whether a rolling upgrade has still to reach another member. It is false for a single node, and for one without a catalogue. */
+export function hasPeerWithoutToken(self: NodeId, reader: CatalogueReader): boolean {
+  if (hasFeature(reader, 'plain-peer-token')) return false;
+  return liveNodes(reader).some(({ id, version }) => id !== self && !sendsTokenWithoutTls(version));
 }
 
 /** Where the other members are. @param firstPeers those of the settings, as long as the catalogue does not say. */

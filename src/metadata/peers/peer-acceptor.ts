@@ -68,12 +68,9 @@ export class PeerAcceptor implements GuestHost {
       return;
     }
     const token = this.#admission.token.check(stream.metadata);
-    const isRefused = token !== 'accepted' && this.#admission.demandsToken();
-    if (isRefused || token === 'wrong') {
-      const fields = { from: stream.getPeer(), isRefused };
+    if (token === 'wrong' || (token === 'missing' && this.#admission.demandsToken())) {
+      const fields = { from: stream.getPeer() };
       this.#owner.log.warn('metadata.wrong-token', "a node connected without this node's metadata.token; all nodes need the same", fields);
-    }
-    if (isRefused) {
       guest.turnAway(status.UNAUTHENTICATED, 'nodes must present the cluster token');
       return;
     }
@@ -83,7 +80,7 @@ export class PeerAcceptor implements GuestHost {
       return;
     }
     this.#guests.add(guest);
-    if (token !== 'accepted') this.#withoutToken.add(guest);
+    if (token === 'missing') this.#withoutToken.add(guest);
     this.#onGuest();
   }
 

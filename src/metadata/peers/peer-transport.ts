@@ -34,7 +34,7 @@ export interface PeerTransportOptions extends GuestOwner {
   /** Further addresses at which a peer may be, if it does not answer at that of `setPeers`. */
   fallbackAddresses(peer: NodeId): readonly string[];
   readonly tls: PeerTls | null;
-  /** The cluster's token, or the empty text. It is sent and checked only with TLS. */
+  /** The cluster's token. With the empty text, no other node is admitted. */
   readonly token: string;
   /** False while the cluster may have nodes of a version that sends no token. */
   readonly demandsToken: () => boolean;
@@ -63,7 +63,7 @@ export class PeerTransport implements RaftTransport {
     const { tls, token, demandsToken } = options;
     this.#options = options;
     this.#channels = tls === null ? new Channels(null) : channelsWith(tls);
-    this.#token = new PeerToken(tls === null ? '' : token);
+    this.#token = new PeerToken(token);
     const admission = { demandsCertificate: tls !== null, token: this.#token, demandsToken };
     const onMessages = (from: NodeId, messages: readonly Message[]): void => {
       // A node that campaigns may not be hearing this one.

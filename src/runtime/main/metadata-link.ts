@@ -13,7 +13,6 @@ import { encryptionKeysIn } from '../../settings/encryption-schema.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ClusterQuestion } from '../cluster/formation/ports.js';
 import type { WitnessedChange } from '../core/audit/audited-changes.js';
-import { grpcTokenOf } from '../core/data-directory/grpc-token.js';
 import { errorOf, faultOf } from '../core/threads/fault.js';
 import { SupervisedThread, type ThreadExit } from '../core/threads/supervised-thread.js';
 import { ThreadCatalogue } from '../core/threads/thread-catalogue.js';
@@ -174,20 +173,6 @@ export class MetadataLink {
   /** Resolves when the thread has carried out its earlier orders, or has ended. Any request shows that, whatever its response is. */
   async ordersDone(): Promise<void> {
     await this.ask({ verb: 'cluster-members' }).catch(() => {});
-  }
-
-  /**
-   * Prepares the gRPC port for the security profile of a reload.
-   * @returns the step that applies it, which cannot fail. @throws BrokerError if the token cannot be read or stored.
-   */
-  prepareSecurity({ security }: Settings): () => void {
-    if (security.profile === this.#handOver.settings.security.profile) return () => {};
-    const settings = { ...this.#handOver.settings, security };
-    const token = grpcTokenOf(settings);
-    return () => {
-      this.#handOver = { ...this.#handOver, settings };
-      this.#thread.post({ kind: 'grpc-token', token });
-    };
   }
 
   /** Applies the encryption keys of a reload. Those that it removes stay in memory. */

@@ -129,13 +129,11 @@ export class MetadataOnlyNode {
   /** It serves no clients: what can be taken over is of the log, which is not its, and of HTTP. */
   async takeSettings(settings: Settings): Promise<void> {
     const { http } = settings;
-    const applySecurity = this.#metadata.prepareSecurity(settings);
     const useCertificates = this.certificates.prepare(httpTlsOf(http));
     this.#settings = settings;
     if (this.#served !== null) this.#http = await HttpPort.replace(this.#http, http, this.#served);
     useCertificates();
     for (const material of this.certificates.all.values()) this.#http?.secure(material);
-    applySecurity();
     this.#metadata.takeEncryption(settings);
   }
 

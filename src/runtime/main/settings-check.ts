@@ -7,9 +7,11 @@ import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
 import { faultOfTemplate } from '../../broker/topics/streams/key-template.js';
 import { httpTlsOf, isTlsKind, listenersOf, managementTlsOf, tableOfListener } from '../../settings/listeners.js';
 import { namedFilesIn } from '../../settings/named-files.js';
+import { CLUSTER_TOKEN_STEP } from '../../settings/peers.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
 import { chooseTlsEngine } from '../../transport/tls/choose-engine.js';
+import { hasJoinToken } from '../core/data-directory/join-token.js';
 import { doubtsOfCertificates, doubtsOfHandshakes, doubtsOfTrustedAuthorities } from '../core/tls/certificate-doubts.js';
 import { readClientFiles, readPeerFiles } from '../core/tls/read-material.js';
 import { TlsFiles } from '../core/tls/tls-files.js';
@@ -31,8 +33,11 @@ const DEFINITIONS = 'amqp.definitions';
 /** The setting, and a sentence that names it. Only a fault without a severity fails the check. A note says what was tried. */
 export type WorldFault = readonly [path: string, what: string, severity?: 'warning' | 'refuses-clients' | 'note'];
 
-/** @param running pid of the broker that has the data directory: its ports are its own. Null: none runs. */
-export async function faultsOfWorld(settings: Settings, running: number | null): Promise<WorldFault[]> {
+/**
+ * @param running pid of the broker that has the data directory: its ports are its own. Null: none runs.
+ * @param needsJoinToken that broker is in a cluster with other nodes, and the settings have no `metadata.token`.
+ */
+export async function faultsOfWorld(settings: Settings, running: number | null, needsJoinToken = false): Promise<WorldFault[]> {
   const faults = [...faultsOfFiles(settings), ...faultsOfData(settings.data_path), ...(await faultsOfPorts(settings, running))];
   faults.push(
     ...faultsOfKeyTemplates(settings),
@@ -40,6 +45,7 @@ export async function faultsOfWorld(settings: Settings, running: number | null):
     ...faultsOfSockets(settings, running),
     ...faultsOfTransport(settings),
   );
+  if (needsJoinToken && !hasJoinToken(settings.data_path)) faults.push(['metadata.token', `metadata.token: ${CLUSTER_TOKEN_STEP}`]);
   const missing = new Set(faults.map(([path]) => path));
   for (const fault of [...faultsOfTls(settings, missing), ...(await faultsOfPasswordFiles(settings, missing))]) faults.push(fault);
   if (!missing.has(DEFINITIONS)) faults.push(...(await faultsOfDefinitions(settings)));

@@ -56,7 +56,6 @@ export class SettingsInForce {
     const streamsBefore = catalogue.all;
     // What can fail comes first, and is taken back if something after it does.
     const storageConfig = storageConfigOf(settings);
-    const applySecurity = metadata.prepareSecurity(settings);
     const ports = await listeners.prepare(settings);
     try {
       if (threads.has('authentication')) await auth.takeSettings(settings);
@@ -77,7 +76,6 @@ export class SettingsInForce {
     this.inForce = settings;
     this.#wanted = given.mqtt.connections_max;
     ports.commit();
-    applySecurity();
     metadata.takeEncryption(settings);
     const { listeners: handOvers, tls } = listeners.handOver();
     supervisor.postToAll({ kind: 'settings', settings, listeners: handOvers, tls });

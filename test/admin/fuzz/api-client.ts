@@ -41,7 +41,14 @@ export class ApiClient {
     const session =
       this.#sessions.get(listener) ?? connect(`http://127.0.0.1:${this.#ports[listener]}`, { maxSessionMemory: 256 }).on('error', () => {});
     this.#sessions.set(listener, session);
-    const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc', 'x-mq-client-id': ADMIN });
+    const login = listener === 'grpc' ? { authorization: `Bearer ${TOKEN}` } : {};
+    const stream = session.request({
+      ':method': 'POST',
+      ':path': path,
+      'content-type': 'application/grpc',
+      'x-mq-client-id': ADMIN,
+      ...login,
+    });
     return new Promise((resolve) => {
       const finish = (status: number): void => {
         resolve(status);

@@ -188,7 +188,7 @@ function publishByGrpc({ context, node, scene: { tenant }, lacksRights }: Stage)
     contentType: '',
     userProperties: [],
   };
-  const client = openClient(context, node.grpcAddress);
+  const client = openClient(context, node.grpcAddress, null);
   return new Promise((resolve, reject) => {
     client.makeUnaryRequest(path, requestSerialize, responseDeserialize, message, metadata, (error) => (error ? reject(error) : resolve()));
   });

@@ -8,7 +8,7 @@ import { Consistency, CatalogueService as catalogue } from '../../../src/metadat
 import { ClusterService as cluster } from '../../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import { GrpcServer } from '../../../src/metadata/grpc/server.js';
 import { makeCertificates } from '../grpc/certificates.js';
-import { NO_ID, userOf } from '../grpc/public-client.js';
+import { NO_ID, STUB_TOKEN, userOf } from '../grpc/public-client.js';
 import { serverOptions, startStub } from '../grpc/stub-access.js';
 
 /** Nobody listens there: ports below 1024 are not given to those who ask for any. */
@@ -20,7 +20,7 @@ function connect(
   changes: Partial<MetadataClientOptions> = {},
 ): MetadataClient {
   const fillRandom = (bytes: Uint8Array): void => void randomFillSync(bytes);
-  const client = new MetadataClient({ addresses, token: '', tls: null, clock: new SystemClock(), fillRandom, ...changes });
+  const client = new MetadataClient({ addresses, token: STUB_TOKEN, tls: null, clock: new SystemClock(), fillRandom, ...changes });
   context.after(() => client.close());
   return client;
 }
@@ -120,7 +120,7 @@ test('metadata client: shows its certificate where the node wants one', async (c
     return;
   }
   const { ca, server, client: own } = certificates;
-  const { address } = await startStub(context, { tls: { ...server, ca }, token: 'x', allowsStrangers: false });
+  const { address } = await startStub(context, { tls: { ...server, ca }, token: 'x' });
   const local = address.replace('127.0.0.1', 'localhost');
   await connect(context, [local], { token: 'x', tls: { ca, own } }).call(catalogue.put, PUT);
   await assert.rejects(

@@ -8,10 +8,10 @@ import { MetadataClient } from '../../../src/metadata/client/metadata-client.js'
 import type { CommandWish, MetadataSession } from '../../../src/metadata/client/metadata-session.js';
 import { Command, Refusal } from '../../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { GrpcServer } from '../../../src/metadata/grpc/server.js';
-import { userOf } from '../grpc/public-client.js';
+import { STUB_TOKEN, userOf } from '../grpc/public-client.js';
 import { serverOptions, startStub } from '../grpc/stub-access.js';
 
-function open(context: { after(end: () => void): void }, addresses: readonly string[], token = ''): MetadataSession {
+function open(context: { after(end: () => void): void }, addresses: readonly string[], token: string = STUB_TOKEN): MetadataSession {
   const fillRandom = (bytes: Uint8Array): void => void randomFillSync(bytes);
   const client = new MetadataClient({ addresses, token, tls: null, clock: new SystemClock(), fillRandom });
   const session = client.session();

@@ -15,13 +15,14 @@ import { StubAccess, serverOptions, startStub } from './stub-access.js';
 
 const TOKEN = 'correct-horse-battery-staple';
 
-test('authentication: where there is a token, calls without it or with another are refused', async (context) => {
-  const { address } = await startStub(context, { token: TOKEN, allowsStrangers: false });
-  const client = openClient(context, address);
+test('authentication: calls without the token or with another are refused', async (context) => {
+  const { address } = await startStub(context, { token: TOKEN });
+  const client = openClient(context, address, null);
   for (const token of [undefined, '', 'wrong', `${TOKEN}x`, TOKEN.slice(1)]) {
     const refused = await failureOf(client, cluster.status, {}, token === undefined ? {} : { token });
     assert.equal(refused.status, status.UNAUTHENTICATED);
     assert.equal(refused.code, 'RMQ-1032');
+    assert.match(refused.details, /send "authorization: Bearer TOKEN" .*metadata\.token.*data_path\/secrets\/grpc-token/);
   }
   await answerOf(client, cluster.status, {}, { token: TOKEN });
 
@@ -39,16 +40,17 @@ test('authentication: a call that a proxy has forwarded needs a token, and is ne
   const echo = { path: '/robustmq.internal.Echo/Echo', requestStream: false, responseStream: false, ...codecs };
   const implementation = { echo: (_call: unknown, done: (error: null, answer: Buffer) => void): void => done(null, Buffer.alloc(0)) };
   const offers = [{ definition: { echo }, implementation, messageBytesMax: 1024 }];
+  const client = openClient(context, (await startStub(context, { token: TOKEN, offers })).address, null);
   for (const token of ['', TOKEN]) {
-    const client = openClient(context, (await startStub(context, { token, allowsStrangers: token === '', offers })).address);
     const codeOf = (path: string, header: string): Promise<status> => {
-      const metadata = metadataOf(TOKEN);
+      const metadata = metadataOf(token);
       metadata.set(header, '203.0.113.7');
       return new Promise((resolve) =>
         client.makeUnaryRequest(path, asIs, asIs, Buffer.alloc(0), metadata, (error) => resolve(error?.code ?? status.OK)),
       );
     };
-    for (const path of [cluster.status.path, echo.path]) assert.equal(await codeOf(path, 'x-other'), status.OK);
+    assert.equal(await codeOf(cluster.status.path, 'x-other'), token === '' ? status.UNAUTHENTICATED : status.OK);
+    assert.equal(await codeOf(echo.path, 'x-other'), status.OK);
     for (const header of ['x-forwarded-for', 'x-real-ip', 'forwarded']) {
       assert.equal(await codeOf(cluster.status.path, header), token === '' ? status.UNAUTHENTICATED : status.OK);
       assert.equal(await codeOf(echo.path, header), status.UNAUTHENTICATED);
@@ -58,8 +60,8 @@ test('authentication: a call that a proxy has forwarded needs a token, and is ne
 });
 
 test('authentication: every method of the .proto files is for the token alone', async (context) => {
-  const { address } = await startStub(context, { token: TOKEN, allowsStrangers: false });
-  const client = openClient(context, address);
+  const { address } = await startStub(context, { token: TOKEN });
+  const client = openClient(context, address, null);
   const folder = new URL('../../../../src/metadata/grpc/proto/robustmq/v1/', import.meta.url);
   const paths = readdirSync(folder).flatMap((name) => {
     const text = readFileSync(new URL(name, folder), 'utf8');
@@ -97,8 +99,8 @@ test('authentication: what else the port offers looks after itself', async (cont
   };
   const messageBytesMax = 8 * 1024 * 1024;
   const offers = [{ definition: { echo }, implementation, messageBytesMax }];
-  const { address } = await startStub(context, { token: TOKEN, allowsStrangers: false, offers });
-  const client = openClient(context, address);
+  const { address } = await startStub(context, { token: TOKEN, offers });
+  const client = openClient(context, address, null);
   const { answer } = await call(client, echo, Buffer.from('hello'));
   assert.equal(answer?.toString(), 'hello');
   const large = await call(client, echo, Buffer.alloc(5 * 1024 * 1024));
@@ -112,7 +114,7 @@ test('authentication: a call needs both the token and a certificate of our autho
     return;
   }
   const { ca, server, client: own, stranger } = certificates;
-  const { address } = await startStub(context, { tls: { ...server, ca }, token: TOKEN, allowsStrangers: false });
+  const { address } = await startStub(context, { tls: { ...server, ca }, token: TOKEN });
   const ask = async (channel: ChannelCredentials, token = '') => {
     const client = new CatalogueClient(address, channel);
     context.after(() => client.close());
@@ -135,15 +137,15 @@ test('authentication: with a certificate of the node alone clients show the toke
     context.skip('openssl is not here');
     return;
   }
-  const { address } = await startStub(context, { tls: { ...certificates.server, ca: null }, token: TOKEN, allowsStrangers: false });
+  const { address } = await startStub(context, { tls: { ...certificates.server, ca: null }, token: TOKEN });
   const client = new CatalogueClient(address, credentials.createSsl(certificates.ca));
   context.after(() => client.close());
   assert.equal((await failureOf(client, cluster.status, {})).status, status.UNAUTHENTICATED);
   await answerOf(client, cluster.status, {}, { token: TOKEN });
 });
 
-test('authentication: a node where strangers could do everything does not start unless that is wanted', async () => {
-  await assert.rejects(GrpcServer.start({ ...serverOptions(new StubAccess()), allowsStrangers: false }), AssertionFailure);
+test('authentication: a port without a token does not open', async () => {
+  await assert.rejects(GrpcServer.start({ ...serverOptions(new StubAccess()), token: '' }), AssertionFailure);
 });
 
 test('grpc server: until the catalogue is there only the verbs of the cluster are served', async (context) => {
@@ -171,8 +173,8 @@ test('grpc server: a port that is taken is an error with a code', async (context
 });
 
 test('authentication: unfinished requests without the token are refused at once, and few of them stay open as health checks', async (context) => {
-  const { address } = await startStub(context, { token: TOKEN, allowsStrangers: false });
-  const client = openClient(context, address);
+  const { address } = await startStub(context, { token: TOKEN });
+  const client = openClient(context, address, null);
   const asIs = (bytes: Buffer): Buffer => bytes;
   const begin = (path: string) => client.makeBidiStreamRequest(path, asIs, asIs).resume();
   assert.equal((await endOf(begin(cluster.status.path))).status, status.UNAUTHENTICATED);

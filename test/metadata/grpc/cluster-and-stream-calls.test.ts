@@ -42,10 +42,10 @@ test('cluster calls: status and members are what the node knows', async (context
 });
 
 test('cluster calls: a node joins with the token of its call', async (context) => {
-  const { address, access } = await startStub(context);
-  const client = openClient(context, address);
+  const { address, access } = await startStub(context, { token: 'a-secret-of-many-letters' });
+  const client = openClient(context, address, 'a-secret-of-many-letters');
   const request = { uuid: UUID, name: 'b', address: '127.0.0.2:1228', roles: [NodeRole.META], version: '0.1.0' };
-  const joined = await answerOf(client, cluster.join, request, { token: 'a-secret-of-many-letters' });
+  const joined = await answerOf(client, cluster.join, request);
   assert.deepEqual(joined, { clusterId: UUID, nodeId: 2, peers: [{ id: 1, address: '127.0.0.1:1228' }] });
   assert.deepEqual(access.joined, [{ ...request, roles: ['meta'], token: 'a-secret-of-many-letters' }]);
 

@@ -33,7 +33,6 @@ for (const scheme of ['http', 'https'])
     let nowMs = 0;
     const { server, address } = await startStub(t, {
       token: TOKEN,
-      allowsStrangers: false,
       tls: certificates === undefined ? null : { ...certificates.server, ca: null },
       clock: { nowMs: () => nowMs, monotonicMs: () => nowMs },
       connectionsMax: 4,

@@ -9,7 +9,7 @@ import { ClusterService as cluster } from '../../../src/metadata/grpc/generated/
 import { StreamsService as streams } from '../../../src/metadata/grpc/generated/robustmq/v1/streams.js';
 import { eventually } from '../../resilience/deadline.js';
 import { seedOf } from '../catalogue/samples.js';
-import { NO_ID, openClient, userOf } from './public-client.js';
+import { NO_ID, openClient, STUB_TOKEN, userOf } from './public-client.js';
 import { answerOf, call, endOf, failureOf } from './raw-calls.js';
 import { startStub } from './stub-access.js';
 
@@ -129,7 +129,13 @@ test('hostile: peers that speak no gRPC, or break off within a call, do no harm'
   for (const bytes of [whole, whole.subarray(0, 3)]) {
     const plain = connectHttp2(`http://${address}`);
     plain.on('error', () => undefined); // It is destroyed below.
-    const stream = plain.request({ ':method': 'POST', ':path': catalogue.put.path, 'content-type': 'application/grpc', te: 'trailers' });
+    const stream = plain.request({
+      ':method': 'POST',
+      ':path': catalogue.put.path,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+      authorization: `Bearer ${STUB_TOKEN}`,
+    });
     stream.on('error', () => undefined); // As above.
     const head = Buffer.alloc(5); // Not compressed, and the length.
     head.writeUInt32BE(whole.length, 1);

@@ -8,7 +8,7 @@ import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type Client, status } from '@grpc/grpc-js';
 import { service as health } from 'grpc-health-check';
 import { ClientRow, ListClientsResponse } from '../../../src/metadata/grpc/generated/robustmq/v1/mqtt.js';
-import { openClient } from './public-client.js';
+import { openClient, STUB_TOKEN } from './public-client.js';
 import { answerOf, endOf, failureOf } from './raw-calls.js';
 import { StubMqtt, startStub } from './stub-access.js';
 
@@ -60,7 +60,7 @@ function partsOf(bytes: Buffer): { readonly field: number; readonly bytes: Buffe
 test('introspection: health says how the server and each part is', async (context) => {
   const { address, server } = await startStub(context, { token: 'not-needed-here-at-all' });
   server.setServing(true);
-  const client = openClient(context, address);
+  const client = openClient(context, address, null);
   for (const part of ['', 'robustmq.v1.Catalogue'])
     assert.deepEqual(await answerOf(client, health.Check, { service: part }), { status: 'SERVING' });
   assert.equal((await failureOf(client, health.Check, { service: 'nobody' })).status, status.NOT_FOUND);
@@ -71,7 +71,7 @@ test('introspection: health says how the server and each part is', async (contex
 test('introspection: reflection has every part with all its messages, in both versions', async (context) => {
   const { address, server } = await startStub(context);
   server.setServing(true);
-  const client = openClient(context, address);
+  const client = openClient(context, address, null);
   for (const version of ['v1', 'v1alpha']) {
     const path = `/grpc.reflection.${version}.ServerReflection/ServerReflectionInfo`;
     const names = await reflect(client, path, REQUEST.listServices, '*');
@@ -109,7 +109,7 @@ test('introspection: an independent client calls everything with what reflection
   mqtt.reply = { kind: 'answered', response: ListClientsResponse.encode(ONE_CLIENT).finish() };
   const { address, server, access } = await startStub(context, { mqtt });
   server.setServing(true);
-  const child = spawn(python, [PYTHON, address], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(python, [PYTHON, address, STUB_TOKEN], { stdio: ['ignore', 'pipe', 'inherit'] });
   let output = '';
   child.stdout.on('data', (chunk) => {
     output += chunk;

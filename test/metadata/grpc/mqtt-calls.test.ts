@@ -63,7 +63,7 @@ test('mqtt calls: without the token nobody is asked', async (context) => {
   const token = 'a-token-of-the-cluster';
   const { address, server } = await startStub(context, { mqtt, token });
   server.setServing(true);
-  const client = openClient(context, address);
+  const client = openClient(context, address, null);
   assert.equal((await failureOf(client, MqttService.stopTrace, { name: 'n' })).status, status.UNAUTHENTICATED);
   assert.equal((await failureOf(client, MqttService.stopTrace, { name: 'n' }, { token: 'another-token' })).status, status.UNAUTHENTICATED);
   assert.equal(mqtt.calls.length, 0);

@@ -1,5 +1,6 @@
-"""Calls the public API knowing nothing but its address: names and messages come by reflection, as with grpcurl."""
+"""Calls the public API knowing nothing but its address and token: names and messages come by reflection, as with grpcurl."""
 
+import functools
 import sys
 
 import grpc
@@ -25,7 +26,8 @@ def method(part, name):
     }
     make = kinds[(found.client_streaming, found.server_streaming)]
     request = message_factory.GetMessageClass(found.input_type)
-    return make("/robustmq.v1.%s/%s" % (part, name), request.SerializeToString, answer.FromString)
+    call = make("/robustmq.v1.%s/%s" % (part, name), request.SerializeToString, answer.FromString)
+    return functools.partial(call, metadata=[("authorization", "Bearer " + sys.argv[2])])
 
 
 print("services", *sorted(database.get_services()))

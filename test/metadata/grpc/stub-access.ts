@@ -19,6 +19,7 @@ import type { MemberRow, NodeStatus } from '../../../src/metadata/node-status.js
 import type { CatalogueReader } from '../../../src/metadata/ports.js';
 import type { ProposeAnswer, ReadAnswer, RequestFailure } from '../../../src/metadata/requests.js';
 import { AT_MS, UUID } from '../catalogue/samples.js';
+import { STUB_TOKEN } from './public-client.js';
 
 export const STREAM_DEFAULTS: StreamDefaults = {
   partitions: 16,
@@ -189,8 +190,7 @@ export function serverOptions(access: MetadataAccess): GrpcServerOptions {
     host: '127.0.0.1',
     port: 0,
     tls: null,
-    token: '',
-    allowsStrangers: true,
+    token: STUB_TOKEN,
     access,
     mqtt: new StubMqtt(),
     streamDefaults: STREAM_DEFAULTS,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { refusalOf } from '../../../src/metadata/peers/known-peers.js';
+import { hasPeerWithoutToken, refusalOf } from '../../../src/metadata/peers/known-peers.js';
 import type { CatalogueReader } from '../../../src/metadata/ports.js';
 import type { ConfigurationState } from '../../../src/raft/messages.js';
 
@@ -16,4 +16,16 @@ test('known peers: a refusal reveals no identity, and no caller passes for the n
     [undefined, 'wrong-cluster', 'identity', 'unknown'],
   );
   assert.doesNotMatch(JSON.stringify(refusals), /hidden/);
+});
+
+test('known peers: only another member of a version before 0.12 may lack the token', () => {
+  const lacks = (level: number, ...nodes: readonly (readonly [version: string, state?: string])[]): boolean => {
+    const list = (): object[] => nodes.map(([version, state = 'active'], at) => ({ id: at + 1, version, state }));
+    return hasPeerWithoutToken(1, { get: () => ({ value: String(level) }), list } as unknown as CatalogueReader);
+  };
+  assert.equal(lacks(12, ['0.12.0'], ['0.12.0'], ['0.11.0']), true);
+  assert.equal(lacks(0), false, 'no catalogue');
+  assert.equal(lacks(0, ['0.11.0']), false, 'a single node at its first start after the upgrade');
+  assert.equal(lacks(12, ['0.11.0'], ['0.12.0'], ['0.11.0', 'removed']), false);
+  assert.equal(lacks(13, ['0.12.0'], ['0.11.0']), false);
 });

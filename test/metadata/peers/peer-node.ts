@@ -15,11 +15,14 @@ import { CertificatesOnRequest } from '../../../src/metadata/peers/certificates-
 import { encodeHello, type Hello, type Refusal } from '../../../src/metadata/peers/frames.js';
 import { PEER_EXCHANGE, type PeerStream } from '../../../src/metadata/peers/peer-acceptor.js';
 import { EXCHANGE_PATH, FRAME_BYTES_MAX } from '../../../src/metadata/peers/peer-link.js';
+import { PeerToken } from '../../../src/metadata/peers/peer-token.js';
 import { type PeerTls, PeerTransport } from '../../../src/metadata/peers/peer-transport.js';
 import type { ChunkAnswer, SnapshotChunk } from '../../../src/raft/driver/ports.js';
 import { makeMessage } from '../../../src/raft/make-message.js';
 import type { Message, NodeId } from '../../../src/raft/messages.js';
 import { eventually } from '../../resilience/deadline.js';
+
+export const PEER_TOKEN = 'the tökén of the cluster';
 
 /** One end: the transport of a node, a gRPC server of its own, and all that it was told. */
 export class PeerNode {
@@ -47,7 +50,7 @@ export class PeerNode {
     id: NodeId,
     tls: PeerTls | null = null,
     clock: Clock = new SystemClock(),
-    token = '',
+    token: string = PEER_TOKEN,
   ): Promise<PeerNode> {
     const node = new PeerNode(id, tls, clock, token);
     context.after(() => node.end());
@@ -150,11 +153,11 @@ export class RawPeer {
   code: status | null = null;
   readonly #client: Client;
 
-  constructor(context: TestContext, address: string, how: ChannelCredentials = credentials.createInsecure()) {
+  constructor(context: TestContext, address: string, how: ChannelCredentials = credentials.createInsecure(), token: string = PEER_TOKEN) {
     const identity = (bytes: Buffer): Buffer => bytes;
     this.#client = new Client(address, how, { 'grpc.use_local_subchannel_pool': 1 });
     context.after(() => this.close());
-    this.stream = this.#client.makeBidiStreamRequest(EXCHANGE_PATH, identity, identity);
+    this.stream = this.#client.makeBidiStreamRequest(EXCHANGE_PATH, identity, identity, new PeerToken(token).headers());
     this.stream.on('data', (frame: Buffer) => this.frames.push(frame));
     this.stream.on('end', () => {
       this.isOver = true;

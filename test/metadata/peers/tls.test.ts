@@ -11,7 +11,7 @@ import { withoutOpenssl } from '../../harness/requirements.js';
 import { eventually } from '../../resilience/deadline.js';
 import { type Certificates, makeCertificates } from '../grpc/certificates.js';
 import { BadWire } from './bad-wire.js';
-import { numbered, PeerNode, RawPeer } from './peer-node.js';
+import { numbered, PEER_TOKEN, PeerNode, RawPeer } from './peer-node.js';
 
 const certificates: Certificates | null = makeCertificates();
 const options = { skip: withoutOpenssl() };
@@ -92,10 +92,8 @@ test(
   },
 );
 
-const TOKEN = 'the tökén of the cluster';
-
 test('peer TLS: a node with a valid certificate also needs the token', options, async (context) => {
-  const two = await PeerNode.start(context, 2, tlsOf('server'), undefined, TOKEN);
+  const two = await PeerNode.start(context, 2, tlsOf('server'), undefined, PEER_TOKEN);
   for (const token of ['', 'another token']) {
     const one = await PeerNode.start(context, 1, tlsOf('client'), undefined, token);
     await expectNoWay(context, one, two);
@@ -103,15 +101,27 @@ test('peer TLS: a node with a valid certificate also needs the token', options, 
   }
   assert.deepEqual(new Set(two.events()), new Set(['metadata.wrong-token']));
   two.admit = () => null;
-  const member = await PeerNode.start(context, 1, tlsOf('client'), undefined, TOKEN);
+  const member = await PeerNode.start(context, 1, tlsOf('client'), undefined, PEER_TOKEN);
   await member.dial(2, two.address);
 });
 
-test('peer TLS: a stream without the token is served during an upgrade, and ends when the token is demanded', options, async (context) => {
-  const two = await PeerNode.start(context, 2, tlsOf('server'), new ManualClock(), TOKEN);
+test('peer token: without TLS a node needs it too, and a node that has none admits no other', async (context) => {
+  for (const own of [PEER_TOKEN, '']) {
+    const two = await PeerNode.start(context, 2, null, undefined, own);
+    for (const token of ['', 'another token']) {
+      const raw = new RawPeer(context, two.address, undefined, token);
+      await eventually('it is turned away', () => raw.isOver);
+      assert.deepEqual([raw.code, raw.frames, two.transport.acceptor.guestCount], [status.UNAUTHENTICATED, [], 0]);
+    }
+  }
+});
+
+test('peer token: a stream without it is served during an upgrade, and ends when the token is demanded', async (context) => {
+  const two = await PeerNode.start(context, 2, null, new ManualClock());
   two.demandsToken = false;
-  const { ca, key, cert } = tlsOf('client');
-  const old = await new RawPeer(context, two.address, credentials.createSsl(ca, key, cert)).greet(1);
+  const wrong = new RawPeer(context, two.address, undefined, 'another token');
+  await eventually('another token is refused even then', () => wrong.code === status.UNAUTHENTICATED);
+  const old = await new RawPeer(context, two.address, undefined, '').greet(1);
   two.transport.acceptor.review();
   assert.equal(two.transport.acceptor.guestCount, 1);
   two.demandsToken = true;

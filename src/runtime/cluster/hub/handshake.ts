@@ -131,7 +131,9 @@ export class Handshake {
   #onProof(peer: Hello, proof: Buffer): HandshakeOutcome {
     const isAcceptor = this.#options.dialled === null;
     const expected = this.#proofOf(isAcceptor ? 'dialler' : 'acceptor');
-    const refusal = proof.length === expected.length && timingSafeEqual(proof, expected) ? this.#refusalOf(peer) : WRONG_TOKEN;
+    // Any program could compute the proof of an empty token.
+    const isProven = this.#options.token !== '' && proof.length === expected.length && timingSafeEqual(proof, expected);
+    const refusal = isProven ? this.#refusalOf(peer) : WRONG_TOKEN;
     if (refusal !== null) return this.#refuse(refusal);
     if (isAcceptor && this.#options.claimLink?.(peer.from, peer.incarnation) === false) return this.#refuse(DUPLICATE);
     if (isAcceptor) this.#send(KIND.proof, this.#proofOf('acceptor'));

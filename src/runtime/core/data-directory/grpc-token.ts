@@ -1,13 +1,11 @@
-import { grpcNeedsToken } from '../../../settings/grpc-access.js';
 import type { Settings } from '../../../settings/schema.js';
 import { withJoinToken } from './join-token.js';
 import { keptToken } from './kept-token.js';
 
 /**
- * The token that gRPC calls need, or an empty text if they need none. A generated token is this node's own and never becomes
- * `metadata.token`, which all nodes must share. @throws BrokerError RMQ-1005, RMQ-1018.
+ * The token that gRPC calls need. A generated token is this node's own and never becomes `metadata.token`, which all nodes must share.
+ * @throws BrokerError RMQ-1005, RMQ-1018.
  */
 export function grpcTokenOf(settings: Settings): string {
-  if (!settings.grpc.enabled || !grpcNeedsToken(settings)) return '';
   return withJoinToken(settings).metadata.token || keptToken(settings.data_path, 'grpc-token');
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { makeDurableDirectory, writeDurableFile } from '../../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
@@ -27,6 +27,10 @@ export function withJoinToken(settings: Settings): Settings {
     if (systemCodeOf(error) === 'ENOENT') return settings;
     throw new BrokerError('RMQ-1018', `at ${path}: ${systemCodeOf(error)}`, { cause: error });
   }
+}
+
+export function hasJoinToken(dataPath: string): boolean {
+  return existsSync(pathOf(dataPath));
 }
 
 function pathOf(dataPath: string): string {

@@ -20,8 +20,8 @@ export interface GrpcPort {
   beginServing(): void;
   /** New connections are shown these. Only where there were some before. */
   renew(tls: PeerTls): void;
-  /** Calls need this token from now on; empty: none. */
-  requireToken(token: string): void;
+  /** Calls need this token from now on. */
+  replaceToken(token: string): void;
   close(): Promise<void>;
 }
 
@@ -33,7 +33,7 @@ export interface GrpcParts {
   readonly mqtt: MqttAccess;
 }
 
-const CLOSED: GrpcPort = { port: 0, beginServing: () => {}, renew: () => {}, requireToken: () => {}, close: () => Promise.resolve() };
+const CLOSED: GrpcPort = { port: 0, beginServing: () => {}, renew: () => {}, replaceToken: () => {}, close: () => Promise.resolve() };
 
 /** @throws BrokerError RMQ-1003, RMQ-1005, RMQ-1018. */
 export async function openGrpcPort(
@@ -44,14 +44,12 @@ export async function openGrpcPort(
 ): Promise<GrpcPort> {
   const { grpc } = settings;
   if (!grpc.enabled) return CLOSED;
-  const token = grpcTokenOf(settings);
   const garbage = new BufferGarbage(2); // A request arrives in chunks, which are then joined.
   const server = await GrpcServer.start({
     host: grpc.host,
     port: grpc.port,
     tls,
-    token,
-    allowsStrangers: token === '' && tls === null, // The settings see to it that this is on loopback.
+    token: grpcTokenOf(settings),
     access,
     mqtt,
     streamDefaults,
@@ -64,7 +62,7 @@ export async function openGrpcPort(
     port: server.port,
     beginServing: () => server.setServing(true),
     renew: (renewed) => server.renew(renewed),
-    requireToken: (required) => server.requireToken(required),
+    replaceToken: (token) => server.replaceToken(token),
     close: () => server.stop(DRAIN_MS_MAX),
   };
 }

@@ -9,8 +9,9 @@ import { faultOfVersion } from '../../../metadata/feature-level.js';
 import type { MetadataNode } from '../../../metadata/metadata-node.js';
 import { NodeAccess } from '../../../metadata/node-access.js';
 import { encryptionKeysIn } from '../../../settings/encryption-schema.js';
+import { CLUSTER_TOKEN_STEP } from '../../../settings/peers.js';
 import type { ClusterQuestion } from '../../cluster/formation/ports.js';
-import { keepJoinToken } from '../../core/data-directory/join-token.js';
+import { keepJoinToken, withJoinToken } from '../../core/data-directory/join-token.js';
 import { collectSoon } from '../../core/threads/collector.js';
 import { faultOf } from '../../core/threads/fault.js';
 import { deltaNotice, fullNotice } from './catalogue-notices.js';
@@ -135,9 +136,6 @@ export class MetadataHost {
         this.#grpc.renew(this.#parts.tls);
         this.#node.peers.renew(this.#parts.tls);
         return;
-      case 'grpc-token':
-        this.#grpc.requireToken(order.token);
-        return;
       case 'encryption-key':
         this.#encryptionKeys = encryptionKeysIn(order.key);
         this.#formerKeys = order.formerKeys;
@@ -174,6 +172,7 @@ export class MetadataHost {
     let isFounding = false;
     let isRefused = false;
     let notedMs = startedMs;
+    const hasToken = withJoinToken(this.#handOver.settings).metadata.token !== '';
     node.start();
     const look = (): void => {
       if (this.#isStopping || node !== this.#node) return;
@@ -182,6 +181,7 @@ export class MetadataHost {
         setTimeout(look, LOOK_MS);
         return;
       }
+      if (!hasToken && this.#refusesMembers()) return;
       const waitedMs = clock.monotonicMs() - startedMs;
       // A single node lacks a leader only because its disk is full, and then it refuses to start below.
       const mayServeStale = waitedMs > STALE_MS_MAX && !(node.isAlone && store.queue.isFull) && !node.peers.isContested;
@@ -220,6 +220,15 @@ export class MetadataHost {
       cure: 'Free disk space',
     });
     this.#post({ kind: 'fatal', fault: faultOf(error, 'RMQ-1019') });
+  }
+
+  /** A node without the cluster's token admits no other node, so it would wait for its members forever. */
+  #refusesMembers(): boolean {
+    const { voters, learners } = this.#node.status();
+    if (voters.length + learners.length < 2) return false;
+    const error = new BrokerError('RMQ-1002', `(metadata.token: ${CLUSTER_TOKEN_STEP})`);
+    this.#post({ kind: 'fatal', fault: faultOf(error, 'RMQ-1002') });
+    return true;
   }
 
   /** The catalogue knows this node, and the streams that every broker needs. A leader also has applied all that was committed before it led. */
@@ -381,6 +390,7 @@ export class MetadataHost {
     const joined = await askToJoin({ address, token, ownToken, self, ownClusterId, uuid: randomUUID(), tls, clock });
     this.#hasJoined = true;
     if (ownToken === '') keepJoinToken(settings.data_path, token);
+    this.#grpc.replaceToken(token);
     await this.#node.stop();
     await this.#parts.store.foundAnew({ kind: 'joins', identity: joined.identity });
     this.#take(buildNode(this.#parts, this.#handOver, joined.peers), joined.peers);

@@ -5,9 +5,10 @@ import type { ResourceKind } from '../../../metadata/catalogue/resources.js';
 import { MetadataClient } from '../../../metadata/client/metadata-client.js';
 import { lookUpAhead } from '../../../metadata/client/name-resolver.js';
 import { liveNodes } from '../../../metadata/cluster-records.js';
-import { ClusterService, type JoinRequest as JoinCall } from '../../../metadata/grpc/generated/robustmq/v1/cluster.js';
+import { ClusterService, type JoinRequest as JoinCall, Membership } from '../../../metadata/grpc/generated/robustmq/v1/cluster.js';
 import { NODE_ROLE } from '../../../metadata/grpc/wire-words.js';
 import type { MetadataNode } from '../../../metadata/metadata-node.js';
+import { sendsTokenWithoutTls } from '../../../metadata/peers/known-peers.js';
 import type { PeerTls } from '../../../metadata/peers/peer-transport.js';
 import type { SelfDescription } from '../../../metadata/registration.js';
 import type { NodeIdentity } from '../../../metadata/store/identity.js';
@@ -94,7 +95,7 @@ export async function askToJoin(request: JoinRequest): Promise<Joined> {
       throw new BrokerError('RMQ-1034', `(${address} is this node itself, or a member of its cluster)`, {
         cure: 'Pass the address of a node in the cluster to join',
       });
-    if (ownToken !== '' && ownToken !== token && (tls !== null || self.roles.some((role) => role !== 'meta')))
+    if (ownToken !== '' && ownToken !== token)
       throw new BrokerError(
         'RMQ-1034',
         '(metadata.token of this node is not the token of the cluster, so other nodes would refuse its links)',
@@ -102,6 +103,15 @@ export async function askToJoin(request: JoinRequest): Promise<Joined> {
           cure: 'Set metadata.token to the token of the cluster, and restart this node',
         },
       );
+    // Without a catalogue, this node could not tell an old leader from any other local program.
+    if (tls === null && onlyClusterId === undefined) {
+      const { members } = await client.call(ClusterService.members, {});
+      const old = members.filter(({ membership, version }) => membership === Membership.VOTER && !sendsTokenWithoutTls(version));
+      if (old.length > 0)
+        throw new BrokerError('RMQ-1034', '(without grpc.tls, nodes before version 0.12 do not send the token of the cluster)', {
+          cure: `Upgrade these nodes first: ${old.map(({ name }) => name).join(', ')}`,
+        });
+    }
     const call: JoinCall = {
       uuid,
       name: self.name,

@@ -64,8 +64,6 @@ export type MetadataOrder =
   | { readonly kind: 'confirmed'; readonly ticket: number }
   /** Certificates of the gRPC port, for connections that begin from now on. */
   | { readonly kind: 'tls'; readonly files: PeerFiles }
-  /** The token that gRPC calls need after a reload; empty: none. */
-  | { readonly kind: 'grpc-token'; readonly token: string }
   /** The value of `encryption.key` after a reload, and the keys that have left it. */
   | { readonly kind: 'encryption-key'; readonly key: string; readonly formerKeys: readonly string[] }
   /** Answered by `full`. */

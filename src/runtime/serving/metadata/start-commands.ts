@@ -45,11 +45,12 @@ function machineOf({ roles, runtime, journal, data_path }: Settings, nodes: numb
   };
 }
 
-/** A node that began without `metadata.token`, or with another, can be joined with the present one. A larger cluster keeps its token. */
+/** A node that began with another `metadata.token`, or a cluster that began without one, can be joined with the present one. */
 export function adoptionOfToken(node: MetadataNode, token: string): Command | null {
   const cluster = node.reader.get('cluster', {});
   const tokenHash = hashOfToken(token);
   if (!node.isLeader || cluster === null || tokenHash === '' || tokenHash === cluster.tokenHash) return null;
   const { voters, learners } = node.status();
-  return voters.length + learners.length > 1 ? null : { kind: 'change-cluster', name: cluster.name, tokenHash, expected: cluster.revision };
+  if (cluster.tokenHash !== '' && voters.length + learners.length > 1) return null;
+  return { kind: 'change-cluster', name: cluster.name, tokenHash, expected: cluster.revision };
 }

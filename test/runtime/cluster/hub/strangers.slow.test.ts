@@ -31,6 +31,12 @@ test('hub: packets are read alike wherever the stream is cut', () => {
   assert.equal(headOf(Buffer.from('123456789')).toString('hex', 0, 8), '09000000839206e3');
 });
 
+test('hub: a node without a token links with no other, not even one without a token', async (context) => {
+  const two = await new TestHub(context, { metadata: {} }).start(SECOND_OF_TWO);
+  const { outcome } = await two.greet(context, { token: '' });
+  assert.match(outcome.kind === 'failed' ? outcome.why : 'accepted', /metadata\.token/);
+});
+
 test('hub: a node with another token, cluster, UUID or format is refused with the reason', async (context) => {
   const two = await new TestHub(context).start(SECOND_OF_TWO);
   const thread = two.thread(0);

@@ -10,7 +10,7 @@ import { NO_QUOTAS } from '../../../../src/metadata/catalogue/resources.js';
 import { BrokerShards } from '../../../../src/runtime/operations/operators/broker-shards.js';
 import { CatalogueChanges } from '../../../../src/runtime/operations/operators/catalogue-changes.js';
 import { SETTINGS_SCHEMA } from '../../../../src/settings/schema.js';
-import { idOf, openClient } from '../../../metadata/grpc/public-client.js';
+import { generatedToken, idOf, openClient } from '../../../metadata/grpc/public-client.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { OneCatalogue } from '../../one-catalogue.js';
 import { open, settingsFor, TRANSPORTS, withNode } from '../../running-node.js';
@@ -104,7 +104,7 @@ test('catalogue changes: the first device of a new tenant is in that tenant, aft
   const password = await new SignJWT({}).setProtectedHeader({ alg: 'HS256' }).setSubject('device').sign(Buffer.from(secret));
   await withNode({ ...usual, auth, grpc: { ...usual.grpc, enabled: true } }, async (node) => {
     const { url } = node.listeners[0];
-    const grpc = openClient(context, node.grpcAddress);
+    const grpc = openClient(context, node.grpcAddress, generatedToken(usual.data_path));
     const overGrpc = (name: string, number: number): Promise<unknown> => {
       const resource = { resource: { $case: 'tenant', value: { name, comment: '', quotas: undefined } } } as const;
       const request = { resource, requestId: idOf(number) };

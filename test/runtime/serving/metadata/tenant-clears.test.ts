@@ -10,7 +10,8 @@ import { CatalogueService, Consistency } from '../../../../src/metadata/grpc/gen
 import type { ProposeAnswer } from '../../../../src/metadata/requests.js';
 import { TenantClears } from '../../../../src/runtime/serving/metadata/tenant-clears.js';
 import { Operator } from '../../../auth/operator.js';
-import { idOf, NO_ID, openClient } from '../../../metadata/grpc/public-client.js';
+import { sharedDataPath } from '../../../clients/shared-broker.js';
+import { generatedToken, idOf, NO_ID, openClient } from '../../../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../../../metadata/grpc/raw-calls.js';
 import { StubAccess } from '../../../metadata/grpc/stub-access.js';
 import { sharedNode } from '../../shared-node.js';
@@ -22,7 +23,7 @@ const CLEAR: Command = { kind: 'clear-tenant', key: { name: 'fleet' }, expected:
 test('tenant clears: gRPC deletes a large tenant in steps, and keeps its expected revision and request id', async (context) => {
   const node = await sharedNode('grpc.enabled=true', 'grpc.port=0');
   const operator = new Operator(node);
-  const client = openClient(context, node.grpcAddress);
+  const client = openClient(context, node.grpcAddress, generatedToken(sharedDataPath(node)));
   const passwordHash = scramKeysText('SCRAM-SHA-256', new Uint8Array(32), new Uint8Array(16), 4096);
   const create = async (): Promise<void> => {
     await operator.ask(TENANTS.put, { name: 'fleet' });

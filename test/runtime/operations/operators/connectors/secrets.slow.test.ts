@@ -9,7 +9,7 @@ import { askControl } from '../../../../../src/launcher/control-client.js';
 import { CatalogueService } from '../../../../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { Kind } from '../../../../../src/metadata/grpc/generated/robustmq/v1/resources.js';
 import { HTTP_TOKEN } from '../../../../clients/event-client.js';
-import { NO_ID, openClient } from '../../../../metadata/grpc/public-client.js';
+import { generatedToken, NO_ID, openClient } from '../../../../metadata/grpc/public-client.js';
 import { answerOf } from '../../../../metadata/grpc/raw-calls.js';
 import { eventually } from '../../../../resilience/deadline.js';
 import { ManagedBroker } from './managed-broker.js';
@@ -53,7 +53,7 @@ async function makeMistakes({ host, url }: Receiver): Promise<void> {
 
 test('secrets: they reach their server, and no answer, log, audit entry, event, export or listing', async (context) => {
   const receiver = await Receiver.start(context);
-  const client = openClient(context, grpcAddress());
+  const client = openClient(context, grpcAddress(), generatedToken(broker.process.dataPath));
   const overGrpc: unknown[] = [];
   const watch = client.watch({ kinds: [], tenant: '', startRevision: undefined });
   watch.on('data', (event) => overGrpc.push(event)).on('error', (error) => overGrpc.push(String(error)));
@@ -148,7 +148,11 @@ test('secrets: another server gets none unless it is given again, by any route',
   const definition = { ...(await broker.read('sink show moved')), url: other.url, resets: 0, retryBelow: 0, discardBelow: 0 };
   const value = { tenant: '', name: 'moved', type: 'sink', settings: JSON.stringify(definition), isEnabled: true };
   const resource = { resource: { $case: 'connector', value } } as const;
-  await answerOf(openClient(context, grpcAddress()), CatalogueService.put, { resource, expectedRevision: undefined, requestId: NO_ID });
+  await answerOf(openClient(context, grpcAddress(), generatedToken(broker.process.dataPath)), CatalogueService.put, {
+    resource,
+    expectedRevision: undefined,
+    requestId: NO_ID,
+  });
   await broker.untilSink('moved', ({ state, lastError }) => state === 'misconfigured' && /give it again/.test(lastError.text));
   assert.equal(other.connections, 0);
 

@@ -16,8 +16,9 @@ import {
 } from '../../../../../src/metadata/grpc/generated/robustmq/v1/mqtt.js';
 import type { RunningNode } from '../../../../../src/runtime/main/node.js';
 import { connectClient } from '../../../../clients/running-broker.js';
+import { sharedDataPath } from '../../../../clients/shared-broker.js';
 import { settlesAt } from '../../../../dashboard/operator-tools.js';
-import { NO_ID, openClient } from '../../../../metadata/grpc/public-client.js';
+import { generatedToken, NO_ID, openClient } from '../../../../metadata/grpc/public-client.js';
 import { answerOf, failureOf } from '../../../../metadata/grpc/raw-calls.js';
 import { clientsOn, nextMessage, open, settingsWithAllPorts, withNode } from '../../../running-node.js';
 import { withSharedNode } from '../../../shared-node.js';
@@ -40,7 +41,7 @@ test('mqtt api: a session shows the drops of its shared subscription', async (co
   const usual = settingsWithAllPorts('native', 3);
   const settings = { ...usual, mqtt: { ...usual.mqtt, queue_messages_max: 1, limit_active_readers: 'always' as const } };
   await withNode(settings, async (node) => {
-    const grpc = openClient(context, node.grpcAddress);
+    const grpc = openClient(context, node.grpcAddress, generatedToken(settings.data_path));
     const member = await connectClient(context, urlOf(node), { clientId: 'worker', clean: false });
     await member.subscribeAsync('$share/printers/jobs', { qos: 1 });
     await member.endAsync();
@@ -55,7 +56,7 @@ test('mqtt api: a session shows the drops of its shared subscription', async (co
 
 test('mqtt api: clients, sessions and subscriptions are listed, shown, made and ended over gRPC', async (context: TestContext) => {
   await withSharedNode(async (node) => {
-    const grpc = openClient(context, node.grpcAddress);
+    const grpc = openClient(context, node.grpcAddress, generatedToken(sharedDataPath(node)));
     const [one, two] = await clientsOn(node, urlOf(node), [0, 1]);
     const ids = [one, two].map(({ options }) => options.clientId ?? '').sort();
     const first = await answerOf(grpc, M.listClients, { ...ANY_CLIENT, pageSize: 1 });
@@ -101,7 +102,7 @@ test('mqtt api: clients, sessions and subscriptions are listed, shown, made and 
 
 test('mqtt api: retained and delayed messages, shared groups, slow subscriptions, alarms and traces over gRPC', async (context: TestContext) => {
   await withSharedNode(async (node) => {
-    const grpc = openClient(context, node.grpcAddress);
+    const grpc = openClient(context, node.grpcAddress, generatedToken(sharedDataPath(node)));
     await answerOf(grpc, M.startTrace, {
       ...{ name: 'all', kind: TraceKind.CLIENT, value: '*', tenant: '', seconds: undefined, bytesMax: undefined, payloadBytesMax: 0 },
     });
@@ -159,7 +160,7 @@ test('mqtt api: retained and delayed messages, shared groups, slow subscriptions
 test('mqtt api: a user gets a password, rules are tested, and the audit log says who changed something', async (context: TestContext) => {
   const settings = settingsWithAllPorts('native', 3);
   await withNode(settings, async (node) => {
-    const grpc = openClient(context, node.grpcAddress);
+    const grpc = openClient(context, node.grpcAddress, generatedToken(settings.data_path));
     const ann = { tenant: '', name: 'ann', password: 'pw-of-ann', isSuperuser: undefined, comment: undefined, expectedRevision: undefined };
     await answerOf(grpc, M.putUser, { ...ann, when: PutWhen.CREATE });
     const again = await failureOf(grpc, M.putUser, { ...ann, when: PutWhen.CREATE });
