@@ -144,6 +144,8 @@ const RULES = {
   'credentials-mark': { level: 13 },
   /** The catalogue's stream between nodes carries the cluster's token also without TLS. */
   'plain-peer-token': { level: 13, needsCluster: true },
+  /** Homes note that wildcards are watched in all log groups of the streams that have many partitions in blocks. */
+  'wide-streams': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

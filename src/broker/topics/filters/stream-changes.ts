@@ -22,8 +22,14 @@ const PREPARE: RequestKind<{ readonly revision: number }, number> = {
   failsWhenDown: true,
 };
 
-/* Table `streams` of each home: 'active' -> the revision that every home had prepared, as a big-endian 64-bit float. */
+/*
+  Table `streams` of each home:
+
+    'active' -> the revision that every home had prepared, as a big-endian 64-bit float
+    'wide'   -> the byte 1: every home had prepared all log groups of the wide streams (format 22; see `StreamVersions.hasWideStreams`)
+*/
 const ACTIVE = 'active';
+const WIDE = 'wide';
 /** Indexes that shapes no longer need are dropped once a minute. */
 const INDEX_SWEEP_TICKS = 600;
 /** A blocked shard without an active version asks for one each second. */
@@ -50,7 +56,7 @@ interface Host {
                those. The shard notes the revision, and the held publishes go to the new groups.
 
   A shard that starts with another revision than the one it noted does not know which topics move, so all wait. That resumes a change after
-  a crash. It also gives data of format 8 and before its rows before the first append.
+  a crash. It also gives older data its missing rows before the first append: all rows up to format 8, and those of wide streams up to 21.
 
   No change becomes active while a lane is down, because the sessions of its homes would miss the topics that move. A shard that starts
   meanwhile learns the active version from elsewhere (active-version-search.ts).
@@ -86,7 +92,9 @@ export class StreamChanges {
     this.stalls = new Stalls(context);
     this.#indexSweeps = new StepQueue((run) => context.later(run));
     const { versions } = context.broker.filters;
-    if (this.#homes.some((home) => readActive(home) === versions.revision)) versions.activate(versions.revision);
+    const isPrepared = (home: GroupLog): boolean =>
+      readActive(home) === versions.revision && (!versions.hasWideStreams || hasWideRow(home));
+    if (this.#homes.some(isPrepared)) versions.activate(versions.revision);
     context.peers.serve(PREPARE, ({ revision }, call) => this.#whenHeard(revision, () => this.#report(call.log, (to) => call.answer(to))));
     this.#search = new ActiveVersionSearch({
       versions,
@@ -178,9 +186,10 @@ export class StreamChanges {
 
   /** Makes the latest revision active when the homes have prepared it, and subscribers have what was appended before. */
   #activate(): void {
-    const { broker, peers } = this.#context;
+    const { broker, peers, features } = this.#context;
     const { versions } = broker.filters;
     const { revision } = versions;
+    const preparesWideStreams = versions.hasWideStreams && features.has('wide-streams');
     const returns = this.#returns;
     const endWait = this.stalls.wait(() => {
       this.isStalled = true;
@@ -189,7 +198,10 @@ export class StreamChanges {
       endWait();
       if (versions.activate(revision)) {
         if (versions.isSettled) this.isStalled = false;
-        for (const home of this.#homes) writeActive(home, revision);
+        for (const home of this.#homes) {
+          writeActive(home, revision);
+          if (preparesWideStreams && !hasWideRow(home)) home.table(STREAMS_TABLE).put(WIDE, Uint8Array.of(1));
+        }
         this.#search.forgetStored();
         this.#releaseWaiting();
       }
@@ -273,6 +285,10 @@ export class StreamChanges {
     this.#unheard = [];
     for (const { revision, run } of waiting) this.#whenHeard(revision, run);
   }
+}
+
+function hasWideRow(home: GroupLog): boolean {
+  return home.table(STREAMS_TABLE).get(WIDE) !== undefined;
 }
 
 function readActive(home: GroupLog): number | null {

@@ -1,3 +1,4 @@
+import { hasBlocks } from '../../../base/stream-ids.js';
 import { plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
@@ -29,6 +30,8 @@ interface Version {
   readonly streams: StreamResolver;
   /** Built when it is first needed. */
   wildcards?: WildcardGroups;
+  /** Computed when it is first needed. */
+  hasWideStreams?: boolean;
   /** The tenant of each stream in memory, and each filter by which it takes topics. Built when it is first needed. */
   memoryFilters?: readonly (readonly [tenant: string, levels: readonly string[]])[];
 }
@@ -169,6 +172,17 @@ export class StreamVersions {
 
   get hasMemoryStreams(): boolean {
     return this.#versions.some(({ streams }) => streams.hasMemoryStreams);
+  }
+
+  /**
+   * Whether a stream keeps more than two partitions for each log group in blocks. Before feature level 13, wildcards were watched in only
+   * some log groups of such a stream, so stored sessions and shared subscriptions may lack the others.
+   */
+  get hasWideStreams(): boolean {
+    const latest = this.#latest;
+    const isWide = ({ id, partitions }: StreamDefinition): boolean => hasBlocks(id) && partitions > 2 * this.#groups.onDisk.length;
+    latest.hasWideStreams ??= [...latest.streams.streams].some(isWide);
+    return latest.hasWideStreams;
   }
 
   /** Whether a stream in memory may take topics of the filter, by any version. */

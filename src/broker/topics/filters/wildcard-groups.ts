@@ -1,3 +1,4 @@
+import { blockLengthOf } from '../../../base/stream-ids.js';
 import { plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { CATCH_ALL, type StreamDefinition } from '../streams/definition.js';
@@ -52,9 +53,10 @@ export class WildcardGroups {
   #groupsOf(streams: readonly StreamDefinition[]): GroupId[] {
     const groups = new Set<GroupId>();
     for (const stream of streams) {
-      // Partitions follow each other through the groups, with at most one jump where their hash wraps around.
-      const count = Math.min(stream.partitions, 2 * this.#groupCount);
-      for (let partition = 0; partition < count; partition += 1) groups.add(this.#resolver.partitionOf(stream, partition).group);
+      // Blocks of partitions follow each other through the log groups, with at most one jump where their hash wraps around.
+      const blockLength = blockLengthOf(stream.id);
+      const end = Math.min(stream.partitions, 2 * this.#groupCount * blockLength);
+      for (let partition = 0; partition < end; partition += blockLength) groups.add(this.#resolver.partitionOf(stream, partition).group);
     }
     return [...groups].sort((left, right) => left - right);
   }

@@ -21,7 +21,7 @@ export interface HomeFiltersParts {
   readonly watches: Watches;
   readonly leads: Leads;
   readonly fronts: FrontRequests;
-  readonly versions: Pick<StreamVersions, 'revision' | 'groupsOf' | 'isSettled' | 'hasMemoryStreams'>;
+  readonly versions: Pick<StreamVersions, 'revision' | 'groupsOf' | 'isSettled' | 'hasMemoryStreams' | 'hasWideStreams'>;
   frontOf(key: string): Front | undefined;
   /** A front may have missed the starts of its sessions, so it must not go on with them. */
   onUntold(front: Front): void;
@@ -109,7 +109,7 @@ export class HomeFilters {
     for (const want of held) watches.remove(want);
     if (known.size > 0) this.#filters.set(key, known);
     this.#loadStarts(key);
-    if (sleep.placedRevision === versions.revision) {
+    if (sleep.placedRevision === versions.revision && !this.#lacksCursors(known, stored.progress)) {
       // The rows keep no cursors in groups in memory.
       const readsMemory = versions.hasMemoryStreams && [...known.keys()].some((filter) => versions.groupsOf(filter).some(isMemoryGroup));
       return !readsMemory && !this.#starts.has(key);
@@ -231,6 +231,14 @@ export class HomeFilters {
   #loadStarts(key: string): void {
     const starts = this.#parts.rows.startsOf(key);
     if (starts.length > 0) this.#starts.set(key, starts);
+  }
+
+  /** A session that fell asleep before feature level 13 may have cursors in only some log groups of a wide stream. */
+  #lacksCursors(filters: ReadonlyMap<string, Want>, progress: Uint8Array | null): boolean {
+    const { versions } = this.#parts;
+    if (!versions.hasWideStreams) return false;
+    const read = new Set(progress === null ? [] : cursorGroupsOf(progress));
+    return [...filters.keys()].some((filter) => versions.groupsOf(filter).some((group) => !isMemoryGroup(group) && !read.has(group)));
   }
 
   /** The streams have changed during the sleep, so the session's topics may have been in any group of its wants. */
