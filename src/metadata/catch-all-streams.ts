@@ -8,7 +8,7 @@ import type { CatalogueReader } from './ports.js';
 */
 
 /** CATCH_ALL of broker/topics/streams/definition.ts. */
-const CATCH_ALL = 'mqtt';
+export const CATCH_ALL = 'mqtt';
 
 /** Returns the command that creates the catch-all stream of a tenant, or null if it has one. */
 export function catchAllCommand(reader: CatalogueReader, tenant: string): Command | null {

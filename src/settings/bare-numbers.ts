@@ -16,6 +16,8 @@ export interface AmountScale {
   readonly kind: 'duration' | 'size';
   /** Its default. 0: it has none, or no limit. */
   readonly usual: number;
+  /** A size that users are likely to set, where the default is no limit. */
+  readonly typical?: number;
   readonly min: number;
   readonly max: number;
 }
@@ -89,7 +91,7 @@ function orList(words: readonly string[]): string {
 }
 
 function judgeSize(amount: number, scale: AmountScale): BareNumberRemark | null {
-  const usual = scale.usual > 0 ? scale.usual : Math.sqrt(scale.max);
+  const usual = scale.usual > 0 ? scale.usual : (scale.typical ?? Math.sqrt(scale.max));
   const isInBounds = amount >= scale.min;
   if (isInBounds && amount * BYTES_UNUSUAL >= usual) return null;
   if (amount >= 1000) return isInBounds ? spelledOut(formatSize(amount)) : null;

@@ -46,6 +46,11 @@ export function size(defaultBytes: number, minBytes: number, maxBytes: number, m
   return amount({ kind: 'size', usual: defaultBytes, min: minBytes, max: maxBytes }, meaning);
 }
 
+/** A size whose default is 0, for no limit. A number without a unit is judged by `typicalBytes`. */
+export function sizeLimit(typicalBytes: number, maxBytes: number, meaning: string): Amount {
+  return amount({ kind: 'size', usual: 0, typical: typicalBytes, min: 0, max: maxBytes }, meaning);
+}
+
 export function count(defaultCount: number, min: number, max: number, meaning: string): z.ZodDefault<z.ZodInt> {
   return z.int().min(min).max(max).default(defaultCount).describe(meaning);
 }

@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
+import { defaultSizeLimitOf, SIZE_LIMIT_DEFAULT } from '../base/size-limit.js';
 import { SCHEMA_ACTIONS } from '../base/stream-intake.js';
 import { STREAM_PRIORITY_MAX } from '../base/stream-priority.js';
-import { count, DAY, duration, MIB, SECOND, size } from './forms.js';
+import { count, DAY, duration, MIB, SECOND, size, sizeLimit } from './forms.js';
 import type { Infer } from './infer.js';
 import { formatSize } from './units.js';
 
@@ -17,7 +18,6 @@ export type StreamLimits = Pick<JournalSettings, 'streams_max' | 'partitions_max
 export const STREAM_LIMITS_DEFAULT = { streams_max: 20_000, partitions_max: 200_000 };
 
 export const RETENTION_TIME_DEFAULT = 7 * DAY;
-export const RETENTION_BYTES_DEFAULT = 1024 * MIB;
 const YEARS_100 = 36_500 * DAY;
 
 export const JOURNAL_SCHEMA = z.strictObject({
@@ -88,11 +88,10 @@ const stream = z.strictObject({
       'When a publish is acknowledged; commit: when it is flushed to the disk, interval: when it is appended, none: for storage = "memory"',
     ),
   retention_time: duration(RETENTION_TIME_DEFAULT, 0, YEARS_100, 'Age at which records are deleted; 0: never'),
-  retention_bytes: size(
-    RETENTION_BYTES_DEFAULT,
-    0,
+  retention_bytes: sizeLimit(
+    SIZE_LIMIT_DEFAULT,
     1024 * TIB,
-    'Size of a partition above which its oldest records are deleted; 0: no limit, which is the default with a tier',
+    'Size of a partition above which its oldest records are deleted; 0: no limit. The default is 1GiB in memory, and for the stream mqtt without retention_time and tier',
   ),
   retention_records: count(0, 0, 2 ** 50, 'Records of a partition above which the oldest are deleted; 0: no limit'),
   compact: z.boolean().default(false).describe('Keep only the last record of each key (log compaction)'),
@@ -124,18 +123,20 @@ const stream = z.strictObject({
 });
 export type StreamSettings = Infer<typeof stream>;
 
-/** A tiered stream has no size limit unless one is given, because the usual limit would delete what the tier is meant to keep. */
-export function usualRetentionBytes(tier: StreamSettings['tier']): number {
-  return tier === 'off' ? RETENTION_BYTES_DEFAULT : 0;
+/** Whether the fields of an entry in a file leave the built-in stream `mqtt` its default size limit. */
+export function keepsCatchAllSize(given: Readonly<Record<string, unknown>>): boolean {
+  const { name, retention_bytes: bytes, retention_time: time, tier = 'off' } = given;
+  return name === 'mqtt' && bytes === undefined && time === undefined && tier === 'off';
 }
 
-function withTierDefaults(given: Readonly<Record<string, unknown>>): unknown {
-  const tier = stream.shape.tier.safeParse(given?.tier).data ?? 'off';
-  return tier === 'off' || given.retention_bytes !== undefined ? given : { ...given, retention_bytes: usualRetentionBytes(tier) };
+function withDefaultSize(given: Readonly<Record<string, unknown>>): unknown {
+  if (typeof given !== 'object' || given === null || given.retention_bytes !== undefined) return given;
+  const bytes = keepsCatchAllSize(given) ? SIZE_LIMIT_DEFAULT : defaultSizeLimitOf(given.storage === 'memory' ? 'memory' : 'lmdb');
+  return bytes === 0 ? given : { ...given, retention_bytes: bytes };
 }
 
 /** What one stream may say: also what a command may. */
-export const STREAM_SCHEMA: z.ZodType<StreamSettings, Readonly<Record<string, unknown>>> = z.preprocess(withTierDefaults, stream);
+export const STREAM_SCHEMA: z.ZodType<StreamSettings, Readonly<Record<string, unknown>>> = z.preprocess(withDefaultSize, stream);
 
 /** Its fields, each with its default. */
 export const STREAM_FIELDS = stream.shape;

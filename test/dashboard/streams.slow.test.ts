@@ -134,6 +134,21 @@ test('dashboard: the retention of a stream is changed, with a warning, and its o
   assert.deepEqual([settings, filters, partitions], [{ ...original, retention_time: 48 * HOUR_MS }, ['sensors/#'], 3]);
 });
 
+test('dashboard: a retention time ends the default size limit of mqtt, and the form shows that', IN_BROWSER, async (context) => {
+  const { page, click } = await beginJob(context);
+  await click(menuEntry(page, 'Streams'));
+  await click(rowsOf(page, 'Streams').getByRole('link', { name: 'mqtt', exact: true }));
+  await click(page.locator('.tabs').getByRole('link', { name: 'Settings' }));
+  const size = page.getByLabel('Retention size per partition', { exact: true });
+  assert.notEqual(await size.inputValue(), '');
+  await page.getByLabel('Retention time', { exact: true }).fill('30');
+  await click(page.getByRole('button', { name: 'Save' }));
+  await page.getByText(/the default size limit of .* no longer applies/).waitFor();
+  assert.equal(await size.inputValue(), '');
+  const { settings } = await askOf(broker, STREAM_SHOW, { name: 'mqtt' });
+  assert.deepEqual([settings.retention_time, settings.retention_bytes], [720 * HOUR_MS, 0]);
+});
+
 test('dashboard: a stream is made to store who published', IN_BROWSER, async (context) => {
   await askOf(broker, STREAM_CREATE, { name: 'doors', partitions: 1, filters: ['doors/#'] });
   const { page } = await openDashboard(context, broker);
@@ -197,7 +212,6 @@ test('dashboard: a new tenant gets quotas with units, and a stream of its own co
   await page.getByRole('button', { name: 'New stream' }).click();
   await dialog.getByLabel('Name').fill('invoices');
   await dialog.getByLabel('Tenant').fill('acme');
-  await dialog.getByLabel('Retention size per partition', { exact: true }).fill('');
   await dialog.getByRole('button', { name: 'Create' }).click();
   await rowsOf(page, 'Streams').getByRole('link', { name: 'acme / invoices' }).waitFor();
   const { settings } = await askOf(broker, STREAM_SHOW, { tenant: 'acme', name: 'invoices' });

@@ -55,17 +55,13 @@ export function RetentionFields({ of }: { readonly of: Retention }): JSX.Element
 }
 
 /** The local limits are shown only with a tier, and nothing is shown where there is no remote store. */
-export function TierFields({ of, onChange }: { readonly of: Tier; readonly onChange?: (tier: string) => void }): JSX.Element | null {
+export function TierFields({ of }: { readonly of: Tier }): JSX.Element | null {
   const [tier, setTier] = useState<string>(of.tier);
   if (!useOffersTier() && of.tier === 'off') return null;
-  const onChoose = (chosen: string): void => {
-    setTier(chosen);
-    onChange?.(chosen);
-  };
   const { noLimit } = t.words;
   return (
     <>
-      <Choice name="tier" label={words.tier} hint={words.tierHint} value={tier} options={Object.entries(words.tiers)} onChange={onChoose} />
+      <Choice name="tier" label={words.tier} hint={words.tierHint} value={tier} options={Object.entries(words.tiers)} onChange={setTier} />
       {tier !== 'off' && (
         <>
           <Amount
@@ -162,7 +158,9 @@ export function StreamSettings({ of: stream, onSaved }: { readonly of: StreamRow
     const changes = Object.entries(edited).filter(([field, value]) => String(value) !== String(saved[field as keyof Editable]));
     if (changes.length === 0) return words.unchanged;
     const { warnings } = await ask('stream-change', { name, ...withUnits(Object.fromEntries(changes)), tenant });
-    setSaved(edited);
+    // A retention time or a tier ends the default size limit of the stream `mqtt`.
+    const stored = name === 'mqtt' ? (await ask('stream-show', { name, tenant })).settings : edited;
+    setSaved({ ...edited, retention_bytes: stored.retention_bytes });
     setIsLower(false);
     onSaved();
     return [words.saved, ...warnings.map(t.streams.warning)].join(' ');
@@ -183,7 +181,7 @@ function SettingFields({ of, isInMemory }: { readonly of: Editable; readonly isI
   const flushes = Object.entries(words.flushes).filter(([policy]) => policy === first.flush || (policy === 'none') === isInMemory);
   return (
     <>
-      <RetentionFields of={first} />
+      <RetentionFields of={{ ...first, retention_bytes: of.retention_bytes }} />
       <Field
         name="retention_records"
         type="number"

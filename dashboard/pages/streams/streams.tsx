@@ -1,5 +1,4 @@
 import type { JSX } from 'preact';
-import { useState } from 'preact/hooks';
 import type { StreamListRow, StreamRow } from '../../../src/admin/questions/streams.js';
 import { ask } from '../../api/ask.js';
 import { useAnswer } from '../../api/use-answer.js';
@@ -23,7 +22,7 @@ import { basicsOf, FilterFields, PartitionsField, RetentionFields, retentionOf, 
 const AGAIN_MS = 5000;
 const STORAGE_AGAIN_MS = 15_000;
 /** The defaults of `[[streams]]`, so that the dialog shows what a new stream gets. */
-const DEFAULTS = { partitions: 16, retention_time: 7 * 86_400_000, retention_bytes: 2 ** 30 };
+const DEFAULTS = { partitions: 16, retention_time: 7 * 86_400_000, retention_bytes: 0 };
 const NO_TIER = { tier: 'off', local_retention_time: 86_400_000, local_retention_bytes: 2 ** 30 } as const;
 
 const COLUMNS: readonly Column<StreamListRow>[] = [
@@ -121,21 +120,11 @@ function NewStream({ onDone }: { readonly onDone: () => void }): JSX.Element {
       <Field name="name" label={t.words.name} hint={t.streams.nameHint} required maxLength={249} />
       {isOfAll() && <TenantField />}
       <PartitionsField least={1} value={DEFAULTS.partitions} />
-      <NewRetention />
+      <TierFields of={NO_TIER} />
+      <RetentionFields of={DEFAULTS} />
       <Tick name="compact" label={t.streamSettings.compact} />
       <FilterFields of={{ filters: [], priority: 0 }} />
     </AskFirst>
-  );
-}
-
-/** Choosing a tier removes the usual size limit, as it does in the API. */
-function NewRetention(): JSX.Element {
-  const [tier, setTier] = useState('off');
-  return (
-    <>
-      <TierFields of={NO_TIER} onChange={setTier} />
-      <RetentionFields of={tier === 'off' ? DEFAULTS : { ...DEFAULTS, retention_bytes: 0 }} />
-    </>
   );
 }
 

@@ -177,7 +177,7 @@ export interface EntryOf<Kind extends StateKind> extends EntryKey<Kind> {
   readonly queue?: string | undefined;
   /** The defaults that a built-in stream got from the broker's machine. */
   readonly fitted?: { readonly partitions: number; readonly retention_bytes: number } | undefined;
-  /** The file states no size limit for the stream `mqtt`, so the broker's default applies. */
+  /** The file states no size limit, retention time or tier for the stream `mqtt`, so the broker's default size limit applies. */
   readonly hasDefaultSize?: boolean;
   /** Whether another schema version, even a soft-deleted one, refers to this version or subject. */
   readonly isReferenced?: boolean;

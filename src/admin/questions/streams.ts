@@ -142,7 +142,7 @@ const createAsk: z.ZodType<unknown> = z.strictObject({
   ...formsOf(others, (field) => (field === others.retention_bytes ? z.optional(withoutDefault(field)) : field)),
 });
 
-/** The default of `retention_bytes` depends on the tier. */
+/** The default of `retention_bytes` depends on the storage. */
 export type StreamCreateAsk = Omit<StreamSettings, 'retention_bytes'> & Pick<StreamChanges, 'retention_bytes'> & StreamAsk;
 
 export const STREAM_CREATE = defineQuestion({

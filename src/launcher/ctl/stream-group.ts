@@ -203,7 +203,7 @@ function settingOptions(isNew: boolean): Option[] {
     new Option('--key <template>', `record key, made of text, {topic} and {level:N}${usual('{topic}')}`),
     new Option('--flush <when>', `when a publish is acknowledged${usual('commit')}`).choices(['commit', 'interval', 'none']),
     new Option('--retention-time <duration>', `age at which records are deleted; 0: never${usual('7d')}`),
-    new Option('--retention-bytes <size>', `retention size per partition; 0: no limit${usual('1GiB; 0 with a tier')}`),
+    new Option('--retention-bytes <size>', `retention size per partition; 0: no limit${usual('0; 1GiB in memory')}`),
     new Option('--retention-records <count>', `maximum number of records per partition; 0: no limit${usual('0')}`).argParser(wholeNumber),
     new Option('--tombstone-time <duration>', `how long a compacted stream keeps tombstones${usual('1d')}`),
     new Option('--store-origin', 'store the client id, user name and address of the publisher with each record'),

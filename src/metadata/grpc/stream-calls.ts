@@ -1,7 +1,9 @@
+import { defaultSizeLimitOf } from '../../base/size-limit.js';
 import { STREAM_PRIORITY_MAX } from '../../base/stream-priority.js';
 import type { ResourceRecord, StreamWish } from '../catalogue/resources.js';
 import { priorityOf, withPriority } from '../catalogue/stream-priority.js';
 import { tierOf, withTier } from '../catalogue/stream-tier.js';
+import { withCatchAllSize } from '../catch-all-size.js';
 import { freshen, propose } from './answers.js';
 import type { CallGate } from './call-gate.js';
 import { envelopeOf } from './command-conversion.js';
@@ -24,12 +26,13 @@ export function streamCalls(access: MetadataAccess, gate: CallGate, defaults: St
     }),
     describe: gate.unary(async ({ tenant, name }, { deadlineMs }) => ({ stream: rowOf(await find(access, tenant, name, deadlineMs)) })),
     create: gate.unary(async ({ tenant, name, wish, requestId }, facts) => {
-      const isTiered = wish?.tier !== undefined && STREAM_TIER.fromWire(wish.tier) !== 'off';
+      const storage = wish?.storage === undefined ? defaults.storage : STREAM_STORAGE.fromWire(wish.storage);
+      const retentionBytes = wish?.retentionBytes ?? defaultSizeLimitOf(storage);
       const stream: StreamWish = {
         tenant: tenantOf(tenant),
         name,
         origin: 'command',
-        ...merge(isTiered ? withoutSizeLimit(defaults) : defaults, wish),
+        ...merge(defaults, wish && { ...wish, retentionBytes }),
       };
       const { id, revision } = await propose(access, envelopeOf({ kind: 'create-stream', stream }, requestId), facts);
       return { stream: rowOf({ ...stream, id, revision }) };
@@ -37,7 +40,8 @@ export function streamCalls(access: MetadataAccess, gate: CallGate, defaults: St
     change: gate.unary(async ({ tenant, name, wish, expectedRevision, requestId }, facts) => {
       const current = await find(access, tenant, name, facts.deadlineMs);
       const { id, revision, ...before } = current;
-      const stream: StreamWish = { ...before, ...merge(current, wish) };
+      const named = { hasTime: wish?.retentionTimeMs !== undefined, hasSize: wish?.retentionBytes !== undefined };
+      const stream = withCatchAllSize(access.reader, before, { ...before, ...merge(current, wish) }, named);
       const expected = expectedRevision ?? revision;
       const accepted = await propose(access, envelopeOf({ kind: 'change-stream', stream, expected }, requestId), facts);
       return { stream: rowOf({ ...stream, id, revision: accepted.revision }) };
@@ -68,10 +72,6 @@ function rowOf(stream: ResourceRecord<'stream'>): StreamRow {
     localRetentionBytes: localBytes,
     priority: priorityOf(stream),
   };
-}
-
-function withoutSizeLimit(stream: StreamDefaults): StreamDefaults {
-  return { ...stream, settings: { ...stream.settings, retention: { ...stream.settings.retention, bytes: 0 } } };
 }
 
 /** What is wished, and for the rest what it would be otherwise. */

@@ -1,4 +1,5 @@
 import { describeError } from '../../base/errors.js';
+import { SIZE_LIMIT_DEFAULT } from '../../base/size-limit.js';
 import type { ConfigChange, TopicChange, TopicFault } from '../../broker/topics/streams/ports.js';
 import { streamIdOf } from '../../broker/topics/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
@@ -123,8 +124,11 @@ export class StreamChangeQueue {
   }
 
   #configured(before: StreamWish, changes: readonly ConfigChange[], replacesAll: boolean): StreamWish | TopicFault {
-    const stream = configured(before, changes, replacesAll);
-    const fault = 'message' in stream ? null : this.#streams.faultOfTier(stream);
+    const changed = configured(before, before.storage === 'memory' ? withMemoryLimit(changes, replacesAll) : changes, replacesAll);
+    if ('message' in changed) return changed;
+    const named = { hasTime: sets(changes, 'retention.ms'), hasSize: sets(changes, 'retention.bytes') };
+    const stream = this.#streams.withCatchAllSize(before, changed, named);
+    const fault = this.#streams.faultOfTier(stream);
     return fault === null ? stream : { kind: 'invalid', message: fault };
   }
 }
@@ -133,6 +137,17 @@ function grown(stream: StreamWish, partitions: number, allowance: StreamAllowanc
   if (partitions <= stream.partitions) return { kind: 'invalid', message: `the topic already has ${stream.partitions} partitions` };
   const exceeded = allowance.take(stream.tenant, stream.partitions, partitions);
   return exceeded === null ? { ...stream, partitions } : { kind: 'limit', message: exceeded };
+}
+
+function sets(changes: readonly ConfigChange[], config: string): boolean {
+  return changes.findLast(({ name }) => name === config)?.operation === 'set';
+}
+
+/** Kafka's default is no limit, but a stream in memory whose size limit is reset must stay bounded. */
+function withMemoryLimit(changes: readonly ConfigChange[], replacesAll: boolean): readonly ConfigChange[] {
+  const name = 'retention.bytes';
+  const isReset = !sets(changes, name) && (replacesAll || changes.some((change) => change.name === name));
+  return isReset ? [...changes, { name, operation: 'set', value: String(SIZE_LIMIT_DEFAULT) }] : changes;
 }
 
 function configured(stream: StreamWish, changes: readonly ConfigChange[], replacesAll: boolean): StreamWish | TopicFault {

@@ -100,7 +100,7 @@ test('stream calls: a stream is created with what is wished, described, changed,
     storage: StreamStorage.LMDB,
     settings: {
       flush: StreamFlush.COMMIT,
-      retention: { timeMs: 604_800_000, bytes: 2 ** 30, records: 0 },
+      retention: { timeMs: 604_800_000, bytes: 0, records: 0 },
       isCompacted: false,
       tombstoneMs: 0,
     },
@@ -153,4 +153,22 @@ test('stream calls: a priority is stored, stays when it is not given, and has a 
   assert.equal((await answerOf(client, streams.change, request)).stream?.priority, -3);
   const refused = await failureOf(client, streams.change, { ...request, wish: { ...NO_WISH, priority: 1001 } });
   assert.match(refused.details, /priority: must be from -1000 to 1000/);
+});
+
+test('stream calls: a stream in memory has a size limit by default, and that of mqtt ends with a retention time', async (context) => {
+  const { address } = await startStub(context);
+  const client = openClient(context, address);
+  const sizeAfter = async (call: 'create' | 'change', name: string, wish: object): Promise<number | undefined> => {
+    const request = { tenant: '', name, wish: { ...NO_WISH, ...wish }, expectedRevision: undefined, requestId: NO_ID };
+    const { stream } = await (call === 'create' ? answerOf(client, streams.create, request) : answerOf(client, streams.change, request));
+    return stream?.stream?.settings?.retention?.bytes;
+  };
+  assert.equal(await sizeAfter('create', 'volatile', { storage: StreamStorage.MEMORY, flush: StreamFlush.NONE }), 2 ** 30);
+  assert.equal(await sizeAfter('change', 'volatile', { retentionTimeMs: 1000 }), 2 ** 30);
+  // The stub has no built-in streams.
+  await sizeAfter('create', 'mqtt', { retentionBytes: 2 ** 30 });
+  assert.equal(await sizeAfter('change', 'mqtt', { partitions: 64 }), 2 ** 30);
+  assert.equal(await sizeAfter('change', 'mqtt', { retentionTimeMs: 1000 }), 0);
+  await sizeAfter('change', 'mqtt', { retentionBytes: 2 ** 30 });
+  assert.equal(await sizeAfter('change', 'mqtt', { retentionTimeMs: 2000 }), 2 ** 30);
 });

@@ -24,7 +24,7 @@ import { STUB_TOKEN } from './public-client.js';
 export const STREAM_DEFAULTS: StreamDefaults = {
   partitions: 16,
   storage: 'lmdb',
-  settings: { flush: 'commit', retention: { timeMs: 604_800_000, bytes: 2 ** 30, records: 0 }, isCompacted: false, tombstoneMs: 0 },
+  settings: { flush: 'commit', retention: { timeMs: 604_800_000, bytes: 0, records: 0 }, isCompacted: false, tombstoneMs: 0 },
   filters: [],
   key: '{topic}',
   takesQos0: false,

@@ -88,7 +88,7 @@ export function titleOf(entry: StateEntry): string {
 /** The settings with which the broker creates a stream of this name by itself, or null. They are that stream's defaults. */
 export function builtInSettingsOf(name: string): Fields | null {
   if (name === CATCH_ALL) return { qos0: false, tombstone_time: '0s' };
-  if (name === 'mqtt.retained') return { qos0: false, compact: true, retention_time: '0s', retention_bytes: '0B' };
+  if (name === 'mqtt.retained') return { qos0: false, compact: true, retention_time: '0s' };
   return name.startsWith(INVALID_PREFIX) ? { partitions: 1 } : null;
 }
 

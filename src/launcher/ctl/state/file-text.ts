@@ -1,11 +1,13 @@
 import { Document, isScalar, visit } from 'yaml';
 import { STATE_FORMS, type StateEntry } from '../../../admin/questions/state-forms.js';
-import { STREAM_SCHEMA } from '../../../settings/journal-schema.js';
+import { SIZE_LIMIT_DEFAULT } from '../../../base/size-limit.js';
+import { RETENTION_TIME_DEFAULT, STREAM_SCHEMA } from '../../../settings/journal-schema.js';
 import { formatDuration, formatSize } from '../../../settings/units.js';
 import {
   areEqual,
   builtInSettingsOf,
   byKey,
+  CATCH_ALL,
   FILE_VERSION,
   type Fields,
   isList,
@@ -32,9 +34,16 @@ const FORM_DEFAULTS: Readonly<Record<string, Fields>> = Object.fromEntries(
 export function defaultsOf({ kind, name, value, fitted }: StateEntry): Fields {
   if (kind !== 'streams') return FORM_DEFAULTS[kind];
   const flush = value.storage === 'memory' ? 'none' : 'commit';
-  const { name: _name, ...settings } = STREAM_SCHEMA.parse({ name: 'any', tier: value.tier, flush, ...builtInSettingsOf(name) });
-  const sizes = value.tier === 'off' ? fitted : fitted && { partitions: fitted.partitions };
-  return { ...settings, ...sizes, tier: 'off', topic_configs: {} };
+  const { name: _name, ...settings } = STREAM_SCHEMA.parse({ name: 'any', storage: value.storage, flush, ...builtInSettingsOf(name) });
+  // A file that states a retention time or a tier for `mqtt` ends its default size limit.
+  const hasDefaultSize = name === CATCH_ALL && value.tier === 'off' && value.retention_time === RETENTION_TIME_DEFAULT;
+  return {
+    ...settings,
+    partitions: fitted?.partitions ?? settings.partitions,
+    storage: 'lmdb',
+    retention_bytes: hasDefaultSize ? (fitted?.retention_bytes ?? SIZE_LIMIT_DEFAULT) : settings.retention_bytes,
+    topic_configs: {},
+  };
 }
 
 /** Returns a field as the file spells it. */

@@ -1,9 +1,9 @@
 import { QUEUE_TYPES } from '../../../admin/questions/amqp-access.js';
 import type { StateEntry, StateValues } from '../../../admin/questions/state-forms.js';
 import { formatConnectorUrl, isOwnUrl, parseConnectorUrl } from '../../../base/connector-url.js';
+import { defaultSizeLimitOf, SIZE_LIMIT_DEFAULT } from '../../../base/size-limit.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
-import { usualRetentionBytes } from '../../../settings/journal-schema.js';
-import { areEqual, CATCH_ALL, isList, PRINCIPAL_FIELDS, usualQueueType } from './entries.js';
+import { areEqual, isList, PRINCIPAL_FIELDS, usualQueueType } from './entries.js';
 
 /* An entry of a file must equal what the broker reports after it was applied. Otherwise every apply would change it again. */
 
@@ -19,9 +19,8 @@ export function normalized(entry: StateEntry, tenant: StateValues['tenants']): S
     case 'permissions':
       return entry.value.user_tenant === entry.tenant ? withFields(entry, { user_tenant: '' }) : entry;
     case 'streams': {
-      const { retention_bytes: bytes, tier } = entry.value;
-      const sized = withFields(entry, { retention_bytes: bytes ?? usualRetentionBytes(tier) });
-      return entry.name === CATCH_ALL && bytes === undefined && tier === 'off' ? { ...sized, hasDefaultSize: true } : sized;
+      const { retention_bytes: bytes, storage } = entry.value;
+      return withFields(entry, { retention_bytes: bytes ?? (entry.hasDefaultSize ? SIZE_LIMIT_DEFAULT : defaultSizeLimitOf(storage)) });
     }
     case 'queues': {
       const { 'x-queue-type': argument, ...others } = entry.value.arguments;

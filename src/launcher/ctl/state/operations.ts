@@ -20,7 +20,7 @@ import { type EntryOf, isStreamSetting, type StateEntry, type StateValues } from
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE } from '../../../admin/questions/streams.js';
 import { vhostOfTenant } from '../../../base/vhost-names.js';
 import type { Change } from './changes.js';
-import { builtInSettingsOf, type Fields, PRINCIPAL_FIELDS } from './entries.js';
+import { builtInSettingsOf, CATCH_ALL, type Fields, PRINCIPAL_FIELDS } from './entries.js';
 import { shownField } from './file-text.js';
 
 /* Translates one change into admin operations. */
@@ -221,6 +221,8 @@ function* streamRequests({ entry, action, fields }: Change, value: StateValues['
   // Servers before 0.11 refuse a priority, and the others fill in the default.
   const initial = Object.keys(value).filter((field) => field !== 'priority' || value.priority !== 0);
   const sent = (action === 'create' ? initial : fields).filter((field) => field !== 'topic_configs');
+  // Without a size, either of these would end the default size limit of `mqtt`, although the file wants that limit.
+  if (name === CATCH_ALL && (sent.includes('retention_time') || sent.includes('tier'))) sent.push('retention_bytes');
   const settings = Object.fromEntries(sent.map((field) => [field, shownField(entry, field)]));
   if (action === 'create') yield request(phase, STREAM_CREATE, { tenant, name, ...settings });
   else if (sent.length > 0) yield request(phase, STREAM_CHANGE, { tenant, name, ...settings });

@@ -9,6 +9,7 @@ import {
 } from '../../../admin/questions/state-forms.js';
 import { STREAM_CREATE } from '../../../admin/questions/streams.js';
 import { nearest } from '../../../base/nearest.js';
+import { keepsCatchAllSize } from '../../../settings/journal-schema.js';
 import { builtInSettingsOf, FILE_VERSION, type Fields, isList, isMapping, KINDS, keyOf, titleOf } from './entries.js';
 import { faultOfEntry, normalized } from './normal-form.js';
 import type { Path, SourceFile } from './source-file.js';
@@ -92,7 +93,8 @@ export class StateFile {
     if (kind === 'streams' && fields.storage === 'memory') fields.flush ??= 'none';
     const value = this.#parse(FORMS[kind], fields, path, kind === 'tenants' ? SECTIONS : kind === 'schemas' ? ['versions'] : []);
     if (value === null) return null;
-    const entry = normalized({ ...key, value } as StateEntry, tenant); // The form is that of the kind.
+    const size = kind === 'streams' && keepsCatchAllSize({ ...fields, name }) && { hasDefaultSize: true };
+    const entry = normalized({ ...key, value, ...size } as StateEntry, tenant); // The form is that of the kind.
     if (this.#paths.has(keyOf(entry)))
       this.source.report(this.source.lineOf(path), `${titleOf(entry)} is already defined in line ${this.lineOf(entry)}`);
     this.#paths.set(keyOf(entry), path);

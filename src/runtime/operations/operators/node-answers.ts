@@ -12,6 +12,8 @@ import type { StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
 import { TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
+import type { StreamChanges } from '../../../settings/journal-schema.js';
+import { formatSize } from '../../../settings/units.js';
 import type { ClusterQuestion } from '../../cluster/formation/ports.js';
 import type { ClusterView } from '../../cluster/member/ports.js';
 import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook } from '../../serving/shard/questions.js';
@@ -112,7 +114,7 @@ export class NodeAnswers {
         seek: (stream, timestampMs) => this.#seek(stream, timestampMs),
         list: (tenant) => this.#listStreams(tenant),
         create: (stream, tenant) => this.#changed(() => node.catalogue.create(stream, tenant)),
-        change: (name, changes, tenant) => this.#changed(() => node.catalogue.alter(name, changes, tenant)),
+        change: (name, changes, tenant) => this.#alter(name, changes, tenant),
         delete: (name, tenant) => this.#changed(() => node.catalogue.delete(name, tenant)),
       },
       sessions: {
@@ -212,6 +214,15 @@ export class NodeAnswers {
       partitions.push({ ...extent, shard, ...this.#shards.nodeField(shard), group });
     }
     return { definition, partitions, silent };
+  }
+
+  async #alter(name: string, changes: StreamChanges, tenant: string | undefined): Promise<ChangedStream> {
+    const { catalogue } = this.#node;
+    const bytesBefore = catalogue.find(name, tenant)?.settings.retention.bytes ?? 0;
+    const changed = await this.#changed(() => catalogue.alter(name, changes, tenant));
+    if (changes.retention_bytes !== undefined || bytesBefore === 0 || changed.definition.settings.retention.bytes > 0) return changed;
+    const ended = `the default size limit of ${formatSize(bytesBefore)} per partition no longer applies; check that the disk is large enough`;
+    return { ...changed, warnings: [...changed.warnings, ended] };
   }
 
   /**

@@ -10,6 +10,7 @@ import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/res
 import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../../metadata/catalogue/stream-intake.js';
 import { priorityOf, withPriority } from '../../../metadata/catalogue/stream-priority.js';
 import { type TierChange, tierOf, withModeOf, withTier } from '../../../metadata/catalogue/stream-tier.js';
+import { type NamedLimits, withCatchAllSize } from '../../../metadata/catch-all-size.js';
 import { liveNodes } from '../../../metadata/cluster-records.js';
 import { faultOfFeature, levelOf } from '../../../metadata/feature-level.js';
 import type { StreamDefaults } from '../../../metadata/grpc/ports.js';
@@ -122,6 +123,11 @@ export class StreamCatalogue {
     return faultOfTier(this.#catalogue.reader, stream, this.#remoteUrl());
   }
 
+  /** Keeps or ends the default size limit of the stream `mqtt` in a change. */
+  withCatchAllSize(before: StreamWish, after: StreamWish, named: NamedLimits): StreamWish {
+    return withCatchAllSize(this.#catalogue.reader, before, after, named);
+  }
+
   /** @throws BrokerError RMQ-1022. */
   #withOptions(stream: StreamWish, wanted: StreamSettings, changes: StreamChanges = wanted): StreamWish {
     const { reader } = this.#catalogue;
@@ -164,7 +170,8 @@ export class StreamCatalogue {
     const wish = this.#withOptions({ ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs }, wanted, changes);
     if (changes.schema_subject !== undefined || changes.schema_message !== undefined) this.#checkSubject(wish);
     await this.#createInvalidStream(wish);
-    await this.#change({ kind: 'change-stream', stream: wish, expected: null }, name);
+    const named = { hasTime: changes.retention_time !== undefined, hasSize: changes.retention_bytes !== undefined };
+    await this.#change({ kind: 'change-stream', stream: this.withCatchAllSize(stream, wish, named), expected: null }, name);
     return this.find(name, tenant) ?? stream;
   }
 

@@ -1,11 +1,12 @@
+import { SIZE_LIMIT_DEFAULT } from '../../../base/size-limit.js';
 import { CATCH_ALL, RETAINED } from '../../../broker/topics/streams/definition.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
+import { recordFitted } from '../../../metadata/fitted-defaults.js';
 import type { StreamDefaults } from '../../../metadata/grpc/ports.js';
 import type { LegacyStreams } from '../../core/data-directory/legacy-streams.js';
 import { evenPartitions, fittingBytes, type JournalSpace, type Writers } from '../../core/data-directory/stream-fit.js';
 import { RECORD_DEFAULT_PARTITIONS } from './default-partitions.js';
-import { recordFitted } from './fitted-defaults.js';
 
 const CATCH_ALL_ID = 1;
 const RETAINED_ID = 2;
@@ -26,7 +27,7 @@ export interface FirstFacts {
   readonly self: Omit<Command<'register-node'>, 'kind'>;
   readonly legacy: LegacyStreams | null;
   readonly streamDefaults: StreamDefaults;
-  /** Without it, the built-in streams get the defaults of any other stream. */
+  /** Without it, the built-in streams get the default number of partitions, and `mqtt` its largest default size. */
   readonly machine?: FirstMachine | undefined;
 }
 
@@ -58,7 +59,7 @@ function systemStreams(defaults: StreamDefaults, machine: FirstMachine | undefin
   const { settings } = defaults;
   const partitionsOf = (id: number): number => (machine ? evenPartitions(id, defaults.partitions, machine.writers) : defaults.partitions);
   const partitions = partitionsOf(CATCH_ALL_ID);
-  const bytes = machine?.space ? Math.min(settings.retention.bytes, fittingBytes(partitions, machine.space)) : settings.retention.bytes;
+  const bytes = machine?.space ? Math.min(SIZE_LIMIT_DEFAULT, fittingBytes(partitions, machine.space)) : SIZE_LIMIT_DEFAULT;
   return [
     { ...system, name: CATCH_ALL, partitions, settings: { ...settings, retention: { ...settings.retention, bytes }, tombstoneMs: 0 } },
     {

@@ -13,8 +13,9 @@ import {
   type StreamRow,
 } from '../../../../admin/questions/streams.js';
 import { matchesGlob } from '../../../../base/glob.js';
+import { defaultSizeLimitOf } from '../../../../base/size-limit.js';
 import type { StreamDefinition } from '../../../../broker/topics/streams/definition.js';
-import { doubtOfTier, usualRetentionBytes } from '../../../../settings/journal-schema.js';
+import { doubtOfTier } from '../../../../settings/journal-schema.js';
 import type { StreamTotals } from '../../../serving/shard/questions.js';
 import { warningsOfChange, warningsOfStream } from '../routing-warnings.js';
 import { settingsOf } from '../stream-catalogue.js';
@@ -85,7 +86,7 @@ export const STREAM_ANSWERS: readonly Answerer[] = [
   answerer(STREAM_LIST, listStreams),
   answerer(STREAM_SHOW, showStream),
   answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<StreamChanged> => {
-    const stream = { ...given, retention_bytes: given.retention_bytes ?? usualRetentionBytes(given.tier) };
+    const stream = { ...given, retention_bytes: given.retention_bytes ?? defaultSizeLimitOf(given.storage) };
     const { warnings } = await node.streams.create(stream, tenant);
     return { text: `created ${named({ name: stream.name, tenant })}`, warnings };
   }),

@@ -184,17 +184,17 @@ export interface StreamWish {
   readonly partitions?: number | undefined;
   readonly storage?: StreamStorage | undefined;
   readonly flush?: StreamFlush | undefined;
-  readonly retentionTimeMs?: number | undefined;
+  readonly retentionTimeMs?:
+    | number
+    | undefined;
+  /** For each partition. Without it, a new stream has no size limit on the disk, and 1 GiB in memory. */
   readonly retentionBytes?: number | undefined;
   readonly retentionRecords?: number | undefined;
   readonly isCompacted?: boolean | undefined;
   readonly tombstoneMs?: number | undefined;
   readonly filters: StreamFilters | undefined;
   readonly key?: string | undefined;
-  readonly takesQos0?:
-    | boolean
-    | undefined;
-  /** A stream that is created with a tier and without retention_bytes has no size limit. */
+  readonly takesQos0?: boolean | undefined;
   readonly tier?: StreamTier | undefined;
   readonly localRetentionTimeMs?: number | undefined;
   readonly localRetentionBytes?:

@@ -1,11 +1,11 @@
 import * as z from 'zod';
-import type { Command } from '../../../metadata/catalogue/commands.js';
-import type { StreamWish } from '../../../metadata/catalogue/resources.js';
-import type { CatalogueReader } from '../../../metadata/ports.js';
+import type { Command } from './catalogue/commands.js';
+import type { StreamWish } from './catalogue/resources.js';
+import type { CatalogueReader } from './ports.js';
 
 /*
   The sizes that the built-in streams got from their machine. They count as the defaults of those streams in state files. Otherwise an
-  export from a small machine would lower the size limit of a large one. Older versions ignore the setting.
+  export from a small machine would lower the size limit of a large one. They also tell catch-all-size.ts which limit is a default.
 
     streams.fitted    { "NAME": { "partitions": 18, "retention_bytes": 7340032 }, ... }
 */
