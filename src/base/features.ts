@@ -146,6 +146,8 @@ const RULES = {
   'plain-peer-token': { level: 13, needsCluster: true },
   /** Homes note that wildcards are watched in all log groups of the streams that have many partitions in blocks. */
   'wide-streams': { level: 13 },
+  /** The leader of a partition tells the coordinators of consumer groups which records a size limit has deleted. */
+  'size-limit-drops': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

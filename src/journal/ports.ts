@@ -312,7 +312,7 @@ export interface Loan {
 /** What all parts of the broker may know of the journal. It gives no access to a log: the services and roles of a group are handed theirs. */
 export type JournalView = Pick<
   Journal,
-  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable'
+  'state' | 'hasReserve' | 'pendingBytes' | 'allGroups' | 'isVolatile' | 'groupOf' | 'lend' | 'whenReadable' | 'onSizeLimit'
 >;
 
 export interface Journal {
@@ -366,6 +366,8 @@ export interface Journal {
   onReopened: (groups: readonly GroupLog[], why: 'full' | 'failed') => void;
   /** Set once. */
   onStateChanged: (state: JournalState) => void;
+  /** Set once. A limit of bytes or records has deleted the offsets from `from` up to, but not including, `to`. Called within `onTick`. */
+  onSizeLimit: (stream: StreamId, partition: number, from: Offset, to: Offset) => void;
   /** From now on, a size limit keeps the records that these readers wait for. */
   keepFor(readers: IndexReaders): void;
   /** Every 100 ms: interval flushes, rotation, retention, compaction, free space. Bounded work. */

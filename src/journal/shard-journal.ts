@@ -58,6 +58,7 @@ export class ShardJournal implements Journal {
   onFailed: (commit: CommitNumber, why: 'full' | 'failed') => void = () => {};
   onReopened: Journal['onReopened'] = () => {};
   onStateChanged: (state: JournalState) => void = () => {};
+  onSizeLimit: Journal['onSizeLimit'] = () => {};
   /** A commit reached the disk, or failed: so long after it was sent. */
   onFlushed: (milliseconds: number) => void = () => {};
   #options: ShardJournalOptions;
@@ -144,7 +145,9 @@ export class ShardJournal implements Journal {
       whenReadable,
       onRescued: (partition) => this.#retention.revisit(partition),
     });
-    this.#retention = new Retention(this.#lanes, log, this.#keeper);
+    this.#retention = new Retention(this.#lanes, log, this.#keeper, (key, from, to) =>
+      this.onSizeLimit(streamOf(key), partitionOf(key), from, to),
+    );
     this.#compaction = new Compaction(this.#lanes, () => clock.nowMs(), log, undefined, options.loop);
     this.tiering = new JournalTiering(
       {

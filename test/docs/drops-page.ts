@@ -22,6 +22,10 @@ acknowledged, which the client may have got. \`in-doubt\` is an upper limit: a m
 \`session show\` and \`explain\` show each member the drops of its whole shared subscription. Those figures are kept in memory: they
 fall when a shard restarts or a lane moves, and end with the subscription.
 
+\`size-limit\` counts a record once for each consumer group of Kafka or RocketMQ whose committed offset has not passed it, whether or not
+the group has members. It counts offsets, so it includes records that were read but not committed, transaction markers and compacted
+records. A cluster counts from [feature level](upgrades.md) 13 on, and leaves out the groups whose coordinator is unreachable at that moment.
+
 ## Losses that are not counted
 
 | Case | Why, and what shows it |
@@ -32,7 +36,7 @@ fall when a shard restarts or a lane moves, and end with the subscription.
 | A session ends while a lane of the cluster is down or changes its leader | The messages that waited in that lane, or for a session that the lane held, may be missing from \`session-ended\`. |
 | A session ends while a shard or the remote store is silent for more than 20 seconds | Its index may be deleted before it is counted, so \`session-ended\` can be too low. |
 | A process dies while its disk has no room at all, just after a size limit has removed a segment | The segment had to go before the index of its kept messages could be stored. |
-| Retention passes a consumer of Kafka, RocketMQ or an AMQP stream | Its next read tells it that the log starts later. |
+| A limit of age, compaction or a deletion passes a consumer group, or any retention passes a consumer without committed offsets, such as that of an AMQP stream | Its next read tells it that the log starts later. |
 | An operator or client purges or deletes an AMQP queue | The answer has the number of messages. |
 | A disk is damaged, or an operator recovers a lane from an old copy | An [alarm](alarms.md) or the command reports it. |
 `;

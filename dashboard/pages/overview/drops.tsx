@@ -14,6 +14,7 @@ const RECENT_MS = 15_000;
 /** Reasons that are not listed here lead to the clients with the most refused publishes, or with the most drops. */
 const CAUSES: Readonly<Record<string, readonly Cause[]>> = {
   'queue-full': ['dropping', 'consumers'],
+  'size-limit': ['consumers', 'streams'],
   'receiver-denied': ['dropping', 'rules'],
   'publisher-denied': ['refused', 'rules'],
   'not-stored': ['streams', 'cluster'],

@@ -22,6 +22,8 @@ const LOOKS_PER_TICK = 32;
 /** Where partitions begin that begin later than their first batch: key of the partition to offset, 6 bytes. */
 export const STARTS_TABLE = 'log-start';
 
+type OnSizeLimit = (key: PartitionKey, from: Offset, to: Offset) => void;
+
 /**
  * What may go, goes: the start of each partition moves over whole segments as its limits say, and a segment is unlinked
  * when everything in it is before the starts and in the checkpoints of the tables.
@@ -30,6 +32,7 @@ export class Retention {
   readonly #lanes: readonly Lane[];
   readonly #log: Logger;
   readonly #keeper: RecordKeeper;
+  readonly #onSizeLimit: OnSizeLimit;
   #queue: Partition[] = [];
   /** They stay outside the queue until the tick, because a round begins only when the queue is empty. */
   readonly #revisits: Partition[] = [];
@@ -48,9 +51,10 @@ export class Retention {
   /** This round is one of those. */
   #seesOpen = false;
 
-  constructor(lanes: readonly Lane[], log: Logger, keeper: RecordKeeper) {
+  constructor(lanes: readonly Lane[], log: Logger, keeper: RecordKeeper, onSizeLimit: OnSizeLimit) {
     this.#lanes = lanes;
     this.#keeper = keeper;
+    this.#onSizeLimit = onSizeLimit;
     this.#log = log;
     for (const lane of lanes)
       for (const group of lane.groups)
@@ -113,7 +117,9 @@ export class Retention {
   #cut(partition: Partition, start: Offset, nowMs: number): void {
     const ageLimit = { timeMs: partition.settings.retention.timeMs, bytes: 0, records: 0 };
     this.truncate(partition, Math.min(start, startOf(partition, nowMs, this.#seesOpen, ageLimit)));
-    if (start > partition.logStart) this.truncate(partition, this.#keeper.allowedStart(partition, start));
+    const from = partition.logStart;
+    if (start > from) this.truncate(partition, this.#keeper.allowedStart(partition, start));
+    if (partition.logStart > from) this.#onSizeLimit(partition.key, from, partition.logStart);
   }
 
   /** Nobody finds records before `offset` any more: for good, when the open commit is durable. */

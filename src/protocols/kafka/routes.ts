@@ -27,6 +27,7 @@ import { versionsRoute } from './answers/versions.js';
 import type { Client } from './client.js';
 import type { KafkaConnection } from './connection.js';
 import { Coordinators } from './groups/coordinators.js';
+import { countSizeLimitDrops } from './groups/size-limit-drops.js';
 import { UnreadHeartbeats } from './groups/unread-heartbeats.js';
 import { Peers } from './peers.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
@@ -66,6 +67,7 @@ export class Routes {
     broker.openTransactions = () => this.#transactions.open();
     this.#coordinator.onForgetTenants = (isGone) => this.#transactions.forgetTenants(isGone);
     serveTransactionalOffsets(broker, this.#transactions, this.#coordinator);
+    countSizeLimitDrops(broker, this.#coordinator.byHome);
     serveCopyReads(context);
     serveGroupConfigs(context, this.#coordinator);
     context.shares.serveHomes(this.#coordinator);

@@ -36,8 +36,8 @@ export const DROP = {
 } as const;
 
 /* Slots of the row COUNT.protocolDrops. */
-export const KAFKA_DROP = { publisherDenied: 1514, notStored: 1515, storageFull: 1516 } as const;
-export const ROCKETMQ_DROP = { publisherDenied: 1517, storageFull: 1518 } as const;
+export const KAFKA_DROP = { publisherDenied: 1514, notStored: 1515, storageFull: 1516, sizeLimit: 1527 } as const;
+export const ROCKETMQ_DROP = { publisherDenied: 1517, storageFull: 1518, sizeLimit: 1528 } as const;
 export const AMQP_DROP = {
   publisherDenied: 1519,
   notStored: 1520,
@@ -50,7 +50,7 @@ export const AMQP_DROP = {
 } as const;
 
 export type DropName = keyof typeof DROP;
-export type AnyDropName = DropName | keyof typeof AMQP_DROP;
+export type AnyDropName = DropName | keyof typeof KAFKA_DROP | keyof typeof AMQP_DROP;
 
 export const PROTOCOL_DROPS: Readonly<Record<ProtocolName, Readonly<Partial<Record<AnyDropName, number>>>>> = {
   mqtt: DROP,
@@ -93,6 +93,13 @@ export const DROP_REASONS: Readonly<Record<AnyDropName, DropReason>> = {
     sentence:
       'it left its stream before it was delivered: by a limit of age, a deletion or compaction, or by a size limit when it could not be kept',
     settings: ['mqtt.kept_bytes_max', 'mqtt.kept_tenant_bytes_max'],
+  },
+  sizeLimit: {
+    reason: 'size-limit',
+    of: 'delivery',
+    sentence:
+      'a size limit of its stream deleted it before a consumer group had committed it; `robust-ctl stream describe` shows the limits',
+    settings: [],
   },
   congested: {
     reason: 'congested',

@@ -1,5 +1,6 @@
 import { pack, unpack } from 'msgpackr';
-import type { GroupLog, StateTable } from '../../../journal/ports.js';
+import type { GroupLog, StateTable, StreamId } from '../../../journal/ports.js';
+import { streamIdOf } from '../streams/topic-id.js';
 
 /*
   How far groups are, durable with the commit of the turn:
@@ -34,6 +35,8 @@ export class GroupOffsets {
   readonly #table: StateTable;
   /** Built from the table when it is first needed. */
   #index: OffsetIndex | null = null;
+  /** The reverse of `#index`, and built with it: the consumer groups that have an offset in each stream, with the topic id. */
+  readonly #readers = new Map<StreamId, Map<string, string>>();
 
   constructor(home: GroupLog) {
     this.#table = home.table(OFFSET_TABLE);
@@ -41,7 +44,7 @@ export class GroupOffsets {
 
   commit(group: string, topicId: string, partition: number, { offset, leaderEpoch, metadata }: GroupOffset, nowMs: number): void {
     const key = keyOf(group, topicId, partition);
-    if (this.#index !== null) addTo(this.#index, group, topicId, partition);
+    if (this.#index !== null) this.#addTo(this.#index, group, topicId, partition);
     this.#table.put(key, pack([offset, leaderEpoch, metadata, nowMs] satisfies Row));
   }
 
@@ -72,6 +75,12 @@ export class GroupOffsets {
     return [...(this.#indexed().get(group)?.get(topicId) ?? [])];
   }
 
+  /** The consumer groups that have an offset in the stream. */
+  readersOf(stream: StreamId): Iterable<readonly [group: string, topicId: string]> {
+    this.#indexed();
+    return this.#readers.get(stream) ?? [];
+  }
+
   /** Of all groups. */
   get size(): number {
     return this.#table.size;
@@ -87,7 +96,13 @@ export class GroupOffsets {
     const topics = index.get(group);
     const partitions = topics?.get(topicId);
     if (topics === undefined || partitions === undefined || !partitions.delete(partition)) return;
-    if (partitions.size === 0) topics.delete(topicId);
+    if (partitions.size === 0) {
+      topics.delete(topicId);
+      const stream = streamIdOf(topicId);
+      const readers = this.#readers.get(stream);
+      readers?.delete(group);
+      if (readers?.size === 0) this.#readers.delete(stream);
+    }
     if (topics.size === 0) index.delete(group);
     this.#table.delete(keyOf(group, topicId, partition));
   }
@@ -107,9 +122,19 @@ export class GroupOffsets {
   #indexed(): OffsetIndex {
     if (this.#index !== null) return this.#index;
     const index: OffsetIndex = new Map();
-    for (const [key] of this.#table.entries()) addTo(index, ...partsOf(key));
+    for (const [key] of this.#table.entries()) this.#addTo(index, ...partsOf(key));
     this.#index = index;
     return index;
+  }
+
+  #addTo(index: OffsetIndex, group: string, topicId: string, partition: number): void {
+    const topics = index.get(group) ?? new Map<string, Set<number>>();
+    if (!topics.has(topicId)) {
+      const stream = streamIdOf(topicId);
+      this.#readers.set(stream, (this.#readers.get(stream) ?? new Map<string, string>()).set(group, topicId));
+    }
+    topics.set(topicId, (topics.get(topicId) ?? new Set<number>()).add(partition));
+    index.set(group, topics);
   }
 }
 
@@ -124,12 +149,6 @@ export function movedOffsetRow(
   const [offset, leaderEpoch, metadata] = unpack(stored) as Row;
   const moved = move(topicId, partition, offset);
   return moved && { key: keyOf(group, moved[0], partition), value: pack([moved[1], leaderEpoch, metadata, nowMs] satisfies Row) };
-}
-
-function addTo(index: OffsetIndex, group: string, topicId: string, partition: number): void {
-  const topics = index.get(group) ?? new Map<string, Set<number>>();
-  topics.set(topicId, (topics.get(topicId) ?? new Set<number>()).add(partition));
-  index.set(group, topics);
 }
 
 /** The key is read from its end, because the name of a tenant's group contains the separator too. */

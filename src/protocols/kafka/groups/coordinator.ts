@@ -87,7 +87,7 @@ export class Coordinator implements GroupRole {
   }
 
   view(id: string): GroupView {
-    if (this.#isGuest(id) && (this.find(id)?.members.size ?? 0) === 0) return this.#context.guestGroups?.view(id) ?? EMPTY_GROUP;
+    if (this.isGuest(id) && (this.find(id)?.members.size ?? 0) === 0) return this.#context.guestGroups?.view(id) ?? EMPTY_GROUP;
     const classic = this.groups.get(id);
     if (classic !== undefined) return viewOfClassic(classic);
     const group = this.consumers.get(id);
@@ -106,7 +106,7 @@ export class Coordinator implements GroupRole {
 
   /** Whether the group exists, if only by its offsets. */
   has(id: string): boolean {
-    return this.find(id) !== undefined || this.offsets.has(id) || this.transactions.has(id) || this.#isGuest(id);
+    return this.find(id) !== undefined || this.offsets.has(id) || this.transactions.has(id) || this.isGuest(id);
   }
 
   forget(id: string): boolean {
@@ -161,7 +161,7 @@ export class Coordinator implements GroupRole {
     if (known !== undefined) return known;
     const isLeased = (topicId: string): boolean =>
       offsets.partitionsOf(id, topicId).every((partition) => offsets.find(id, topicId, partition)?.metadata.startsWith('lease:'));
-    if (this.find(id) !== undefined || this.transactions.has(id) || this.#isGuest(id) || !offsets.topicsOf(id).every(isLeased))
+    if (this.find(id) !== undefined || this.transactions.has(id) || this.isGuest(id) || !offsets.topicsOf(id).every(isLeased))
       return 'other-type';
     return this.hasRoomFor(id) ? shares.create(id) : 'no-room';
   }
@@ -231,18 +231,19 @@ export class Coordinator implements GroupRole {
     this.#expireAtMs = nowMs + Math.min(EXPIRY_EVERY_MS, retentionMs / 10);
     if (nowMs >= this.#startedMs + Math.min(RETURN_MS, retentionMs)) {
       const isInUse = (id: string): boolean =>
-        (this.find(id)?.members.size ?? 0) > 0 || this.#isGuest(id) || this.shares.get(id) !== undefined;
+        (this.find(id)?.members.size ?? 0) > 0 || this.isGuest(id) || this.shares.get(id) !== undefined;
       this.offsets.expire(epochMs, retentionMs, isInUse);
       this.shares.forgetDeletedTopics();
       this.transactions.expire(epochMs - Math.max(retentionMs, STAGED_MS_MIN));
     }
     for (const id of this.ids()) {
       const isIdle = this.groups.get(id)?.isIdle ?? consumers.get(id)?.members.size === 0;
-      if (isIdle && !this.offsets.has(id) && !this.transactions.has(id) && !this.#isGuest(id)) this.forget(id);
+      if (isIdle && !this.offsets.has(id) && !this.transactions.has(id) && !this.isGuest(id)) this.forget(id);
     }
   }
 
-  #isGuest(id: string): boolean {
+  /** Whether the consumer group is one of RocketMQ. */
+  isGuest(id: string): boolean {
     return this.#context.guestGroups?.has(this.#home, id) === true;
   }
 

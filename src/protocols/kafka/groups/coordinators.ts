@@ -20,8 +20,8 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
   readonly patterns: TopicPatterns;
   readonly offsets: OffsetsOfShard;
   readonly groupsMax: number;
+  readonly byHome: ReadonlyMap<GroupId, Coordinator>;
   readonly #context: ShardContext;
-  readonly #byHome: ReadonlyMap<GroupId, Coordinator>;
   /** The last count of the groups, plus those that were admitted since. They are counted again when it reaches the limit. */
   #groupsAtMost = Number.POSITIVE_INFINITY;
   #recountAtMs = 0;
@@ -33,7 +33,7 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
     this.patterns = new TopicPatterns(topics);
     this.groupsMax = groupsMax;
     const byHome = leadership.add((log) => new Coordinator(context, log, topics, () => this.#admitGroup()), 'on-disk');
-    this.#byHome = byHome;
+    this.byHome = byHome;
     this.offsets = {
       isHere: (id) => byHome.has(homeOf(journal, id)),
       commit: (id, ...offset) => this.of(id).offsets.commit(id, ...offset),
@@ -48,19 +48,19 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
 
   /** Some groups may have members from before the start, whose sessions end whether a client comes or not. */
   get hasGroups(): boolean {
-    for (const { hasGroups } of this.#byHome.values()) if (hasGroups) return true;
+    for (const { hasGroups } of this.byHome.values()) if (hasGroups) return true;
     return false;
   }
 
   /** The group's coordinator of this moment. Do not keep it beyond the turn, because its lead may end. */
   of(id: string): Coordinator {
-    const coordinator = this.#byHome.get(homeOf(this.#context.journal, id));
+    const coordinator = this.byHome.get(homeOf(this.#context.journal, id));
     assert(coordinator !== undefined, 'a request about a group goes to the leader of its home');
     return coordinator;
   }
 
   ids(): Set<string> {
-    return new Set([...this.#byHome.values()].flatMap((coordinator) => [...coordinator.ids()]));
+    return new Set([...this.byHome.values()].flatMap((coordinator) => [...coordinator.ids()]));
   }
 
   has(id: string): boolean {
@@ -78,7 +78,7 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
 
   /** The groups that have settings. They need not exist. */
   configuredIds(): string[] {
-    return [...this.#byHome.values()].flatMap(({ shareConfigs }) => shareConfigs.keys());
+    return [...this.byHome.values()].flatMap(({ shareConfigs }) => shareConfigs.keys());
   }
 
   forget(id: string): boolean {
@@ -86,7 +86,7 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
   }
 
   forgetTenants(isGone: (tenant: string) => boolean): void {
-    for (const coordinator of this.#byHome.values()) coordinator.forgetTenants(isGone);
+    for (const coordinator of this.byHome.values()) coordinator.forgetTenants(isGone);
     this.onForgetTenants(isGone);
   }
 
@@ -104,7 +104,7 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
   }
 
   onTick(): void {
-    for (const coordinator of this.#byHome.values()) coordinator.onTick();
+    for (const coordinator of this.byHome.values()) coordinator.onTick();
     this.patterns.onTick(this.#context.clock.monotonicMs());
   }
 
