@@ -12,15 +12,20 @@ import { eventually } from '../resilience/deadline.js';
 
 const ARCHIVES = fileURLToPath(new URL('../../../test/durability/formats/', import.meta.url));
 const NAMES = process.env.CLUSTER_FAULTS === 'full' ? readdirSync(ARCHIVES).filter((name) => name.endsWith('.gz')) : ['format-1.gz'];
+/** The sessions in the archives are anonymous, and the newer archives have had a user. */
+const ANONYMOUS = 'auth.anonymous=true';
 const READER = { clientId: 'reader', clean: false, properties: { sessionExpiryInterval: 3600 } };
 
 for (const name of NAMES)
   test(`old data: a directory grows to three nodes, and outlives its first node (${name})`, {
     timeout: 5 * DEADLINE_MS,
   }, async (context) => {
-    const first = await ClusterNode.prepareAlone(context, 'n1', 'runtime.shards=3');
+    const first = await ClusterNode.prepareAlone(context, 'n1', 'runtime.shards=3', ANONYMOUS);
     unpackData(readFileSync(join(ARCHIVES, name)), first.dataPath);
-    const [second, third] = [await ClusterNode.prepareAlone(context, 'n2'), await ClusterNode.prepareAlone(context, 'n3')];
+    const [second, third] = [
+      await ClusterNode.prepareAlone(context, 'n2', ANONYMOUS),
+      await ClusterNode.prepareAlone(context, 'n3', ANONYMOUS),
+    ];
     const clock = clockOf(name);
     await Promise.all([first, second, third].map((node) => node.start(clock)));
     const reader = await first.connect(READER);

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
+import { RawClient } from '../clients/raw-client.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
@@ -45,6 +46,12 @@ async function expectWhole(context: TestContext, archive: string, format: number
   const broker = new BrokerProcess({ dataPath, environment, settings: [...WITH_AMQP, ...WITH_ROCKETMQ, ...WITH_KAFKA] });
   context.after(() => broker.dispose());
   await broker.start();
+  if (format >= 22) {
+    await assert.rejects(RawClient.connect(context, broker.url), /CONNACK says 134/, 'anonymous access has ended');
+    await broker.stop();
+    broker.set('auth.anonymous=true');
+    await broker.start();
+  }
   await expectContent(broker.url);
   if (format >= 5) await expectAccounts(dataPath, format);
   if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
@@ -56,7 +63,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
   assert.deepEqual(broker.alarms(), []);
   const shape = JSON.parse(readFileSync(join(journal, 'shape.json'), 'utf8'));
   if (shape.member === undefined) assert.ok(shape.groupLanes > 1, 'the one lane was split');
-  assert.equal(shape.format, 21, 'older versions keep their hands off');
+  assert.equal(shape.format, 22, 'older versions keep their hands off');
 }
 
 for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
@@ -73,10 +80,11 @@ test('formats: an archive of this version can be made, and opens', async (contex
     '--kafka',
     '--fleet',
     '--kept',
+    '--closed',
     MAIN,
     archive,
   ]);
-  await expectWhole(context, archive, 21);
+  await expectWhole(context, archive, 22);
 });
 
 test('formats: a migration that finds the disk full says so, and works when there is room', { skip: NEEDS_ROOT }, async (context) => {

@@ -85,5 +85,5 @@ test('formats: evicted records of format 11 are read from their store', { skip }
   await broker.start();
   assert.deepEqual(await fetchAll(broker), numbersBelow(COUNT));
   await expectNumbers('the session', (await listen(context, broker, 'sleeper'))[1], COUNT);
-  assert.equal(JSON.parse(readFileSync(join(broker.dataPath, 'journal', 'shape.json'), 'utf8')).format, 21);
+  assert.equal(JSON.parse(readFileSync(join(broker.dataPath, 'journal', 'shape.json'), 'utf8')).format, 22);
 });

@@ -4,7 +4,8 @@ import { createTopic } from '../../protocols/kafka/batches.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
 import { batchOf, fetchOf, produceOf } from '../../protocols/kafka/requests.js';
 
-/* What the archives have since format 18: a Kafka topic with three blocks of partitions, and one record in each partition. */
+/* What the archives have since format 18: a Kafka topic with three blocks of partitions, and one record in each partition.
+   Since format 22 they also have an empty topic that is wide, which the homes note. */
 
 export const TOPIC = 'payments';
 const PARTITIONS = 20;
@@ -12,6 +13,7 @@ const PARTITIONS = 20;
 export async function fillKafka(port: number): Promise<void> {
   const client = await KafkaClient.connect(port);
   try {
+    await createTopic(client, 'wide', 264);
     await createTopic(client, TOPIC, PARTITIONS);
     for (let partition = 0; partition < PARTITIONS; partition += 1) {
       const { responses } = await client.ask(PRODUCE, 9, produceOf(TOPIC, partition, batchOf(`<payment ${partition}>`)));

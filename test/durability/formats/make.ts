@@ -17,12 +17,13 @@ import { fillRocketMq } from './rocketmq-content.js';
 /*
   Makes the archive of a format: what a version has on the disk when it is killed.
 
-    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] [--kafka] [--fleet] [--kept] OTHER/dist/src/main.js format-N.gz
+    node dist/test/durability/formats/make.js [--member] [--amqp] [--rocketmq] [--connectors] [--kafka] [--fleet] [--kept] [--closed] OTHER/dist/src/main.js format-N.gz
 
   With --member the node is a member of a cluster. It is the last member, so that the archive opens without other nodes.
   With --amqp it also gets queues, which needs version 0.6 or later. With --rocketmq it gets consumer groups and held messages (0.7).
   With --connectors it gets a sink, a rule, a schema and a secret (0.9). With --kafka it gets a topic with blocks of partitions (0.11).
   With --fleet it gets sleeping sessions, and with --kept a kept record and a stream with a priority (0.11).
+  With --closed it has had a user, so that anonymous access has ended (0.12).
 */
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -33,6 +34,7 @@ const { values, positionals } = parseArgs({
     connectors: { type: 'boolean', default: false },
     kafka: { type: 'boolean', default: false },
     kept: { type: 'boolean', default: false },
+    closed: { type: 'boolean', default: false },
     fleet: { type: 'boolean', default: false },
   },
 });
@@ -79,6 +81,10 @@ try {
   if (values.fleet) await fillFleet(`mqtt://127.0.0.1:${node.port}`);
   if (values.kept) await fillKept(`mqtt://127.0.0.1:${node.port}`, dataPath);
   await fillAccounts(dataPath);
+  if (values.closed) {
+    await ctlAt(dataPath, 'user', 'add', 'former', '--no-password');
+    await ctlAt(dataPath, 'user', 'delete', 'former', '--yes');
+  }
 } finally {
   await node.end('SIGKILL');
 }
