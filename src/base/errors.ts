@@ -227,7 +227,7 @@ export const ERROR_TABLE = {
     title: 'messages cannot be received',
     cause:
       '`robust-ctl mqtt subscribe` or `robust-ctl demo` did not reach the broker, or was refused. The message includes the MQTT 5 reason code.',
-    cure: 'Check the address, the credentials and the access rules (`robust-ctl acl list`)',
+    cure: 'Check the address, the credentials (--user) and the access rules (`robust-ctl acl list`)',
   },
   'RMQ-1040': {
     title: 'not allowed',

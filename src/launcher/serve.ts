@@ -18,6 +18,7 @@ import type { RunningNode, SendDatagram, StartNode } from './ports.js';
 import { makeDataFoldersPrivate } from './private-folders.js';
 import { SECRET_LOOK_MS, SecretWatch } from './secret-watch.js';
 import type { ReloadReport, ShownChange, StatusReport } from './status-page.js';
+import { listenerRows } from './status-page.js';
 import { SystemdNotifier } from './systemd-notifier.js';
 
 /** A drain that takes longer is cut off: the supervisor above us would do the same, less politely. */
@@ -325,9 +326,7 @@ export class ServerProcess {
       uptimeMs: Math.round(process.uptime() * 1000),
       dataPath: settings.data_path,
       configFiles: files,
-      listeners: (node?.listeners ?? []).map(({ name, secondPortOf, url, host, port }) => {
-        return { name, url, host, port, needsLogin: node?.takesAnonymous?.(secondPortOf ?? name) !== true };
-      }),
+      listeners: node === null ? [] : listenerRows(node, settings),
       shards: node?.shardCount ?? 0,
       connections: node?.connections() ?? 0,
       transport: node?.transportKind ?? 'none yet',

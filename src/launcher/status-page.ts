@@ -1,6 +1,9 @@
 import Table from 'cli-table3';
 import * as z from 'zod';
+import { chainOf, takesAnonymous } from '../settings/auth-chain.js';
+import type { Settings } from '../settings/schema.js';
 import { bridgeLines } from './bridge-lines.js';
+import type { RunningNode } from './ports.js';
 
 /** A setting that changed, as people may see it. */
 export interface ShownChange {
@@ -31,6 +34,8 @@ export interface StatusReport {
     readonly host: string;
     readonly port: number;
     readonly needsLogin?: boolean | undefined;
+    /** A new user could log in here, and creating it would end anonymous access on no listener. */
+    readonly takesTemporaryUser?: boolean | undefined;
   }[];
   readonly shards: number;
   readonly connections: number;
@@ -48,6 +53,16 @@ export interface StatusReport {
   readonly node: unknown;
 }
 
+export function listenerRows(node: RunningNode, { auth, security }: Settings): StatusReport['listeners'] {
+  const isOpen = (listener: string): boolean => node.takesAnonymous?.(listener) === true;
+  const names = node.listeners.map(({ name, secondPortOf }) => secondPortOf ?? name);
+  const wouldUserClose = names.some((listener) => isOpen(listener) && !takesAnonymous(auth, security.profile, listener, true));
+  return node.listeners.map(({ name, url, host, port }, at) => {
+    const takesTemporaryUser = !wouldUserClose && chainOf(auth, names[at]).includes('users');
+    return { name, url, host, port, needsLogin: !isOpen(names[at]), takesTemporaryUser };
+  });
+}
+
 export const STATUS_REPORT: z.ZodType<StatusReport> = z.object({
   state: z.enum(['starting', 'ready', 'stopping']),
   pid: z.int(),
@@ -57,7 +72,16 @@ export const STATUS_REPORT: z.ZodType<StatusReport> = z.object({
   uptimeMs: z.number(),
   dataPath: z.string(),
   configFiles: z.array(z.string()),
-  listeners: z.array(z.object({ name: z.string(), url: z.string(), host: z.string(), port: z.int(), needsLogin: z.boolean().optional() })),
+  listeners: z.array(
+    z.object({
+      name: z.string(),
+      url: z.string(),
+      host: z.string(),
+      port: z.int(),
+      needsLogin: z.boolean().optional(),
+      takesTemporaryUser: z.boolean().optional(),
+    }),
+  ),
   shards: z.int(),
   connections: z.int(),
   transport: z.string(),

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import mqtt from 'mqtt';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
-import { read, said } from '../clients/run-ctl.js';
+import { read, run, said } from '../clients/run-ctl.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { freePort } from '../harness/free-port.js';
 import { AmqpUser } from '../protocols/amqp/access/amqp-user.js';
@@ -118,6 +118,8 @@ test('anonymous access: it ends on every listener with the first user of any ten
   await Promise.all([...ends, consumer.closed]);
   await connectMqtt(context, broker.url, { username: 'plant@alice', password: PASSWORD });
   await assert.rejects(connectMqtt(context, broker.url, { username: 'unchecked', password: 'x' }), /Bad User Name/);
+  assert.match((await run(broker, 'mqtt', 'subscribe', '#', '--qos', '1')).err, /auth\.anonymous = true/);
+  await assert.rejects(ATTEMPTS['rocketmq.broker'](context, portOf('rocketmq.broker')), /auth\.anonymous = true/);
   await eventually('the log names the setting', async () => broker.log.some(({ msg }) => msg.includes('auth.anonymous = true')));
 
   await said(broker, 'user', 'delete', 'alice', '--tenant', 'plant', '--yes');
@@ -222,4 +224,15 @@ test('anonymous access: the demo logs in by itself after the first user and rule
     (await read(broker, 'user', 'list')).items.map((user: { name: string }) => user.name),
     ['alice'],
   );
+});
+
+test('anonymous access: the demo creates no user that would end it on another listener', async (context) => {
+  const closing = (name: string): string => `auth.listeners=${JSON.stringify([{ name, anonymous: false }])}`;
+  const { broker, openListeners } = await openBroker(context, closing('mqtt.ws'));
+  await said(broker, 'demo');
+  await broker.stop();
+  broker.set(closing('kafka.tcp'));
+  await broker.start();
+  assert.match((await run(broker, 'demo')).err, /^RMQ-1039 .*Pass --user/s);
+  assert.deepEqual(await openListeners(['mqtt.tcp', 'mqtt.ws', 'kafka.tcp']), ['mqtt.tcp', 'mqtt.ws']);
 });

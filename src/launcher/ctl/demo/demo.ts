@@ -36,6 +36,9 @@ interface Step {
   readonly text: string;
 }
 
+/** The listeners that the demo uses beside the first plain one of MQTT. */
+const OTHER_LISTENERS = ['kafka.tcp', 'amqp.tcp', 'rocketmq.broker'];
+
 export const DEMO_VERB: Verb = verb<DemoFlags>({
   verb: 'demo',
   summary: 'Send messages between MQTT, Kafka, AMQP and RocketMQ, and show each step',
@@ -52,25 +55,34 @@ export const DEMO_VERB: Verb = verb<DemoFlags>({
   faultOf: (_args, { user, passwordFile }) =>
     (user === undefined) === (passwordFile === undefined) ? null : '--user and --password-file must be used together',
   run: async (call, _args, { user, passwordFile }) => {
-    const { listeners } = await call.node.status();
+    const { listeners, nodeId } = await call.node.status();
+    const mqtt = listeners.find(({ url }) => url.startsWith('mqtt://'));
+    const used = listeners.filter((listener) => listener === mqtt || OTHER_LISTENERS.includes(listener.name));
     const runAs = (login: Login): Promise<void> => runDemo(call, listeners, login);
     if (user !== undefined && passwordFile !== undefined) await runAs({ userName: user, password: firstLine(passwordFile) });
-    else if (listeners.some(({ needsLogin }) => needsLogin)) await withTemporaryUser(call, runAs);
-    else await runAs(null);
+    else if (used.every(({ needsLogin }) => needsLogin !== true)) await runAs(null);
+    else if (used.every(({ takesTemporaryUser }) => takesTemporaryUser)) await withTemporaryUser(call, `robust-ctl-demo-${nodeId}`, runAs);
+    else
+      throw new BrokerError('RMQ-1039', '(clients must log in, and these settings allow no temporary user)', {
+        cure: 'Pass --user and --password-file',
+      });
     return EXIT.ok;
   },
 });
 
 type Login = { readonly userName: string; readonly password: string } | null;
 
-/** Access to the control socket gives the right to create users. RocketMQ's clients need the password as a secret key. */
-async function withTemporaryUser({ node }: RunCall, run: (login: Login) => Promise<void>): Promise<void> {
-  const user = { tenant: DEFAULT_TENANT, name: `robust-ctl-demo-${randomBytes(4).toString('hex')}` };
+/**
+ * Access to the control socket gives the right to create users. RocketMQ's clients need the password as a secret key. If the command is
+ * killed, the user stays with a password that is stored nowhere else, and the next run replaces and deletes it.
+ */
+async function withTemporaryUser({ node }: RunCall, name: string, run: (login: Login) => Promise<void>): Promise<void> {
+  const user = { tenant: DEFAULT_TENANT, name };
   const password = randomBytes(24).toString('hex');
   const fields = { password, passwordHash: null, hasSecretKey: true, isSuperuser: true, comment: 'Temporary user of robust-ctl demo' };
-  await node.put(USER_PUT, { ...user, ...fields, when: 'create', expected: null });
+  await node.put(USER_PUT, { ...user, ...fields, when: 'any', expected: null });
   try {
-    await run({ userName: user.name, password });
+    await run({ userName: name, password });
   } finally {
     await node.put(USER_DELETE, { ...user, expected: null });
   }

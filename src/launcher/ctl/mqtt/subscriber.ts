@@ -3,6 +3,7 @@ import { connect as connectTls } from 'node:tls';
 import mqttPacket from 'mqtt-packet';
 import { authorityOf } from '../../../base/authority.js';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
+import { printable } from '../columns.js';
 
 /* A client of MQTT 5.0 that only subscribes. It acknowledges what it has shown, and ends when it is told to or the broker ends it. */
 
@@ -77,7 +78,10 @@ async function converse(socket: Socket, options: SubscriberOptions, onConnected:
     for (const packet of packets.splice(0)) {
       switch (packet.cmd) {
         case 'connack':
-          if (packet.reasonCode !== 0) throw failed(options, `refused with 0x${(packet.reasonCode ?? 0).toString(16)}`, undefined);
+          if (packet.reasonCode !== 0) {
+            const reason = packet.properties?.reasonString === undefined ? '' : ` (${printable(packet.properties.reasonString)})`;
+            throw failed(options, `refused with 0x${(packet.reasonCode ?? 0).toString(16)}${reason}`, undefined);
+          }
           onConnected();
           say({ cmd: 'subscribe', messageId: 1, subscriptions: filters.map((topic) => ({ topic, qos })) });
           break;

@@ -119,7 +119,7 @@ function notAdmitted({ refusal, isTemporary }: LoginRefusal): Refusal {
 
 function refusalOf(accessKey: string, refused: LoginRefusal): Refusal {
   if (refused.isTemporary === true) return notAdmitted(refused);
-  if (accessKey === '') return new Refusal('unauthenticated', 'this broker needs an access key and a secret key');
+  if (accessKey === '') return new Refusal('unauthenticated', `this broker needs an access key and a secret key (${refused.refusal})`);
   return new Refusal(
     'unauthenticated',
     `the login failed: ${refused.refusal}; RocketMQ clients need a user that was added with --secret-key`,
