@@ -8,7 +8,7 @@ import type { RunningNode } from '../../src/runtime/main/node.js';
 import { verifyAudit } from '../../src/telemetry/audit/audit-log.js';
 import { RawClient } from '../clients/raw-client.js';
 import { eventually } from '../resilience/deadline.js';
-import { DEADLINE_MS, settingsFor, TRANSPORTS, withNode } from '../runtime/running-node.js';
+import { DEADLINE_MS, keepingAnonymous, settingsFor, TRANSPORTS, withNode } from '../runtime/running-node.js';
 import { withSharedNode } from '../runtime/shared-node.js';
 import { CLIENT_ID } from './acl/rules.js';
 import { Operator } from './operator.js';
@@ -59,7 +59,7 @@ for (const transport of TRANSPORTS)
   });
 
 test('access: a session that was opened without a name ends for a user with its client id, and then nobody without the name gets it', async (context) => {
-  await withNode(settingsFor(TRANSPORTS[0], 3), async (node, log) => {
+  await withNode(keepingAnonymous(settingsFor(TRANSPORTS[0], 3)), async (node, log) => {
     const operator = new Operator(node);
     const url = plainUrl(node);
     const connect = (secret: string | null): Promise<MqttClient> =>
@@ -160,7 +160,7 @@ test('access: a client that connects too often on all shards together is banned 
 });
 
 test('access: refusals, changes and who made them are in the audit log, without secrets, in one chain', async (context) => {
-  const settings = settingsFor(TRANSPORTS[0], 3);
+  const settings = keepingAnonymous(settingsFor(TRANSPORTS[0], 3));
   await withNode(settings, async (node) => {
     const operator = new Operator(node);
     await operator.allow('one', 'a');

@@ -12,6 +12,7 @@ import { checksTenant } from '../../src/auth/sources/checks-tenant.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/protocols/kafka/messages/connection.js';
 import { METADATA } from '../../src/protocols/kafka/messages/topics.js';
 import { AUTH_SOURCE_SCHEMA } from '../../src/settings/auth-source-schema.js';
+import { admitAnonymous } from '../clients/tenant-client.js';
 import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { metadataOf } from '../protocols/kafka/requests.js';
@@ -93,8 +94,10 @@ async function assertValidIn(expected: readonly string[], credential: Credential
   const [mqttPort, kafkaPort] = ['mqtt', 'kafka'].map((protocol) => listenerOf(node, `${protocol}.${kind}`).port);
   // A tenant is usable once it has its stream; a user of its own shows when that is so.
   for (const tenant of TENANT_NAMES) {
-    if (settings.includes('auth.anonymous=true')) await eventually(tenant, () => probe(listenerOf(node, 'mqtt.tcp').port, tenant, {}));
-    else {
+    if (settings.includes('auth.anonymous=true')) {
+      await admitAnonymous(node, tenant);
+      await eventually(tenant, () => probe(listenerOf(node, 'mqtt.tcp').port, tenant, {}));
+    } else {
       await operator.ask(USER_PUT, { tenant, name: 'probe', password: 'probe' });
       await eventually(tenant, () => probe(listenerOf(node, 'mqtt.tcp').port, tenant, { username: 'probe', password: 'probe' }));
     }

@@ -8,6 +8,7 @@ import { eventually } from '../resilience/deadline.js';
 import { type EventClient, type HeardEvent, hear, WITH_EVENTS } from './event-client.js';
 import { connectClient, urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
+import { admitAnonymous } from './tenant-client.js';
 
 /* `GET /api/v1/events`, with real clients. */
 
@@ -142,6 +143,7 @@ test('events: a stream ends in order when the HTTP port is another', async (cont
 test('events: who may see one tenant hears nothing of another, and nothing at all once the token is gone', async (context) => {
   const broker = await sharedBroker(...WITH_EVENTS, 'node.id=events-3');
   await broker.query({ verb: 'ask', question: TENANTS.put.name, ask: { name: 'acme' } });
+  await admitAnonymous(broker, 'acme');
   const ask = { name: 'of-acme', role: 'viewer', tenant: 'acme' };
   const { token } = TOKEN_ADD.answers.parse(await broker.query({ verb: 'ask', question: TOKEN_ADD.name, ask }));
   const ofAcme = await hear(context, broker, 'topics=numbers,clients,audit&filter=%23', '', token);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../resilience/deadline.js';
 import { sharedBroker } from './shared-broker.js';
-import { connectOf, openTenant } from './tenant-client.js';
+import { admitAnonymous, connectOf, openTenant } from './tenant-client.js';
 
 /* Special characters in a tenant's name must not give access to another tenant. */
 
@@ -32,8 +32,10 @@ test('tenant names: an operator of the tenant a* sees nothing of acme, while a* 
   };
 
   const unrestricted = await tokenOf('unrestricted', null);
-  await openTenant(context, node, 'a*');
+  await ask('mqtt-tenant-put', { name: 'a*' });
+  await admitAnonymous(node, 'a*');
   const restricted = await tokenOf('restricted', 'a*');
+  context.after(() => ask('mqtt-tenant-clear', { name: 'a*' }));
   await openTenant(context, node, 'acme');
   for (const tenant of ['a*', 'acme']) {
     const client = await connectOf(context, node, tenant, { clientId: 'sensor', properties: { sessionExpiryInterval: 60 } });

@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { connectAsync } from 'mqtt';
+import { AMQP_USER_PUT, PERMISSION_PUT } from '../../src/admin/questions/amqp-access.js';
 import { NODE_SHOW } from '../../src/admin/questions/node.js';
+import type { Question } from '../../src/admin/questions/question.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { type Json, ManagementClient, WITH_MANAGEMENT } from '../admin/amqp/management-client.js';
 import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
@@ -10,7 +12,7 @@ import { closeQuietly, confirmChannel, connectTo } from '../protocols/amqp/conne
 import { eventually } from '../resilience/deadline.js';
 
 // Two shards: they make two lanes, and three nodes share one machine.
-const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', ...WITH_MANAGEMENT];
+const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'auth.anonymous=true', ...WITH_MANAGEMENT];
 
 async function addressOf({ dataPath }: ClusterNode, listener: string): Promise<string> {
   const { listeners } = await new NodeClient(dataPath).put(NODE_SHOW, {});
@@ -20,8 +22,13 @@ async function addressOf({ dataPath }: ClusterNode, listener: string): Promise<s
 test('cluster: the management API of one node shows and changes the queues and connections of all', async (context) => {
   const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => ClusterNode.startAlone(context, name, ...SETTINGS)));
   for (const node of nodes.slice(1)) await node.join(nodes[0]);
+  const operator = new NodeClient(nodes[0].dataPath);
+  const put = <A extends object, R extends object>(question: Question<A, R>, ask: Partial<A>) =>
+    operator.put(question, question.asks.parse(ask) as A);
+  await put(AMQP_USER_PUT, { name: 'root', password: 'a long secret', tags: ['administrator'] });
+  await put(PERMISSION_PUT, { vhost: '/', user: 'root', configure: '.*', write: '.*', read: '.*' });
   const apis = await Promise.all(
-    nodes.map(async (node) => new ManagementClient({ managementUrl: await addressOf(node, 'amqp.management') })),
+    nodes.map(async (node) => new ManagementClient({ managementUrl: await addressOf(node, 'amqp.management') }, 'root', 'a long secret')),
   );
   for (const api of apis) {
     const isWhole = async (): Promise<boolean> => {

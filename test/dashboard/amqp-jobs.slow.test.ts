@@ -11,7 +11,7 @@ import { Visitor } from './visitor.js';
 
 const MARKUP = '<img src=x onerror=globalThis.ran=1>';
 const IN_BROWSER = { skip: NO_BROWSER };
-const SETTINGS = ['node.id=amqp-jobs', 'http.enabled=true'];
+const SETTINGS = ['node.id=amqp-jobs', 'http.enabled=true', 'auth.anonymous=true'];
 
 async function visit(context: TestContext): Promise<AmqpBroker & { readonly visitor: Visitor }> {
   const broker = await amqpBroker(...SETTINGS);

@@ -18,7 +18,7 @@ test('restore: an erased broker gets its records, offsets and users back, and ca
   const [dataPath, store] = [join(top, 'data'), join(top, 'store')];
   mkdirSync(store);
   const remote = [`storage.remote.url=file://${store}`, 'storage.remote.checkpoint_interval=1s'];
-  const broker = new BrokerProcess({ dataPath, settings: [...TIERING, ...remote] });
+  const broker = new BrokerProcess({ dataPath, settings: [...TIERING, ...remote, 'auth.anonymous=true'] });
   context.after(() => broker.dispose().then(() => rmSync(top, { recursive: true, force: true })));
   const settings = [...remote, `data_path=${dataPath}`, 'runtime.shards=3'];
   const checkpointed = (): Promise<void> => untilCheckpointed(() => read(broker, 'storage', 'status'));

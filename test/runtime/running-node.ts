@@ -32,6 +32,11 @@ export function settingsFor(transport: 'native' | 'node', shards: number, engine
   };
 }
 
+/** Anonymous clients stay welcome after the first user. */
+export function keepingAnonymous(settings: Settings): Settings {
+  return { ...settings, auth: { ...settings.auth, anonymous: true } };
+}
+
 /** As `settingsFor`, and every port of MQTT and of operators is served that is by default. */
 export function settingsWithAllPorts(transport: 'native' | 'node', shards: number, engine: 'auto' | 'uws' | 'ws' = 'auto'): Settings {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-node-'));

@@ -6,12 +6,14 @@ import { TENANT_CLEAR, TENANTS } from '../../src/admin/questions/mqtt-rules.js';
 import { SESSION_DELETE, SESSION_SHOW } from '../../src/admin/questions/mqtt-sessions.js';
 import type { TenantQuotas } from '../../src/metadata/catalogue/resources.js';
 import type { RunningNode } from '../../src/runtime/main/node.js';
+import { admitAnonymous } from '../clients/tenant-client.js';
 import { eventually } from '../resilience/deadline.js';
 import { settingsFor, TRANSPORTS, withNode } from './running-node.js';
 import { withSharedNode } from './shared-node.js';
 
 async function putTenant(node: RunningNode, name: string, quotas: Partial<TenantQuotas> = {}): Promise<void> {
   await node.query({ verb: 'ask', question: TENANTS.put.name, ask: { name, quotas } });
+  await admitAnonymous(node, name);
 }
 
 async function enter(context: TestContext, node: RunningNode, options: mqtt.IClientOptions): Promise<mqtt.MqttClient> {

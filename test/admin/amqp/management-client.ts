@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { AMQP_USER_PUT, PERMISSION_PUT } from '../../../src/admin/questions/amqp-access.js';
 import type { RunningNode } from '../../../src/runtime/main/node.js';
+import { Operator } from '../../auth/operator.js';
 
 export const WITH_MANAGEMENT: readonly string[] = ['amqp.management.enabled=true', 'amqp.management.port=0'];
 
@@ -15,6 +17,14 @@ export interface Answer {
 export class ManagementClient {
   readonly url: string;
   readonly authorization: string;
+
+  /** Creates the administrator `root`, who may do everything in the vhost `/`. */
+  static async ofNewAdministrator(node: RunningNode): Promise<ManagementClient> {
+    const operator = new Operator(node);
+    await operator.ask(AMQP_USER_PUT, { name: 'root', password: 'a long secret', tags: ['administrator'] });
+    await operator.ask(PERMISSION_PUT, { vhost: '/', user: 'root', configure: '.*', write: '.*', read: '.*' });
+    return new ManagementClient(node, 'root', 'a long secret');
+  }
 
   constructor({ managementUrl }: Pick<RunningNode, 'managementUrl'>, user = 'guest', password = 'guest') {
     this.url = `${managementUrl}/api`;

@@ -58,9 +58,7 @@ test('management: requests without a login, of other origins and under foreign h
 });
 
 test('management: tags and permissions limit what a user sees and changes', async (context) => {
-  await admin.expect(201, 'PUT', '/users/root', { password: 'a long secret', tags: 'administrator' });
-  await admin.expect(201, 'PUT', '/permissions/%2F/root', ALL);
-  admin = new ManagementClient(broker.node, 'root', 'a long secret');
+  admin = await ManagementClient.ofNewAdministrator(broker.node);
   await admin.expect(201, 'PUT', '/vhosts/shop', {});
   const plain = await userWith('plain', '', 'shop');
   const clerk = await userWith('clerk', 'management', 'shop', { configure: '^own', write: '^$', read: '^own' });

@@ -11,8 +11,8 @@ let broker: AmqpBroker;
 let api: ManagementClient;
 
 before(async () => {
-  broker = await amqpBroker('node.id=management', ...WITH_MANAGEMENT);
-  api = new ManagementClient(broker.node);
+  broker = await amqpBroker('node.id=management', 'auth.anonymous=true', ...WITH_MANAGEMENT);
+  api = await ManagementClient.ofNewAdministrator(broker.node);
 });
 
 const namesOf = (rows: readonly Json[]): string[] => rows.map(({ name }) => name);
@@ -124,6 +124,7 @@ test('management: policies and operator policies apply to a queue, and invalid o
 
 test('management: lists beyond one page of the shard are filtered, sorted, paged and cut to columns, as KEDA and Flower ask', async () => {
   await api.expect(201, 'PUT', '/vhosts/many', {});
+  await api.call('PUT', '/permissions/many/root', { configure: '.*', write: '.*', read: '.*' });
   const names = Array.from({ length: 1100 }, (_, at) => `job-${String(at).padStart(4, '0')}`);
   for (let at = 0; at < names.length; at += 100)
     await Promise.all(names.slice(at, at + 100).map((name) => askOf(broker.node, AMQP_QUEUE_DECLARE, { tenant: 'many', name })));

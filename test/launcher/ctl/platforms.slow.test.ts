@@ -18,7 +18,13 @@ const PRELOAD = join(ROOT, 'test/launcher/ctl/imitated-platform.cjs');
 const RUN_MS_MAX = 60_000;
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-platforms-'));
 const broker = new BrokerProcess({
-  settings: [...WITH_HTTPS, ...certificateSettings('mqtt.tls'), 'mqtt.tls.port=0', `encryption.key=${'k'.repeat(32)}`],
+  settings: [
+    ...WITH_HTTPS,
+    ...certificateSettings('mqtt.tls'),
+    'mqtt.tls.port=0',
+    'auth.anonymous=true',
+    `encryption.key=${'k'.repeat(32)}`,
+  ],
 });
 
 before(() => broker.start());

@@ -66,7 +66,7 @@ test('kafka topics: more topics than one round holds are created, up to journal.
   const wanted = Array.from({ length: 601 }, (_, at) => newTopic(`many-${at}`));
   const client = await started(broker);
   assert.deepEqual(await createTopics(client, wanted), [...new Array(600).fill(ERROR.none), ERROR.policyViolation]);
-  assert.equal((await client.ask(METADATA, 12, metadataOf(null))).topics.length, 602);
+  assert.equal((await client.ask(METADATA, 12, metadataOf(null))).topics.length, 601, 'all but mqtt.retained');
 });
 
 test('robust-ctl: the verbs of streams act in the tenant that --tenant names', async (context) => {

@@ -15,9 +15,9 @@ export interface Stage {
   readonly port: number;
 }
 
-/** A broker with the users alice and bob, whose passwords are `secret`. */
+/** A broker with the users alice and bob, whose passwords are `secret`. It admits anonymous clients too, unless `more` says otherwise. */
 export async function withUsers(...more: readonly string[]): Promise<Stage> {
-  const node = await sharedNode(...KAFKA, ...more);
+  const node = await sharedNode(...KAFKA, 'auth.anonymous=true', ...more);
   const operator = new Operator(node);
   for (const name of ['alice', 'bob']) await operator.ask(USER_PUT, { name, password: 'secret' });
   return { node, operator, port: listenerOf(node, 'kafka.tcp').port };

@@ -76,7 +76,7 @@ export class Stage {
 
   static async open(context: TestContext): Promise<Stage> {
     if (shared === null) {
-      shared = new BrokerProcess({ settings: SETTINGS });
+      shared = new BrokerProcess({ settings: [...SETTINGS, 'auth.anonymous=true'] });
       await shared.start();
     }
     const kafka = await KafkaClient.connect(shared.portOf('kafka.tcp'));

@@ -39,8 +39,8 @@ test('administration: a new vhost does not take over the user whose mail address
 });
 
 test('administration: an import closes its new vhosts to anonymous clients, and names those that stay open', async (context) => {
-  const rig = await Rig.open(context);
-  await rig.addVhost('earlier');
+  const rig = await Rig.open(context, 'auth.anonymous=true');
+  await rig.ask(VHOST_PUT, { name: 'earlier', anonymous: 'allow' });
   const definitions = {
     users: [{ name: 'payer', password: PASSWORD, tags: [] }],
     vhosts: [{ name: 'earlier' }, { name: 'imported' }],

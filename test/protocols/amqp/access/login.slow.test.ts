@@ -56,12 +56,16 @@ test('amqp login: by default guest gets in with its password, and a name that no
   await assert.rejects(rig.as('guest', 'none', 'guest').standard(), /vhost none not found/);
 });
 
-test('amqp login: guest stays when users are added, and goes with anonymous clients or its setting', async (context) => {
-  await (await open(context)).addUser('first');
-  const enter = async (...settings: readonly string[]) => await (await open(context, ...settings)).as('guest', '/', 'guest').classic();
-  await enter();
+test('amqp login: guest goes with the first user, unless anonymous clients stay, and with its setting', async (context) => {
+  const enter = async (...settings: readonly string[]) => {
+    const rig = await open(context, ...settings);
+    await rig.addUser('first');
+    return await rig.as('guest', '/', 'guest').classic();
+  };
+  await assert.rejects(enter(), REFUSED);
+  await enter('auth.anonymous=true');
   await assert.rejects(enter('auth.anonymous=false'), REFUSED);
-  await assert.rejects(enter('amqp.guest=off'), REFUSED);
+  await assert.rejects(enter('auth.anonymous=true', 'amqp.guest=off'), REFUSED);
 });
 
 test('amqp login: guest comes in from another address only if the setting says so', async (context) => {
@@ -77,7 +81,9 @@ test('amqp login: guest comes in from another address only if the setting says s
     const [answer] = await once(socket, 'data');
     return (answer as Buffer).readUInt16BE(9) === 30; // connection.tune
   };
-  assert.deepEqual([await enter(), await enter('amqp.guest=anywhere')], [false, true]);
+  const isOpen = ['security.profile=open', 'auth.anonymous=true'];
+  assert.deepEqual([await enter(...isOpen), await enter(...isOpen, 'amqp.guest=anywhere')], [false, true]);
+  assert.equal(await enter('auth.anonymous=true', 'amqp.guest=anywhere'), false, 'the built-in guest is an anonymous client');
 });
 
 test("amqp login: RabbitMQ's password hashes log in over AMQP, MQTT and Kafka", async (context) => {

@@ -11,7 +11,7 @@ type Call = (method: string, path: string, body?: object) => Promise<readonly [s
 
 /** The tests of this file share a broker, and the built-in guest loses its rights in the last of them. */
 async function open(context: TestContext): Promise<{ readonly rig: Rig; readonly as: (user: string, password?: string) => Call }> {
-  const rig = await Rig.open(context, 'node.id=amqp-management-access');
+  const rig = await Rig.open(context, 'node.id=amqp-management-access', 'auth.anonymous=true');
   const as =
     (user: string, password = PASSWORD): Call =>
     async (method, path, body) => {
@@ -35,9 +35,10 @@ async function statusesOf(call: Call, requests: readonly (readonly [string, stri
 
 test('management access: users, vhosts, permissions and limits are created, read and deleted as in RabbitMQ', async (context) => {
   const { rig, as } = await open(context);
-  const guest = as('guest', 'guest');
-  assert.deepEqual(await guest('GET', '/whoami'), [200, { name: 'guest', tags: ['administrator'], is_internal_user: true }]);
-  const { ok: hash } = (await guest('GET', '/auth/hash_password/pw'))[1] as { readonly ok: string };
+  await rig.addUser('root', { '/': ALL }, { tags: ['administrator'] });
+  const root = as('root');
+  assert.deepEqual(await root('GET', '/whoami'), [200, { name: 'root', tags: ['administrator'], is_internal_user: true }]);
+  const { ok: hash } = (await root('GET', '/auth/hash_password/pw'))[1] as { readonly ok: string };
   const topic = { exchange: 'amq.topic', write: '^a', read: '^b' };
   const puts = [
     ['PUT', '/vhosts/%2Fprod', { description: 'live', tags: 'eu, a', default_queue_type: 'quorum' }],
@@ -47,9 +48,9 @@ test('management access: users, vhosts, permissions and limits are created, read
     ['PUT', '/vhost-limits/%2Fprod/max-queues', { value: 5 }],
     ['PUT', '/user-limits/ann/max-channels', { value: 7 }],
   ] as const;
-  assert.deepEqual(await statusesOf(guest, puts), [201, 201, 201, 201, 204, 204]);
+  assert.deepEqual(await statusesOf(root, puts), [201, 201, 201, 201, 204, 204]);
   await rig.as('ann', '/prod', 'pw').channel();
-  assert.deepEqual(await statusesOf(guest, puts), [204, 204, 204, 204, 204, 204]);
+  assert.deepEqual(await statusesOf(root, puts), [204, 204, 204, 204, 204, 204]);
 
   const who = { user: 'ann', vhost: '/prod' };
   const metadata = { description: 'live', tags: ['eu', 'a'], default_queue_type: 'quorum' };
@@ -70,7 +71,7 @@ test('management access: users, vhosts, permissions and limits are created, read
     '/user-limits/ann': [{ user: 'ann', value: { 'max-channels': 7 } }],
     '/users/without-permissions': [],
   };
-  for (const [path, body] of Object.entries(expected)) assert.deepEqual(await guest('GET', path), [200, body], path);
+  for (const [path, body] of Object.entries(expected)) assert.deepEqual(await root('GET', path), [200, body], path);
 
   const bad = [
     ['PUT', '/permissions/none/ann', ALL],
@@ -83,31 +84,32 @@ test('management access: users, vhosts, permissions and limits are created, read
     ['PUT', '/user-limits/ann/max-queues', { value: 1 }],
     ['DELETE', '/vhosts/%2F'],
   ] as const;
-  assert.deepEqual(await statusesOf(guest, bad), new Array(bad.length).fill(400));
+  assert.deepEqual(await statusesOf(root, bad), new Array(bad.length).fill(400));
   const deletes = ['/topic-permissions/%2Fprod/ann/amq.topic', '/permissions/%2Fprod/ann', '/users/ann', '/vhosts/%2Fprod'].map(
     (path) => ['DELETE', path] as const,
   );
-  assert.deepEqual(await statusesOf(guest, [...deletes, ...deletes]), [204, 204, 204, 204, 404, 404, 404, 404]);
+  assert.deepEqual(await statusesOf(root, [...deletes, ...deletes]), [204, 204, 204, 204, 404, 404, 404, 404]);
 });
 
 test('management access: exported users, vhosts and permissions are the same after an import', async (context) => {
   const { rig, as } = await open(context);
-  const guest = as('guest', 'guest');
-  await guest('PUT', '/vhosts/moved', { tags: ['x'] });
-  await guest('PUT', '/vhost-limits/moved/max-connections', { value: 9 });
-  await guest('PUT', '/users/argon', { password: PASSWORD, tags: 'monitoring', limits: { 'max-connections': 4 } });
-  await guest('PUT', '/permissions/moved/argon', { configure: '^a', write: '', read: '.*' });
-  await guest('PUT', '/topic-permissions/moved/argon', { exchange: 'amq.topic', write: '', read: '' });
-  const [, before] = await guest('GET', '/definitions');
+  await rig.addUser('root', { '/': ALL }, { tags: ['administrator'] });
+  const root = as('root');
+  await root('PUT', '/vhosts/moved', { tags: ['x'] });
+  await root('PUT', '/vhost-limits/moved/max-connections', { value: 9 });
+  await root('PUT', '/users/argon', { password: PASSWORD, tags: 'monitoring', limits: { 'max-connections': 4 } });
+  await root('PUT', '/permissions/moved/argon', { configure: '^a', write: '', read: '.*' });
+  await root('PUT', '/topic-permissions/moved/argon', { exchange: 'amq.topic', write: '', read: '' });
+  const [, before] = await root('GET', '/definitions');
   assert.deepEqual(
-    await statusesOf(guest, [
+    await statusesOf(root, [
       ['POST', '/users/bulk-delete', { users: ['argon', 'none'] }],
       ['DELETE', '/vhosts/moved'],
     ]),
     [204, 204],
   );
-  assert.deepEqual(await guest('POST', '/definitions', before as object), [204, null]);
-  assert.deepEqual((await guest('GET', '/definitions'))[1], before);
+  assert.deepEqual(await root('POST', '/definitions', before as object), [204, null]);
+  assert.deepEqual((await root('GET', '/definitions'))[1], before);
   await rig.as('argon', 'moved').classic();
 });
 
@@ -165,7 +167,7 @@ test('management access: an operator of one tenant can ask nothing about vhosts,
   assert.deepEqual(ask, { isConfined: true, tenant: 'default' });
 });
 
-test('management access: guest administers no protected broker, and does not come back once it is deleted', async (context) => {
+test('management access: guest manages no protected broker, and does not come back once it is deleted', async (context) => {
   const { rig, as } = await open(context);
   const [guest, admin] = [as('guest', 'guest'), as('boss')];
   await rig.addUser('boss', {}, { tags: ['administrator'] });

@@ -163,7 +163,7 @@ test('permissions: each pattern gives its right, and a change reaches a client t
 });
 
 test('permissions: topic permissions limit routing keys, with variables that are taken literally', async (context) => {
-  const rig = await Rig.open(context);
+  const rig = await Rig.open(context, 'auth.anonymous=true');
   await rig.addUser('a.b', { '/': ALL });
   const own = '^{vhost}?{username}\\.';
   await rig.ask(TOPIC_PERMISSION_PUT, { vhost: '/', user: 'a.b', exchange: 'amq.topic', write: `${own}|^{client_id}$`, read: own });
@@ -220,7 +220,7 @@ test('permissions: MQTT and Kafka are no way around them', async (context) => {
 });
 
 test('permissions: a tenant that has rules about topics is closed over AMQP until a rule or a permission opens it', async (context) => {
-  const rig = await Rig.open(context);
+  const rig = await Rig.open(context, 'auth.anonymous=true');
   await rig.addVhost('ruled');
   await rig.ask(USER_PUT, { tenant: 'ruled', name: 'ann', passwordHash: HASH });
   await rig.write('topics', 'devices/#', {}, 'ruled');
@@ -302,8 +302,8 @@ test('limits: connections, channels and queues are counted over all shards, also
 });
 
 test("limits: messages in queues use up the tenant's storage, and consuming them frees it", async (context) => {
-  const rig = await Rig.open(context);
-  await rig.addVhost('stored');
+  const rig = await Rig.open(context, 'auth.anonymous=true');
+  await rig.ask(VHOST_PUT, { name: 'stored', anonymous: 'allow' });
   await rig.ask(TENANTS.put, { name: 'stored', quotas: { ...NO_QUOTAS, storageBytes: 50_000 } });
   const channel = await rig.as('guest', 'stored', 'guest').channel();
   const isTaken = (bytes: number): Promise<boolean> =>
@@ -327,7 +327,7 @@ test('limits: a consumer that needs no acknowledgements keeps to the rate of del
   await consumer.consume('paced', () => (received += 1), { noAck: true });
   await eventually('the first messages have come', () => received > 0);
   for (let round = 0; round < 20; round += 1) assert.ok((await publisher.checkQueue('paced')).messageCount > count / 2);
-  await Rig.open(context);
+  await Rig.open(context, 'auth.anonymous=true');
   await eventually('all messages have come', () => received === count);
 });
 
@@ -335,7 +335,7 @@ const DEVICE = { configure: '', write: '^(amq\\.topic|granted)$', read: '^(amq\\
 const STREAM_QUEUE = { arguments: { 'x-queue-type': 'stream' } };
 
 test('permissions: over MQTT, the topic that names a stream needs a permission on the stream or a filter of it', async (context) => {
-  const rig = await Rig.open(context);
+  const rig = await Rig.open(context, 'auth.anonymous=true');
   await rig.addUser('device', { '/': DEVICE });
   const { client } = await rig.mqtt('device');
   assert.ok((await client.publish({ topic: 'pay/roll' }, 1)) < 0x80, 'there is no such stream yet');
@@ -361,7 +361,7 @@ test('permissions: over MQTT, the topic that names a stream needs a permission o
 });
 
 test('permissions: a routing key that names a stream queue reaches it only through a binding', async (context) => {
-  const rig = await Rig.open(context);
+  const rig = await Rig.open(context, 'auth.anonymous=true');
   await rig.addUser('sender', { '/': DEVICE });
   const owner = await (await rig.as('guest', '/', 'guest').classic()).createChannel();
   const sender = await (await rig.as('sender').classic()).createConfirmChannel();

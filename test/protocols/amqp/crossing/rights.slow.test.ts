@@ -38,7 +38,7 @@ async function permit({ node }: AmqpBroker, vhost: string): Promise<void> {
 }
 
 async function stage(context: TestContext) {
-  const broker = await amqpBroker(OWN);
+  const broker = await amqpBroker(OWN, 'auth.anonymous=true');
   await permit(broker, '/');
   await write(context, broker, '#', { permission: 'allow', actions: ['publish', 'subscribe'], order: 100 });
   return { broker, channel: await broker.channel(context), ...(await connectInbox(context, urlOf(broker.node))) };

@@ -349,7 +349,10 @@ test('operator questions: the first rule or user of a tenant, and the last, say 
     assert.match(await say(ACL_RULES.delete, { name: 'two' }), /last rule .*all clients can now publish/);
     assert.match(await say(ACL_RULES.delete, { name: 'groups' }), /last rule .* consumer groups: .* use them again/);
     assert.match(await say(ACL_RULES.put, rule('all', '#')), /^saved rule "all"\. AMQP clients/, 'it closes no topic');
-    assert.match(await say(USER_PUT, { name: 'ann', password: '' }), /^created user "ann"\. .* first user .*passwords are checked/);
+    assert.match(
+      await say(USER_PUT, { name: 'ann', password: '' }),
+      /^created user "ann"\. .* first user .*clients must log in from now on.*auth\.anonymous = true/,
+    );
     assert.equal(await say(USER_PUT, { name: 'bob', password: '' }), 'created user "bob"');
     assert.equal(await say(USER_DELETE, { name: 'bob' }), 'deleted user "bob"');
     assert.match(await say(USER_DELETE, { name: 'ann' }), /last user/);
