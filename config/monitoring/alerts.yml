@@ -55,7 +55,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          description: "Shorten the retention of the largest streams, or enlarge the disk."
+          description: "Lower the size limits of the largest streams, or enlarge the disk."
 
       - alert: RobustMQSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(robustmq_wal_fsync_seconds_bucket[5m]))) > 0.25

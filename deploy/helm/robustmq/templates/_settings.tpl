@@ -12,7 +12,7 @@ node.advertised_host: {{ $values.advertisedHost | replace "{pod}" "$(POD_NAME)" 
 runtime.shards: {{ . }}
 {{- end }}
 security.profile: {{ ternary "open" "hardened" $values.auth.allowAnonymous }}
-{{- if $values.auth.allowAnonymous }}
+{{- if and $values.auth.allowAnonymous (not (regexMatch `(?m)^[^#]*anonymous"?\s*=` ($values.settings | default ""))) }}
 auth.anonymous: true
 {{- end }}
 bootstrap.password_file: /secrets/auth/client-password

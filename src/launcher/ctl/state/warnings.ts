@@ -105,6 +105,7 @@ function risksOfDeletion({ kind, value, records = 0 }: StateEntry): string[] {
     case 'access_rules':
       return [value.permission === 'allow' ? 'clients can lose what it allows' : 'clients can gain what it denies'];
     case 'permissions':
+      if (value.anonymous) return ['anonymous clients will enter only through the listeners of this tenant, which can allow more or less'];
       return [
         value.user_tenant === '' ? 'the access rules alone will decide, which can allow more or less' : 'the user will be locked out',
       ];
@@ -144,7 +145,8 @@ function* risksOfWrite(change: Change, current: Entries): Iterable<string> {
   if (kind === 'access_rules' && (before !== undefined || value.permission === 'deny')) yield 'clients can lose access';
   if (kind === 'permissions') {
     const isOwnUser = value.user_tenant === '' && current.has(keyOfName({ kind: 'users', tenant, name: value.user }));
-    if (before !== undefined || value.anonymous || isOwnUser)
+    if (value.anonymous && value.granted) yield 'anonymous clients of all listeners can enter the tenant, with these permissions only';
+    else if (before !== undefined || value.anonymous || isOwnUser)
       yield value.granted ? 'clients can lose access' : 'clients will be locked out';
   }
   if (kind === 'streams' && before?.kind === 'streams') yield* risksOfStream(change, value, before.value);

@@ -75,7 +75,7 @@ export class AmqpAccounts {
     const key = { tenant: user === ANONYMOUS ? vhostTenant : tenant, user, vhostTenant };
     const stored = this.#reader.get('permission', key);
     if (stored !== null || key.tenant !== vhostTenant) return stored;
-    const isGranted = user !== ANONYMOUS || vhostTenant === DEFAULT_TENANT;
+    const isGranted = user !== ANONYMOUS || this.#isHomeOfGuest(vhostTenant);
     const names = isGranted ? '.*' : '';
     return { ...key, isGranted, configure: names, write: names, read: names, topics: [], revision: 0 };
   }
@@ -94,6 +94,11 @@ export class AmqpAccounts {
 
   isVhost(tenant: string): boolean {
     return isSeparateTenantName(tenant) && this.#reader.get('stream', { tenant, name: CATCH_ALL }) !== null;
+  }
+
+  /** The management API belongs to the default tenant, and a listener of AMQP may belong to another. */
+  #isHomeOfGuest(tenant: string): boolean {
+    return tenant === DEFAULT_TENANT || (tenant === this.#settings.amqp.tcp.tenant && this.takesAnonymous('amqp.tcp'));
   }
 
   /** Nothing keeps anonymous clients out, or has been set up by other means than those of RabbitMQ's administrators. */

@@ -55,7 +55,7 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
   },
   'disk-low': {
     summary: 'The disk of the data directory is nearly full.',
-    advice: 'Shorten the retention of the largest streams, delete streams that you no longer need, or enlarge the disk.',
+    advice: 'Lower the size limits of the largest streams, delete streams that you no longer need, or enlarge the disk.',
   },
   'disk-full': {
     summary: 'The disk of the data directory is full, so publishes that must be stored are refused.',
