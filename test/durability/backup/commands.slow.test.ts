@@ -55,7 +55,7 @@ test('backup: a stored chain of the second format restores its base and its incr
   // The base is of a broker that was restored from backup-1.gz. The increment adds a user with a role, and a stream with a record.
   for (const name of ['backup-2', 'backup-2-increment'])
     writeFileSync(join(folder, name), gunzipSync(readFileSync(join(ROOT, `test/durability/backup/${name}.gz`))));
-  const options = { settings: ALL_PROTOCOLS, environment: clockOf('format-13.gz') };
+  const options = { settings: [...ALL_PROTOCOLS, 'auth.anonymous=true'], environment: clockOf('format-13.gz') };
   await withRestored(join(folder, 'backup-2-increment'), options, async (broker) => {
     await expectContent(broker.url);
     await expectQueues(broker.portOf('amqp.tcp'));

@@ -4,6 +4,7 @@ import { pack } from 'msgpackr';
 import { homeOf } from '../../../src/broker/core/leadership/ports.js';
 import { askControl } from '../../../src/launcher/control-client.js';
 import { RawClient } from '../../clients/raw-client.js';
+import { said } from '../../clients/run-ctl.js';
 import { changeJournal } from '../offline-journal.js';
 import type { Scene } from './shared-lives.js';
 
@@ -26,6 +27,7 @@ export const STORED_NAMES: readonly Scene[] = [
     async (context, lives) => {
       const ask = { name: 'plant', quotas: {}, comment: '' };
       await askControl(lives.broker.dataPath, { verb: 'ask', question: 'mqtt-tenant-put', ask }, 5_000);
+      await said(lives.broker, 'amqp', 'vhost', 'put', 'plant', '--anonymous', 'allow');
       const ofPlant = { ...KEPT, ...PLANT };
       const connect = (clientId: string, properties: object, fields: object = {}): Promise<RawClient> =>
         RawClient.connect(context, lives.url, { clientId, clean: false, properties, ...fields });

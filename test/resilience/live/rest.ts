@@ -38,12 +38,18 @@ async function entryOrEnd(stage: Stage): Promise<unknown> {
 }
 
 /** Whether a WebSocket gets in by this path. */
-async function opensWeb(stage: Stage): Promise<boolean> {
-  const url = new URL(stage.broker.urlOf('mqtt.ws'));
-  url.pathname = '/other';
-  const options = { username: 'ann', password: 'secret', reconnectPeriod: 0, connectTimeout: 1000 };
+function opensWeb(stage: Stage): Promise<boolean> {
+  return entersByWebSocket(stage, '/other', { username: 'ann', password: 'secret' });
+}
+
+function admitsForeignPage(stage: Stage): Promise<boolean> {
+  return entersByWebSocket(stage, '/mqtt', { wsOptions: { origin: 'https://elsewhere.example' } });
+}
+
+async function entersByWebSocket(stage: Stage, path: string, options: mqtt.IClientOptions): Promise<boolean> {
+  const { href } = new URL(path, stage.broker.urlOf('mqtt.ws'));
   try {
-    const client = await mqtt.connectAsync(url.href, options, false);
+    const client = await mqtt.connectAsync(href, { ...options, reconnectPeriod: 0, connectTimeout: 1000 }, false);
     await client.endAsync(true);
     return true;
   } catch {
@@ -162,7 +168,7 @@ export function rest(stage: Stage): readonly LiveSetting[] {
     { path: 'auth.sources', to: [{ ...staff, path: everybody }], look: entry(BOB), sees: 0 },
     { path: 'auth.listeners', to: [{ name: 'mqtt.tcp', anonymous: false }], look: entry(NOBODY), sees: 0x86 },
     { path: 'auth.failures_max', to: 1, beside: { auth: { backoff: '10s' } }, look: entryOfGuesser, sees: 0x89 },
-    { path: 'security.profile', to: 'hardened', look: entry(NOBODY), sees: 0x86 },
+    { path: 'security.profile', to: 'open', look: admitsForeignPage, sees: true },
     { path: 'mqtt.listeners', to: [extra], look: isOpen('extra'), sees: true, isQuick: true },
     { path: 'mqtt.tcp.connections_max', to: 3, look: entryOrEnd, sees: -1 },
     {

@@ -37,6 +37,7 @@ export class Stage {
     writeFileSync(passwords, PASSWORD_LINE);
     const base = {
       auth: {
+        anonymous: true,
         chain: ['certificate', 'psk', 'users', 'staff'],
         sources: [{ name: 'staff', type: 'password-file', path: passwords }],
       },
