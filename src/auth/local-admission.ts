@@ -16,7 +16,7 @@ export interface LoginRules {
   What can be said of a client at once, on its shard, without asking anybody:
 
     the client              nobody has to prove anything here (1)      somebody has to
-    says nothing            in, as nobody                              in as nobody, or refused: takesAnonymous
+    has no credential       anonymous                                  anonymous, or refused: takesAnonymous
     shows a proven name     in, as that                                the chain is asked
     says a name             in, as nobody (2)                          the chain is asked
 

@@ -30,6 +30,7 @@ const LIMITS = { memoryBytesMax: 512 * 2 ** 20, threads: /./ };
 const SETTINGS = [
   ...['http', 'grpc', 'amqp.tcp', 'amqp.management'].flatMap((name) => [`${name}.enabled=true`, `${name}.port=0`]),
   ...WITH_ROCKETMQ,
+  'auth.anonymous=true', // The requests to RocketMQ's gRPC are not signed.
   `http.token=${TOKEN}`,
   `metadata.token=${TOKEN}`,
 ];

@@ -35,7 +35,13 @@ export class Round {
   readonly #generator: Generator;
   readonly #findings: Findings;
   readonly #broker = new BrokerProcess({
-    settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`],
+    settings: [
+      'runtime.shards=3',
+      'kafka.tcp.enabled=true',
+      'kafka.tcp.port=0',
+      'auth.anonymous=true',
+      `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`,
+    ],
     environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
     // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
     nodeFlags: [],
