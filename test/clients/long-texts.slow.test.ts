@@ -44,6 +44,7 @@ async function ask(node: RunningNode, { data_path }: Settings, method: string, p
 async function makeRules(node: RunningNode, settings: Settings): Promise<void> {
   const put = (path: string, body: object): Promise<unknown> => ask(node, settings, 'PUT', path, body);
   await put('/tenants/plant', {});
+  await put('/amqp/vhosts/plant', { anonymous: 'allow' });
   for (const tenant of TENANTS) {
     await put('/mqtt/auto-subscriptions/inbox', { tenant, filter: 'inbox/${clientid}' });
     await put('/mqtt/auto-subscriptions/mail', { tenant, filter: 'mail/${username}/#', qos: 2 });

@@ -60,7 +60,7 @@ export class DemoTraffic {
 
   /** @param settings as for `--set`. */
   static async start(...settings: readonly string[]): Promise<DemoTraffic> {
-    const demo = new DemoTraffic(await BrokerUnderTest.start(...SETTINGS, ...settings));
+    const demo = new DemoTraffic(await BrokerUnderTest.start(...SETTINGS, 'auth.anonymous=true', ...settings));
     try {
       await demo.#fillCatalogue();
       await Promise.all([demo.#startMqtt(), demo.#startKafka()]);
