@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import mqtt from 'mqtt';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
+import { ManagementClient } from '../admin/amqp/management-client.js';
 import { read, run, said } from '../clients/run-ctl.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { freePort } from '../harness/free-port.js';
@@ -208,6 +209,8 @@ test('anonymous access: guest manages queues and policies, but no accounts or vh
     await manage('POST', '/definitions', { users: [administrator] }),
   ];
   assert.deepEqual(statuses, new Array(5).fill(401));
+  const guest = new ManagementClient({ managementUrl: `http://127.0.0.1:${portOf('amqp.management')}` });
+  assert.match((await guest.expect(401, 'GET', '/users')).reason, /robust-ctl amqp user put NAME --tags administrator/);
   assert.deepEqual((await read(broker, 'user', 'list')).items, []);
 });
 

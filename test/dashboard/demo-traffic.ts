@@ -99,6 +99,7 @@ export class DemoTraffic {
     for (const topic of [ORDERS, PAYMENTS, CLICKS]) await this.call('POST', '/streams', topic);
     await this.call('POST', '/streams', { name: 'telemetry', partitions: 3, filters: ['plant/#'] });
     await this.call('PUT', '/tenants/acme', { quotas: { connections: 5, messagesPerSecond: 500, storageBytes: 2 ** 30, streams: 10 } });
+    await this.call('PUT', '/amqp/vhosts/acme', { anonymous: 'allow' });
     await this.call('PUT', '/users/scada', { password: DEMO_PASSWORD, comment: 'Control room' });
     await this.call('PUT', '/users/maintenance', { password: DEMO_PASSWORD, isSuperuser: true });
     await this.call('PUT', '/acl-rules/the-rest', { permission: 'allow', filter: '#', order: 1000 });

@@ -1,4 +1,5 @@
 import { isIP } from 'node:net';
+import { GUEST } from '../../auth/ports.js';
 import { type ManagementRoute, type ManagementUser, notAuthorized, notFound, type Tag, type VhostName } from './route.js';
 
 /* What the tags of a user allow. The permissions on single queues and exchanges are checked by the shard. */
@@ -21,6 +22,12 @@ export function hasTag({ tags }: ManagementUser, tag: Tag): boolean {
   return tags.some((given) => IMPLIED_BY[tag].includes(given));
 }
 
+/** RabbitMQ's `guest` is an administrator, so its callers need to hear what to do here. */
+function refusalOf({ name }: ManagementUser, tag: Tag): string {
+  if (name !== GUEST || (tag !== 'administrator' && tag !== 'monitoring')) return REFUSALS[tag];
+  return `${REFUSALS[tag]}; create one with: robust-ctl amqp user put NAME --tags ${tag}`;
+}
+
 /** @param named the vhost in the path, if there is one. @returns the vhosts that the request covers. @throws ManagementError. */
 export function admit(
   user: ManagementUser,
@@ -28,7 +35,7 @@ export function admit(
   all: readonly VhostName[],
   named?: string,
 ): readonly VhostName[] {
-  for (const tag of ['management', needs] as const) if (!hasTag(user, tag)) throw notAuthorized(REFUSALS[tag]);
+  for (const tag of ['management', needs] as const) if (!hasTag(user, tag)) throw notAuthorized(refusalOf(user, tag));
   const seesAll = hasTag(user, method === 'GET' ? 'monitoring' : 'administrator');
   const permitted = new Set(user.vhosts);
   const visible = seesAll ? all : all.filter(({ name }) => permitted.has(name));
