@@ -31,6 +31,8 @@ export interface Place {
   bytes: Uint8Array | null | undefined;
   /** The estimated memory of the request and its response. */
   readonly weightBytes: number;
+  /** Set while the request waits to be served until all earlier ones are answered. */
+  serve: (() => void) | null;
 }
 
 /** What the engine does for a connection. */
@@ -169,11 +171,17 @@ export class KafkaConnection extends Connection implements Client {
 
   /** A request is being served. @param weightBytes see `Place`. */
   expectAnswer(weightBytes = 0): Place {
-    const place: Place = { bytes: undefined, weightBytes };
+    const place: Place = { bytes: undefined, weightBytes, serve: null };
     this.#places.push(place);
     this.#unansweredBytes += weightBytes;
     this.#update();
     return place;
+  }
+
+  /** Serves a request only when no earlier one is unanswered. Later requests do not wait for it. */
+  serveWhenFirst(place: Place, serve: () => void): void {
+    if (place === this.#places[0]) serve();
+    else place.serve = serve;
   }
 
   /** @param parts of the whole frame, good during the call alone; null: no answer is sent. */
@@ -187,6 +195,8 @@ export class KafkaConnection extends Connection implements Client {
     this.#send(place, parts);
     for (let next = this.#places.at(0); next?.bytes !== undefined; next = this.#places.at(0))
       this.#send(next, next.bytes === null ? null : [next.bytes]);
+    const serve = this.#places.at(0)?.serve ?? null;
+    if (serve !== null) this.#broker.later(() => this.isClosing || serve());
     this.#update();
   }
 

@@ -31,6 +31,7 @@ import { FetchRoom } from './fetch-room.js';
 import { serveInPieces, serveLarge } from './large-requests.js';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './messages/connection.js';
 import { PRODUCE } from './messages/records.js';
+import { METADATA } from './messages/topics.js';
 import type { KafkaCatalogue, KafkaNode } from './ports.js';
 import { RequestCounts } from './request-counts.js';
 import type { Exchange, KafkaContext, Route } from './route.js';
@@ -293,7 +294,10 @@ export class KafkaEngine implements ProtocolEngine {
       onHurry: () => {},
     };
     if (reader.cost <= LARGE_REQUEST_COST || reader.hasViews || key === PRODUCE.definition.key) {
-      this.#routes.dispatch(route, bounded, exchange);
+      // An answer that waited behind a Fetch could name a former leader. If the next one corrects it at once, librdkafka 2.0
+      // keeps fetching from the former leader for good.
+      if (key === METADATA.definition.key) connection.serveWhenFirst(place, () => this.#routes.dispatch(route, bounded, exchange));
+      else this.#routes.dispatch(route, bounded, exchange);
       return;
     }
     const serve = (part: object, ofPart: Exchange<Draft<Fields>>): void => this.#routes.dispatch(route, part, ofPart);

@@ -8,7 +8,7 @@ import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { NO_QUOTAS } from '../../../src/metadata/catalogue/resources.js';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../src/protocols/kafka/messages/configs.js';
-import { DELETE_RECORDS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
+import { DELETE_RECORDS, FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import {
   CREATE_PARTITIONS,
   CREATE_TOPICS,
@@ -22,7 +22,7 @@ import { eventually } from '../../resilience/deadline.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { settingsFor, TRANSPORTS } from '../../runtime/running-node.js';
 import { KafkaClient } from './kafka-client.js';
-import { batchOf, metadataOf, NO_ID, produceOf } from './requests.js';
+import { batchOf, fetchOf, metadataOf, NO_ID, produceOf } from './requests.js';
 import { createTopics, newTopic, settingsOf, TOPIC } from './topic-requests.js';
 import { loggedIn, withUsers } from './users.js';
 
@@ -56,6 +56,19 @@ test('kafka topics: CreateTopics returns the settings, also when it only validat
     assert.deepEqual([topics[0].numPartitions, configs.get('retention.ms'), configs.get('cleanup.policy')], [2, ['123', 1], ['delete', 5]]);
     assert.equal((await metadata(client, 'told')).errorCode, validateOnly ? ERROR.unknownTopicOrPartition : ERROR.none);
   }
+});
+
+test('kafka topics: Metadata that waits behind a Fetch says what is true when it is sent', async (context) => {
+  const { port } = await withUsers(SHARDS);
+  const [consumer, other] = [await KafkaClient.connect(port), await KafkaClient.connect(port)];
+  for (const client of [consumer, other]) context.after(() => client.close());
+  assert.deepEqual(await createTopics(other, [newTopic('awaited', 1)]), [ERROR.none]);
+  const fetched = consumer.ask(FETCH, 12, fetchOf('awaited', 0, 0, { maxWaitMs: 60_000 }));
+  const described = [metadata(consumer, 'awaited'), metadata(consumer, 'awaited')];
+  assert.equal(await grow(other, 'awaited', 3), ERROR.none);
+  await other.ask(PRODUCE, 9, produceOf('awaited', 0, batchOf('ends the wait')));
+  await fetched;
+  for (const answer of described) assert.equal((await answer).partitions.length, 3);
 });
 
 test('kafka topics: of several clients that create a topic at once, one succeeds and the others hear that it exists', async (context) => {
