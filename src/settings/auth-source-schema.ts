@@ -80,9 +80,6 @@ const passwordFile = z.strictObject({
   path: text().describe('File with a line user:hash for each user').meta(FILE),
 });
 
-/** The default of `rules_claim`. Most tokens have no such claim. */
-export const USUAL_RULES_CLAIM = 'acl';
-
 const jwt = z
   .strictObject({
     type: z.literal('jwt').describe(KIND),
@@ -97,12 +94,17 @@ const jwt = z
     public_key: optional().describe('Public key or certificate that signatures are verified with (PEM file)').meta(FILE),
     jwks_url: fixedUrl(['https:', 'http:']).default('').describe('URL of a JSON Web Key Set with the public keys'),
     jwks_refresh: duration(300 * SECOND, SECOND, DAY, 'Interval at which the key set is fetched again'),
-    issuer: optional().describe('Required value of the claim iss; empty: any'),
-    audience: optional().describe('Required value of the claim aud; empty: any'),
+    issuer: optional().describe('Required value of the claim iss; empty: any, but with jwks_url a token that has this claim is refused'),
+    audience: optional().describe('Required value of the claim aud; empty: a token that has this claim is refused'),
     leeway: duration(5 * SECOND, 0, 600 * SECOND, 'Clock difference that is tolerated'),
     user_claim: z.string().max(255).default('sub').describe('Claim that has the user name'),
     claims: templates.default({}).describe('Further claims and their required values'),
-    rules_claim: z.string().max(255).default(USUAL_RULES_CLAIM).describe('Claim that has access rules'),
+    rules_claim: z
+      .string()
+      .max(255)
+      .optional()
+      .describe('Claim that has access rules; a token without it gets no rights from the source; empty: none')
+      .meta({ usually: 'acl, if the token has it' }),
     roles_claim: z.string().max(255).default('').describe('Claim that has the roles, or a path such as realm_access.roles; empty: none'),
     superuser_claim: z.string().max(255).default('').describe('Claim that makes the user a superuser; empty: none'),
   })
@@ -182,7 +184,10 @@ const ldap = z
   .refine(({ user_dn, base_dn, filter }) => (user_dn === '') === (base_dn !== '' && filter !== ''), {
     message: 'needs either user_dn, or base_dn and filter',
   })
-  .refine(({ user_dn, method }) => user_dn === '' || method === 'bind', { message: 'user_dn goes with method = "bind"' });
+  .refine(({ user_dn, method }) => user_dn === '' || method === 'bind', { message: 'user_dn goes with method = "bind"' })
+  .refine(({ user_dn, publish_attribute, subscribe_attribute }) => user_dn === '' || publish_attribute + subscribe_attribute === '', {
+    message: 'publish_attribute and subscribe_attribute are not read with user_dn: use base_dn and filter instead',
+  });
 export type LdapSettings = Infer<typeof ldap>;
 
 function database(port: number) {

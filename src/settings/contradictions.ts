@@ -12,7 +12,6 @@ import { faultsOfOidc } from './oidc-schema.js';
 import type { Settings } from './schema.js';
 import { faultsOfStorage } from './storage-schema.js';
 import { faultsOfSharedTls } from './tls-schema.js';
-import { doubtsOfTokenSources } from './token-doubts.js';
 import { doubtsOfFilters, faultsOfFilters } from './topic-filters.js';
 import { unusedSettingsIn } from './unused-settings.js';
 
@@ -65,13 +64,7 @@ function faultsOfUnverifiedNames(settings: Settings): (readonly [path: string, w
 
 /** What works, and not as its writer may think. */
 export function doubtsIn(settings: Settings, isGiven: (path: string) => boolean): (readonly [path: string, what: string])[] {
-  return [
-    ...doubtsOfHttp(settings),
-    ...doubtsOfPublicHost(settings),
-    ...doubtsOfFilters(settings),
-    ...doubtsOfTokenSources(settings),
-    ...unusedSettingsIn(settings, isGiven),
-  ];
+  return [...doubtsOfHttp(settings), ...doubtsOfPublicHost(settings), ...doubtsOfFilters(settings), ...unusedSettingsIn(settings, isGiven)];
 }
 
 function doubtsOfPublicHost({ node, kafka, rocketmq, roles }: Settings): (readonly [path: string, what: string])[] {

@@ -221,7 +221,9 @@ export class Watchlist {
       this.#options.tell(holder, null, '');
       return;
     }
-    const { isSuperuser, rules } = now;
+    const { isSuperuser } = now;
+    // An answer that says nothing of rules must not lift those of the login.
+    const rules = now.rules ?? identity.rules;
     const stampNow = usesOldPassword ? stamp : now.stamp;
     const hasSameRoles = JSON.stringify(now.roles) === JSON.stringify(identity.roles);
     // A cached login would give the old roles back to a client that reconnects.

@@ -3,7 +3,7 @@ import { findClaim } from '../../base/claims.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import { type LogRate, RateLimitedLog } from '../../base/rate-limited-log.js';
-import { type JwtSettings, USUAL_RULES_CLAIM } from '../../settings/auth-source-schema.js';
+import type { JwtSettings } from '../../settings/auth-source-schema.js';
 import type { ConnectFacts } from '../ports.js';
 import { isTrue } from './account-row.js';
 import { RemoteKeys } from './jwks.js';
@@ -15,6 +15,10 @@ import { Template } from './templates.js';
 
 const TOKEN_BYTES_MAX = 16_384;
 const MS_PER_SECOND = 1000;
+/** Read if `rules_claim` is not set. Most tokens have no such claim. */
+const USUAL_RULES_CLAIM = 'acl';
+/** Name the application that a provider has issued a token to (OpenID Connect Core §2, RFC 9068 §2.2). */
+const APPLICATION_CLAIMS = ['aud', 'azp', 'client_id'];
 const ABSENCE_RATE: LogRate = { lines: 1, periodMs: 10 * 60 * MS_PER_SECOND };
 
 /** The token is at fault, and not the source of its key. */
@@ -77,6 +81,8 @@ export class Jwt implements Source {
       if (FAULTS_OF_TOKENS.some((kind) => error instanceof kind)) return denied(error instanceof Error ? error.message : 'invalid token');
       throw error;
     }
+    const unchecked = faultOfScope(claims, this.#settings);
+    if (unchecked !== null) return denied(unchecked);
     for (const [name, template] of this.#claims) {
       const { value, fault } = findClaim(claims, name);
       if (fault !== null) return denied(fault);
@@ -118,13 +124,14 @@ export class Jwt implements Source {
 
   #grantOf(claims: JWTPayload, user: string): Grant {
     const { rules_claim, roles_claim, superuser_claim, leeway } = this.#settings;
-    const { value: rules, fault } = findClaim(claims, rules_claim);
+    const { value: rules, fault } = findClaim(claims, rules_claim ?? USUAL_RULES_CLAIM);
     if (fault !== null) throw new SourceFault(`rules_claim: ${fault}`);
-    if (rules === undefined && rules_claim !== '' && rules_claim !== USUAL_RULES_CLAIM) this.#warnOfAbsence('rules_claim', claims, user);
+    const lacksRules = rules === undefined && Boolean(rules_claim);
+    if (lacksRules) this.#warnOfAbsence('rules_claim', claims, user);
     return {
       user,
       isSuperuser: isTrue(findClaim(claims, superuser_claim).value),
-      rules: rules === undefined ? null : rulesOfClaim(rules),
+      rules: lacksRules ? [] : rules === undefined ? null : rulesOfClaim(rules),
       ...rolesOfClaim(claims, roles_claim, () => this.#warnOfAbsence('roles_claim', claims, user)),
       expiresAtMs: claims.exp === undefined ? 0 : claims.exp * MS_PER_SECOND + leeway,
       stamp: '',
@@ -133,14 +140,28 @@ export class Jwt implements Source {
 
   /** Providers omit an empty list, so the client logs in. A mistyped path looks the same, which the operator must be able to see. */
   #warnOfAbsence(setting: 'roles_claim' | 'rules_claim', claims: JWTPayload, user: string): void {
-    const effect = setting === 'roles_claim' ? 'no roles from it, and rules that deny by a role do not apply' : 'no rules from it';
+    const effect = setting === 'roles_claim' ? 'no roles from it, and rules that deny by a role do not apply' : 'no rights from it';
     this.#absences[setting].warn('auth.claim-absent', `a token lacks the claim that ${setting} names, so the client gets ${effect}`, {
       source: this.#settings.name,
-      claim: this.#settings[setting],
+      claim: this.#settings[setting] ?? '',
       user,
       present: Object.keys(claims).join(' '),
     });
   }
+}
+
+/**
+ * Refuses a token that says whom it is for, or who issued it, where the settings have nothing to compare that with (RFC 7519 §4.1.3,
+ * RFC 8725 §3.8). A provider signs the tokens of all applications with its keys, and some providers those of all their customers.
+ */
+function faultOfScope(token: JWTPayload, { audience, issuer, jwks_url, claims }: JwtSettings): string | null {
+  const unchecked = (claim: string, step: string): string => `the token has the claim ${claim}, which this source does not check: ${step}`;
+  if (token.aud !== undefined && audience === '' && claims.aud === undefined) return unchecked('aud', 'set audience');
+  if (jwks_url === '') return null;
+  if (token.iss !== undefined && issuer === '' && claims.iss === undefined) return unchecked('iss', 'set issuer');
+  if (audience !== '' || APPLICATION_CLAIMS.some((name) => claims[name] !== undefined)) return null;
+  const application = APPLICATION_CLAIMS.find((name) => token[name] !== undefined);
+  return application === undefined ? null : unchecked(application, `set claims.${application}`);
 }
 
 /** @throws BrokerError RMQ-1001, RMQ-1002. */

@@ -5,11 +5,16 @@ import { isTrue } from './account-row.js';
 import { factsOf, keyParts, stampOf } from './account-source.js';
 import { Connections } from './connections.js';
 import { faultOf, LdapServer, refusalOf } from './ldap-connection.js';
+import { NO_ATTRIBUTES, nameAttributesOf, namesOfBound, spellingIn, valuesOfDn } from './ldap-name.js';
 import { parseLdapPassword } from './ldap-password.js';
 import { grantedRoles } from './outside-roles.js';
 import { grantedTopics, rulesOf } from './outside-rules.js';
 import { denied, type Grant, IGNORED, type Judgement, type Recheck, type Source, SourceFault } from './source.js';
 import { isKnownLater, Template } from './templates.js';
+
+const UNKNOWN_SPELLING = denied(
+  'the directory does not show this user name in the entry; use base_dn and filter with a readable attribute',
+);
 
 /*
   A directory. Three ways:
@@ -27,6 +32,7 @@ export class Ldap implements Source {
   onChanged: () => void = () => {};
   readonly #settings: LdapSettings;
   readonly #filter: Template;
+  readonly #nameAttributes: readonly string[];
   readonly #userDn: Template | null;
   /** Bound as bind_dn, or as the client that came last. */
   readonly #searchers: Connections<Client>;
@@ -37,6 +43,7 @@ export class Ldap implements Source {
     const { filter, user_dn, bind_dn, bind_password, timeout } = settings;
     this.#settings = settings;
     this.#filter = new Template(filter);
+    this.#nameAttributes = nameAttributesOf(filter);
     this.#userDn = user_dn === '' ? null : new Template(user_dn);
     const server = new LdapServer(settings);
     this.#searchers = new Connections(timeout, () => server.open(bind_dn, bind_password));
@@ -56,16 +63,17 @@ export class Ldap implements Source {
     if (userName === null || userName === '') return IGNORED;
     if (this.#userDn !== null) {
       if (password === null || password.length === 0) return denied('no password was given');
-      const dn = this.#userDn.fill(facts, escapeDn);
-      const refusal = await this.#bind(dn, password);
-      return refusal === null ? { kind: 'allowed', grant: await this.#grantOfDn(dn, userName) } : denied(refusal);
+      return await this.#bindByName(this.#userDn.fill(facts, escapeDn), userName, password);
     }
     const entry = await this.#search(facts);
     if (entry === null) return IGNORED;
-    const grant = await this.#grantOf(entry, userName);
+    const names = [...this.#nameAttributes.flatMap((attribute) => valuesOf(entry, attribute)), ...valuesOfDn(entry)];
+    const user = this.#userOf(names, userName);
+    if (user === null) return UNKNOWN_SPELLING;
+    const grant = await this.#grantOf(entry, user);
     if (this.#settings.method === 'compare') return { kind: 'account', password: this.#passwordOf(entry), grant };
     if (password === null || password.length === 0) return denied('no password was given');
-    const refusal = await this.#bind(entry.dn, password);
+    const refusal = await this.#binders.ask((client) => bind(client, entry.dn, password));
     return refusal === null ? { kind: 'allowed', grant } : denied(refusal);
   }
 
@@ -90,10 +98,9 @@ export class Ldap implements Source {
   #search(facts: ConnectFacts): Promise<Entry | null> {
     const { base_dn, publish_attribute, subscribe_attribute, superuser_attribute, method, password_attribute } = this.#settings;
     const wanted = [publish_attribute, subscribe_attribute, superuser_attribute, method === 'compare' ? password_attribute : ''];
-    const attributes = wanted.filter((name) => name !== '');
+    const attributes = [...this.#nameAttributes, ...wanted.filter((name) => name !== '')];
     const filter = this.#filter.fill(facts, (value) => Filter.escape(value));
-    // 1.1: no attributes (RFC 4511 §4.5.1.8).
-    const options = { scope: 'sub', filter, sizeLimit: 2, attributes: attributes.length > 0 ? attributes : ['1.1'] } as const;
+    const options = { scope: 'sub', filter, sizeLimit: 2, attributes: attributes.length > 0 ? attributes : [NO_ATTRIBUTES] } as const;
     return this.#searchers.ask(async (client) => {
       const found = await client.search(base_dn, options).catch((error: unknown) => {
         throw faultOf(error);
@@ -103,9 +110,22 @@ export class Ldap implements Source {
     });
   }
 
-  /** null: the directory lets it in; else why not. */
-  #bind(dn: string, password: Uint8Array): Promise<string | null> {
-    return this.#binders.ask((client) => client.bind(dn, Buffer.from(password).toString()).then(() => null, refusalOf));
+  async #bindByName(dn: string, userName: string, password: Uint8Array): Promise<Judgement> {
+    const namesOrRefusal = await this.#binders.ask(
+      async (client) =>
+        (await bind(client, dn, password)) ??
+        (await namesOfBound(client, dn).catch((error: unknown) => {
+          throw faultOf(error);
+        })),
+    );
+    if (typeof namesOrRefusal === 'string') return denied(namesOrRefusal);
+    const user = this.#userOf(namesOrRefusal, userName);
+    return user === null ? UNKNOWN_SPELLING : { kind: 'allowed', grant: await this.#grantOfDn(dn, user) };
+  }
+
+  /** A directory that is asked by something else, such as the client identifier, has no spelling of the user name. */
+  #userOf(names: readonly string[], userName: string): string | null {
+    return (this.#userDn ?? this.#filter).places.includes('username') ? spellingIn(names, userName) : userName;
   }
 
   /** Searches the groups of a user. With a size limit, the driver would hide that the directory has cut the list short. */
@@ -153,6 +173,11 @@ export class Ldap implements Source {
     }
     return null;
   }
+}
+
+/** null: the directory lets it in; else why not. */
+function bind(client: Client, dn: string, password: Uint8Array): Promise<string | null> {
+  return client.bind(dn, Buffer.from(password).toString()).then(() => null, refusalOf);
 }
 
 function valuesOf(entry: Entry, attribute: string): string[] {

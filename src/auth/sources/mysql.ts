@@ -14,6 +14,9 @@ import { TlsOfSource } from './tls-options.js';
  */
 const ABOUT_SERVER = /^(08|28|3D|42)/;
 
+/** MySQL's usual collations find `alice` for `ALICE`, who would be another user to bans and access rules. An index still applies. */
+const EXACT_NAME = 'CAST(? AS BINARY)';
+
 /** Accounts and rules in tables of MySQL or MariaDB, by prepared statements. @throws RangeError, BrokerError RMQ-1001. */
 export function mysqlAccounts(settings: MysqlSettings): SqlAccounts<Client> {
   const tls = settings.tls.enabled ? new TlsOfSource(settings.tls) : null;
@@ -22,8 +25,10 @@ export function mysqlAccounts(settings: MysqlSettings): SqlAccounts<Client> {
 }
 
 async function rowsOf(client: Client, template: Template, facts: ConnectFacts): Promise<RowDataPacket[]> {
+  const { texts, places } = template;
+  const statement = texts[0] + places.map((place, at) => (place === 'username' ? EXACT_NAME : '?') + texts[at + 1]).join('');
   try {
-    const [rows] = await client.execute<RowDataPacket[]>(template.texts.join('?'), template.valuesOf(facts));
+    const [rows] = await client.execute<RowDataPacket[]>(statement, template.valuesOf(facts));
     return rows;
   } catch (cause) {
     const state = cause instanceof Error && 'sqlState' in cause ? String(cause.sqlState) : '';

@@ -45,7 +45,8 @@ export class RedisAccounts implements AccountStore {
   async find(facts: ConnectFacts): Promise<Account | null> {
     const key = keyOf(this.#key, facts);
     const rulesKey = this.#rulesKey === null ? null : keyOf(this.#rulesKey, facts);
-    if (key === null) return null;
+    // An account must not be found without its rules.
+    if (key === null || (this.#rulesKey !== null && rulesKey === null)) return null;
     const [fields, rules] = await this.#connection.ask((client) =>
       Promise.all([fieldsOf(client, key), rulesKey === null ? null : rulesAt(client, rulesKey)]),
     );

@@ -40,4 +40,7 @@ test('LDAP groups are roles, and their changes reach connected clients and cache
   await admin.del(`cn=trainee,${GROUPS}`);
   await alice.untilAccepted(WITH_PASSWORDS);
   await admin.unbind();
+
+  await said(broker, 'acl', 'add', 'not-alice', 'deny', 'orders/#', '--user', 'alice', '--order', '0', '--yes');
+  assert.deepEqual(await (await connectPublishers(context, broker, 'ALICE', 'secret', WITH_PASSWORDS)).accepted(), [], 'ALICE is alice');
 });

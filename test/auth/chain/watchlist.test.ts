@@ -153,3 +153,15 @@ test('watchlist: a client with the old password stays until that expires, also a
   await settle();
   assert.deepEqual(told, ['0/1 gone']);
 });
+
+test('watchlist: an answer without rules leaves a client the rules of its login', async () => {
+  const { watchlist, grants, told, clock, settle } = scene(false);
+  watchlist.keep({ shard: 0, owner: 1 }, { ...identityOf('alice'), rules: rulesOf([{ topic: 'a' }]) }, '1');
+  for (const rules of [null, []]) {
+    grants.set('alice', { ...GRANT, rules });
+    clock.advance(4000);
+    watchlist.tick();
+    await settle();
+  }
+  assert.deepEqual(told, ['0/1 plain 0']);
+});

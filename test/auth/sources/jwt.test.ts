@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { exportJWK, exportSPKI, generateKeyPair, type JWTPayload, SignJWT, UnsecuredJWT } from 'jose';
@@ -9,7 +11,6 @@ import type { Judgement } from '../../../src/auth/sources/source.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../../src/base/logger.js';
 import { AUTH_SOURCE_SCHEMA } from '../../../src/settings/auth-source-schema.js';
-import { loadSettings } from '../../../src/settings/parse.js';
 import { directoryFor, factsOf } from './real-server.js';
 
 const SECRET = 'a secret that is long enough for it';
@@ -243,15 +244,48 @@ test('jwt: a token without the claim of roles logs in, with one warning in ten m
   );
 });
 
-test('jwt: the settings warn of a source without audience or issuer', () => {
-  const warningsOf = (more: object): string[] => {
-    const sources = JSON.stringify([{ name: 'tokens', type: 'jwt', algorithms: ['HS256'], secret: SECRET, ...more }]);
-    const assignments = ['auth.chain=tokens', `auth.sources=${sources}`];
-    return loadSettings({ configPath: null, environment: {}, assignments }).warnings.map(({ what }) => what);
+test('jwt: a source without audience refuses a token that has one, and names the setting', async () => {
+  for (const aud of ['canteen', ['canteen', 'mq']])
+    assert.deepEqual(await hmac().judge(factsOf(null, await sign({ sub: 'ann', aud }))), {
+      kind: 'denied',
+      sentence: 'the token has the claim aud, which this source does not check: set audience',
+    });
+  const token = await sign({ sub: 'ann', aud: 'mq', iss: 'plant', client_id: 'c1' });
+  assert.equal(await kindOf(hmac({ audience: 'mq' }), token), 'allowed');
+  assert.equal(await kindOf(hmac({ claims: { aud: 'mq' } }), token), 'allowed');
+  assert.equal(await kindOf(hmac({ claims: { aud: 'other' } }), token), 'denied');
+});
+
+test("jwt: with a provider's keys, the issuer and the application that a token names must be checked", async (context) => {
+  const { publicKey, privateKey } = await generateKeyPair('ES256');
+  const keys = JSON.stringify({ keys: [await exportJWK(publicKey)] });
+  const server = createServer((_, response) => response.end(keys));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => server.close());
+  const jwks_url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  for (const [claims, settings, outcome] of [
+    [{}, {}, 'allowed'],
+    [{ iss: 'id', aud: 'mq' }, { audience: 'mq' }, 'set issuer'],
+    [{ iss: 'id', aud: 'mq', azp: 'app' }, { issuer: 'id', audience: 'mq' }, 'allowed'],
+    [{ iss: 'id', azp: 'app' }, { issuer: 'id' }, 'set claims.azp'],
+    [{ iss: 'id', client_id: 'app' }, { issuer: 'id' }, 'set claims.client_id'],
+    [{ iss: 'id', client_id: 'app' }, { claims: { iss: 'id', client_id: 'app' } }, 'allowed'],
+  ] as const) {
+    const source = open({ algorithms: ['ES256'], jwks_url, ...settings });
+    const token = await new SignJWT({ sub: 'ann', ...claims }).setProtectedHeader({ alg: 'ES256' }).sign(privateKey);
+    const judgement = await source.judge(factsOf(null, token));
+    await source.close();
+    assert.equal(judgement.kind === 'denied' ? judgement.sentence.split(': ')[1] : judgement.kind, outcome, JSON.stringify(claims));
+  }
+});
+
+test('jwt: a token without the claim that rules_claim names gets an empty list of rules', async () => {
+  const rulesOf = async (settings: object) => {
+    const judgement = await hmac(settings).judge(factsOf(null, await sign({ sub: 'ann' })));
+    return judgement.kind === 'allowed' ? judgement.grant.rules : judgement.kind;
   };
-  assert.deepEqual(warningsOf({}), [
-    'auth.sources.0 ("tokens") also accepts tokens that were issued to other applications: set audience and issuer',
-  ]);
-  assert.match(warningsOf({ audience: 'mq' }).join(), /every issuer that has the same key: set issuer$/);
-  assert.deepEqual(warningsOf({ audience: 'mq', issuer: 'https://id.example' }), []);
+  assert.deepEqual(await rulesOf({ rules_claim: 'rights' }), []);
+  assert.deepEqual(await rulesOf({ rules_claim: 'acl' }), []);
+  assert.equal(await rulesOf({}), null);
+  assert.equal(await rulesOf({ rules_claim: '' }), null);
 });

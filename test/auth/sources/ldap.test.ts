@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bindAnswer, MockServer, settingsOf } from './mock-servers.js';
+import { valuesOfDn } from '../../../src/auth/sources/ldap-name.js';
+import { AUTH_SOURCE_SCHEMA } from '../../../src/settings/auth-source-schema.js';
+import { directoryAnswer, MockServer, settingsOf } from './mock-servers.js';
 import { factsOf, openGuarded } from './real-server.js';
 
 test('ldap: a locked account is refused, whatever code its directory has for it, and others get in', async (context) => {
   let code = 0;
-  const directory = await MockServer.open(context, { answer: (bytes) => bindAnswer(bytes, bytes.includes('uid=locked') ? code : 0) });
+  const directory = await MockServer.open(context, { answer: (bytes) => directoryAnswer(bytes, bytes.includes('uid=locked') ? code : 0) });
   const source = await openGuarded(context, settingsOf('ldap', directory.port));
   const rows: readonly (readonly [number, string])[] = [
     [49, 'denied'], // invalidCredentials: Active Directory.
@@ -26,10 +28,30 @@ test('ldap: a locked account is refused, whatever code its directory has for it,
 });
 
 test('ldap: what is allowed from one address is not allowed from another by memory', async (context) => {
-  const directory = await MockServer.open(context, { answer: (bytes) => bindAnswer(bytes, bytes.includes('l=10.0.0.2') ? 49 : 0) });
+  const directory = await MockServer.open(context, { answer: (bytes) => directoryAnswer(bytes, bytes.includes('l=10.0.0.2') ? 49 : 0) });
   const user_dn = 'uid=${username},l=${address},dc=plant';
   const source = await openGuarded(context, { ...settingsOf('ldap', directory.port), user_dn, cache_ttl: 60_000 });
   const from = async (address: string): Promise<string> => (await source.judge({ ...factsOf('alice', 'pw'), address })).kind;
   assert.deepEqual([await from('10.0.0.1'), await from('10.0.0.2'), await from('10.0.0.1')], ['allowed', 'denied', 'allowed']);
   assert.equal(source.counters.fromMemory, 1);
+});
+
+test('ldap: after a bind by a name that is no DN, the directory is asked who the user is', async (context) => {
+  const directory = await MockServer.open(context, 'ldap');
+  const source = await openGuarded(context, { ...settingsOf('ldap', directory.port), user_dn: '${username}@plant.example' });
+  const judgement = await source.judge(factsOf('ANN', 'pw'));
+  assert.equal(judgement.kind === 'allowed' && judgement.grant.user, 'Ann');
+  assert.equal((await source.judge(factsOf('änn', 'pw'))).kind, 'denied', 'a spelling that only the directory takes for the same');
+});
+
+test('ldap: the values of a DN are unescaped', () => {
+  assert.deepEqual(valuesOfDn({ dn: 'uid=o\\2Cdd+cn=a\\+b=c,ou=J\\C3\\BCrgen\\\\,dc=x' }), ['o,dd', 'a+b=c', 'Jürgen\\', 'x']);
+});
+
+test('ldap: attributes with rules are refused beside user_dn, which would not read them', () => {
+  for (const attribute of ['publish_attribute', 'subscribe_attribute'])
+    assert.throws(
+      () => AUTH_SOURCE_SCHEMA.parse({ name: 'x', ...settingsOf('ldap', 389), [attribute]: 'topics' }),
+      /use base_dn and filter/,
+    );
 });

@@ -160,12 +160,18 @@ function mongodbAnswer(bytes: Buffer): Buffer {
 
 /** Short messages: 30 length, 02 01 id, 60 for a bind. Whoever asks is right. */
 function ldapAnswer(bytes: Buffer): Buffer {
-  return bytes[5] === 0x60 ? bindAnswer(bytes, 0) : NOTHING;
+  return directoryAnswer(bytes, 0);
 }
 
-/** BindResponse with a result code, RFC 4511 §4.2.2. */
-export function bindAnswer(request: Buffer, code: number): Buffer {
-  return Buffer.from([0x30, 12, 2, 1, request[4], 0x61, 7, 10, 1, code, 4, 0, 4, 0]);
+/** Gives a bind this result code, finds the entry at which a search begins, and says that the account is `PLANT\Ann` (RFC 4511 §4). */
+export function directoryAnswer(request: Buffer, code: number): Buffer {
+  const element = (tag: number, ...parts: Buffer[]): Buffer => Buffer.concat([Buffer.from([tag, Buffer.concat(parts).length]), ...parts]);
+  const message = (tag: number, ...parts: Buffer[]): Buffer => element(0x30, request.subarray(2, 5), element(tag, ...parts));
+  const result = (of: number): Buffer => Buffer.from([10, 1, of, 4, 0, 4, 0]);
+  if (request[5] === 0x60) return message(0x61, result(code));
+  if (request[5] === 0x77) return message(0x78, result(0), element(0x8b, Buffer.from('u:PLANT\\Ann')));
+  if (request[5] !== 0x63) return NOTHING;
+  return Buffer.concat([message(0x64, request.subarray(7, 9 + request[8]), element(0x30)), message(0x65, result(0))]);
 }
 
 const PROTOCOLS: Readonly<Record<Kind, Protocol>> = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { identityOf, loginsByTls, openGuarded, outcomeOf, VERIFIED } from './real-server.js';
+import { factsOf, identityOf, loginsByTls, openGuarded, outcomeOf, VERIFIED } from './real-server.js';
 import { NO_SLAPD, startSlapd } from './real-slapd.js';
 
 test('a real slapd: bind as the user, search and bind, search and compare', {
@@ -42,4 +42,20 @@ test('a real slapd: bind as the user, search and bind, search and compare', {
   assert.equal(await outcomeOf(compare, 'bob', 'plain'), 'denied', 'a password in clear is compared with nothing');
   const wrong = await openGuarded(context, { ...search, method: 'compare', bind_dn: 'cn=admin,dc=example', bind_password: 'x' });
   assert.equal(await outcomeOf(wrong, 'alice', 'secret'), 'failed', 'it is our own name that the directory does not take');
+});
+
+test("a real slapd: the user's name is spelled as in the directory, however the client spells it", { skip: NO_SLAPD }, async (context) => {
+  const url = `ldap://127.0.0.1:${(await startSlapd(context)).port}`;
+  const search = { base_dn: 'dc=example', filter: '(uid=${username})' };
+  const compare = { ...search, method: 'compare', bind_dn: 'cn=admin,dc=example', bind_password: 'adminpw' };
+  const userOf = async (settings: object, name: string) => {
+    const judgement = await (await openGuarded(context, { type: 'ldap', url, ...settings })).judge(factsOf(name, 'secret'));
+    return 'grant' in judgement ? judgement.grant.user : judgement.kind;
+  };
+  for (const settings of [{ user_dn: 'uid=${username},ou=people,dc=example' }, search, compare]) {
+    const users = [];
+    for (const name of ['alice', 'ALICE', ' Alice ', 'O,DD', 'ａlice']) users.push(await userOf(settings, name));
+    assert.deepEqual(users, ['alice', 'alice', 'alice', 'o,dd', 'denied'], JSON.stringify(settings));
+  }
+  assert.equal(await userOf({ ...search, filter: '(&(objectClass=person)(mail=${username}@example.com))' }, 'alice.SMITH'), 'Alice.Smith');
 });

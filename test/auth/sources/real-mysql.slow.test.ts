@@ -11,6 +11,7 @@ import { eventually } from '../../resilience/deadline.js';
 import {
   certificateFor,
   directoryFor,
+  factsOf,
   identityOf,
   loginsByTls,
   openGuarded,
@@ -71,12 +72,17 @@ test('a real MariaDB lets in, refuses and gives rules', { skip: mariadbd === '' 
   assert.throws(() => AUTH_SOURCE_SCHEMA.parse({ name: 'x', ...at, query, tls: { enabled: true } }), /must be a host name with tls.verify/);
   assert.deepEqual(await loginsByTls(context, ca, (host, tls) => ({ ...at, query, host, tls })), VERIFIED);
   assert.equal(await outcomeOf(source, 'bob', 'secret'), 'ignored');
+  for (const name of ['ALICE', 'alice ', 'álice'])
+    assert.equal(await outcomeOf(source, name, 'secret'), 'ignored', `"${name}" is not alice`);
+  const [[plan]] = await admin.execute<RowDataPacket[]>('EXPLAIN SELECT * FROM users WHERE name = CAST(? AS BINARY)', ['alice']);
+  assert.equal(plan.key, 'PRIMARY', 'the exact comparison uses the index');
   assert.equal(await outcomeOf(source, "' OR '1' = '1", 'secret'), 'ignored', 'a name is a value');
   await admin.query('CREATE TABLE old (name VARCHAR(255) CHARACTER SET latin1, password_hash VARCHAR(255))');
   await admin.execute("INSERT INTO old VALUES ('alice', ?)", [passwordHash]);
-  const old = await openGuarded(context, { ...at, query: 'SELECT password_hash FROM old WHERE name = ${username}' });
-  for (let i = 0; i < 10; i += 1) assert.equal(await outcomeOf(old, `😀${i}`, 'secret'), 'failed', 'it cannot be compared');
-  assert.equal(await outcomeOf(old, 'alice', 'secret'), 'allowed', 'and that is no matter of others');
+  const old = await openGuarded(context, { ...at, query: 'SELECT password_hash FROM old WHERE name = ${clientid}' });
+  const outcomeOfClient = async (clientId: string) => (await old.judge({ ...factsOf('alice', 'secret'), clientId })).kind;
+  for (let i = 0; i < 10; i += 1) assert.equal(await outcomeOfClient(`😀${i}`), 'failed', 'it cannot be compared');
+  assert.equal(await outcomeOfClient('alice'), 'account', 'and that is no matter of others');
   const grant = await source.recheck(identityOf('alice'));
   const [rule] = grant?.rules ?? [];
   assert.deepEqual([grant?.isSuperuser, rule.filter, rule.qos, rule.retain], [true, 'a/#', [0, 1], 'plain']);

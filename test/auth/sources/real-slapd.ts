@@ -53,7 +53,7 @@ access to * by * read
     ldif,
     `dn: dc=example\nobjectClass: dcObject\nobjectClass: organization\no: example\ndc: example\n
 dn: ou=people,dc=example\nobjectClass: organizationalUnit\nou: people\n
-${person('alice', ssha('secret'), 'description: site/1/#\ndescription: site/2/#\ntitle: TRUE\n')}
+${person('alice', ssha('secret'), 'description: site/1/#\ndescription: site/2/#\ntitle: TRUE\nmail: Alice.Smith@example.com\n')}
 ${person('bob', 'plain')}
 ${person('o\\,dd', ssha('secret'))}
 dn: uid=\\\\,ou=people,dc=example\nobjectClass: inetOrgPerson\nuid: \\\ncn: x\nsn: x\nuserPassword: secret\n`,

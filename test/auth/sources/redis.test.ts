@@ -38,3 +38,20 @@ test('sources: one that is asked by certificate is not asked again about who is 
   });
   assert.deepEqual(await Promise.all(rechecks), [true, false]);
 });
+
+test('redis: a client whose key of rules cannot be formed has no account, instead of one without rules', async (context) => {
+  const account = `*4\r\n${ACCOUNT.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;
+  const replyTo = (command: string): string => (command.includes('mqtt:user:') ? account : /hgetall/i.test(command) ? '*0\r\n' : '+OK\r\n');
+  const answer = (bytes: Buffer): Buffer =>
+    Buffer.from(
+      String(bytes)
+        .split(/^\*\d+\r\n/m)
+        .slice(1)
+        .map(replyTo)
+        .join(''),
+    );
+  const server = await MockServer.open(context, { answer });
+  const source = await openGuarded(context, { ...settingsOf('redis', server.port), rules_key: 'rules:${username}:${clientid}' });
+  const kindOf = async (clientId: string) => (await source.judge({ ...factsOf('alice', 'pw'), clientId })).kind;
+  assert.deepEqual([await kindOf('c1'), await kindOf('c:1')], ['account', 'ignored']);
+});
