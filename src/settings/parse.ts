@@ -20,6 +20,7 @@ import { DATA_PATH_DEFAULT } from './places.js';
 import { SETTINGS_SCHEMA, type Settings } from './schema.js';
 import { type Environment, fillSecrets } from './secret-sources.js';
 import { inheritedFromTls } from './shared-tls.js';
+import { unusedCertificatesIn } from './unused-certificates.js';
 
 /*
   The one reader of settings: files, environment and arguments. Later layers win:
@@ -159,6 +160,8 @@ export function examineSettings(input: SettingsInput): ExaminedSettings {
   const sections = new Set([...wrong].map(sectionOf));
   for (const [path, what] of contradictionsIn(settings))
     if (!sections.has(sectionOf(path))) problems.push({ where: whereOf(path), what: `${leafOf(path)}: ${what}` });
+  for (const [path, what] of unusedCertificatesIn(settings, isGiven))
+    if (!sections.has(sectionOf(path))) problems.push({ where: whereOf(path), what: `${path} ${what}` });
   const sources = new Map<string, SettingSource>();
   for (const path of LEAF_KINDS.keys()) sources.set(path, winners.get(path)?.source ?? DEFAULT_SOURCE);
   const files = [file, override].filter((layer) => layer !== null).map((layer) => layer.shownPath);

@@ -3,8 +3,8 @@ import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 
 /*
-  Paths in a settings file are relative to that file, wherever one stands. They once were relative to the folder one stood in: where only that place has
-  what is meant, it is taken, with a remark, so that nobody who changes nothing finds another broker or none.
+  Paths in a settings file are relative to that file, wherever one stands. If only the working directory has what a path names, the
+  settings are refused: either guess could start an empty broker, or one with another broker's data or certificate.
 */
 
 export const DATA_PATH_DEFAULT = './data';
@@ -40,10 +40,11 @@ export function findPlace(text: string, kind: PlaceKind, { own, standing }: Plac
   const shown = JSON.stringify(text);
   if (isThere(before, kind) && !isThere(path, kind)) {
     const missing = kind === 'data' ? 'there is no broker data in' : 'there is nothing at';
-    const why = `= ${shown} is taken as ${before}, relative to the working directory, because ${missing} ${path}`;
+    const why = `= ${shown} exists only relative to the working directory, and ${missing} ${path}`;
     return {
-      path: before,
+      path: before, // `stop` and `status` still find the broker that runs there.
       remark: `${why}: paths in a settings file are relative to that file. Write "${before}", or "${path}" if that is meant`,
+      isFault: true,
     };
   }
   if (kind === 'data' && isThere(before, kind))

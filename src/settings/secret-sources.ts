@@ -84,7 +84,7 @@ function secretsOf(written: unknown, files: unknown, at: string, _isUrl: boolean
   return Object.fromEntries(secrets);
 }
 
-/** A URL has its password inside, so variables are replaced anywhere in it. Another secret may contain `${...}` by chance. */
+/** A URL has its password inside, so variables are replaced anywhere in it. The name of a variable would be a secret that anyone can guess. */
 function secretOf(written: unknown, file: unknown, at: string, isUrl: boolean, reading: Reading): unknown {
   if (isGiven(written) && isGiven(file)) return refuse(at, `and ${at}${FILE_SUFFIX} are both set: remove one`, reading);
   if (isGiven(file)) return secretInFile(file, at + FILE_SUFFIX, reading);
@@ -96,7 +96,11 @@ function secretOf(written: unknown, file: unknown, at: string, isUrl: boolean, r
     return refuse(at, `is a placeholder that is not supported: write "\${NAME}" for an environment variable, or set ${at}_file`, reading);
   if (isUrl) return withVariables(written, at, encodeURIComponent, reading);
   if (/^\$[A-Z_][A-Z0-9_]*$|\$\{\w+\}/.test(text))
-    warn(at, `looks like a variable but is taken literally; only a whole "\${NAME}" is read from the environment`, reading);
+    return refuse(
+      at,
+      `looks like a variable, but only a whole "\${NAME}" is read from the environment: write that, or put the secret in a file`,
+      reading,
+    );
   return written;
 }
 

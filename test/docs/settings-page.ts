@@ -27,7 +27,7 @@ milliseconds or bytes and gives a warning. It is refused if another unit was cle
 which may mean months or minutes.
 
 **Paths** in a file are relative to that file; those of \`--set\` and the environment are relative to the working directory. If a file or data
-directory exists only relative to the working directory, that one is used, with a warning. \`~/\` is the home folder.
+directory exists only relative to the working directory, the settings are refused. \`~/\` is the home folder.
 
 **Secrets** can come from a file, as with \`token_file\`, or from a [variable](running.md#secrets).
 

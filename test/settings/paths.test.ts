@@ -60,15 +60,15 @@ test('paths: defaults, --set and the environment are relative to where one stand
   assert.equal(load().settings.data_path, join(elsewhere, 'data'));
 });
 
-test('paths: a broker that has its data where one stands is found there, also when the new place is empty', () => {
+test('paths: data that are only where one stands refuse the settings, also when the new place is empty', () => {
   mkdirSync(join(elsewhere, 'data', 'journal'), { recursive: true });
   for (const prepare of [() => {}, () => mkdirSync(join(configured, 'data'))]) {
     prepare();
-    const { settings, warnings } = load();
-    assert.equal(settings.data_path, join(elsewhere, 'data'));
-    assert.equal(warnings.length, 1);
-    assert.match(warnings[0].where, /server\.toml:1:1$/);
-    assert.match(warnings[0].what, /^data_path = "\.\/data" is taken as .*elsewhere\/data, .* Write "/);
+    assert.throws(
+      () => load(),
+      /server\.toml:1:1: data_path = "\.\/data" exists only relative to the working .* Write ".*elsewhere\/data"/,
+    );
+    assert.equal(dataPathOf({ configPath, assignments: [], environment: {}, workingDirectory: elsewhere }), join(elsewhere, 'data'));
   }
   mkdirSync(join(configured, 'data', 'metadata'));
   const { settings, warnings } = load();
@@ -76,12 +76,10 @@ test('paths: a broker that has its data where one stands is found there, also wh
   assert.match(warnings[0].what, /another broker's data in .*elsewhere\/data$/);
 });
 
-test('paths: a certificate that is only where one stands is taken, with a warning that names both places', () => {
+test('paths: a certificate that is only where one stands is refused, and both places are named', () => {
   mkdirSync(join(elsewhere, 'certs'));
   writeFileSync(join(elsewhere, 'certs', 'server.pem'), '');
-  const { settings, warnings } = load();
-  assert.equal(settings.mqtt.tls.cert, join(elsewhere, 'certs/server.pem'));
-  assert.match(warnings[0].what, /^mqtt\.tls\.cert = "certs\/server\.pem" is taken as .*elsewhere.* nothing at .*etc\/certs\/server\.pem/);
+  assert.throws(() => load(), /mqtt\.tls\.cert = "certs\/server\.pem" .* nothing at .*etc\/certs\/server\.pem.* Write ".*elsewhere\/certs/);
 });
 
 test('paths: settings that are not good still say whose broker is meant', () => {

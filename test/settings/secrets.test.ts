@@ -117,10 +117,11 @@ test('secrets: a file is read as editors save it, and refused if it is empty or 
   assert.throws(() => tokenIn('x'.repeat(100_000)), /too large/);
 });
 
-test('secrets: other placeholders are refused or warned of, and variables are replaced within headers and URLs', () => {
+test('secrets: other placeholders are refused, and variables are replaced within headers and URLs', () => {
   for (const text of [`\${MY_SECRET:-some-default}`, `\${env:MY_SECRET_TOKEN}`, '{{.Values.http.token}}'])
     assert.throws(() => load(`http.token = "${text}"`), /is a placeholder that is not supported/);
-  assert.match(load('http.token = "$ROBUSTMQ_HTTP_TOKEN"').warnings[0].what, /looks like a variable but is taken literally/);
+  for (const text of ['$ROBUSTMQ_HTTP_TOKEN', `a-prefix-and-\${TOKEN}`])
+    assert.throws(() => load(`http.token = "${text}"`), /http.token looks like a variable, .* or put the secret in a file/);
   const [[urlPath, mongodb], [headerPath, http]] = SECRETS.slice(-2);
   const environment = { A: 'p@ss$&' };
   const withUrl = load(`${mongodb}\nurl = "mongodb://ann:\${A}@m.example"`, environment).settings;

@@ -12,7 +12,7 @@ export interface BucketAddress {
 /** With `auto`, AWS gets the bucket in the host name. Others get it in the path, which needs no wildcard in DNS or in a certificate. */
 export function addressOf(
   bucket: string,
-  options: Pick<ObjectStoreOptions, 'endpoint' | 'region' | 'environment' | 'addressing'>,
+  options: Pick<ObjectStoreOptions, 'endpoint' | 'region' | 'environment' | 'addressing'> & { readonly authorities?: string },
 ): BucketAddress {
   const { environment, addressing = 'auto' } = options;
   const region = options.region || environment.AWS_REGION || environment.AWS_DEFAULT_REGION || 'us-east-1';
@@ -28,6 +28,8 @@ export function addressOf(
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.username + url.password + url.search + url.hash !== '') {
     throw new ObjectError('not-configured', 'The S3 endpoint must be an http:// or https:// address without a password or a query.');
   }
+  if (url.protocol === 'http:' && options.authorities)
+    throw new ObjectError('not-configured', 'A CA is given, but the S3 endpoint does not use TLS. Use https://, or remove ca_file.');
   const path = url.pathname.replace(/\/+$/, '');
   const named = `${url.protocol}//${bucket}.${url.host}${path}/`;
   const virtual = isIP(url.hostname) === 0 && URL.canParse(named) ? named : null;
