@@ -41,11 +41,11 @@ export class TestAuthority {
   #serial = 1;
 
   /** @param parent makes it an intermediate authority. */
-  constructor(name: string, parent?: TestAuthority) {
+  constructor(name: string, parent?: TestAuthority, keyType: IssueOptions['keyType'] = 'ecdsa') {
     folders.push(this.folder);
     writeFileSync(this.path('openssl.cnf'), CONFIG);
     writeFileSync(this.path('index.txt'), '');
-    this.#newKey('ca');
+    this.#newKey('ca', keyType);
     this.#run(
       'req',
       '-x509',
@@ -79,8 +79,7 @@ export class TestAuthority {
 
   /** Makes `<name>.pem` and `<name>.key`. @param alternativeNames as `DNS:a.example,URI:x:y`. */
   issue(name: string, subject: string, alternativeNames = 'DNS:localhost,IP:127.0.0.1', options: IssueOptions = {}): KeyPair {
-    if (options.keyType === 'rsa') this.#run('genrsa', '-out', `${name}.key`, '2048');
-    else this.#newKey(name);
+    this.#newKey(name, options.keyType);
     writeFileSync(this.path(`${name}.ext`), `subjectAltName = ${alternativeNames}\n${options.extension ?? ''}\n`);
     this.#run('req', '-new', '-key', `${name}.key`, '-subj', subject, '-out', `${name}.csr`);
     const serial = String(this.#serial++);
@@ -110,8 +109,30 @@ export class TestAuthority {
     this.#run('ca', '-config', 'openssl.cnf', '-keyfile', 'ca.key', '-cert', 'ca.pem', '-gencrl', '-out', 'crl.pem');
   }
 
-  #newKey(name: string): void {
-    this.#run('ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', `${name}.key`);
+  /** Returns a list of everything that was revoked. @param extensions lines of OpenSSL's configuration. @param flags of `openssl ca`. */
+  listWith(extensions: string, ...flags: string[]): string {
+    writeFileSync(this.path('list.cnf'), `${CONFIG}[own]\n${extensions}\n`);
+    this.#run(
+      'ca',
+      '-config',
+      'list.cnf',
+      '-keyfile',
+      'ca.key',
+      '-cert',
+      'ca.pem',
+      '-gencrl',
+      '-crlexts',
+      'own',
+      '-out',
+      'own.pem',
+      ...flags,
+    );
+    return String(this.read('own.pem'));
+  }
+
+  #newKey(name: string, keyType: IssueOptions['keyType']): void {
+    if (keyType === 'rsa') this.#run('genrsa', '-out', `${name}.key`, '2048');
+    else this.#run('ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', `${name}.key`);
   }
 
   #run(...args: readonly string[]): void {

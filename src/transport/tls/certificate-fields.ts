@@ -1,5 +1,16 @@
 import type { X509Certificate } from 'node:crypto';
-import { childrenOf, comparableNameOf, type Element, EXTENSION, elementAt, extensionOf, serialOf, TAG } from './der.js';
+import {
+  childrenOf,
+  comparableNameOf,
+  type Element,
+  EXTENSION,
+  elementAt,
+  extensionOf,
+  namesOfPoint,
+  partsOfExtension,
+  serialOf,
+  TAG,
+} from './der.js';
 
 /**
  * The fields by which a revocation list or a CA refers to a certificate [RFC 5280, 4.1]:
@@ -36,8 +47,21 @@ export class CertificateFields {
   /** A text that is the same for the certificates of one CA key. It is cheaper than `issuerName`. */
   get issuerKey(): string {
     const issuer = this.#fields[2];
-    const extensions = this.#fields.find((field) => field?.tag === TAG.extensions);
-    return this.#der.toString('latin1', issuer?.at ?? 0, issuer?.end ?? 0) + extensionOf(this.#der, extensions, EXTENSION.authorityKey);
+    return (
+      this.#der.toString('latin1', issuer?.at ?? 0, issuer?.end ?? 0) + extensionOf(this.#der, this.#extensions, EXTENSION.authorityKey)
+    );
+  }
+
+  /** The names under which the revocation lists of this certificate are published. */
+  get distributionPoints(): string[] {
+    const der = this.#der;
+    return partsOfExtension(der, this.#extensions, EXTENSION.distributionPoints).flatMap((point) =>
+      namesOfPoint(der, childrenOf(der, point)),
+    );
+  }
+
+  get #extensions(): Element | undefined {
+    return this.#fields.find((field) => field?.tag === TAG.extensions);
   }
 
   #nameAt(index: number): string {

@@ -78,7 +78,7 @@ export class ClientTrust {
     const fields = new CertificateFields(certificate);
     const issuer = this.#issuerOf(authorities, certificate, fields, issuers);
     const credential = new ClientCertificate(this, issuer, fields.serial, Date.parse(certificate.validTo));
-    const detail = credential.faultAt(nowMs)?.sentence ?? faultOfLeafLists(authorities, issuer, nowMs);
+    const detail = credential.faultAt(nowMs)?.sentence ?? faultOfLeafLists(authorities, issuer, fields, nowMs);
     return detail === null ? { credential } : { failure: { reason: 'client-certificate', detail } };
   }
 
@@ -111,11 +111,13 @@ export class ClientTrust {
 }
 
 /** With `crl_scope = "leaf"` OpenSSL has no lists, so its rule that the issuer needs a current one is applied here. */
-function faultOfLeafLists(authorities: Authorities, issuer: Issuer, nowMs: number): string | null {
+function faultOfLeafLists(authorities: Authorities, issuer: Issuer, certificate: CertificateFields, nowMs: number): string | null {
   if (authorities.crlScope !== 'leaf' || authorities.crl === '') return null;
   const lists = issuer.statusIn(authorities)?.lists ?? [];
   if (lists.length === 0) return 'crl has no revocation list of its CA';
-  return lists.some(({ notAfterMs }) => nowMs < notAfterMs) ? null : 'the revocation list of its CA has expired';
+  const covering = lists.filter((list) => list.covers(certificate));
+  if (covering.length === 0) return 'crl has only revocation lists of its CA that cover other certificates';
+  return covering.some(({ notAfterMs }) => nowMs < notAfterMs) ? null : 'the revocation list of its CA has expired';
 }
 
 class ClientCertificate implements ClientCredential {

@@ -10,6 +10,10 @@ export const TAG = {
   version: 0xa0,
   extensions: 0xa3,
   listExtensions: 0xa0,
+  /** The field [0] of a distribution point, and [0] and [2] of the parameters of RSA-PSS. */
+  pointName: 0xa0,
+  pssDigest: 0xa0,
+  pssSalt: 0xa2,
 } as const;
 
 /** The places of one element in its buffer: its tag is at `at`, and its content runs from `from` to before `end`. */
@@ -21,7 +25,12 @@ export interface Element {
 }
 
 /** The object identifiers of extensions [RFC 5280, 4.2 and 5.2], with their tag and length. */
-export const EXTENSION = { authorityKey: '0603551d23', deltaList: '0603551d1b', distributionPoint: '0603551d1c' } as const;
+export const EXTENSION = {
+  authorityKey: '0603551d23',
+  deltaList: '0603551d1b',
+  distributionPoint: '0603551d1c',
+  distributionPoints: '0603551d1f',
+} as const;
 
 const COMMON_NAME: Buffer = Buffer.from('0603550403', 'hex');
 
@@ -46,11 +55,29 @@ export function childrenOf(der: Buffer, parent: Element | null | undefined): Ele
   return children;
 }
 
-/** Returns the bytes of one extension as hexadecimal digits, or the empty string. @param field is the field that has all extensions. */
-export function extensionOf(der: Buffer, field: Element | undefined, id: string): string {
+/** @param field is the field that has all extensions. */
+function findExtension(der: Buffer, field: Element | undefined, id: string): Element | undefined {
   const [list] = childrenOf(der, field);
-  const found = childrenOf(der, list).find(({ from }) => der.toString('hex', from, from + id.length / 2) === id);
+  return childrenOf(der, list).find(({ from }) => der.toString('hex', from, from + id.length / 2) === id);
+}
+
+/** Returns the bytes of one extension as hexadecimal digits, or the empty string. */
+export function extensionOf(der: Buffer, field: Element | undefined, id: string): string {
+  const found = findExtension(der, field, id);
   return found === undefined ? '' : der.toString('hex', found.from, found.end);
+}
+
+/** Returns the elements of an extension whose value is a sequence; none if it is absent. */
+export function partsOfExtension(der: Buffer, field: Element | undefined, id: string): Element[] {
+  const [value] = childrenOf(der, childrenOf(der, findExtension(der, field, id)).at(-1));
+  return childrenOf(der, value);
+}
+
+/** Returns the names of a distribution point as hexadecimal digits. @param parts are its fields [RFC 5280, 4.2.1.13 and 5.2.5]. */
+export function namesOfPoint(der: Buffer, parts: readonly Element[]): string[] {
+  const point = parts.find(({ tag }) => tag === TAG.pointName);
+  const [names] = childrenOf(der, point);
+  return childrenOf(der, names).map(({ at, end }) => der.toString('hex', at, end));
 }
 
 /** Reads `YYMMDDhhmmssZ`, which is used until 2049, and `YYYYMMDDhhmmssZ`. Returns null if the element is no time. */

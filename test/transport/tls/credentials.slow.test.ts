@@ -175,3 +175,33 @@ scene('an open connection ends when its pre-shared key is removed or changed, an
   gate.gate.setMaterial(materialOf(SERVER, { preSharedKeys: renewed }));
   assert.deepEqual(faultsOf(visits), ['valid', ...Array(2).fill('the pre-shared key was changed or removed')]);
 });
+
+const [rsa, rsaNamesake] = [0, 1].map(() => new TestAuthority('rsa', undefined, 'rsa'));
+const METER = rsa.issue('meter', '/CN=meter');
+const pssListOf = (authority: TestAuthority, ...flags: string[]): string =>
+  authority.listWith('', '-sigopt', 'rsa_padding_mode:pss', ...flags);
+const PSS_LISTS = [pssListOf(rsa), pssListOf(rsa, '-md', 'sha384', '-sigopt', 'rsa_pss_saltlen:20'), pssListOf(rsa, '-md', 'sha1')];
+const PSS_OF_NAMESAKE = pssListOf(rsaNamesake);
+
+scene('a list that is signed with RSA-PSS counts only for the CA that signed it', async (listen) => {
+  const gateWith = (crl: string) => listen({ ca: rsa.pair('ca').cert, crl }, { ...REQUIRED, crlScope: 'leaf' });
+  for (const crl of PSS_LISTS) assert.deepEqual(faultsOf([await gateWith(crl).visit(METER)]), ['valid']);
+  assert.match(await gateWith(PSS_OF_NAMESAKE).refuse(METER), /no revocation list of its CA/);
+});
+
+const NORTH = root.issue('north', '/CN=north', 'DNS:localhost', { extension: 'crlDistributionPoints = URI:http://ca.example/north.crl' });
+const [OF_NORTH, OF_SOUTH, OF_AUTHORITIES, OF_CLIENTS] = [
+  'fullname = URI:http://ca.example/north.crl',
+  'fullname = URI:http://ca.example/south.crl',
+  'onlyCA = TRUE',
+  'onlyuser = TRUE',
+].map((limit) => root.listWith(`issuingDistributionPoint = critical, @point\n[point]\n${limit}`));
+
+scene("a list for a part of a CA's certificates admits only those", async (listen) => {
+  for (const crlScope of ['chain', 'leaf'] as const) {
+    const gateWith = (crl: string) => listen({ ca: ROOT, crl: crl + OF_AUTHORITIES }, { ...REQUIRED, crlScope });
+    for (const crl of [OF_NORTH + OF_SOUTH, OF_CLIENTS]) assert.deepEqual(faultsOf([await gateWith(crl).visit(NORTH)]), ['valid']);
+    for (const crl of [OF_SOUTH, '']) assert.match(await gateWith(crl).refuse(NORTH), /^client-certificate/);
+    assert.match(await gateWith(OF_NORTH).refuse(ALICE), /^client-certificate/);
+  }
+});

@@ -9,6 +9,7 @@ import type { GrpcTlsSettings } from '../../../settings/metadata-schema.js';
 import { isIssuedBy } from '../../../transport/tls/authorities.js';
 import type { KeyPair, TlsMaterial } from '../../../transport/tls/material.js';
 import { parsePskFile } from '../../../transport/tls/psk-file.js';
+import { RevocationList } from '../../../transport/tls/revocation-list.js';
 import { type FileFlaw, flawsOfAuthorities, flawsOfBlocks, flawsOfChain } from './file-flaws.js';
 
 /* Files of certificates and keys, read and checked one by one, so that the operator hears which of them is wrong, and how. */
@@ -31,7 +32,7 @@ export function readMaterial(definition: ListenerDefinition, development: KeyPai
   return {
     ...own,
     ca: readOptional(`${name}.ca`, ca, 'certificate', flawsInEffect),
-    crl: readOptional(`${name}.crl`, crl, 'revoked-list', flawsInEffect),
+    crl: readRevocationLists(`${name}.crl`, crl, flawsInEffect),
     byServerName: sni.map((pair) => ({ host: pair.host, ...readPair(`${name}.sni[${pair.host}]`, pair, flaws) })),
     preSharedKeys: psk_file === '' ? new Map() : parsePskFile(readText(`${name}.psk_file`, psk_file), psk_file),
     ticketKeys: randomBytes(TICKET_KEYS_BYTES),
@@ -91,6 +92,15 @@ function readOptional(setting: string, path: string, kind: PemKind, flaws: FileF
   const file = readPem(setting, path, kind, readFileSync);
   flaws.push(...flawsOfBlocks(file), ...(kind === 'certificate' ? flawsOfAuthorities(file) : []));
   return file.text;
+}
+
+/** A list that cannot be applied refuses its file, because the clients that it revokes would keep their access. */
+function readRevocationLists(setting: string, path: string, flaws: FileFlaw[]): string {
+  const text = readOptional(setting, path, 'revoked-list', flaws);
+  const list = RevocationList.allIn(text).find(({ obstacle }) => obstacle !== null);
+  if (list === undefined) return text;
+  const cure = 'Put only full revocation lists into the file, signed with RSA, ECDSA or EdDSA';
+  throw new BrokerError('RMQ-1038', `(${setting} = "${path}": the list of "${list.name}" ${list.obstacle})`, { cure });
 }
 
 function readText(setting: string, path: string): string {
