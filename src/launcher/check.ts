@@ -30,8 +30,6 @@ export interface CheckReport {
   readonly isGood: boolean;
   readonly problems: readonly Problem[];
   readonly warnings: readonly Problem[];
-  /** Present if one of the warnings says that a listener will refuse its clients. */
-  readonly refusesClients?: true;
   /** Sentences about what was tried. */
   readonly notes: readonly string[];
   /** Null: it cannot be told. */
@@ -99,8 +97,7 @@ export async function reportOn(input: SettingsInput, faultsOfWorld: CheckWorld):
   warnings.push(...compared.warnings.map((what) => ({ where: '', what })));
   const { changes } = compared;
   const dataPath = loaded?.settings.data_path ?? null;
-  const report = { isGood: problems.length === 0, problems, warnings, notes, dataPath, running: running?.pid ?? null, changes };
-  return faults.some(([, , severity]) => severity === 'refuses-clients') ? { ...report, refusesClients: true } : report;
+  return { isGood: problems.length === 0, problems, warnings, notes, dataPath, running: running?.pid ?? null, changes };
 }
 
 /** @returns a sentence if there is nothing to read. */
@@ -150,7 +147,7 @@ async function compare(input: SettingsInput, running: StatusReport, settings: Se
   return { changes, problems: [], warnings };
 }
 
-function textOf({ problems, warnings, notes, refusesClients, dataPath, running, changes }: CheckReport, configPath: string | null): string {
+function textOf({ problems, warnings, notes, dataPath, running, changes }: CheckReport, configPath: string | null): string {
   const name = configPath ?? 'settings';
   const list = (found: readonly Problem[]): string[] => found.map(({ where, what }) => `  ${where === '' ? '' : `${where}: `}${what}`);
   const changed = (isHot: boolean): string[] =>
@@ -164,7 +161,7 @@ function textOf({ problems, warnings, notes, refusesClients, dataPath, running, 
     [`These changes need a restart of the running server (pid ${running}):`, changed(false)],
   ];
   const lines = sections.flatMap(([title, below]) => (below.length === 0 ? [] : [title, ...below]));
-  if (problems.length === 0) lines.unshift(`${name}: ${refusesClients ? 'the server can start, but it will refuse clients' : 'OK'}`);
+  if (problems.length === 0) lines.unshift(`${name}: OK`);
   lines.push(...notes);
   if (running === null && dataPath !== null) lines.push(`No server is running on ${dataPath}.`);
   if (running !== null && changes.length === 0 && problems.length === 0)

@@ -114,4 +114,4 @@ export type CheckWorld = (
   settings: Settings,
   running: number | null,
   needsJoinToken: boolean,
-) => Promise<readonly (readonly [path: string, what: string, severity?: 'warning' | 'refuses-clients' | 'note'])[]>;
+) => Promise<readonly (readonly [path: string, what: string, severity?: 'warning' | 'note'])[]>;

@@ -34,3 +34,9 @@ test('robust-ctl: the silent shards of a single node are named by their numbers'
   assert.deepEqual(JSON.parse(out), { items: [], isCut: false, silent: [0, 2] });
   assert.match(err, /\(shards 0, 2; their rows are missing\)/);
 });
+
+test('robust-ctl: a list from which the broker has left rows out exits with 1', async () => {
+  const { code, out, err } = await run('alarm list -o json', { items: [], next: null, silent: [], isPartial: true });
+  assert.deepEqual([code, JSON.parse(out).isPartial], [EXIT.failure, true]);
+  assert.match(err, /too many entries/);
+});

@@ -8,6 +8,8 @@ import type { RunCall } from './verb.js';
 export interface Rows<Row> extends Silence {
   readonly items: readonly Row[];
   readonly isCut: boolean;
+  /** Present if the broker has left rows out. */
+  readonly isPartial?: true;
 }
 
 /** Asks for page after page of a list until so many rows are there. */
@@ -28,7 +30,7 @@ export async function readList<A extends PageAsk, Row>(
     isPartial ||= ('isPartial' in page && page.isPartial === true) || ('isCut' in page && page.isCut === true);
   }
   if (isPartial) terminal.err('the broker has too many entries to list them all; use a filter to find the others\n');
-  return { items, isCut: after !== null, ...silence };
+  return { items, isCut: after !== null, ...(isPartial && { isPartial }), ...silence };
 }
 
 /** Shows a list. @returns the exit code. */
@@ -45,7 +47,7 @@ export async function showRows<A extends PageAsk, Row>(
     await terminal.out(textOf(rows.items));
     if (rows.isCut) terminal.err(`showing the first ${numberText(rows.items.length)}; use --limit to see more\n`);
   }
-  return warnOfSilence(terminal, rows) ? EXIT.failure : EXIT.ok;
+  return warnOfSilence(terminal, rows) || rows.isPartial ? EXIT.failure : EXIT.ok;
 }
 
 /** Does one change, and says the sentence of the server. @returns the exit code. */

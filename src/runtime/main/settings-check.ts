@@ -31,7 +31,7 @@ import { chooseTransport } from './transport-choice.js';
 const DEFINITIONS = 'amqp.definitions';
 
 /** The setting, and a sentence that names it. Only a fault without a severity fails the check. A note says what was tried. */
-export type WorldFault = readonly [path: string, what: string, severity?: 'warning' | 'refuses-clients' | 'note'];
+export type WorldFault = readonly [path: string, what: string, severity?: 'warning' | 'note'];
 
 /**
  * @param running pid of the broker that has the data directory: its ports are its own. Null: none runs.

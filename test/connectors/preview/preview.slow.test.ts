@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConnectorTest } from '../../../src/admin/questions/connector-forms.js';
+import { run } from '../../clients/run-ctl.js';
 import { eventually } from '../../resilience/deadline.js';
 import { ManagedBroker } from '../../runtime/operations/operators/connectors/managed-broker.js';
 import { POSTGRESQL_RIG, startPostgresql } from '../suite/rigs/postgresql.js';
@@ -36,7 +37,9 @@ test('previews of rows, with a real broker and PostgreSQL', { skip: POSTGRESQL_R
     for (const trap of [/payload\.temp\?/, /column ts stays empty/, /column written gets its default/])
       assert.match(warningsOf(tested), trap);
     for (const payload of ['{"temp":1,"ts":1772366400}', '{"temp":"warm"}']) await broker.ctl('mqtt publish new/1', payload);
-    const later = await broker.read(`sink test t --to ${url} --table times --filter new/#`);
+    const { code, out } = await run(broker.process, ...`sink test t --to ${url} --table times --filter new/# -o json`.split(' '));
+    const later = JSON.parse(out);
+    assert.equal(code, 1);
     assert.equal(later.preview.fault, null);
     assert.match(warningsOf(later), /1 of 2 recent messages would be refused: column "temp": "warm"/);
     assert.doesNotMatch(warningsOf(later), /column ts|Nothing fills/);

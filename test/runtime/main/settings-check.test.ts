@@ -141,7 +141,7 @@ for (const engine of ['auto', 'node']) {
       );
       const assignments = [`data_path=${join(folder, 'data')}`, ...FREE_PORTS, `runtime.tls_engine=${engine}`, ...given];
       const { settings } = loadSettings({ configPath: null, assignments, environment: {} });
-      return (await faultsOfWorld(settings, null)).map(([, what, severity]) => `${severity}: ${what}`).join('\n');
+      return (await faultsOfWorld(settings, null)).map(([, what, severity = 'problem']) => `${severity}: ${what}`).join('\n');
     };
     const server = pairOf('server');
     const only12 = { version_max: '1.2', ciphers: 'ECDHE-ECDSA-AES128-GCM-SHA256' };
@@ -158,20 +158,17 @@ for (const engine of ['auto', 'node']) {
     ];
     for (const tls of usable) assert.equal(await found(tls), '', JSON.stringify(tls));
     const unusable: [object, RegExp][] = [
-      [
-        { version_max: '1.2', ciphers: 'ECDHE-RSA-AES128-GCM-SHA256' },
-        /^refuses-clients: mqtt\.tls\.ciphers: no client can .*no shared cipher/,
-      ],
+      [{ version_max: '1.2', ciphers: 'ECDHE-RSA-AES128-GCM-SHA256' }, /^problem: mqtt\.tls\.ciphers: no client can .*no shared cipher/],
       [
         { ...server, ...only12, sni: [{ host: '*.example', ...pairOf('rsa') }] },
-        engine === 'node' ? /^$/ : /^refuses-clients: .*asks for \*\.example/,
+        engine === 'node' ? /^$/ : /^problem: .*asks for \*\.example/,
       ],
-      [{ ...keys, ...only12 }, /^refuses-clients: .*no client with a pre-shared key can connect with TLS 1\.2/],
+      [{ ...keys, ...only12 }, /^problem: .*no client with a pre-shared key can connect with TLS 1\.2/],
       [{ ...keys, ciphers: 'TLS_AES_256_GCM_SHA384:PSK' }, /^warning: .*no client with a pre-shared key can connect with TLS 1\.3/],
-      [pairOf('client'), /^refuses-clients: mqtt\.tls\.cert: .*serverAuth/],
+      [pairOf('client'), /^problem: mqtt\.tls\.cert: .*serverAuth/],
       [{ ...server, chain: issuing.path('ca.pem') }, /^warning: mqtt\.tls\.chain = .*lacks "CN=root"/],
-      [{ ...verifying, crl: issuing.path('crl.pem') }, /^refuses-clients: mqtt\.tls\.crl: there is no revocation list of "CN=root"/],
-      [{ ...verifying, crl: namesake.path('crl.pem') }, /^refuses-clients: mqtt\.tls\.crl: .* is signed by another key/],
+      [{ ...verifying, crl: issuing.path('crl.pem') }, /^problem: mqtt\.tls\.crl: there is no revocation list of "CN=root"/],
+      [{ ...verifying, crl: namesake.path('crl.pem') }, /^problem: mqtt\.tls\.crl: .* is signed by another key/],
     ];
     for (const [tls, expected] of unusable) assert.match(await found(tls), expected);
   });
@@ -207,4 +204,47 @@ test('settings check: every invalid rule, connector and authentication source is
   ]);
   assert.match(faults['auth.sources.1'], /has no public key/);
   assert.match(faults['connectors.sinks.3'], /sink "option": unknown option tabel/);
+});
+
+async function findingsOf(...given: string[]): Promise<string[]> {
+  const assignments = [`data_path=${join(folder, 'data')}`, ...FREE_PORTS, ...given];
+  const { settings } = loadSettings({ configPath: null, assignments, environment: {} });
+  return (await faultsOfWorld(settings, null)).map(([, what, severity = 'problem']) => `${severity}: ${what.replace(/ at \d.*/, '')}`);
+}
+
+test('settings check: an expired certificate is a problem, unless it is a spare one', { skip: withoutOpenssl() }, async () => {
+  const root = new TestAuthority('root');
+  const expired = root.issue('expired', '/CN=broker', 'DNS:localhost', { days: 0 });
+  const pairOf = (table: string) => [`${table}.cert=${root.path('expired.pem')}`, `${table}.key=${root.path('expired.key')}`];
+  assert.deepEqual(await findingsOf(...pairOf('mqtt.tls')), ['problem: mqtt.tls.cert: a certificate expired']);
+  assert.deepEqual(await findingsOf(...pairOf('grpc.tls'), `grpc.tls.ca=${root.path('ca.pem')}`), [
+    'problem: grpc.tls.cert: a certificate expired',
+  ]);
+  root.issue('server', '/CN=broker');
+  writeFileSync(root.path('bundle.pem'), root.pair('ca').cert + expired.cert);
+  const verifying = [
+    `cert=${root.path('server.pem')}`,
+    `key=${root.path('server.key')}`,
+    'verify=required',
+    `ca=${root.path('bundle.pem')}`,
+  ];
+  assert.deepEqual(await findingsOf(...verifying.map((one) => `mqtt.tls.${one}`)), ['warning: mqtt.tls.ca: a CA certificate expired']);
+});
+
+test('settings check: a file with a revocation list that cannot be applied is refused', { skip: withoutOpenssl() }, async () => {
+  const root = new TestAuthority('root');
+  const point = (limit: string): string => `issuingDistributionPoint = critical, @point\n[point]\n${limit}`;
+  const path = root.path('lists.pem');
+  for (const [list, why] of [
+    [root.listWith('2.5.29.27 = critical, ASN1:INTEGER:1'), 'is a delta list'],
+    [root.listWith(point('onlysomereasons = keyCompromise')), 'covers only some reasons for a revocation'],
+    [root.listWith(point('indirectCRL = TRUE')), 'is an indirect list'],
+    [root.listWith(point('onlyAA = TRUE')), 'covers only attribute certificates'],
+    [root.listWith('', '-md', 'sha224'), 'has a signature algorithm that is not supported'],
+  ]) {
+    writeFileSync(path, root.listWith('') + list);
+    assert.deepEqual(await findingsOf('mqtt.tls.verify=required', `mqtt.tls.ca=${root.path('ca.pem')}`, `mqtt.tls.crl=${path}`), [
+      `problem: mqtt.tls.crl = "${path}": the list of "root" ${why}`,
+    ]);
+  }
 });

@@ -142,7 +142,8 @@ async function runTest(call: RunCall, kind: Kind, ask: ConnectorAsk): Promise<nu
   else if (connectionFault !== null) terminal.err(lines(`the connection test failed: ${connectionFault}`));
   else await terminal.out(lines('the connection test passed') + findingsText(result));
   if (kind === 'sink' && connectionFault !== null) await offerTable(call, ask, connectionFault);
-  return mistake === null && connectionFault === null ? EXIT.ok : EXIT.failure;
+  const refusesMessages = (result.preview?.refused ?? 0) > 0;
+  return mistake === null && connectionFault === null && !refusesMessages ? EXIT.ok : EXIT.failure;
 }
 
 function repeated(flags: string, help: string): Option {

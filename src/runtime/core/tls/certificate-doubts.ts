@@ -17,34 +17,33 @@ import {
 import type { Settings } from '../../../settings/schema.js';
 import { chooseTlsEngine } from '../../../transport/tls/choose-engine.js';
 import type { TlsMaterial } from '../../../transport/tls/material.js';
-import { faultOfTerm, termsOf } from './certificate-terms.js';
+import { type CertificateTerm, faultOfTerm, termsOf } from './certificate-terms.js';
 import { checkMaterial } from './check-material.js';
 import { trialPair } from './development-authority.js';
 import type { FileFlaw } from './file-flaws.js';
 import { doubtsOfListener, type HandshakeDoubt } from './handshake-doubts.js';
 import { readMaterial, readPeerFiles } from './read-material.js';
 
-type Doubt = readonly [path: string, what: string, severity: 'warning' | 'refuses-clients'];
+/** Without a severity it is a problem, which fails the check. */
+type Doubt = readonly [path: string, what: string, severity?: 'warning'];
 
 /** The listeners whose address the broker tells its clients. They then verify the certificate against that address. */
 const ADVERTISED = ['kafka.tls', 'rocketmq.broker'];
 
 /** Finds certificates with which the server starts, but which its clients will refuse. */
 export function doubtsOfCertificates(settings: Settings, nowMs: number): Doubt[] {
-  const { node, tls, http, mqtt } = settings;
+  const { node, tls, http, mqtt, grpc } = settings;
   // Listeners that share the certificate of [tls] share its warnings too.
   const doubts = new Map<string, Doubt>();
-  const add = (path: string, what: string, refusesClients = false): void => void doubts.set(what, [path, what, severityOf(refusesClients)]);
+  const add = (path: string, what: string, refusesClients = false): void => void doubts.set(what, doubtOf(path, what, refusesClients));
   for (const listener of [...listenersOf(settings), ...httpTlsOf(http), ...managementTlsOf(settings)]) {
     const material = materialOf(listener);
     if (material === null) continue;
     const own = tableOfListener(mqtt, listener);
-    for (const term of termsOf(listener.name, material)) {
-      const fault = faultOfTerm(term, nowMs);
+    for (const { term, fault, refusesClients } of invalidTerms(termsOf(listener.name, material), nowMs)) {
       const key = term.kind === 'authority' ? 'ca' : term.kind === 'revoked-list' ? 'crl' : term.host === '' ? 'cert' : 'sni';
       const path = `${listener[key] === tls[key] ? 'tls' : own}.${key}`;
-      // A bundle of CAs often has an expired one that no client uses.
-      if (fault !== null) add(path, `${path}: ${fault}`, term.kind === 'certificate' || term.kind === 'revoked-list');
+      add(path, `${path}: ${fault}`, refusesClients);
     }
     const isAdvertised = ADVERTISED.includes(listener.name);
     const isLinked = listener.name === 'http.tls' && !isLoopback(listener.host);
@@ -61,15 +60,33 @@ export function doubtsOfCertificates(settings: Settings, nowMs: number): Doubt[]
       add(certPath, `${hostPath} is not set, so Kafka and RocketMQ ${what}`);
     }
   }
+  const peerFiles = grpc.enabled ? unlessRefused(() => readPeerFiles(grpc.tls)) : null;
+  for (const { term, fault, refusesClients } of invalidTerms(peerFiles === null ? [] : termsOf('grpc.tls', peerFiles), nowMs)) {
+    const path = term.kind === 'authority' ? 'grpc.tls.ca' : 'grpc.tls.cert';
+    add(path, `${path}: ${fault}`, refusesClients);
+  }
   return [...doubts.values()];
+}
+
+function invalidTerms(
+  terms: readonly CertificateTerm[],
+  nowMs: number,
+): { term: CertificateTerm; fault: string; refusesClients: boolean }[] {
+  const valid = terms.filter((term) => faultOfTerm(term, nowMs) === null);
+  // A bundle of CAs often has an expired one that no client uses, and a CA's old revocation list may stand beside its current one.
+  const isSpare = ({ kind, name }: CertificateTerm): boolean =>
+    valid.some((other) => other.kind === kind && (kind === 'authority' || (kind === 'revoked-list' && other.name === name)));
+  return terms.flatMap((term) => {
+    const fault = faultOfTerm(term, nowMs);
+    return fault === null ? [] : [{ term, fault, refusesClients: !isSpare(term) }];
+  });
 }
 
 /** Makes handshakes with each listener's engine, and finds the files with which the server starts, but refuses its clients. */
 export async function doubtsOfHandshakes(settings: Settings): Promise<Doubt[]> {
   const { tls, http, mqtt, grpc, runtime } = settings;
   const doubts = new Map<string, Doubt>();
-  const add = (path: string, what: string, refusesClients: boolean): void =>
-    void doubts.set(what, [path, what, severityOf(refusesClients)]);
+  const add = (path: string, what: string, refusesClients: boolean): void => void doubts.set(what, doubtOf(path, what, refusesClients));
   const protocolEngine = chooseTlsEngine(runtime.tls_engine, runtime.transport === 'node' ? 'node' : 'native').kind;
   const development = trialPair(Date.now());
   for (const listener of [...listenersOf(settings), ...httpTlsOf(http), ...managementTlsOf(settings)]) {
@@ -107,13 +124,13 @@ export function doubtsOfTrustedAuthorities({ auth, http }: Settings): Doubt[] {
       return [];
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      return [[setting, error.line, 'warning']];
+      return [[setting, error.line]];
     }
   });
 }
 
-function severityOf(refusesClients: boolean): Doubt[2] {
-  return refusesClients ? 'refuses-clients' : 'warning';
+function doubtOf(path: string, what: string, refusesClients: boolean): Doubt {
+  return refusesClients ? [path, what] : [path, what, 'warning'];
 }
 
 /** Returns null for a listener without a certificate of its own, and for unusable files, which are reported as problems. */
