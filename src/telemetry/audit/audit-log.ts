@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BoundedQueue } from '../../base/bounded-queue.js';
 import type { Clock } from '../../base/clock.js';
@@ -8,6 +8,7 @@ import { flushPath, makeDurableDirectory } from '../../base/durable-file.js';
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import { type AuditFault, type AuditLink, checkChain, lineOf } from './chain.js';
+import { END_MISSING, endPathOf, reachesEnd, readEnd, writeEnd } from './chain-end.js';
 import { checkFile } from './file-check.js';
 
 export interface AuditOptions {
@@ -48,6 +49,8 @@ export class AuditLog {
   /** The faults that the check has found. They are written before the records that were queued during the check. */
   readonly #findings: Waiting[] = [];
   #missing = 0;
+  /** Whether the file with the end of the chain exists. */
+  #hasEnd = false;
   #file: FileHandle | null = null;
   #writing: Promise<void> | null = null;
   #isClosed = false;
@@ -67,12 +70,19 @@ export class AuditLog {
   *#resume(): Generator<undefined, undefined> {
     const { directory, clock, log } = this.#options;
     const path = this.#path();
-    const { last, fault, wholeBytes, cutBytes } = yield* checkFile(path);
+    const end = readEnd(directory);
+    this.#hasEnd = end !== null;
+    const { last, fault: damage, lines, wholeBytes, cutBytes } = yield* checkFile(path);
     if (cutBytes > 0) truncateSync(path, wholeBytes);
     const before = auditFiles(directory).findLast(({ number }) => number < this.#number);
     this.#bytes = wholeBytes;
     this.#last = last ?? (before === undefined ? null : (yield* checkFile(join(directory, before.name))).last);
     if (cutBytes > 0) this.#findings.push({ timeMs: clock.nowMs(), event: 'audit.cut-off', fields: { bytes: cutBytes } });
+    if (end === null && this.#last !== null) this.#findings.push({ timeMs: clock.nowMs(), event: 'audit.end-unknown', fields: {} });
+    const isShort = damage === null && end !== null && !reachesEnd(this.#last, end);
+    // The chain continues from its true end, so that the gap stays visible.
+    if (isShort) this.#last = end;
+    const fault = isShort ? { line: lines + 1, why: END_MISSING } : damage;
     if (fault === null) return;
     // The damaged file is left unchanged as evidence, and the chain continues in a new file.
     this.#number += 1;
@@ -132,14 +142,27 @@ export class AuditLog {
         add(this.#options.clock.nowMs(), 'audit.missing', { lines: this.#missing });
         this.#missing = 0;
       }
-      await this.#append(`${lines.join('\n')}\n`);
+      if (!this.#hasEnd) await this.#noteEnd();
+      if (!(await this.#append(`${lines.join('\n')}\n`))) break;
       this.#last = last;
+      await this.#noteEnd();
     }
     this.#writing = null;
   }
 
-  /** Retries until the text is written or the log is closed. New records wait in the queue meanwhile. */
-  async #append(text: string): Promise<void> {
+  /** A failure does not hold up the log, and the next write tries again. */
+  async #noteEnd(): Promise<void> {
+    const { directory, log } = this.#options;
+    try {
+      await writeEnd(directory, this.#last, !this.#hasEnd);
+      this.#hasEnd = true;
+    } catch (error) {
+      log.error('audit.unwritten', 'the end of the audit log cannot be noted', { path: endPathOf(directory), error: describeError(error) });
+    }
+  }
+
+  /** Retries until the text is written, or returns false once the log is closed. New records wait in the queue meanwhile. */
+  async #append(text: string): Promise<boolean> {
     const bytes = Buffer.from(text);
     let isNew = false;
     if (this.#bytes >= this.#options.fileBytesMax) {
@@ -159,10 +182,10 @@ export class AuditLog {
         await this.#file.appendFile(bytes);
         await this.#file.datasync();
         this.#bytes += bytes.length;
-        return;
+        return true;
       } catch (error) {
         this.#options.log.error('audit.unwritten', 'the audit log cannot be written', { path: this.#path(), error: describeError(error) });
-        if (this.#isClosed) return;
+        if (this.#isClosed) return false;
         await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
       }
     }
@@ -188,21 +211,36 @@ export interface AuditCheck {
 }
 
 /**
- * Checks that the files of a directory are unmodified and form one hash chain. The chain may begin in a file that has been deleted. An
- * incomplete last line is ignored, because a running broker may be writing it.
+ * Checks that the files of a directory are unmodified and form one hash chain up to its noted end. The chain may begin in a file that has
+ * been deleted. An incomplete last line is ignored, because a running broker may be writing it.
  */
 export function verifyAudit(directory: string): AuditCheck {
   let lines = 0;
   let last: AuditLink | null = null;
+  let linesOfFile = 0;
+  const end = readEnd(directory); // It is read first, because a running broker writes it last.
   const files = auditFiles(directory);
+  const failed = (file: string, line: number, why: string): AuditCheck => ({ files: files.length, lines, fault: { file, line, why } });
   for (const [index, { name }] of files.entries()) {
     const text = readFileSync(join(directory, name), 'utf8');
     const check = checkChain(index === files.length - 1 ? text.slice(0, text.lastIndexOf('\n') + 1) : text, last);
     lines += check.lines;
-    if (check.fault !== null) return { files: files.length, lines, fault: { file: name, ...check.fault } };
+    if (check.fault !== null) return failed(name, check.fault.line, check.fault.why);
+    if (last === null && reportsMissingEnd(text)) return failed(name, 1, 'all earlier lines were deleted');
     last = check.last;
+    linesOfFile = check.lines;
   }
+  const endName = basename(endPathOf(directory));
+  if (end === null && last !== null) return failed(endName, 1, 'the file is missing or invalid; a start of the broker writes it');
+  if (end !== null && !reachesEnd(last, end)) return failed(files.at(-1)?.name ?? endName, linesOfFile + 1, END_MISSING);
   return { files: files.length, lines, fault: null };
+}
+
+/** A broker that finds its whole log deleted begins with that finding. No earlier line is left to show the gap. @param text has valid lines. */
+function reportsMissingEnd(text: string): boolean {
+  const first = /^.+\n/.exec(text);
+  const { event, why } = first === null ? { event: '', why: '' } : JSON.parse(first[0]);
+  return event === 'audit.damaged' && why === END_MISSING;
 }
 
 /** Returns the stored lines of the last `count` records, oldest first. */

@@ -7,7 +7,7 @@ import { checkJsonBounds } from '../../base/bounded-json.js';
     {"seq":7,"time":"2026-03-01T12:00:00.000Z","event":"ban.added",...,"previous":"<hash of line 6>","hash":"<hash of this line>"}
 
   The hash is SHA-256, in hex, of the line as it would be without `hash`. So nothing in the middle can be changed, added or taken out
-  unseen by whoever keeps a later hash; what was cut off at the end is seen by whoever keeps the last one.
+  unseen by whoever keeps a later hash; what was cut off at the end is seen by the last one, which chain-end.ts keeps.
 */
 
 /** What is before the first line. */

@@ -9,6 +9,8 @@ export interface FileCheck {
   /** The last line before the fault; null if there is none. */
   readonly last: AuditLink | null;
   readonly fault: AuditFault | null;
+  /** The number of lines up to the fault. */
+  readonly lines: number;
   /** The length of the complete lines. */
   readonly wholeBytes: number;
   /** The length of an incomplete line at the end. */
@@ -19,7 +21,7 @@ export interface FileCheck {
 export function* checkFile(path: string): Generator<undefined, FileCheck> {
   let last: AuditLink | null = null;
   let fault: AuditFault | null = null;
-  if (!existsSync(path)) return { last, fault, wholeBytes: 0, cutBytes: 0 };
+  if (!existsSync(path)) return { last, fault, lines: 0, wholeBytes: 0, cutBytes: 0 };
   const file = openSync(path, 'r');
   try {
     const step = Buffer.alloc(STEP_BYTES);
@@ -39,7 +41,7 @@ export function* checkFile(path: string): Generator<undefined, FileCheck> {
       }
       if (count === STEP_BYTES) yield;
     }
-    return { last, fault, wholeBytes, cutBytes: rest.length };
+    return { last, fault, lines, wholeBytes, cutBytes: rest.length };
   } finally {
     closeSync(file);
   }

@@ -9,7 +9,7 @@ import { AuditLog, latestAudit, verifyAudit } from '../../../src/telemetry/audit
 function folder(context: TestContext): string {
   const directory = mkdtempSync(join(tmpdir(), 'robustmq-audit-'));
   context.after(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
+  return join(directory, 'audit');
 }
 
 function open(
@@ -170,4 +170,48 @@ test('audit: a large file is checked over several turns, and what is recorded me
       [4902, 'node.started', undefined],
     ],
   );
+});
+
+const END_MISSING = 'the last lines were deleted or replaced';
+
+test('audit: deleted last lines are found, also after the broker has started and written again', async (context) => {
+  const directory = folder(context);
+  await written(directory, 10);
+  const path = only(directory);
+  writeFileSync(path, `${linesOf(path).slice(0, 7).join('\n')}\n`);
+  assert.deepEqual(verifyAudit(directory).fault, { file: 'audit-000001.jsonl', line: 8, why: END_MISSING });
+  await written(directory, 5);
+  assert.deepEqual(verifyAudit(directory).fault, { file: 'audit-000002.jsonl', line: 1, why: 'the previous line was replaced or removed' });
+  const { seq, event, line } = JSON.parse(latestAudit(directory, 6)[0]);
+  assert.deepEqual([seq, event, line], [11, 'audit.damaged', 8]);
+});
+
+test('audit: the deletion of all files is found, also after the broker has written again', async (context) => {
+  const directory = folder(context);
+  await written(directory, 3);
+  rmSync(only(directory));
+  assert.equal(verifyAudit(directory).fault?.why, END_MISSING);
+  await written(directory, 3);
+  assert.equal(verifyAudit(directory).fault?.why, 'all earlier lines were deleted');
+});
+
+test('audit: an end that a crash left behind the log is no fault', async (context) => {
+  const directory = folder(context);
+  await written(directory, 3);
+  const end = readFileSync(`${directory}.end`);
+  await written(directory, 3);
+  writeFileSync(`${directory}.end`, end);
+  assert.equal(verifyAudit(directory).fault, null);
+  await written(directory, 1);
+  assert.deepEqual(verifyAudit(directory), { files: 1, lines: 7, fault: null });
+});
+
+test('audit: a log without a noted end fails the check, until a start has recorded that in the log', async (context) => {
+  const directory = folder(context);
+  await written(directory, 3);
+  rmSync(`${directory}.end`);
+  assert.equal(verifyAudit(directory).fault?.file, 'audit.end');
+  await written(directory, 0);
+  assert.deepEqual(verifyAudit(directory), { files: 1, lines: 4, fault: null });
+  assert.equal(JSON.parse(latestAudit(directory, 1)[0]).event, 'audit.end-unknown');
 });
