@@ -19,10 +19,13 @@ const GROUPS_SHOWN_MAX = 10;
 
 /** Whether the ID token lacks something that the UserInfo endpoint may have. Okta, for one, leaves the groups out of the token. */
 export function needsUserInfo(claims: Claims, settings: OidcSettings): boolean {
-  const { roles, groups_claim: groupsClaim } = settings;
+  return lacksRoleClaims(claims, settings) || nameIn(claims, settings) === undefined;
+}
+
+/** Whether the ID token lacks a claim that an entry of the settings depends on. */
+export function lacksRoleClaims(claims: Claims, { roles, groups_claim: groupsClaim }: OidcSettings): boolean {
   if (findNames(claims, groupsClaim).isAbsent && roles.some(({ group }) => group !== '')) return true;
-  if (verificationIn(claims) === undefined && roles.some(({ email }) => email !== '')) return true;
-  return nameIn(claims, settings) === undefined;
+  return verificationIn(claims) === undefined && roles.some(({ email }) => email !== '');
 }
 
 /** The ID token wins. An address and its verification always come from the same source. */

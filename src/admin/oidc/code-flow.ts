@@ -1,9 +1,11 @@
 import * as client from 'openid-client';
+import * as z from 'zod';
+import { assert } from '../../base/assert.js';
 import type { Claims } from '../../base/claims.js';
 import { BrokerError, describeError } from '../../base/errors.js';
 import { isConfidentialUrl, type OidcSettings } from '../../settings/oidc-schema.js';
 import type { Attempt } from './attempt.js';
-import { mergeClaims, needsUserInfo, withoutSuperseded } from './claims.js';
+import { lacksRoleClaims, mergeClaims, needsUserInfo, personOf, withoutSuperseded } from './claims.js';
 import { providerFetch } from './provider-fetch.js';
 
 /*
@@ -13,6 +15,9 @@ import { providerFetch } from './provider-fetch.js';
 */
 
 const GOOGLE = 'https://accounts.google.com';
+/** Entra ID and AD FS give refresh tokens without `prompt=consent`, which they refuse to people who may not give a consent themselves. */
+const MICROSOFT =
+  /^https:\/\/(?:[^/]+\.(?:microsoftonline\.(?:com|us|cn)|windows\.net|ciamlogin\.com|b2clogin\.com)(?:\/|$)|[^/]+\/adfs\/?$)/;
 const CLOCK_TOLERANCE_SECONDS = 30;
 const REASON_LENGTH_MAX = 400;
 const CLAIM_FAULTS: Readonly<Record<string, string>> = {
@@ -26,6 +31,8 @@ const CLAIM_FAULTS: Readonly<Record<string, string>> = {
 
 /** The errors with which a token endpoint says that the login is over. Others, such as `invalid_client`, say nothing about the person. */
 const LOGIN_ENDED: readonly string[] = ['invalid_grant', 'access_denied', 'interaction_required', 'login_required', 'consent_required'];
+
+const REFRESHED = z.object({ refresh_token: z.string().min(1) });
 
 /** The data needed to recheck a person with the identity provider. It stays in the memory of one node. */
 export interface ProviderLogin {
@@ -65,17 +72,19 @@ export async function authorizationUrl(
   }).href;
 }
 
-/** Google knows neither `prompt=login` nor the scope `offline_access`, and gives a refresh token only right after a consent. */
+/**
+ * A provider may ignore `offline_access` without `prompt=consent` (OpenID Connect Core §11). Google knows neither `prompt=login` nor that
+ * scope, and has a parameter instead.
+ */
 export function scopeAndPromptOf({ issuer, scopes }: OidcSettings, asksForAccount: boolean): Record<string, string> {
   const all = new Set(['openid', ...scopes]);
   const isGoogle = withoutSlash(issuer) === GOOGLE;
-  const isOfflineAtGoogle = isGoogle && all.delete('offline_access');
+  const isOffline = all.has('offline_access');
+  if (isGoogle) all.delete('offline_access');
   const parameters: Record<string, string> = { scope: [...all].join(' ') };
   const prompts = asksForAccount ? [isGoogle ? 'select_account' : 'login'] : [];
-  if (isOfflineAtGoogle) {
-    parameters.access_type = 'offline';
-    prompts.push('consent');
-  }
+  if (isOffline && isGoogle) parameters.access_type = 'offline';
+  if (isOffline && !MICROSOFT.test(issuer)) prompts.push('consent');
   if (prompts.length > 0) parameters.prompt = prompts.join(' ');
   return parameters;
 }
@@ -106,8 +115,8 @@ export async function recheckLogin(settings: OidcSettings, login: ProviderLogin)
     const configuration = await discover(settings);
     let { accessToken } = login;
     if (login.refreshToken !== null) {
+      keepRefreshToken(configuration, login);
       const tokens = await client.refreshTokenGrant(configuration, login.refreshToken);
-      login.refreshToken = tokens.refresh_token ?? login.refreshToken;
       accessToken = tokens.access_token;
       const claims = tokens.claims(); // The ID token is optional here (OpenID Connect Core §12.2).
       if (claims !== undefined) {
@@ -129,6 +138,28 @@ export async function recheckLogin(settings: OidcSettings, login: ProviderLogin)
 }
 
 /**
+ * Takes the new refresh token from the provider's response as soon as it arrives. The library returns it only after further requests, which
+ * may fail although the old token is spent.
+ */
+function keepRefreshToken(configuration: client.Configuration, login: ProviderLogin): void {
+  const send = configuration[client.customFetch];
+  assert(send !== undefined, 'discovery has set the fetch');
+  configuration[client.customFetch] = async (url, options) => {
+    const response = await send(url, options);
+    // Only the token endpoint gets a POST. The library reports a body that is not JSON.
+    const body: unknown =
+      options.method === 'POST' && response.ok
+        ? await response
+            .clone()
+            .json()
+            .catch(() => null)
+        : null;
+    login.refreshToken = REFRESHED.safeParse(body).data?.refresh_token ?? login.refreshToken;
+    return response;
+  };
+}
+
+/**
  * Completes the claims of a sign-in, and notes which of them UserInfo reports. A recheck without a new ID token could otherwise not tell
  * a person who has lost their last group from a provider that never reports groups there.
  */
@@ -136,8 +167,11 @@ async function firstClaimsOf(configuration: client.Configuration, settings: Oidc
   const { idClaims, accessToken, subject } = login;
   const isNeeded = needsUserInfo(idClaims, settings);
   if (configuration.serverMetadata().userinfo_endpoint === undefined || (!isNeeded && settings.recheck === 0)) return idClaims;
-  const asked = client.fetchUserInfo(configuration, accessToken, subject);
-  const userInfo = await (isNeeded ? asked : asked.catch(() => ({}))); // A complete ID token is enough to sign in.
+  const userInfo = await client.fetchUserInfo(configuration, accessToken, subject).catch((error: unknown) => {
+    // An ID token that gives a role is enough to sign in. No entry denies anything, so UserInfo could only add rights.
+    if (lacksRoleClaims(idClaims, settings) && !givesRole(idClaims, settings)) throw error;
+    return {};
+  });
   login.idClaims = withoutSuperseded(idClaims, userInfo);
   return isNeeded ? mergeClaims(idClaims, userInfo) : idClaims;
 }
@@ -150,7 +184,16 @@ async function completeClaims(
   accessToken: string,
 ): Promise<Claims> {
   if (configuration.serverMetadata().userinfo_endpoint === undefined || !needsUserInfo(idClaims, settings)) return idClaims;
-  return mergeClaims(idClaims, await client.fetchUserInfo(configuration, accessToken, subject));
+  const userInfo = await client.fetchUserInfo(configuration, accessToken, subject).catch((error: unknown) => {
+    // An outage is tried again, so that it does not cost the person a role that only UserInfo gives.
+    if (lacksRoleClaims(idClaims, settings) && (outageIn(error) !== null || !givesRole(idClaims, settings))) throw error;
+    return {};
+  });
+  return mergeClaims(idClaims, userInfo);
+}
+
+function givesRole(claims: Claims, settings: OidcSettings): boolean {
+  return personOf(claims, settings).memberships.length > 0;
 }
 
 async function discover(settings: OidcSettings): Promise<client.Configuration> {

@@ -53,7 +53,9 @@ async function readResponse(response: IncomingMessage): Promise<Response> {
     chunks.push(chunk);
   }
   const status = response.statusCode ?? 0;
-  // OAuth's own errors have the status 400 or 401 (RFC 6749 §5.2), and the library reads them.
-  if (![200, 400, 401].includes(status)) throw new Error(`HTTP status ${status}`);
-  return new Response(Buffer.concat(chunks), { status, headers: { 'content-type': response.headers['content-type'] ?? '' } });
+  const type = response.headers['content-type'] ?? '';
+  // OAuth's own errors have the status 400 or 401 (RFC 6749 §5.2), and the library reads them. Some providers send them with 403.
+  const isRead = [200, 400, 401].includes(status) || (status === 403 && type.startsWith('application/json'));
+  if (!isRead) throw new Error(`HTTP status ${status}`);
+  return new Response(Buffer.concat(chunks), { status, headers: { 'content-type': type } });
 }

@@ -37,6 +37,8 @@ export class IdentityProvider {
   givesRefreshTokens = true;
   /** Answers all requests instead of the provider. */
   outage: ((response: ServerResponse) => void) | null = null;
+  /** Limits the outage to one endpoint: `/token`, `/jwks` or `/me`. */
+  outagePath = '';
   readonly #server: Server;
 
   private constructor(server: Server) {
@@ -120,7 +122,7 @@ export class IdentityProvider {
     const callback = provider.callback();
     this.#server.on('request', (request, response) => {
       response.setHeader('connection', 'close');
-      if (this.outage !== null) this.outage(response);
+      if (this.outage !== null && request.url?.startsWith(this.outagePath)) this.outage(response);
       else if (request.url?.startsWith('/interaction/')) void interact(provider, request, response);
       else void callback(request, response);
     });

@@ -247,8 +247,52 @@ test('sso: after a refusal the provider is told to ask for the account, once', a
   }
 });
 
-test('sso: Google gets its own parameters for another account and for a refresh token', () => {
+test('sso: each provider gets its parameters for another account and for a refresh token', () => {
   const of = (issuer: string): object => scopeAndPromptOf(OIDC_SCHEMA.parse({ issuer, scopes: ['email', 'offline_access'] }), true);
-  assert.deepEqual(of('https://id.example.com'), { scope: 'openid email offline_access', prompt: 'login' });
+  assert.deepEqual(of('https://id.example.com'), { scope: 'openid email offline_access', prompt: 'login consent' });
+  for (const issuer of ['https://login.microsoftonline.com/1234/v2.0', 'https://id.example.com/adfs'])
+    assert.deepEqual(of(issuer), { scope: 'openid email offline_access', prompt: 'login' });
+  assert.deepEqual(scopeAndPromptOf(OIDC_SCHEMA.parse({ issuer: 'https://id.example.com' }), false), { scope: 'openid profile email' });
   assert.deepEqual(of('https://accounts.google.com'), { scope: 'openid email', access_type: 'offline', prompt: 'select_account consent' });
+});
+
+test('sso: an ID token that gives a role is enough to sign in and to stay, although UserInfo refuses', async (context) => {
+  const roles = [{ group: 'mq-admins', role: 'admin' }];
+  for (const entries of [roles, [...roles, { email: 'bob@example.com', role: 'viewer' }]]) {
+    const rig = await Rig.start(context, `roles=${JSON.stringify(entries)}`);
+    rig.provider.outagePath = '/me';
+    rig.provider.outage = (response) => response.writeHead(401).end();
+    assert.equal((await rig.finish(await rig.begin(), 'ann')).statusCode, 401, 'only UserInfo has the groups');
+    rig.provider.wrongClaims = { groups: ['mq-admins'] };
+    const cookie = await rig.signIn('ann');
+    for (let round = 0; round < 4; round += 1) await rig.pass(5 * MINUTE);
+    assert.equal(await rig.roleOf(cookie), 'admin');
+  }
+});
+
+test('sso: a refresh token is not sent again after the request for the keys has failed', async (context) => {
+  const rig = await Rig.start(context);
+  const cookie = await rig.signIn('ann');
+  rig.provider.outagePath = '/jwks';
+  rig.provider.outage = (response) => response.writeHead(503).end();
+  await rig.pass(5 * MINUTE);
+  assert.match(String(rig.log.records[0].fields.why), /jwks: HTTP status 503/);
+  rig.provider.outage = null;
+  for (let round = 0; round < 4; round += 1) await rig.pass(5 * MINUTE);
+  assert.equal(await rig.roleOf(cookie), 'admin');
+});
+
+test("sso: status 403 ends a session at once if it has OAuth's error, and is an outage otherwise", async (context) => {
+  const rig = await Rig.start(context);
+  const cookie = await rig.signIn('ann');
+  rig.provider.outagePath = '/token';
+  for (const [type, body, role] of [
+    ['text/html', '<p>Blocked', 'admin'],
+    ['application/json', '{"message":"blocked"}', 'admin'],
+    ['application/json', '{"error":"invalid_grant"}', 'signed out'],
+  ]) {
+    rig.provider.outage = (response) => response.writeHead(403, { 'content-type': type }).end(body);
+    await rig.pass(type === 'text/html' ? 5 * MINUTE : MINUTE);
+    assert.equal(await rig.roleOf(cookie), role, body);
+  }
 });
