@@ -6,7 +6,7 @@ import { isFields } from '../../base/values.js';
 import { AvroCodec } from './avro/avro-codec.js';
 import { avroIncompatibilities } from './avro/avro-compatibility.js';
 import { avroFlaw } from './avro/avro-flaws.js';
-import { hasSameLayout } from './avro/avro-layout.js';
+import { compareLayouts, type LayoutChange } from './avro/avro-layout.js';
 import { normalAvro, parseAvro } from './avro/avro-schema.js';
 import { type CompiledSchema, type SchemaSource, Unenforceable, type ValueTools } from './codec.js';
 import { checkJsonSchema, jsonCodec } from './json/json-codec.js';
@@ -39,7 +39,7 @@ export interface SchemaTasks {
   /** @returns why the reader cannot read what the writer wrote. */
   compare(task: { readonly reader: SchemaSource; readonly writer: SchemaSource }): string[];
   /** Whether the reader's Avro schema alone decodes the writer's data correctly. */
-  compareLayouts(task: { readonly reader: SchemaSource; readonly writer: SchemaSource }): boolean;
+  compareLayouts(task: { readonly reader: SchemaSource; readonly writer: SchemaSource }): LayoutChange;
   /** Gives a Protobuf schema as text, or as a descriptor in base64. */
   render(task: { readonly source: SchemaSource; readonly isSerialized: boolean }): string;
 }
@@ -90,7 +90,7 @@ export const SCHEMA_TASKS: SchemaTasks = {
     if (reader.type === 'avro') return avroIncompatibilities(parseAvro(reader, TOOLS), parseAvro(writer, TOOLS));
     return protobufIncompatibilities(linkProto(reader).file, linkProto(writer).file).slice(0, 10);
   },
-  compareLayouts: ({ reader, writer }) => hasSameLayout(parseAvro(reader, TOOLS), parseAvro(writer, TOOLS)),
+  compareLayouts: ({ reader, writer }) => compareLayouts(parseAvro(reader, TOOLS), parseAvro(writer, TOOLS)),
   render({ source, isSerialized }) {
     if (isDescriptor(source.text) === isSerialized) return source.text;
     const { file } = linkProto(source);

@@ -102,6 +102,7 @@ export class Registry {
         throw new RegistryError('notPermitted', `Subject '${subject}' has had a version ${taken}, so a new one needs a higher number`);
       if (given.isHistory) this.#checkWritable(subject);
       else await this.#admit(subject, source, id, version !== 0 && version !== versionLast + 1 && !given.maySkipVersions);
+      if (bindings.length > 0) await this.#checkLayout(subject, source, schema, bindings[0].stream);
       const { type, text, references } = schema;
       const wish = { tenant, name: subject, type, text: given.isNormalized ? normalText : text };
       const outcome = await this.#ground.propose({
@@ -128,7 +129,7 @@ export class Registry {
     return await this.#incompatibilities(subject, source, against);
   }
 
-  /** Warns if publishers that still write the preceding version to a bound stream, without a prefix, would be refused or misread. */
+  /** Warns if publishers that still write the preceding version to a bound stream, without a prefix, would be refused. */
   async layoutWarning({ subject, version }: SchemaVersion): Promise<string | null> {
     const { schemas } = this;
     const [before, latest] = schemas.versionsOf(subject).slice(-2);
@@ -136,10 +137,23 @@ export class Registry {
     if (binding === undefined || latest?.version !== version || latest.type !== 'avro' || before.type !== 'avro') return null;
     const task = { reader: schemas.sourceOf(latest), writer: schemas.sourceOf(before) };
     // The version is already registered, so a failed comparison must not fail the request.
-    if (await this.#ground.run('compareLayouts', task).catch(() => false)) return null;
+    if ((await this.#ground.run('compareLayouts', task).catch(() => null)) === 'same') return null;
     return (
       `stream "${binding.stream}" now reads new messages without a prefix as version ${version}, which has another binary layout. ` +
-      `Publishers that still write version ${before.version} need Confluent's prefix with id ${before.id}, or they are refused or misread`
+      `Publishers that still write version ${before.version} need Confluent's prefix with id ${before.id}, or they are refused`
+    );
+  }
+
+  /** A bound stream reads messages without a prefix as the latest version, and would give their values to other fields. */
+  async #checkLayout(subject: string, source: SchemaSource, { type }: SchemaText, stream: string): Promise<void> {
+    const latest = this.schemas.versionsOf(subject).at(-1);
+    if (type !== 'avro' || latest?.type !== 'avro') return;
+    const task = { reader: source, writer: this.schemas.sourceOf(latest) };
+    if ((await guarded(latest, () => this.#ground.run('compareLayouts', task))) !== 'other') return;
+    throw invalid(
+      latest,
+      `stream "${stream}" is bound to the subject, and would misread messages of version ${latest.version} that have no prefix. ` +
+        'Add new fields at the end; or, if all publishers send the prefix, unbind the stream, register the version and bind it again',
     );
   }
 

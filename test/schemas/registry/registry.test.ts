@@ -169,10 +169,9 @@ test('rule schemas: an Avro record without a prefix is decoded by the version th
   const decodeAt = (timestampMs: number): unknown =>
     schemas.decodeRecord({ stream: 'bound', value: Uint8Array.of(2), timestampMs } as StoredRecord);
   await registry.register('a', withField({ name: 'humidity', type: 'int' }));
-  bind(machine, 'a');
   nowMs = 200;
-  const replaced = await registry.register('a', withField({ name: 'volts', type: 'int', default: 0 }));
-  assert.match(String(await registry.layoutWarning(replaced)), /still write version 1 need Confluent's prefix/);
+  await registry.register('a', withField({ name: 'volts', type: 'int', default: 0 }));
+  bind(machine, 'a');
   assert.deepEqual([50, 199, 200, -1].map(decodeAt), [{ humidity: 1 }, { humidity: 1 }, { volts: 1 }, { volts: 1 }]);
   assert.deepEqual(schemas.decode('a', hex('02'), null, 150), { humidity: 1 });
   assert.deepEqual(schemas.decode('a', schemas.encode('a', { volts: 1 }, null), null, 150), { volts: 1 });
@@ -183,6 +182,20 @@ test('rule schemas: an Avro record without a prefix is decoded by the version th
   const renamed = await registry.register('a', withField({ name: 'rh', aliases: ['humidity'], type: 'long' }));
   assert.equal(await registry.layoutWarning(renamed), null);
   assert.deepEqual([150, 250, 450].map(decodeAt), [{ rh: 1 }, { volts: 1 }, { rh: 1 }]);
+});
+
+test('registry: a bound subject refuses an Avro version that would misread messages without a prefix', async () => {
+  const { machine, registry } = open();
+  const [humidity, volts, amperes] = ['humidity', 'volts', 'amperes'].map((name) => ({ name, type: 'int', default: 0 }));
+  const register = (...fields: object[]) => registry.register('a', of(avro({ type: 'record', name: 'Room', fields })));
+  await register(humidity, volts);
+  bind(machine, 'a');
+  for (const fields of [[volts, humidity], [humidity, amperes], [amperes, humidity, volts], [volts]])
+    await assert.rejects(register(...fields), /would misread messages of version 1 .* unbind the stream/);
+  const longer = await register(humidity, volts, amperes);
+  assert.match(String(await registry.layoutWarning(longer)), /still write version 1 need Confluent's prefix/);
+  const record = { stream: 'bound', value: Uint8Array.of(2, 4), timestampMs: -1 } as StoredRecord;
+  assert.deepEqual(ruleSchemasOf(machine.catalogue.reader, 'default').decodeRecord(record), { humidity: 1, volts: 2 });
 });
 
 test('registry: an Avro schema is found with its references written out', async () => {

@@ -2,7 +2,7 @@ import { ownField, type Value } from '../../../base/values.js';
 import type { Codec, SchemaSource, ValueTools } from '../codec.js';
 import { shortestFloat } from '../numbers.js';
 import { checkDepth, WorkMeter } from '../work-meter.js';
-import { hasSameLayout } from './avro-layout.js';
+import { compareLayouts } from './avro-layout.js';
 import { escapedName } from './avro-names.js';
 import { AvroReader } from './avro-reader.js';
 import { type AvroNode, parseAvro } from './avro-schema.js';
@@ -34,7 +34,7 @@ export class AvroCodec implements Codec {
   }
 
   hasLayoutOf(writer: Codec): boolean {
-    const isSame = this.#sameLayouts.get(writer) ?? (writer instanceof AvroCodec && hasSameLayout(this.#root, writer.#root));
+    const isSame = this.#sameLayouts.get(writer) ?? (writer instanceof AvroCodec && compareLayouts(this.#root, writer.#root) === 'same');
     this.#sameLayouts.set(writer, isSame);
     return isSame;
   }
