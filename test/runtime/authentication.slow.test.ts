@@ -60,7 +60,7 @@ test('authentication: the first user of the catalogue switches it on, and names 
   assert.equal(await codeOf(context, broker, { username: 'alice', password: 'wonderland', protocolVersion: 4 }), ACCEPTED);
   assert.equal(await codeOf(context, broker, { username: 'bob', password: 'wonderland' }), BAD_CREDENTIALS);
   assert.equal(await codeOf(context, broker, { username: 'alice' }), BAD_CREDENTIALS);
-  assert.equal(await codeOf(context, broker), ACCEPTED, 'who says nothing is still let in: auth.anonymous');
+  assert.equal(await codeOf(context, broker), BAD_CREDENTIALS, 'anonymous access has ended');
 });
 
 test('authentication: whose account is deleted or gets another password has to go, and others stay', async (context) => {

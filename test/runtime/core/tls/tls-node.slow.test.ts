@@ -97,7 +97,11 @@ async function sideBySide(transport: 'native' | 'node'): Promise<Side> {
     { name: 'few', kind: 'tcp', connections_max: 2 },
     { name: 'slow', kind: 'tcp', connections_per_second_max: 3 },
   ];
-  const side = { node: await startNode(settingsWith(transport, {}, listeners), new RecordingLogger()), authority, others };
+  const side = {
+    node: await startNode({ ...settingsWith(transport, {}, listeners), security: { profile: 'open' } }, new RecordingLogger()),
+    authority,
+    others,
+  };
   sides.set(transport, side);
   return side;
 }
