@@ -53,7 +53,7 @@ export class S3Store implements ObjectStore {
     // Some vendors ignore or reject the condition. Looking first protects an existing object there too, except in a race.
     if ((await this.head(name, signal)) !== null) return false;
     let response = await this.#put(name, [bytes], { 'if-none-match': '*' }, signal);
-    if (response.status === 501) response = await this.#put(name, [bytes], {}, signal);
+    if (isNotImplemented(response)) response = await this.#put(name, [bytes], {}, signal);
     if (response.status !== 200 && response.status !== 412) throw this.#errorOf(response, 'create', name);
     return response.status === 200;
   }
@@ -198,8 +198,13 @@ function extentOf({ status, headers }: HttpHead): ByteRange & { readonly total: 
   return { offset: Number(first), length: Number(last) - Number(first) + 1, total: Number(total) };
 }
 
+/** Alibaba's OSS sends this code with the status 400, and a proxy may send the status without a code. */
+function isNotImplemented({ status, code }: S3Response): boolean {
+  return status === 501 || code === 'NotImplemented';
+}
+
 function mayRejectChecksumHeader(response: S3Response): boolean {
-  if (response.status === 501) return true;
+  if (isNotImplemented(response)) return true;
   return response.status === 400 && faultOf(response) === 'unavailable' && /checksum|crc32c|header/i.test(response.message);
 }
 

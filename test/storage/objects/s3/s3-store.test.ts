@@ -50,12 +50,19 @@ test('S3: sends the CRC-32C of all pieces, and changes to MD5 if the vendor reje
   );
 });
 
-test('S3: creates an object at a vendor without conditional writes', async (t) => {
-  const store = await storeThatAnswers(t, ({ method, headers }, response) => {
-    if (method !== 'PUT') return refuseAsS3(response, 404, 'NoSuchKey');
-    return headers['if-none-match'] ? refuseAsS3(response, 501, 'NotImplemented') : response.end();
-  });
-  assert.equal(await store.create('a', Buffer.from('bytes'), patient()), true);
+test('S3: creates an object at a vendor without conditional writes, whichever status its refusal has', async (t) => {
+  const storeThatRefuses = (status: number, code: string) =>
+    storeThatAnswers(t, ({ method, headers }, response) => {
+      if (method !== 'PUT') return refuseAsS3(response, 404, 'NoSuchKey');
+      return headers['if-none-match'] ? refuseAsS3(response, status, code) : response.end();
+    });
+  for (const status of [501, 400])
+    assert.equal(await (await storeThatRefuses(status, 'NotImplemented')).create('a', Buffer.from('bytes'), patient()), true);
+  await failsWith(
+    (await storeThatRefuses(400, 'InvalidArgument')).create('a', Buffer.from('bytes'), patient()),
+    'unavailable',
+    /InvalidArgument/,
+  );
 });
 
 test('S3: a clock that stays wrong is corrected only once for each call', async (t) => {
