@@ -1,4 +1,4 @@
-import { closeSync, constants, fchmodSync, fsyncSync, mkdirSync, openSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, constants, fchmodSync, fstatSync, fsyncSync, mkdirSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { systemCodeOf } from './errors.js';
 
@@ -43,12 +43,23 @@ export function renameDurably(from: string, to: string): void {
   if (process.platform !== 'win32') flushPath(dirname(to));
 }
 
+/** Opens a file for writing that only its owner may read, whatever mode it had before. A pipe or device keeps its mode. */
+export function openPrivateFile(path: string): number {
+  const descriptor = openSync(path, 'w', 0o600);
+  try {
+    if (fstatSync(descriptor).isFile()) fchmodSync(descriptor, 0o600);
+    return descriptor;
+  } catch (error) {
+    closeSync(descriptor);
+    throw error;
+  }
+}
+
 /** Writes a file that only its owner may read. After a power cut the path has either the old content or all of the new. */
 export function writeDurableFile(path: string, text: string): void {
   const temporary = `${path}.new`;
-  const descriptor = openSync(temporary, 'w', 0o600);
+  const descriptor = openPrivateFile(temporary);
   try {
-    fchmodSync(descriptor, 0o600); // A leftover temporary file keeps its mode otherwise.
     writeFileSync(descriptor, text);
     fsyncSync(descriptor);
   } finally {

@@ -51,7 +51,7 @@ function spawnServer(args: readonly string[], logPath: string): ChildProcess {
   let logFile: number;
   try {
     if ((statSync(logPath, { throwIfNoEntry: false })?.size ?? 0) > LOG_BYTES_MAX) renameSync(logPath, `${logPath}.1`);
-    logFile = openSync(logPath, 'a', 0o640);
+    logFile = openSync(logPath, 'a', 0o600);
   } catch (error) {
     throw cannotBeUsed(logPath, error);
   }

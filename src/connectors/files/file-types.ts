@@ -17,6 +17,10 @@ export interface FileOptions extends TimeOptions {
   readonly rounding: Rounding;
 }
 
+export interface FolderSinkOptions extends FileOptions {
+  readonly readable_by: 'owner' | 'group';
+}
+
 export interface S3Options extends FileOptions, TlsOptions {
   readonly endpoint: string;
   readonly region: string;
@@ -46,12 +50,17 @@ const COLUMNS_NEED_PARQUET = { path: ['columns'], error: 'this option needs form
 /** Each batch is a file, and many small files are slow to read. */
 const BATCH: BatchLimits = { rowsMax: 20_000, bytesMax: 8 * 1024 * 1024, lingerMs: 60_000 };
 
-export const FILE_SINK: SinkType<FileOptions> = {
+export const FILE_SINK: SinkType<FolderSinkOptions> = {
   name: 'file',
   schemes: ['file'],
   exampleUrl: 'file:///srv/archive/readings',
   guarantee: 'Once: a repeated batch replaces its own file. In a cluster, all nodes must share the folder.',
-  options: z.strictObject(FILE_FORMS).refine(hasUseForColumns, COLUMNS_NEED_PARQUET),
+  options: z
+    .strictObject({
+      ...FILE_FORMS,
+      readable_by: choiceOption(['owner', 'group'], 'owner', "Who may read the files: only the broker's account, or also their group"),
+    })
+    .refine(hasUseForColumns, COLUMNS_NEED_PARQUET),
   secretOptions: [],
   batch: BATCH,
   open: async (target) => (await import('./open-folder.js')).openFolder(target),

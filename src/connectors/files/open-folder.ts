@@ -5,16 +5,18 @@ import { temporaryNameOf } from '../../storage/objects/object-names.js';
 import { withPoolThread } from '../../storage/objects/pool-share.js';
 import { parseStoreUrl } from '../../storage/objects/store-url.js';
 import type { SinkWriter, Target } from '../ports.js';
-import type { FileOptions } from './file-types.js';
+import type { FolderSinkOptions } from './file-types.js';
 import { FileWriter, markOfSink } from './file-writer.js';
 
-export async function openFolder(target: Target<FileOptions>): Promise<SinkWriter> {
+export async function openFolder(target: Target<FolderSinkOptions>): Promise<SinkWriter> {
   const location = parseStoreUrl(target.url.href);
   if (typeof location === 'string' || location.engine !== 'file') throw new Error(`The folder cannot be opened: ${location}.`);
   const folder = await target.reach.folder(location.path);
   const closing = new AbortController();
   // The dot hides an unfinished file from shell patterns and query engines.
-  const writer = new FileWriter(new FolderStore(folder, {}, (name) => `.${temporaryNameOf(name)}`), target, closing);
+  const nameTemporary = (name: string): string => `.${temporaryNameOf(name)}`;
+  const store = new FolderStore(folder, {}, { nameTemporary, isForGroup: target.options.readable_by === 'group' });
+  const writer = new FileWriter(store, target, closing);
   let isSwept = false;
   return {
     takesRawPayloads: writer.takesRawPayloads,

@@ -99,7 +99,8 @@ class OutputFile {
 
   static async create(path: string): Promise<OutputFile> {
     try {
-      return new OutputFile(path, await open(`${path}.partial`, 'w', 0o600));
+      await rm(`${path}.partial`, { force: true }); // An existing file would keep its mode.
+      return new OutputFile(path, await open(`${path}.partial`, 'wx', 0o600));
     } catch (error) {
       throw cannotWrite(path, error);
     }

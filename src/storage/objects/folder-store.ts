@@ -1,4 +1,4 @@
-import { type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises';
+import { chmod, type FileHandle, link, mkdir, open, readdir, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { slicesOf } from '../../base/byte-pieces.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
@@ -11,25 +11,35 @@ import { type ByteRange, ObjectError, type ObjectListing, type ObjectPage, type 
 
   The root folder is never created. If it is absent, the share is probably not mounted, and every call fails with `no-bucket` instead of
   reporting an empty store. A system call cannot be interrupted, so the signal is checked between calls.
+
+  Objects have messages and the hashes of passwords, so only their owner may read the files and folders below the root.
 */
 
 const PIECE_BYTES = 1024 * 1024;
 const PAGE_OBJECTS_MAX = 1000;
 const POOL_THREADS_DEFAULT = 4;
 
+export interface FolderOptions {
+  readonly nameTemporary?: (name: string) => string;
+  /** The group of a file in the root folder may read it too. */
+  readonly isForGroup?: boolean;
+}
+
 export class FolderStore implements ObjectStore {
   readonly engine = 'file';
   readonly settleMs = 0;
   readonly #root: string;
   readonly #callsMax: number;
+  readonly #isForGroup: boolean;
   readonly #temporaryNameOf: (name: string) => string;
 
   constructor(
     root: string,
     { UV_THREADPOOL_SIZE }: ObjectStoreOptions['environment'] = {},
-    nameTemporary: (name: string) => string = temporaryNameOf,
+    { nameTemporary = temporaryNameOf, isForGroup = false }: FolderOptions = {},
   ) {
     this.#root = root;
+    this.#isForGroup = isForGroup;
     this.#temporaryNameOf = nameTemporary;
     this.#callsMax = Math.max(1, Math.floor((Number(UV_THREADPOOL_SIZE) || POOL_THREADS_DEFAULT) / 2));
   }
@@ -88,6 +98,15 @@ export class FolderStore implements ObjectStore {
     await this.#attempt(`delete ${name}`, signal, () => this.#unlessAbsent(unlink(join(this.#root, name))));
   }
 
+  async makePrivate(folder: string, signal: AbortSignal): Promise<void> {
+    assertFolderName(folder);
+    await this.#attempt(`change the mode of ${folder}`, signal, async () => {
+      const path = join(this.#root, folder);
+      const found = await this.#unlessAbsent(stat(path));
+      if (found !== null && (found.mode & 0o077) !== 0) await chmod(path, found.mode & 0o7700);
+    });
+  }
+
   close(): void {
     // Each call closes the files that it opened.
   }
@@ -108,8 +127,9 @@ export class FolderStore implements ObjectStore {
       await this.#makeFoldersOf(name);
       let isPublished: boolean;
       try {
-        const file = await open(temporary, 'wx');
+        const file = await open(temporary, 'wx', 0o600);
         await closeAfter(file, async () => {
+          if (this.#isForGroup) await file.chmod(0o640); // The umask of a service usually excludes the group.
           for (const piece of slicesOf(pieces, PIECE_BYTES)) {
             await file.writeFile(piece, { signal });
             onSent?.();
@@ -135,7 +155,7 @@ export class FolderStore implements ObjectStore {
     let path = this.#root;
     for (const folder of name.split('/').slice(0, -1)) {
       path = join(path, folder);
-      await unlessTaken(mkdir(path));
+      await unlessTaken(mkdir(path, 0o700));
     }
   }
 

@@ -79,6 +79,8 @@ export interface ObjectStore {
   delete(name: string, signal: AbortSignal): Promise<void>;
   /** For the probe, in engines that send checksums: writes a small object with a wrong one. If that is not refused, the object exists. */
   refusesWrongChecksum?(name: string, signal: AbortSignal): Promise<boolean>;
+  /** Closes an existing folder to other accounts, in engines that keep their objects in files of this machine. */
+  makePrivate?(folder: string, signal: AbortSignal): Promise<void>;
   /** Ends its connections. */
   close(): void;
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
@@ -27,6 +27,17 @@ test('files: a repeated batch replaces its file, and only its own unfinished fil
   assert.deepEqual(readdirSync(folder).sort(), ['.other.tmp', name]);
   const { topic, payload } = JSON.parse(gunzipSync(readFileSync(join(folder, name))).toString());
   assert.deepEqual([topic, payload], ['../up', { note: 'a\nb' }]);
+});
+
+test('files: only the owner can read them, unless the sink names the group', async (context) => {
+  for (const [options, mode] of [
+    [{}, 0o600],
+    [{ readable_by: 'group' }, 0o640],
+  ] as const) {
+    const folder = directoryFor(context);
+    await (await openWriter(context, FILE_SINK, `file://${folder}`, options)).write(batchOf([rowOf({})]));
+    assert.equal(statSync(join(folder, readdirSync(folder)[0])).mode & 0o777, mode);
+  }
 });
 
 test('files: a missing or forbidden folder is a wrong setup', async (context) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
+import { chmodSync, closeSync, mkdtempSync, openSync, rmSync, statSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,4 +30,18 @@ test('folder store: a share that hangs leaves threads of the pool to the journal
   closeSync(writer);
   assert.ok(wasServed, 'another call of the file system was served meanwhile');
   assert.equal(await store.head('other', never), null);
+});
+
+test('folder store: only the owner can read its objects and folders, and an open folder can be closed', async (context) => {
+  const root = mkdtempSync(join(tmpdir(), 'robustmq-share-'));
+  context.after(() => rmSync(root, { recursive: true, force: true }));
+  const store = new FolderStore(root);
+  const { signal } = new AbortController();
+  const modeOf = (name: string) => statSync(join(root, name)).mode & 0o777;
+  await store.put('parts/1/a', [Buffer.from('a')], signal);
+  await store.create('parts/1/b', Buffer.from('b'), signal);
+  assert.deepEqual(['parts', 'parts/1', 'parts/1/a', 'parts/1/b'].map(modeOf), [0o700, 0o700, 0o600, 0o600]);
+  chmodSync(join(root, 'parts'), 0o755);
+  for (const folder of ['parts/', 'absent/']) await store.makePrivate(folder, signal);
+  assert.equal(modeOf('parts'), 0o700);
 });

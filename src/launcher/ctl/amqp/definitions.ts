@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { closeSync, writeFileSync } from 'node:fs';
 import { Option } from 'commander';
 import { leftOpenText } from '../../../admin/amqp/access-definitions.js';
 import { exportDefinitions, type ImportReport, importDefinitions } from '../../../admin/amqp/definitions.js';
@@ -6,6 +6,7 @@ import { parseDefinitionsFile } from '../../../admin/amqp/definitions-file.js';
 import type { Ask } from '../../../admin/amqp/route.js';
 import { AMQP_EXCHANGE_SHOW } from '../../../admin/questions/amqp-routing.js';
 import { SETTING_LIST } from '../../../admin/questions/node.js';
+import { openPrivateFile } from '../../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
 import { tenantOfVhost } from '../../../base/vhost-names.js';
 import { EXIT } from '../../command-line.js';
@@ -54,7 +55,12 @@ export const EXPORT_VERB: Verb = verb<VhostFlag>({
 
 function write(path: string, text: string): void {
   try {
-    writeFileSync(path, text, { mode: 0o600 });
+    const descriptor = openPrivateFile(path);
+    try {
+      writeFileSync(descriptor, text);
+    } finally {
+      closeSync(descriptor);
+    }
   } catch (error) {
     throw new BrokerError('RMQ-1036', `(cannot write ${path}: ${systemCodeOf(error)})`, {
       cause: error,

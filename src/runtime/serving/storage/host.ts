@@ -27,11 +27,14 @@ import { objectErrorOf } from './store-requests.js';
 
 const TICK_MS = 1000;
 const PROBE_MS_MAX = 20_000;
+/** The top folders of a store. Versions before 0.12 created them with the umask of the process. */
+const TOP_FOLDERS = ['parts/', 'direct/', 'checkpoints/', 'claims/', 'identity/'];
 
 /** The storage thread: it opens the engine, serves the ports of its callers, and reports to main. */
 export class StorageHost {
   readonly #post: (notice: StorageNotice) => void;
   readonly #storage: GuardedStorage;
+  readonly #log: PortLogger;
   readonly #callers = new Set<MessagePort>();
   /** A closed port. Memory that is transferred to it is freed at once, without waiting for a garbage collection. */
   readonly #sink: MessagePort = new MessageChannel().port1;
@@ -51,6 +54,7 @@ export class StorageHost {
     this.#post = post;
     this.#config = config;
     this.#sink.close();
+    this.#log = new PortLogger(post, new ThreadCells(cells));
     this.#storage = new GuardedStorage({
       store: () => this.#openStore(),
       limits: () => this.#config,
@@ -61,7 +65,7 @@ export class StorageHost {
       onOwnerChecked: () => this.#announceEviction(),
       clock: new SystemClock(),
       random: new SystemRandom(),
-      log: new PortLogger(post, new ThreadCells(cells)),
+      log: this.#log,
     });
     this.#storage.ownership.clusterId = clusterId;
     setInterval(() => this.#tick(), TICK_MS);
@@ -142,8 +146,19 @@ export class StorageHost {
   async #loadEngine(): Promise<ObjectStore> {
     const store = await openObjectStore(this.#config.store);
     this.#settleMs = store.settleMs;
+    for (const folder of TOP_FOLDERS) void this.#makePrivate(store, folder);
     for (const port of this.#callers) respond(port, { kind: 'opened', settleMs: store.settleMs });
     return store;
+  }
+
+  /** A share may fix the modes of its files when it is mounted. Its objects must stay readable then. */
+  async #makePrivate(store: ObjectStore, folder: string): Promise<void> {
+    try {
+      await store.makePrivate?.(folder, AbortSignal.timeout(this.#config.requestTimeoutMs));
+    } catch (error) {
+      if (!(error instanceof ObjectError)) throw error;
+      if (error.fault === 'denied') this.#log.error('store.not-private', 'other accounts can read a folder of the store', { error });
+    }
   }
 
   #serve(port: MessagePort): void {
