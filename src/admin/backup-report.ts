@@ -1,5 +1,8 @@
 import type { KeyTrial, NeededKey } from '../base/key-trial.js';
-import type { RestoredContacts } from './restore-report.js';
+import type { Contact } from './restore-report.js';
+
+/** The warning in the header of a backup that lacks the messages of other nodes. */
+export const ONE_NODE_ONLY = 'The nodes of the cluster are separate brokers, so the backup has the messages of one node only.';
 
 /** What `robust-ctl backup` and `robust-server restore FILE` report about a backup. */
 export interface BackupReport {
@@ -28,10 +31,11 @@ export interface SavedBackupReport extends BackupReport {
 }
 
 /** `bytes` is the size of all links. */
-export interface BackupRestoreReport extends BackupReport, RestoredContacts {
+export interface BackupRestoreReport extends BackupReport {
   /** The backups that were read, oldest first. */
   readonly links: readonly string[];
   readonly encryptionKeys: readonly KeyTrial[];
+  readonly contacts: readonly Contact[];
 }
 
 /** Called after each piece of a backup. The work waits for the result, and ends if that rejects. */
@@ -43,6 +47,8 @@ export interface SaveRequest {
   readonly overwrites: boolean;
   /** The location of the backup to build on; null for a full backup. */
   readonly base: string | null;
+  /** The operator keeps earlier links of the chain where this command cannot read them. */
+  readonly hasBasesElsewhere: boolean;
   /** How long to try to go on after each interruption. */
   readonly retryForMs: number;
   /** Sends an order of runtime/operations/backup/backup-order.ts to the broker, and yields the bytes of its response. */
@@ -58,5 +64,6 @@ export interface BackupRestoreRequest {
   /** Earlier links that are not where their increments expect them. */
   readonly bases: readonly string[];
   readonly isDryRun: boolean;
-  readonly isPaused: boolean;
+  /** The path of a copy of the original's encryption key. */
+  readonly keyFile: string | null;
 }

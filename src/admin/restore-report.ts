@@ -6,8 +6,10 @@ export interface RestoreRequest {
   readonly isDryRun: boolean;
   /** Checkpoints that were written after this time are ignored. Null: the newest count, unless the store has several histories. */
   readonly beforeMs: number | null;
-  /** Missing objects, and log groups without a readable checkpoint, are given up instead of refusing the restore. */
+  /** Missing objects and unreadable checkpoints are given up instead of refusing the restore. */
   readonly skipsMissing: boolean;
+  /** The path of a copy of the original's encryption key. */
+  readonly keyFile: string | null;
 }
 
 export interface RestoredPartition {
@@ -32,7 +34,7 @@ export interface RestoredStream {
   readonly partitions: readonly RestoredPartition[];
 }
 
-export interface RestoreReport extends RestoredContacts {
+export interface RestoreReport {
   readonly isDryRun: boolean;
   readonly url: string;
   readonly dataPath: string;
@@ -51,21 +53,16 @@ export interface RestoreReport extends RestoredContacts {
   readonly offsets: number;
   readonly movedOffsets: number;
   readonly encryptionKeys: readonly KeyTrial[];
+  readonly contacts: readonly Contact[];
   /** Sentences about whatever was not as it should be. */
   readonly warnings: readonly string[];
 }
 
-/** A connector or bridge of a restored broker. */
+/** A connector or bridge of a restored broker. It waits for `robust-ctl node resume`. */
 export interface Contact {
   readonly kind: 'sink' | 'source' | 'bridge';
   readonly tenant: string;
   readonly name: string;
   /** The other system, without credentials. */
   readonly target: string;
-}
-
-export interface RestoredContacts {
-  /** Whether the contacts wait for `robust-ctl node resume`. Otherwise they begin when the broker starts. */
-  readonly isPaused: boolean;
-  readonly contacts: readonly Contact[];
 }

@@ -31,5 +31,5 @@ export function storedLengthMax(text: string, plainLengthMax: number): number {
 /** Explains why a secret is still encrypted on this node. Returns null for plain text. */
 export function faultOfDecryption(text: string): string | null {
   const id = encryptionKeyIdOf(text);
-  return id === null ? null : `cannot be decrypted; it needs the key ${id} in encryption.key or encryption.key_file`;
+  return id === null ? null : `cannot be decrypted; it needs the key ${id}; add that key to this node, or set the secret again`;
 }

@@ -148,6 +148,8 @@ const RULES = {
   'wide-streams': { level: 13 },
   /** The leader of a partition tells the coordinators of consumer groups which records a size limit has deleted. */
   'size-limit-drops': { level: 13 },
+  /** The catalogue has an encryption key for the brokers whose settings have none. */
+  'generated-key': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -6,7 +6,7 @@ import { encryptionKeyIdOf } from './encrypted-text.js';
 
     SECRET-KEY$<the password in base64>
 
-  With an encryption key, the part after the prefix is stored encrypted (encrypted-text.ts).
+  The part after the prefix is stored encrypted (encrypted-text.ts).
 */
 
 export const SECRET_KEY_PREFIX = 'SECRET-KEY$';

@@ -1,4 +1,4 @@
-import { Argument, Command, CommanderError, InvalidArgumentError } from 'commander';
+import { Argument, Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import type { BackupRestoreRequest } from '../admin/backup-report.js';
 import type { RestoreRequest } from '../admin/restore-report.js';
 import { COMPLETE, COMPLETION_EXAMPLES, COMPLETION_SCRIPTS, COMPLETION_SUMMARY, candidatesAfter, SHELLS } from './completion.js';
@@ -43,6 +43,7 @@ interface VerbOptions extends SettingsFlags {
   readonly fromStore?: boolean;
   readonly dryRun?: boolean;
   readonly paused?: boolean;
+  readonly keyFile?: string;
   readonly base?: readonly string[];
   readonly before?: number;
   readonly skipMissing?: boolean;
@@ -197,7 +198,7 @@ export function isCommandLine(parsed: CommandLine | CommandLineEnd): parsed is C
 function addRestore(program: Command, take: (line: CommandLine) => void): void {
   const summary = 'Fill an empty data directory from a backup, or from the checkpoints in the remote store';
   const examples = [
-    'restore monday.backup config/server.toml',
+    'restore monday.backup config/server.toml --key-file encryption-key',
     'restore s3://backups/robustmq/monday config/server.toml --dry-run',
     'restore --from-store config/server.toml --before 2026-05-01T12:00:00Z',
   ];
@@ -205,11 +206,15 @@ function addRestore(program: Command, take: (line: CommandLine) => void): void {
   for (const option of settingsOptions()) restore.addOption(option);
   restore
     .summary(summary)
-    .description(`${summary}. With --from-store the new cluster takes the store over, so the old one can no longer write to it`)
+    .description(
+      `${summary}. Connectors and bridges stay paused until \`robust-ctl node resume\`. ` +
+        'With --from-store the new cluster takes the store over, so the old one can no longer write to it',
+    )
     .argument('[backup]', 'a file, a folder of an object store, or - for standard input; left out with --from-store')
     .argument('[config]', CONFIG_HELP)
     .option('--dry-run', 'only check and report what would come back')
-    .option('--paused', 'keep connectors and bridges paused until `robust-ctl node resume`, as a trial needs')
+    .option('--key-file <path>', "a copy of the original's secrets/encryption-key, without which its stored secrets do not come back")
+    .addOption(new Option('--paused').hideHelp())
     .option(
       '--base <backup>',
       'an earlier link of the chain that was moved or renamed; may be repeated',
@@ -221,22 +226,20 @@ function addRestore(program: Command, take: (line: CommandLine) => void): void {
     .addOption(outputOption())
     .addHelpText('after', examplesText(examples))
     .action((first: string | undefined, second: string | undefined, options: VerbOptions, command: Command) => {
-      const { fromStore = false, dryRun = false, before, skipMissing, paused = false, base = [], output = 'table' } = options;
+      const { fromStore = false, dryRun = false, before, skipMissing, paused, keyFile = null, base = [], output = 'table' } = options;
       const line = { verb: 'restore', isForeground: false, output } as const;
-      if (fromStore && (paused || base.length > 0))
-        command.error(
-          'error: --paused and --base need a backup; --from-store takes the store away from its cluster, so try it with --dry-run',
-        );
+      if (paused) command.error('error: --paused was removed in 0.12, because every restore pauses connectors and bridges; leave it out');
+      if (fromStore && base.length > 0) command.error('error: --base needs a backup');
       if (fromStore && second === undefined) return take({ ...line, ...settingsOf(command, first), restore: restoreRequestOf(options) });
       if (fromStore || first === undefined || first.endsWith('.toml'))
         command.error('error: name either a backup or --from-store, and then the settings file');
       if (before !== undefined || skipMissing) command.error('error: --before and --skip-missing need --from-store');
-      take({ ...line, ...settingsOf(command, second), restore: { location: first, bases: base, isDryRun: dryRun, isPaused: paused } });
+      take({ ...line, ...settingsOf(command, second), restore: { location: first, bases: base, isDryRun: dryRun, keyFile } });
     });
 }
 
-function restoreRequestOf({ dryRun = false, before, skipMissing = false }: VerbOptions): RestoreRequest {
-  return { isDryRun: dryRun, beforeMs: before ?? null, skipsMissing: skipMissing };
+function restoreRequestOf({ dryRun = false, before, skipMissing = false, keyFile }: VerbOptions): RestoreRequest {
+  return { isDryRun: dryRun, beforeMs: before ?? null, skipsMissing: skipMissing, keyFile: keyFile ?? null };
 }
 
 /** `now` has no limit, so that it does not depend on the clock of the lost nodes. */

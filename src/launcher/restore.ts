@@ -1,5 +1,5 @@
 import type { BackupRestoreRequest } from '../admin/backup-report.js';
-import type { RestoredContacts, RestoredStream, RestoreReport, RestoreRequest } from '../admin/restore-report.js';
+import type { Contact, RestoredStream, RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import { faultOfTrial, type KeyTrial } from '../base/key-trial.js';
 import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import { loadSettings, type SettingsInput } from '../settings/parse.js';
@@ -13,7 +13,9 @@ import type { RestoreBackup, RestoreFromStore } from './ports.js';
 const NEVER_RESTORED =
   'Not restored: records that were uploaded after their checkpoint or not at all, records of streams that are not tiered, retained and\n' +
   'delayed messages, MQTT sessions, shared subscriptions, and the state of Kafka producers. Open transactions are aborted.\n';
-const PAUSE_ADVICE = 'For a trial, restore with --paused instead, so that the copy leaves these systems alone.\n';
+const KEY_ADVICE =
+  "If you have the original's key, pass --key-file or copy it to data_path/secrets/encryption-key, also while the broker runs.\n" +
+  'Otherwise set each secret again with `robust-ctl secret set`, and give each user its password again, which RocketMQ logins need.\n';
 
 /** `robust-server restore`. @returns the exit code. @throws BrokerError. */
 export async function runRestore(
@@ -28,19 +30,18 @@ export async function runRestore(
     if ('location' in request) {
       const line = new ProgressLine({ hasProgress: process.stderr.isTTY === true, err: (text) => void process.stderr.write(text) });
       const report = await restoreBackup(settings, request, progressOn(line)).finally(() => line.clear());
-      const canDecrypt = report.encryptionKeys.every((trial) => faultOfTrial(trial) === null);
       const end = request.isDryRun
-        ? `The backup is intact${canDecrypt ? '' : ', but these settings cannot decrypt all its secrets'}. Nothing was changed.`
+        ? `The backup is intact${canDecrypt(report.encryptionKeys) ? '' : ', but not all its secrets can be decrypted'}. Nothing was changed.`
         : `Restored into ${settings.data_path}. Start it with \`robust-server start\`.`;
-      const paragraphs = [linksText(report.links), keysText(report.encryptionKeys), contactsText(report, PAUSE_ADVICE), end].filter(
+      const paragraphs = [linksText(report.links), keysText(report.encryptionKeys), contactsText(report.contacts), end].filter(
         (text) => text !== '',
       );
       process.stdout.write(output === 'json' ? json(report) : backupText(report, paragraphs.join('\n')));
-      return EXIT.ok;
+      return exitCodeOf(request, report.encryptionKeys);
     }
     const report = await restoreFromStore(settings, request);
     process.stdout.write(output === 'json' ? json(report) : restoreText(report));
-    return EXIT.ok;
+    return exitCodeOf(request, report.encryptionKeys);
   } finally {
     lock?.release();
   }
@@ -50,19 +51,29 @@ function linksText(links: readonly string[]): string {
   return links.length === 1 ? '' : `The chain has ${links.length} links:\n${links.map((link) => `  ${printable(link)}\n`).join('')}`;
 }
 
-function keysText(trials: readonly KeyTrial[]): string {
-  const lines = trials.map((trial) => {
-    const fault = faultOfTrial(trial);
-    return fault === null ? `Decrypted the stored secrets (${trial.secrets}) with the key ${trial.id}.\n` : `warning: ${fault}.\n`;
-  });
-  return lines.join('');
+/** A dry run is a check, and fails without the key. A restore has then brought back all else, and the broker can start. */
+function exitCodeOf({ isDryRun }: Pick<RestoreRequest, 'isDryRun'>, trials: readonly KeyTrial[]): number {
+  return isDryRun && !canDecrypt(trials) ? EXIT.failure : EXIT.ok;
 }
 
-function contactsText({ isPaused, contacts }: RestoredContacts, advice: string): string {
+function canDecrypt(trials: readonly KeyTrial[]): boolean {
+  return trials.every((trial) => faultOfTrial(trial) === null);
+}
+
+function keysText(trials: readonly KeyTrial[]): string {
+  const paragraphs = trials.map((trial) => {
+    const fault = faultOfTrial(trial);
+    if (fault === null) return `Decrypted the stored secrets (${trial.secrets}) with the key ${trial.id}.\n`;
+    const rows = trial.unreadable.map((secret) => [secret.kind, nameOf(secret)]);
+    return `Not restored: ${fault}.\n${columns(['KIND', 'NAME'], rows)}`;
+  });
+  return paragraphs.join('') + (canDecrypt(trials) ? '' : KEY_ADVICE);
+}
+
+function contactsText(contacts: readonly Contact[]): string {
   const rows = contacts.map((contact) => [contact.kind, nameOf(contact), contact.target]);
   const table = rows.length === 0 ? '' : columns(['KIND', 'NAME', 'CONNECTS TO'], rows);
-  if (isPaused) return `Connectors and bridges stay paused until you run \`robust-ctl node resume\`.\n${table}`;
-  return table === '' ? '' : `warning: These connectors and bridges run as soon as the restored broker starts:\n${table}${advice}`;
+  return `Connectors and bridges stay paused until you run \`robust-ctl node resume\`.\n${table}`;
 }
 
 function restoreText(report: RestoreReport): string {
@@ -85,7 +96,7 @@ function restoreText(report: RestoreReport): string {
     warnings,
     keysText(report.encryptionKeys),
     NEVER_RESTORED,
-    contactsText(report, ''),
+    contactsText(report.contacts),
     end,
   ]
     .filter((text) => text !== '')

@@ -14,10 +14,11 @@ import type { CatalogueReader } from './ports.js';
                       formation.bridges    the node ids that bridges keep in their client identifiers
                       formation.session.*  the dashboard's sessions; see runtime/operations/operators/session-table.ts
                       formation.store-claims  the claims to the remote store; see runtime/serving/storage/claim-record.ts
+                      formation.encryption-key  see encryption/generated-key.ts
     of a node         formation.profile    what the node says of itself
                       formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more
-                      formation.keys       the ids of its encryption keys
+                      formation.keys       the ids of the encryption keys in its settings
                       formation.zone       the zone of a node with only the role meta, which has no profile
                       formation.stopped    a broker without state has stopped, and gives up its lease
 

@@ -344,7 +344,7 @@ export class MetadataNode {
     if (this.hasCommittedOwnTerm && (isDue || this.#isRetiring)) this.#keepMembers(isDue ? KEEP_TICKS * TICK_MS : 0);
     if (!isDue) return;
     this.#updatePeers();
-    this.#takeEncryptionStep();
+    if (this.leader !== 0 && this.#catalogue.isReporting) this.takeEncryptionStep();
   }
 
   #keepMembers(passedMs: number): void {
@@ -354,15 +354,16 @@ export class MetadataNode {
     takeMembershipStep(this, this.#driver, { votersMax, expired, isReachable: (id) => this.#isReachable(id) }, log);
   }
 
-  /** A step that fails is computed again at a later tick. */
-  #takeEncryptionStep(): void {
-    if (this.#isEncryptionStepPending || this.leader === 0 || !this.#catalogue.isReporting) return;
+  /** Proposes what encryption needs next. A step that fails is computed again later. @returns true while a step is in flight. */
+  takeEncryptionStep(): boolean {
+    if (this.#isEncryptionStepPending) return true;
     const envelopes = this.encryption.nextCommands(this.hasCommittedOwnTerm).map((command) => ({ command, requestId: null }));
-    if (envelopes.length === 0) return;
+    if (envelopes.length === 0) return false;
     this.#isEncryptionStepPending = true;
     this.requests.propose(envelopes, ENCRYPTION_STEP_MS_MAX, () => {
       this.#isEncryptionStepPending = false;
     });
+    return true;
   }
 
   #onLeader(leader: NodeId, term: number): void {

@@ -36,7 +36,7 @@ export interface EncryptionStatus {
   readonly plainSecrets: number;
   /** The keys that a node has or a secret needs. `missingOn` has names of nodes. */
   readonly keys: readonly { readonly id: string; readonly secrets: number; readonly missingOn: readonly string[] }[];
-  /** Why this node cannot decrypt all secrets, now or after a restart, or cannot encrypt although it has a key. */
+  /** Why this node cannot decrypt all secrets, now or after a restart, or does not use the key of its settings. */
   readonly fault: string | null;
 }
 

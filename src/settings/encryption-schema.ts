@@ -8,15 +8,19 @@ export function encryptionKeysIn(text: string): string[] {
   return text === '' ? [] : text.split(',').map((key) => key.trim());
 }
 
+export function isEncryptionKey(key: string): boolean {
+  return KEY_FORM.test(key);
+}
+
 export const ENCRYPTION_SCHEMA = z.strictObject({
   key: z
     .string()
     .refine(
-      (text) => encryptionKeysIn(text).every((key) => KEY_FORM.test(key)),
+      (text) => encryptionKeysIn(text).every(isEncryptionKey),
       'each key needs 32 to 256 ASCII characters without spaces; `openssl rand -hex 32` generates one',
     )
     .refine((text) => encryptionKeysIn(text).length <= KEYS_MAX, `has more than ${KEYS_MAX} keys`)
     .default('')
-    .describe('Random key that encrypts stored secrets, the same on all nodes; to rotate it, write NEW,OLD; empty: no encryption'),
+    .describe('Your own key for stored secrets, the same on all nodes; to rotate it, write NEW,OLD; empty: the broker generates one'),
   key_file: secretFile('key'),
 });

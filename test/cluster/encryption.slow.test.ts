@@ -30,6 +30,10 @@ function filesWith(path: string, text: string): string[] {
   return paths.filter((one) => statSync(one).isFile() && readFileSync(one).includes(text));
 }
 
+function hasCheckpoint(store: string): boolean {
+  return readdirSync(store, { recursive: true }).some((name) => /checkpoints\/catalogue\/.+(?<!\.tmp)$/.test(String(name)));
+}
+
 async function reloadWith(node: ClusterNode, keyFile: string, keys: string): Promise<void> {
   file(keyFile, keys);
   await askControl(node.dataPath, { verb: 'reload' }, DEADLINE_MS);
@@ -74,9 +78,7 @@ test('encryption: no file has a secret, a cluster rotates its key, and a restore
   await sign(first);
   await said(first, 'backup', join(backups, 'one'));
   await said(first, 'mqtt', 'publish', 'events', 'checkpoints begin with the first upload', '--qos', '1');
-  const hasCheckpoint = (): boolean =>
-    readdirSync(store, { recursive: true }).some((name) => /checkpoints\/catalogue\/.+(?<!\.tmp)$/.test(String(name)));
-  await eventually('the store has a checkpoint of the catalogue', hasCheckpoint, DEADLINE_MS);
+  await eventually('the store has a checkpoint of the catalogue', () => hasCheckpoint(store), DEADLINE_MS);
 
   await second.join(first);
   await reloadWith(first, 'n1', `${NEW},${OLD}`);
@@ -101,6 +103,7 @@ test('encryption: no file has a secret, a cluster rotates its key, and a restore
   const sinkOfSettings = `[[connectors.sinks]]\nname = "filed"\nfilters = ["filed"]\nurl = "${receiver.url}"
     secrets = { "header.X-Key" = "${SECRET_NAME}" }`;
   await restored.start({ ROBUST_MQ_CONFIG: file('server.toml', `alarms.hold = "0s"\n${sinkOfSettings}`) });
+  await said(restored, 'node', 'resume', '--yes');
   for (const { dataPath } of [first, restored])
     for (const name of ['metadata', 'journal']) assert.equal(statSync(join(dataPath, name)).mode & 0o777, 0o700, name);
   assert.match(restored.output, new RegExp(`need the key ${OLD_ID}`));
@@ -137,4 +140,70 @@ test('encryption: a node keeps a replaced key, and moves the secrets that no oth
   await first.start();
   for (const node of nodes) await untilSays(node, 'secret status', `${NEW_ID} +1`);
   for (const node of nodes) assert.equal((await read(node, 'secret', 'status')).fault, null);
+});
+
+const keyOf = (node: ClusterNode) => readFileSync(join(node.dataPath, 'secrets', 'encryption-key'), 'utf8').trim();
+
+test(
+  'encryption: without settings a key is generated, a joining node gets it, and no copy has it or a secret',
+  OPTIONS,
+  async (context) => {
+    const [store, backups] = ['own-store', 'own-backups'].map((name) => join(folder, name));
+    for (const path of [store, backups]) mkdirSync(path);
+    const remote = [`storage.remote.url=file://${store}`, 'storage.remote.checkpoint_interval=1s', 'storage.remote.upload_interval=1s'];
+    const bootstrap = ['bootstrap.user=ann', `bootstrap.password=${PASSWORD}`, 'bootstrap.secret_key=true'];
+    const [first, second] = await Promise.all([
+      ClusterNode.startAlone(context, 'g1', ...remote, ...bootstrap),
+      ClusterNode.startAlone(context, 'g2', ...remote),
+    ]);
+    const [key, ownKey] = [keyOf(first), keyOf(second)];
+    assert.notEqual(key, ownKey);
+    assert.equal(statSync(join(first.dataPath, 'secrets', 'encryption-key')).mode & 0o777, 0o600);
+    await said(first, 'secret', 'set', SECRET_NAME, '--file', file('password', PASSWORD));
+    await said(first, 'stream', 'create', 'events', '--tier', 'behind');
+    await second.join(first);
+    await eventually('the second node has both keys in its file', () => keyOf(second) === `${key},${ownKey}`, DEADLINE_MS);
+    const [id] = new KeyRing([key]).ids;
+    const status = { keyId: id, plainSecrets: 0, keys: [{ id, secrets: 2, missingOn: [] }], fault: null };
+    assert.deepEqual(await read(second, 'secret', 'status'), status);
+    await sign(second);
+
+    await said(first, 'stream', 'produce', 'events', 'checkpoints begin with the first upload');
+    await eventually('the store has a checkpoint', () => hasCheckpoint(store), DEADLINE_MS);
+    await said(second, 'backup', join(backups, 'one'));
+    await Promise.all([first.stop(), second.stop()]);
+    for (const path of [store, backups]) {
+      assert.notDeepEqual(filesWith(path, SECRET_NAME), [], `the search finds plain text in ${path}`);
+      for (const text of [PASSWORD, btoa(PASSWORD), key]) assert.deepEqual(filesWith(path, text), []);
+    }
+    for (const text of [PASSWORD, btoa(PASSWORD)]) assert.deepEqual(filesWith(first.dataPath, text), []);
+    assert.ok(!(first.output + second.output).includes(key));
+  },
+);
+
+test('encryption: a restore without the key names the secrets, and setting them again or the key mends them', OPTIONS, async (context) => {
+  const original = await ClusterNode.startAlone(context, 'o1');
+  const [backup, passwordFile] = [join(folder, 'without-key'), file('password', PASSWORD)];
+  await said(original, 'stream', 'create', 'events');
+  await said(original, 'secret', 'set', SECRET_NAME, '--file', passwordFile);
+  await said(original, 'user', 'add', 'ann', '--secret-key', '--password-file', passwordFile);
+  await said(original, 'backup', backup);
+  await original.stop();
+
+  const restored = await ClusterNode.prepareAlone(context, 'o2');
+  const settings = [`data_path=${restored.dataPath}`, 'runtime.shards=1'];
+  const { code, out } = await runServer(settings, 'restore', backup);
+  assert.deepEqual([code, out.match(/^(?:secret|user) +\S+$/gm)?.map((row) => row.split(/ +/)[1])], [0, [SECRET_NAME, 'ann']]);
+  await restored.start();
+  await assert.rejects(sign(restored), /login failed/);
+  await said(restored, 'secret', 'set', SECRET_NAME, '--file', passwordFile);
+  const check = await runServer(settings, 'check');
+  assert.equal(check.code, 1);
+  assert.match(check.out + check.err, /secrets \(1\) need the key .* set these again: user "ann"/);
+
+  const ownKey = keyOf(restored);
+  writeFileSync(join(restored.dataPath, 'secrets', 'encryption-key'), keyOf(original));
+  await untilSays(restored, 'secret status', `${new KeyRing([ownKey]).ids[0]} +2`);
+  await sign(restored);
+  assert.equal(keyOf(restored), `${ownKey},${keyOf(original)}`);
 });

@@ -74,7 +74,7 @@ describe('docs', { concurrency: ROWS_AT_ONCE }, () => {
   test('docs: every example of settings is accepted', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'robustmq-docs-'));
     for (const name of ['client.password', 'operator.password']) writeFileSync(join(folder, name), 'a-password\n');
-    for (const name of ['cluster.token', 'encryption-key']) writeFileSync(join(folder, name), `${randomBytes(32).toString('hex')}\n`);
+    writeFileSync(join(folder, 'cluster.token'), `${randomBytes(32).toString('hex')}\n`);
     for (const { page, line, text } of userPages()
       .flatMap(blocksOf)
       .filter(({ language }) => language === 'toml')) {

@@ -46,11 +46,14 @@ test('restore: an erased broker gets its records, offsets and users back, and ca
   const catalogues = join(store, 'checkpoints', 'catalogue');
   const newest = readdirSync(catalogues).sort().at(-1) ?? '';
   truncateSync(join(catalogues, newest), 50);
-  const dry = await runRestore(settings, '--dry-run', '-o', 'json');
+  const refused = await runRestore(settings);
+  assert.deepEqual([refused.code, /cannot be used.*pass --skip-missing/s.test(refused.err)], [1, true], refused.err);
+  await erase();
+  const dry = await runRestore(settings, '--skip-missing', '--dry-run', '-o', 'json');
   const { users, offsets, movedOffsets, streams } = JSON.parse(dry.out);
   assert.deepEqual([users, offsets, movedOffsets, streams[0].records], [1, 2, 1, COUNT]);
   assert.deepEqual([existsSync(dataPath), readdirSync(join(store, 'identity'))], [false, ['00000001']]);
-  const { code, out, err } = await runRestore(settings);
+  const { code, out, err } = await runRestore(settings, '--skip-missing');
   assert.equal(code, 0, err);
   assert.match(out, new RegExp(`^history +0 +0 to ${COUNT - 1} +0 `, 'm'));
   assert.ok(out.includes(`warning: The checkpoint checkpoints/catalogue/${newest} cannot be used`), out);

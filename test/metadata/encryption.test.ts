@@ -8,8 +8,11 @@ import { encodeBatch } from '../../src/metadata/catalogue/command-codec.js';
 import type { Command } from '../../src/metadata/catalogue/commands.js';
 import { SECRET_LENGTH_MAX } from '../../src/metadata/catalogue/limits.js';
 import { formerKeysAfter } from '../../src/metadata/encryption/former-keys.js';
+import { generatedKeyOf } from '../../src/metadata/encryption/generated-key.js';
 import { KeyRing } from '../../src/metadata/encryption/key-ring.js';
 import { SecretEncryption } from '../../src/metadata/encryption/secret-encryption.js';
+import { recordToWire } from '../../src/metadata/grpc/resource-conversion.js';
+import { snapshotOf } from '../../src/runtime/serving/metadata/catalogue-snapshot.js';
 import { examineSettings } from '../../src/settings/parse.js';
 
 const [OLD, NEW] = ['a'.repeat(32), 'b'.repeat(32)];
@@ -43,6 +46,7 @@ class Cluster {
   }
 
   apply(commands: readonly Command[], isAccepted = true): void {
+    if (commands.length === 0) return;
     const data = encodeBatch({ atMs: 0, envelopes: commands.map((command) => ({ command, requestId: null })) });
     for (const outcome of this.catalogue.apply({ type: 'normal', term: 1, index: this.catalogue.reader.index + 1, data }))
       assert.equal(outcome.isOk, isAccepted, JSON.stringify(outcome));
@@ -56,15 +60,19 @@ class Cluster {
 
   settle(): void {
     for (let step = 0; step < 20; step += 1) {
-      const commands = this.nodes.flatMap((node, at) => node.nextCommands(at === 0));
-      if (commands.length === 0) return;
-      this.apply(commands);
+      const before = this.catalogue.reader.revision;
+      for (const [at, node] of this.nodes.entries()) this.apply(node.nextCommands(at === 0));
+      if (this.catalogue.reader.revision === before) return;
     }
     assert.fail('the nodes keep writing');
   }
 
   get storedKeyId(): string | null {
     return encryptionKeyIdOf(this.catalogue.reader.get('secret', DB)?.value ?? '');
+  }
+
+  get generatedId() {
+    return new KeyRing([generatedKeyOf(this.catalogue.reader) ?? assert.fail('no key was generated')]).ids[0];
   }
 
   read(at = 0): string {
@@ -197,14 +205,16 @@ test('encryption: a single node whose key is replaced moves its secrets to the n
   });
 });
 
-test('encryption: a node whose only key is removed still reads, but encrypts nothing more with that key', () => {
+test('encryption: a node whose only key is removed encrypts nothing more with it, and moves the secrets to a generated key', () => {
   const cluster = new Cluster([[OLD]]);
   cluster.propose(putSecret('planted'));
-  cluster.nodes[0].setKeys([], [OLD]);
   cluster.settle();
-  assert.deepEqual([cluster.storedKeyId, cluster.read()], [OLD_ID, 'planted']);
+  assert.equal(generatedKeyOf(cluster.catalogue.reader), null);
+  cluster.nodes[0].setKeys([], [OLD]);
   assert.deepEqual(cluster.nodes[0].status().keys, [{ id: OLD_ID, secrets: 1, missingOn: ['n1'] }]);
   assert.throws(() => cluster.propose(putSecret('other')), new RegExp(`without the key ${OLD_ID}`));
+  cluster.settle();
+  assert.deepEqual([cluster.storedKeyId, cluster.read(), cluster.nodes[0].status().fault], [cluster.generatedId, 'planted', null]);
 });
 
 test('encryption: a key is replaced node by node, and a follower moves the secrets if the leader has restarted without the old key', () => {
@@ -230,4 +240,88 @@ test('encryption: a former key that is in use outlasts any number of later keys,
   const status = { keyId: null, plainSecrets: 0, keys: [{ id: OLD_ID, secrets: 1, missingOn: [] }], fault: null };
   const unused = Array.from({ length: 20 }, (_, at) => `unused key ${at}`);
   assert.deepEqual(formerKeysAfter([NEW, ...unused, OLD], [NEW], status), [...unused.slice(0, 8), OLD]);
+});
+
+test('generated key: of several proposals one wins, and all nodes encrypt the older secrets with it', () => {
+  const cluster = new Cluster([[], [], []], '0.12.0');
+  cluster.apply([putSecret('planted')]);
+  const [first, second] = cluster.nodes.map((node) => node.nextCommands(false));
+  cluster.apply(second);
+  cluster.apply(first, false);
+  cluster.settle();
+  const id = cluster.generatedId;
+  for (const [at, node] of cluster.nodes.entries()) {
+    assert.equal(cluster.read(at), 'planted');
+    assert.deepEqual(node.status(), { keyId: id, plainSecrets: 0, keys: [{ id, secrets: 1, missingOn: [] }], fault: null });
+  }
+});
+
+test('generated key: a cluster with older nodes has none, because they could not read it and would copy it into backups', () => {
+  const cluster = new Cluster([[], []], '0.11.0');
+  cluster.settle();
+  cluster.propose(putSecret('planted'));
+  assert.deepEqual([generatedKeyOf(cluster.catalogue.reader), cluster.storedKeyId, cluster.nodes[0].status().fault], [null, null, null]);
+});
+
+test('generated key: neither the snapshot for backups nor gRPC has it', async () => {
+  const cluster = new Cluster([[]]);
+  cluster.settle();
+  const { catalogue } = cluster;
+  const key = generatedKeyOf(catalogue.reader) ?? assert.fail();
+  assert.ok(Buffer.concat([...catalogue.capture()]).includes(key));
+  assert.ok(!Buffer.concat((await snapshotOf(catalogue)).chunks).includes(key));
+  const shown = JSON.stringify(catalogue.recordsOf('setting').map((record) => recordToWire('setting', record)));
+  assert.deepEqual([shown.includes('encryption-key'), shown.includes(key)], [true, false]);
+});
+
+test('generated key: nodes with different keys in their settings use it, and say so', () => {
+  const cluster = new Cluster([[OLD], [NEW]], '0.12.0');
+  cluster.apply([putSecret('planted')]);
+  cluster.settle();
+  assert.deepEqual([cluster.storedKeyId, cluster.read(0), cluster.read(1)], [cluster.generatedId, 'planted', 'planted']);
+  assert.match(cluster.nodes[1].status().fault ?? '', /no encryption.key in common/);
+});
+
+test('generated key: a key of the settings replaces it only once all nodes have that key', () => {
+  const cluster = new Cluster([[], []], '0.12.0');
+  cluster.settle();
+  cluster.nodes[0].setKeys([NEW]);
+  cluster.propose(putSecret('planted'));
+  cluster.settle();
+  assert.deepEqual([cluster.storedKeyId, cluster.read(1)], [cluster.generatedId, 'planted']);
+  cluster.nodes[1].setKeys([NEW]);
+  cluster.settle();
+  assert.deepEqual(cluster.nodes[1].status().keys, [{ id: NEW_ID, secrets: 1, missingOn: [] }]);
+});
+
+test('generated key: a node that loses the key of its settings does not move the secrets to a key on the disks', () => {
+  const cluster = new Cluster([[OLD], [OLD]], '0.12.0');
+  cluster.propose(putSecret('planted'));
+  cluster.settle();
+  cluster.nodes[0].setKeys([], [OLD]);
+  cluster.settle();
+  assert.deepEqual([generatedKeyOf(cluster.catalogue.reader), cluster.storedKeyId], [null, OLD_ID]);
+});
+
+test('generated key: the key in the file of one node becomes that of all nodes', () => {
+  const cluster = new Cluster([[OLD], []], '0.12.0');
+  cluster.apply([putSecret(GOLDEN)]);
+  cluster.nodes[0].setFileKeys([OLD]);
+  cluster.settle();
+  assert.deepEqual([cluster.generatedId, cluster.read(1)], [OLD_ID, 'planted']);
+  for (const node of cluster.nodes) assert.equal(node.status().fault, null);
+});
+
+test('generated key: without the key of restored secrets new ones are accepted, and a follower that gets the key moves the old ones', () => {
+  const cluster = new Cluster([[], []], '0.12.0');
+  cluster.apply([putSecret(GOLDEN)]);
+  cluster.settle();
+  cluster.propose(putSecret('new', 'other'));
+  assert.match(cluster.nodes[0].status().fault ?? '', new RegExp(`secrets \\(1\\) need the key ${OLD_ID}`));
+  cluster.nodes[1].setFileKeys([OLD]);
+  cluster.settle();
+  assert.deepEqual(
+    [cluster.read(0), cluster.nodes[0].status().keys],
+    ['planted', [{ id: cluster.generatedId, secrets: 2, missingOn: [] }]],
+  );
 });

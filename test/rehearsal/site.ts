@@ -26,7 +26,7 @@ export class Site {
   readonly ownAddress: string;
   readonly #publicAuthority = new TestAuthority('clients trust this');
   readonly #clusterAuthority = new TestAuthority('nodes trust this');
-  readonly #secrets = { 'cluster.token': randomBytes(32).toString('hex'), 'encryption-key': randomBytes(32).toString('hex') };
+  readonly #secrets = { 'cluster.token': randomBytes(32).toString('hex') };
 
   constructor(hosts: Hosts) {
     this.machines = ['n1', 'n2', 'n3', 'n4', 'trial'].map((name, at) => new Machine(name, hosts.hosts[at], this.folder));
@@ -54,10 +54,9 @@ export class Site {
     await this.#prepare(machine, tarball, this.members.includes(machine) ? settings : withoutPeers(settings));
   }
 
-  /** Prepares a machine for a single node that has the cluster's encryption key. */
   async prepareSingleNode(machine: Machine, tarball: string): Promise<void> {
     const settings = this.#localize(SINGLE_NODE_SETTINGS.replaceAll('broker.example', machine.address), machine);
-    await this.#prepare(machine, tarball, `${settings}\n[encryption]\nkey_file = "encryption-key"\n`);
+    await this.#prepare(machine, tarball, settings);
   }
 
   /** What a client of the ports between nodes needs. */

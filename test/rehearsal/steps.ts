@@ -123,7 +123,7 @@ async function restoreBackup(stage: Stage): Promise<void> {
   const waiting = commands.filter((id) => fleet.obeyed.countOf(id) === 0);
   assert.ok(waiting.length > 0, 'commands wait for sleeping devices');
   await site.prepareSingleNode(machine, currentTarball);
-  await machine.server('restore', backup, machine.settingsPath, '--paused');
+  await machine.server('restore', backup, machine.settingsPath);
   await machine.start();
   const consumer = startKafkaConsumer('the consumer of the restored log', 'trial', [machine], site);
   await fleet.collect([...new Set(waiting.map(deviceOf))], waiting, [machine], new Account('the restored fleet'));

@@ -119,6 +119,7 @@ export const OVERVIEW = {
       'descriptors-short': 'No file descriptors left',
       'certificate-expiring': 'Certificate is expiring',
       'encryption-key-missing': 'An encryption key is missing',
+      'restore-paused': 'Connectors are paused since the restore',
       'authentication-source-down': 'Authentication source is down',
       'store-failing': 'Remote store is failing',
       'store-foreign': 'Remote store belongs to another broker',

@@ -36,7 +36,7 @@ secretMounts: []
 
 auth:
   # A Secret with the keys cluster-token, api-token, client-password and dashboard-password. Empty: NAME-auth is generated.
-  # With the optional key encryption-key, stored secrets are encrypted; see docs/encryption.md.
+  # Without the optional key encryption-key, the broker generates its own; see docs/encryption.md.
   existingSecret: ""
   # Admits clients without credentials on all listeners. If `settings` has a key `anonymous`, those keys decide where.
   allowAnonymous: false

@@ -40,7 +40,7 @@ export const BACKUP_STATUS = defineQuestion({
 
 export const NODE_RESUME = defineQuestion({
   name: 'node-resume',
-  summary: 'Starts the connectors and bridges that `robust-server restore --paused` has paused, on all nodes',
+  summary: 'Starts the connectors and bridges that `robust-server restore` has paused, on all nodes',
   asks: z.strictObject({}),
   answers: DONE,
   http: { method: 'POST', path: '/node/resume' },

@@ -39,7 +39,7 @@ export const SECRET_STATUS = defineQuestion({
     keys: z
       .array(openObject({ id: z.string(), secrets: z.number(), missingOn: z.array(z.string()) }))
       .describe('Keys that a node has or a secret needs; `missingOn` names the nodes that lack the key'),
-    fault: z.string().nullable().describe('Why this node cannot decrypt all secrets, or cannot encrypt although it has a key'),
+    fault: z.string().nullable().describe('Why this node cannot decrypt all secrets, or does not use the key of its settings'),
   }),
   http: { method: 'GET', path: '/encryption' },
   role: 'viewer',

@@ -1,9 +1,9 @@
 import { InvalidArgumentError, Option } from 'commander';
-import type { BackupProgress, SaveRequest } from '../../admin/backup-report.js';
+import { type BackupProgress, ONE_NODE_ONLY, type SavedBackupReport, type SaveRequest } from '../../admin/backup-report.js';
 import { BrokerError } from '../../base/errors.js';
 import { loadSettings } from '../../settings/parse.js';
 import { EXIT } from '../command-line.js';
-import { doubtsOfBackup } from './backup-doubts.js';
+import { faultsOfKeys } from './backup-keys.js';
 import { backupText, progressOn } from './backup-text.js';
 import { json, printable } from './columns.js';
 import { ProgressLine } from './progress-line.js';
@@ -20,6 +20,7 @@ const CATCH_UP_MS_MAX = 20;
 interface BackupFlags {
   readonly rate: number;
   readonly base?: string;
+  readonly basesElsewhere?: boolean;
   readonly retryFor: number;
   readonly overwrite?: boolean;
 }
@@ -33,6 +34,7 @@ export const BACKUP_VERB: Verb = verb<BackupFlags>({
   args: ['<file>'],
   options: [
     new Option('--base <backup>', 'make an incremental backup: store only what is new since this earlier one'),
+    new Option('--bases-elsewhere', 'accept a chain whose earlier links cannot be read here, because you keep them in another place'),
     new Option('--retry-for <time>', 'how long to try to go on after a leader has moved or a node has stopped')
       .argParser(wholeSeconds)
       .default(RETRY_SECONDS_DEFAULT, '2m'),
@@ -71,6 +73,7 @@ async function backUp(
     location,
     overwrites: flags.overwrite === true,
     base: flags.base ?? null,
+    hasBasesElsewhere: flags.basesElsewhere === true,
     retryForMs: flags.retryFor * 1000,
     connect: (order) => backupOf(node, signal, order),
     onProgress,
@@ -87,21 +90,23 @@ async function backUp(
       throw signal.aborted ? new BrokerError('RMQ-1043', '(it was interrupted)', { cure: 'Run it again' }) : error;
     })
     .finally(() => line.clear());
-  const doubts = await doubtsOfBackup(node, saved);
-  const report = { ...saved, warnings: [...saved.warnings, ...doubts] };
-  const end = lastSentence(location, doubts.length > 0);
+  const faults = await faultsOfKeys(node, saved.encryptionKeys);
+  const report = { ...saved, warnings: [...saved.warnings, ...faults] };
+  const isIncomplete = faults.length > 0 || saved.warnings.includes(ONE_NODE_ONLY);
+  const end = isIncomplete
+    ? 'The backup was written, but a restore may not bring back everything; see above.'
+    : lastSentence(location, saved);
   const text = form === 'json' ? json(report) : backupText(report, end);
   if (location === '-') terminal.err(text);
   else await terminal.out(text);
-  return EXIT.ok;
+  return isIncomplete ? EXIT.failure : EXIT.ok;
 }
 
-function lastSentence(location: string, hasDoubts: boolean): string {
-  if (location === '-') return 'Check the stored copy with `robust-server restore FILE --dry-run`.';
-  const name = printable(location);
-  return hasDoubts
-    ? `Saved ${name} and read it back, but a restore may be incomplete or fail; see the warnings.`
-    : `Saved and verified ${name}.`;
+function lastSentence(location: string, { chainGap, encryptionKeys }: SavedBackupReport): string {
+  const key = encryptionKeys?.length ? ' It does not contain the key: keep a copy of secrets/encryption-key, or of your own key.' : '';
+  if (location === '-') return `Check the stored copy with \`robust-server restore FILE --dry-run\`.${key}`;
+  if (chainGap === null) return `Saved and verified ${printable(location)}.${key}`;
+  return `Saved ${printable(location)} and read it back.${key} The earlier links were not checked: ${printable(chainGap)}.`;
 }
 
 function speedLimit(bytesPerSecond: number, signal: AbortSignal): BackupProgress {

@@ -24,6 +24,7 @@ import type { ResourceKind, ResourceRecord } from './resources.js';
 import { applyCommand } from './rules.js';
 
 type RecordConversion = <K extends ResourceKind>(kind: K, record: ResourceRecord<K>) => ResourceRecord<K>;
+type SettingFilter = (setting: ResourceRecord<'setting'>) => boolean;
 
 /** A decoded snapshot that has not yet taken the place of the state. */
 interface LoadedState {
@@ -107,8 +108,8 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
   }
 
   /** Encodes these kinds as they are stored, without the answered requests. */
-  encodeFull(kinds: Iterable<ResourceKind>): IterableIterator<Uint8Array> {
-    return encodeState({ ...this.#captured(kinds), requests: [] });
+  encodeFull(kinds: Iterable<ResourceKind>, keepsSetting?: SettingFilter): IterableIterator<Uint8Array> {
+    return encodeState({ ...this.#captured(kinds, keepsSetting), requests: [] });
   }
 
   /**
@@ -184,10 +185,11 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
     return outcome;
   }
 
-  #captured(kinds: Iterable<ResourceKind>): Omit<CapturedState, 'requests'> {
+  #captured(kinds: Iterable<ResourceKind>, keepsSetting: SettingFilter = () => true): Omit<CapturedState, 'requests'> {
     const { tables } = this.#edit;
     const wanted = new Set(kinds);
     const records = RESOURCE_KINDS.filter((kind) => wanted.has(kind)).map((kind): CapturedRecords => {
+      if (kind === 'setting') return capturedRecords(kind, tables.capture(kind).filter(keepsSetting));
       if (kind !== 'user' && kind !== 'acl-rule') return capturedRecords(kind, tables.capture(kind));
       const table = kind === 'user' ? tables.access.users : tables.access.rules;
       return capturedEntries(kind, table.size, table.encoded(tables.revision));

@@ -1,4 +1,5 @@
 import { encryptionKeyIdOf } from '../../base/encrypted-text.js';
+import { damagedSecretsText, missingKeyText } from '../../base/key-trial.js';
 import { hasSecretKeys } from '../../base/secret-keys.js';
 import type { Catalogue } from '../catalogue/catalogue.js';
 import type { Command, CommandEnvelope } from '../catalogue/commands.js';
@@ -8,6 +9,7 @@ import type { ResourceKind, ResourceRecord } from '../catalogue/resources.js';
 import { keyIdsOf, liveNodes, putKeyIds } from '../cluster-records.js';
 import { faultOfFeature } from '../feature-level.js';
 import type { EncryptionStatus } from '../ports.js';
+import { generatedKeyOf, putGeneratedKey } from './generated-key.js';
 import { KeyRing } from './key-ring.js';
 import { contextOf, kindOf, mapSecrets, plainLengthMaxOf, type SecretHolder, secretsIn } from './secret-fields.js';
 
@@ -23,18 +25,35 @@ interface Inventory {
   readonly readable: Map<string | null, Stored[]>;
   /** The other records, by the id of the key that they need. */
   readonly unreadable: Map<string | null, Stored[]>;
+  readonly keys: Keys;
+  /** The only revision for which it holds. Null if deltas tell when it is out of date. */
+  readonly revision: number | null;
 }
 
-/** Encrypts secrets before they enter the Raft log, and decrypts them for the other threads. The catalogue itself has only ciphertext. */
+/** All keys that a node has. */
+interface Keys {
+  readonly ring: KeyRing;
+  /** The ids of the keys in the settings. Only these are announced to the other nodes. */
+  readonly configuredIds: readonly string[];
+  readonly fileIds: readonly string[];
+  readonly generated: string | null;
+  readonly generatedId: string | null;
+}
+
+/**
+ * Encrypts secrets before they enter the Raft log, and decrypts them for the other threads. It prefers a key that the settings of all
+ * nodes have, and uses the generated key otherwise.
+ */
 export class SecretEncryption {
   readonly #catalogue: Catalogue;
   readonly #nodeId: number;
-  /** The configured keys, followed by the former ones. */
-  #ring = new KeyRing([]);
-  /** The keys that the node would still have after a restart. Only these are announced to the other nodes. */
-  #configuredIds: readonly string[] = [];
+  #configuredKeys: readonly string[] = [];
+  #formerKeys: readonly string[] = [];
+  #fileKeys: readonly string[] = [];
+  /** Null after a change of the three lists above. */
+  #derivedKeys: Keys | null = null;
   #decrypted = new WeakMap<Stored, Stored>();
-  /** Null after a change of keys, users or secrets. */
+  /** Null after a change of users or secrets. */
   #inventory: Inventory | null = null;
 
   constructor(catalogue: Catalogue, nodeId: number) {
@@ -44,10 +63,19 @@ export class SecretEncryption {
 
   /** @param formerKeys have left the settings since the node started (former-keys.ts). */
   setKeys(keys: readonly string[], formerKeys: readonly string[] = []): void {
-    this.#ring = new KeyRing([...keys, ...formerKeys]);
-    this.#configuredIds = new KeyRing(keys).ids;
-    this.#decrypted = new WeakMap();
-    this.#inventory = null;
+    this.#configuredKeys = keys;
+    this.#formerKeys = formerKeys;
+    this.#derivedKeys = null;
+  }
+
+  /** Takes the keys of the file in the data directory. The first becomes the generated key if the catalogue has none. */
+  setFileKeys(keys: readonly string[]): void {
+    this.#fileKeys = keys;
+    this.#derivedKeys = null;
+  }
+
+  get hasUnreadableSecrets(): boolean {
+    return this.#takeInventory().unreadable.size > 0;
   }
 
   onDelta(delta: Delta): void {
@@ -72,7 +100,7 @@ export class SecretEncryption {
 
   /** A secret that cannot be decrypted stays as it is, and its users must check for that (base/encrypted-text.ts). */
   decryptRecord<K extends ResourceKind>(kind: K, record: ResourceRecord<K>): ResourceRecord<K> {
-    if ((kind !== 'secret' && kind !== 'user') || this.#ring.ids.length === 0) return record;
+    if (kind !== 'secret' && kind !== 'user') return record;
     return { ...record, ...this.#decrypt(record as Stored) }; // The kind says what the record is.
   }
 
@@ -86,76 +114,106 @@ export class SecretEncryption {
   }
 
   /**
-   * The commands that are due, ready to be stored: each node announces the ids of its keys, and the leader re-encrypts. A follower
-   * re-encrypts the secrets under its former keys, because a leader that has restarted no longer has those.
+   * The commands that are due, ready to be stored. Each node announces the ids of its keys, any node may propose the generated key, and
+   * the leader re-encrypts. A follower re-encrypts the secrets whose key some node lacks, because that node may be the leader.
    */
   nextCommands(isLeader: boolean): Command[] {
-    const { reader } = this.#catalogue;
-    const ids = this.#configuredIds;
-    const nodes = this.#nodes();
-    const announced = keyIdsOf(reader, this.#nodeId);
-    if (announced === null && nodes.every(({ keyIds }) => !keyIds?.length)) return [];
-    if (announced?.join() !== ids.join()) return [putKeyIds(this.#nodeId, ids)];
-    const keyId = isLeader || this.#ring.ids.length > ids.length ? this.#writeKeyId() : null;
-    if (keyId === null || !nodes.every(({ keyIds }) => keyIds?.includes(keyId))) return [];
-    return this.#reencryptSome(keyId, (id) => isLeader || this.#isFormer(id));
+    const { configuredIds } = this.#keys;
+    const announced = keyIdsOf(this.#catalogue.reader, this.#nodeId);
+    const isAnnouncing = announced !== null || this.#nodes().some(({ keyIds }) => keyIds?.length);
+    if (isAnnouncing && announced?.join() !== configuredIds.join()) return [putKeyIds(this.#nodeId, configuredIds)];
+    if (this.#needsGeneratedKey()) return [putGeneratedKey(this.#fileKeys.at(0))];
+    const keyId = this.#writeKeyId();
+    if (keyId === null || this.#nodesWithout(keyId).length > 0) return [];
+    return this.#reencryptSome(keyId, (id) => isLeader || (id !== null && this.#nodesWithout(id).length > 0));
   }
 
   status(): EncryptionStatus {
     const { readable, unreadable } = this.#takeInventory();
     const keyId = this.#writeKeyId();
     const countOf = (id: string | null): number => (readable.get(id)?.length ?? 0) + (unreadable.get(id)?.length ?? 0);
-    const nodes = this.#nodes();
-    const ids = new Set([...this.#configuredIds, ...nodes.flatMap(({ keyIds }) => keyIds ?? []), ...this.#usedKeyIds()]);
-    const keys = [...ids].map((id) => ({
-      id,
-      secrets: countOf(id),
-      missingOn: nodes.filter(({ keyIds }) => !keyIds?.includes(id)).map(({ name }) => name),
-    }));
+    const announced = this.#nodes().flatMap(({ keyIds }) => keyIds ?? []);
+    const ids = new Set([...this.#keys.configuredIds, ...announced, ...this.#usedKeyIds(), ...(keyId === null ? [] : [keyId])]);
+    const keys = [...ids].map((id) => ({ id, secrets: countOf(id), missingOn: this.#nodesWithout(id) }));
     return { keyId, plainSecrets: countOf(null), keys, fault: this.#fault(keyId) };
   }
 
-  #fault(writeKeyId: string | null): string | null {
-    const { readable, unreadable } = this.#takeInventory();
-    const faults = [...unreadable].map(([id, { length }]) =>
-      id !== null && this.#ring.ids.includes(id)
-        ? `stored secrets that were encrypted with the key ${id} are damaged (${length})`
-        : `stored secrets (${length}) need the key ${id}, which is not in encryption.key or encryption.key_file`,
-    );
-    for (const [id, { length }] of readable)
-      if (this.#isFormer(id))
-        faults.push(
-          `stored secrets (${length}) need the key ${id}, which is no longer in encryption.key or encryption.key_file; ` +
-            'do not restart this node, which has the key only in memory, until you have put it back or all nodes share a new key',
-        );
-    if (faults.length > 0) return faults.join('; ');
-    if (writeKeyId !== null || this.#configuredIds.length === 0) return null;
-    const why = faultOfFeature(this.#catalogue.reader, 'encryption') ?? 'the nodes have no encryption.key in common';
-    return `secrets are not encrypted yet: ${why}`;
+  /** The generated key comes with the catalogue, also while that reports no deltas. */
+  get #keys(): Keys {
+    const generated = generatedKeyOf(this.#catalogue.reader);
+    if (this.#derivedKeys?.generated === generated) return this.#derivedKeys;
+    const generatedKeys = generated === null ? [] : [generated];
+    this.#decrypted = new WeakMap();
+    this.#derivedKeys = {
+      ring: new KeyRing([...this.#configuredKeys, ...this.#formerKeys, ...generatedKeys, ...this.#fileKeys]),
+      configuredIds: new KeyRing(this.#configuredKeys).ids,
+      fileIds: new KeyRing(this.#fileKeys).ids,
+      generated,
+      generatedId: new KeyRing(generatedKeys).ids.at(0) ?? null,
+    };
+    return this.#derivedKeys;
   }
 
-  #isFormer(id: string | null): boolean {
-    return id !== null && this.#ring.ids.includes(id) && !this.#configuredIds.includes(id);
+  #fault(writeKeyId: string | null): string | null {
+    const { ring, configuredIds, fileIds, generatedId } = this.#keys;
+    const { readable, unreadable } = this.#takeInventory();
+    const faults = [...unreadable].map(([id, { length }]) =>
+      id !== null && ring.ids.includes(id) ? damagedSecretsText(id, length) : missingKeyText(String(id), length),
+    );
+    for (const [id, { length }] of readable)
+      if (id !== null && id !== generatedId && !configuredIds.includes(id) && !fileIds.includes(id))
+        faults.push(
+          `stored secrets (${length}) need the key ${id}, which is no longer in encryption.key or encryption.key_file; ` +
+            'do not restart this node, which has the key only in memory, until you have put it back or the secrets have moved to another key',
+        );
+    if (faults.length > 0) return faults.join('; ');
+    if (configuredIds.length === 0 || (writeKeyId !== null && configuredIds.includes(writeKeyId))) return null;
+    const why = faultOfFeature(this.#catalogue.reader, 'encryption') ?? 'the nodes have no encryption.key in common';
+    return writeKeyId === null
+      ? `secrets are not encrypted yet: ${why}`
+      : `secrets are encrypted with the key ${writeKeyId}, because ${why}`;
   }
 
   /** `keyIds` is null for a node that has not announced its keys yet. */
   #nodes(): { readonly name: string; readonly keyIds: readonly string[] | null }[] {
     const { reader } = this.#catalogue;
-    return liveNodes(reader).map(({ id, name }) => ({ name, keyIds: id === this.#nodeId ? this.#configuredIds : keyIdsOf(reader, id) }));
+    const { configuredIds } = this.#keys;
+    return liveNodes(reader).map(({ id, name }) => ({ name, keyIds: id === this.#nodeId ? configuredIds : keyIdsOf(reader, id) }));
+  }
+
+  /** Names the nodes that are not known to have a key. */
+  #nodesWithout(id: string): string[] {
+    if (id === this.#keys.generatedId) return [];
+    return this.#nodes().flatMap(({ name, keyIds }) => (keyIds?.includes(id) ? [] : [name]));
+  }
+
+  #needsGeneratedKey(): boolean {
+    if (this.#keys.generated !== null || faultOfFeature(this.#catalogue.reader, 'generated-key') !== null) return false;
+    return this.#fileKeys.length > 0 || this.#operatorKeyId() === null;
+  }
+
+  /** Null if this node lacks the key that is due, or the cluster cannot encrypt yet. */
+  #writeKeyId(): string | null {
+    if (faultOfFeature(this.#catalogue.reader, 'encryption') !== null) return null;
+    const { ring, generatedId } = this.#keys;
+    const id = this.#operatorKeyId() ?? generatedId;
+    return id !== null && ring.ids.includes(id) ? id : null;
   }
 
   /**
-   * Chooses the first key that no node is known to lack, so that a new cluster encrypts from its first command. Failing that it chooses a
-   * key in use, so that one node that has lost its key does not stop the others from encrypting. It never chooses a key that is in the
-   * settings of no node.
+   * Chooses the first key that the settings of all nodes have. Without a generated key, nodes that have announced nothing count as having
+   * it, so that a new cluster encrypts from its first command. Failing that it chooses a key in use that the settings of some node have:
+   * the operator keeps that key off the disks, and one node that has lost it must not move the secrets to a key that is on them.
    */
-  #writeKeyId(): string | null {
-    const { ids } = this.#ring;
-    if (ids.length === 0 || faultOfFeature(this.#catalogue.reader, 'encryption') !== null) return null;
+  #operatorKeyId(): string | null {
+    const { ring, configuredIds, fileIds, generatedId } = this.#keys;
     const nodes = this.#nodes();
-    const shared = ids.find((id) => nodes.every(({ keyIds }) => keyIds?.includes(id) ?? true));
-    const isConfiguredSomewhere = (id: string): boolean => nodes.some(({ keyIds }) => keyIds?.includes(id));
-    return shared ?? ids.find((id) => this.#usedKeyIds().includes(id) && isConfiguredSomewhere(id)) ?? null;
+    const shared = configuredIds.find((id) => nodes.every(({ keyIds }) => keyIds?.includes(id) ?? generatedId === null));
+    if (shared !== undefined) return shared;
+    const isKeptOffDisk = (id: string): boolean =>
+      id !== generatedId && !fileIds.includes(id) && nodes.some(({ keyIds }) => keyIds?.includes(id));
+    const used = this.#usedKeyIds().filter(isKeptOffDisk);
+    return ring.ids.find((id) => used.includes(id)) ?? used.at(0) ?? null;
   }
 
   #faultOfWrite(holder: SecretHolder, keyId: string | null): string | null {
@@ -165,7 +223,7 @@ export class SecretEncryption {
         // A node without the key may change the other fields of a record, and then writes the ciphertext back.
         if (stored === null || !secretsIn(stored).includes(text)) return 'the value has the reserved form of an encrypted secret';
       } else if (keyId === null) {
-        const [needed] = this.#usedKeyIds();
+        const needed = this.#usedKeyIds().find((id) => id !== this.#keys.generatedId);
         if (needed !== undefined) return `it cannot be encrypted without the key ${needed} in encryption.key or encryption.key_file`;
       } else if (text.length > plainLengthMaxOf(holder)) return 'the secret is too long';
     }
@@ -189,14 +247,15 @@ export class SecretEncryption {
 
   #encryptedPut(holder: SecretHolder, keyId: string, expected: number | null): Command {
     const value = mapSecrets(holder, (text) =>
-      encryptionKeyIdOf(text) === null ? this.#ring.encrypt(keyId, text, contextOf(holder)) : text,
+      encryptionKeyIdOf(text) === null ? this.#keys.ring.encrypt(keyId, text, contextOf(holder)) : text,
     );
     return 'scram' in value ? { kind: 'put-user', value, expected } : { kind: 'put-secret', value, expected };
   }
 
   #decrypt(record: Stored): Stored {
     if (keyIdOf(record) === null) return record;
-    const decrypted = this.#decrypted.get(record) ?? mapSecrets(record, (text) => this.#ring.decrypt(text, contextOf(record)) ?? text);
+    const { ring } = this.#keys;
+    const decrypted = this.#decrypted.get(record) ?? mapSecrets(record, (text) => ring.decrypt(text, contextOf(record)) ?? text);
     this.#decrypted.set(record, decrypted);
     return decrypted;
   }
@@ -207,9 +266,12 @@ export class SecretEncryption {
   }
 
   #takeInventory(): Inventory {
-    if (this.#inventory !== null) return this.#inventory;
-    const inventory: Inventory = { readable: new Map(), unreadable: new Map() };
-    for (const record of [...this.#catalogue.recordsOf('secret'), ...this.#catalogue.reader.access.usersWithSecretKeys()]) {
+    const keys = this.#keys;
+    const { reader, isReporting } = this.#catalogue;
+    const known = this.#inventory;
+    if (known?.keys === keys && (known.revision ?? reader.revision) === reader.revision) return known;
+    const inventory: Inventory = { readable: new Map(), unreadable: new Map(), keys, revision: isReporting ? null : reader.revision };
+    for (const record of [...this.#catalogue.recordsOf('secret'), ...reader.access.usersWithSecretKeys()]) {
       const missing = keyIdOf(this.#decrypt(record));
       const byKey = missing === null ? inventory.readable : inventory.unreadable;
       const id = missing ?? keyIdOf(record);
@@ -217,8 +279,7 @@ export class SecretEncryption {
       records.push(record);
       byKey.set(id, records);
     }
-    // Without deltas nothing would tell that the inventory is out of date.
-    if (this.#catalogue.isReporting) this.#inventory = inventory;
+    this.#inventory = inventory;
     return inventory;
   }
 }

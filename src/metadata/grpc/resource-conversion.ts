@@ -12,6 +12,7 @@ import {
   TENANT_DEFAULT,
   type ValueByKind,
 } from '../catalogue/resources.js';
+import { isGeneratedKeyRecord } from '../encryption/generated-key.js';
 import { invalidRequest } from './error-status.js';
 import type { Kind, Record as RecordMessage, Resource } from './generated/robustmq/v1/resources.js';
 import { type Stream, StreamOrigin } from './generated/robustmq/v1/streams.js';
@@ -216,7 +217,10 @@ const CONVERSIONS: Conversions = {
     toWire: ({ tenant, name, endpoint, owner, isFromSettings }) => ({ tenant, name, endpoint, owner, isFromSettings }),
     fromWire: (secret) => ({ ...secret, tenant: tenantOf(secret.tenant), value: '' }),
   },
-  setting: plain(),
+  setting: {
+    toWire: (setting) => (isGeneratedKeyRecord(setting) ? { ...setting, value: 'null' } : setting),
+    fromWire: (setting) => setting,
+  },
   'client-quota': plainInTenant(),
   operator: {
     toWire: (operator) => ({ ...operator, role: OPERATOR_ROLE.toWire(operator.role) }),

@@ -2,7 +2,6 @@ import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { hasHadCredentials } from '../../metadata/ports.js';
-import { isPausedByRestore } from '../../metadata/restore-pause.js';
 import { takesAnonymous } from '../../settings/auth-chain.js';
 import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
@@ -63,8 +62,6 @@ export class RunningNode {
       await node.#startThreads();
       await node.#connectorsOfSettings.check(given.connectors);
       await node.#connectorsOfSettings.apply();
-      if (isPausedByRestore(node.#parts.metadata.catalogue.reader))
-        log.warn('restore.paused', 'connectors and bridges are paused since the restore; `robust-ctl node resume` starts them');
       setLegacyStreamsAside(dataPath);
       setImmediate(() => listeners.certificates.provideDevelopment(Date.now())); // Behind the start: clients that come before it is there wait.
       await definitions?.apply(node.#facts);
@@ -160,7 +157,6 @@ export class RunningNode {
       reader: metadata.catalogue.reader,
       remote: storage?.remote ?? null,
       clock: shards.cluster.clock,
-      storeUrl: this.#parts.storageConfig?.store.url ?? '',
       history: await this.#parts.backups(),
       note: (event, fields) => {
         log[event === 'failed' ? 'warn' : 'info'](`backup.${event}`, `backup ${event}`, fields);

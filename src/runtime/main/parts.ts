@@ -7,6 +7,7 @@ import { SystemRandom } from '../../base/random.js';
 import { RefusalLog } from '../../base/refusal-log.js';
 import type { JournalShape } from '../../journal/placement.js';
 import { hasHadCredentials } from '../../metadata/ports.js';
+import { countPausedByRestore } from '../../metadata/restore-pause.js';
 import { HTTP_TAG, MANAGEMENT_TAG } from '../../settings/listeners.js';
 import type { Settings } from '../../settings/schema.js';
 import type { Propose } from '../cluster/formation/ports.js';
@@ -160,6 +161,7 @@ export function buildNode(opened: OpenedParts, watching: Watching): NodeParts {
     descriptors,
     storage,
     encryptionFault: () => metadata.encryption.fault,
+    pausedByRestore: () => countPausedByRestore(metadata.catalogue.reader, inForce().mqtt.bridges.length),
     connectorReports: () => connectors.reports,
     certificates: () => listeners.certificates.expiries,
     sources: () => auth.status?.sources ?? {},

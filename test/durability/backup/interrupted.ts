@@ -21,6 +21,7 @@ export async function disturbedBackup(
     location,
     base,
     overwrites: false,
+    hasBasesElsewhere: false,
     retryForMs: WAIT_MS,
     connect: (order) => receiveBackup(dataPath, new AbortController().signal, order),
     onInterrupted: (_why, waitMs) => delay(waitMs),

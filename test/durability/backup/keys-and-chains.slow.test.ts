@@ -43,15 +43,13 @@ test('keys: check, backup and restore name the key that is needed, and a running
   await expectChecks(OLD, NEW, OLD_ID);
   assert.match(await said(broker, 'backup', first), new RegExp(`Key +${OLD_ID}, .* 2 secrets\\n\\nSaved and verified`));
 
-  const dryRun = async (key: string): Promise<string> => (await runServer([`encryption.key=${key}`], 'restore', first, '--dry-run')).out;
-  assert.match(await dryRun(OLD), new RegExp(`Decrypted .* ${OLD_ID}.*The backup is intact\\.`, 's'));
-  assert.match(await dryRun(NEW), new RegExp(`warning: .* need the key ${OLD_ID}.*cannot decrypt all its secrets`, 's'));
+  const dryRun = async (key: string): Promise<string> => {
+    const { code, out } = await runServer([`encryption.key=${key}`], 'restore', first, '--dry-run');
+    return `${out}exit ${code}`;
+  };
+  assert.match(await dryRun(OLD), new RegExp(`Decrypted .* ${OLD_ID}.*The backup is intact\\..*exit 0`, 's'));
+  assert.match(await dryRun(NEW), new RegExp(`Not restored: .* need the key ${OLD_ID}.*not all its secrets can be decrypted.*exit 1`, 's'));
 
-  await askControl(broker.dataPath, { verb: 'reload', other: { config: null, set: ['encryption.key_file='] } }, DEADLINE_MS);
-  await untilStatus(`need the key ${OLD_ID}.*only in memory`);
-  const doubtful = await said(broker, 'backup', second);
-  assert.match(doubtful, new RegExp(`warning: .* need the key ${OLD_ID}, which is not in the settings`));
-  assert.doesNotMatch(doubtful, /verified/);
   const restart = await runServer([`data_path=${broker.dataPath}`, 'encryption.key_file='], 'restart');
   assert.deepEqual([restart.code, new RegExp(`not restarted.*need the key ${OLD_ID}`, 's').test(restart.err)], [1, true], restart.err);
 
@@ -61,9 +59,16 @@ test('keys: check, backup and restore name the key that is needed, and a running
   assert.match(broker.output, new RegExp(`the key ${OLD_ID} was removed from the settings`));
   await broker.kill();
   await expectChecks(NEW, OLD, NEW_ID);
+
+  writeFileSync(keyFile, OLD);
+  await broker.start();
+  const incomplete = await run(broker, 'backup', second);
+  assert.match(incomplete.out, new RegExp(`warning: .* need the key ${NEW_ID}, which is missing on`));
+  assert.doesNotMatch(incomplete.out, /verified/);
+  assert.deepEqual([incomplete.code, existsSync(second)], [1, true]);
 });
 
-test('backup: an increment fails on a replaced or damaged link, and is not called verified while a link is missing', async (context) => {
+test('backup: an increment fails on a replaced, damaged or missing link, unless the links are said to be elsewhere', async (context) => {
   const broker = await BrokerProcess.start(context);
   const folder = backupFolder(context);
   const [full, aside, saturday, sunday, monday] = ['full', 'aside', 'saturday', 'sunday', 'monday'].map((name) => join(folder, name));
@@ -82,8 +87,9 @@ test('backup: an increment fails on a replaced or damaged link, and is not calle
   await expectRefusal(/RMQ-1043 .*a link of the chain is damaged: \S+full/);
 
   renameSync(full, join(folder, 'gone'));
-  const doubtful = await said(broker, 'backup', monday, '--base', sunday);
-  assert.match(doubtful, /warning: The chain was not checked .* which is not at \S+full/);
+  await expectRefusal(/RMQ-1043 .*which is not at \S+full.*pass --bases-elsewhere/s);
+  const doubtful = await said(broker, 'backup', monday, '--base', sunday, '--bases-elsewhere');
+  assert.match(doubtful, /The earlier links were not checked: .* which is not at \S+full/);
   assert.doesNotMatch(doubtful, /verified/);
 
   renameSync(aside, full);

@@ -1,17 +1,21 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { read, run, said } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
-import { runServer } from '../restore-runs.js';
+import { runRestore, runServer, untilCheckpointed } from '../restore-runs.js';
 import { createHistory, publish, TIERING, untilEvicted, WAIT_MS } from '../tiered-broker.js';
 import { backupFolder } from './restored.js';
 
-test('restore: names what the copy would contact, and with --paused it contacts nothing until it is resumed', async (context) => {
+async function hasAlarm(broker: BrokerProcess) {
+  return /restore-paused/.test((await run(broker, 'alarm', 'list')).out);
+}
+
+test('restore: names what the copy would contact, and it contacts nothing until it is resumed', async (context) => {
   const folder = backupFolder(context);
   const file = join(folder, 'backup');
   const urlOf = (name: string): string => {
@@ -43,15 +47,13 @@ test('restore: names what the copy would contact, and with --paused it contacts 
   await original.kill();
   const objects = filesIn('old');
 
-  const copy = new BrokerProcess({ settings: [...TIERING, sinksOf('filed', 'added'), `mqtt.bridges=[${bridge}]`] });
+  const copy = new BrokerProcess({ settings: [...TIERING, 'alarms.hold=0s', sinksOf('filed', 'added'), `mqtt.bridges=[${bridge}]`] });
   context.after(() => copy.dispose());
   const { out, err } = await runServer(copy.settings, 'restore', file, '--dry-run');
   const named = [...out.matchAll(/^(?:sink|bridge) +(\w+) +(?:file|mqtt):/gm)].map(([, name]) => name);
   assert.deepEqual(named.sort(), ['added', 'cloud', 'filed', 'ledger', 'unwanted'], out + err);
-  assert.match(out, /restore with --paused/);
-  assert.match((await runServer([...copy.settings, oldStore], 'restore', file, '--paused')).err, /is the store of the original/);
-  assert.match((await runServer([...copy.settings, oldStore], 'restore', '--from-store', '--paused')).err, /takes the store away/);
-  assert.match((await runServer([...copy.settings, newStore], 'restore', file, '--paused')).out, /stay paused until/);
+  assert.match((await runServer(copy.settings, 'restore', file, '--paused')).err, /--paused was removed in 0.12.*leave it out/);
+  assert.match((await runServer([...copy.settings, newStore], 'restore', file)).out, /stay paused until/);
 
   // By mistake, the copy starts with the original's store.
   copy.set(oldStore);
@@ -76,9 +78,38 @@ test('restore: names what the copy would contact, and with --paused it contacts 
   const resumed = ['added', 'filed', 'ledger'];
   assert.deepEqual([connections, resumed.flatMap(filesIn)], [0, []]);
 
+  await eventually('the alarm is raised', () => hasAlarm(copy), WAIT_MS);
   await said(copy, 'node', 'resume', '--yes');
+  await eventually('the alarm ends', async () => !(await hasAlarm(copy)), WAIT_MS);
   await eventually('all go on', () => connections > 0 && resumed.every((name) => filesIn(name).length > 0), WAIT_MS);
   assert.deepEqual(await paused('sink', 'list'), ['idle', 'unwanted']);
   await copy.stop();
   assert.deepEqual(filesIn('old'), objects);
+});
+
+test("restore: from the original's store it pauses the connectors too, and takes the key for their secrets", async (context) => {
+  const folder = backupFolder(context);
+  const [store, archive, token] = ['store', 'archive', 'token'].map((name) => join(folder, name));
+  for (const path of [store, archive]) mkdirSync(path);
+  writeFileSync(token, 'a-token');
+  const settings = [...TIERING, `storage.remote.url=file://${store}`, 'storage.remote.checkpoint_interval=1s', 'alarms.hold=0s'];
+  const original = await BrokerProcess.start(context, ...settings);
+  await said(original, 'sink', 'create', 'ledger', '--to', `file://${archive}`, '--filter', 'pay/#');
+  await said(original, 'secret', 'set', 'token', '--file', token);
+  await createHistory(original);
+  await publish(original, 0, 20);
+  await untilCheckpointed(() => read(original, 'storage', 'status'));
+  await original.kill();
+
+  const copy = new BrokerProcess({ settings });
+  context.after(() => copy.dispose());
+  const trial = await runRestore(copy.settings, '--dry-run');
+  assert.deepEqual([trial.code, /^secret +token$/m.test(trial.out)], [1, true], trial.out + trial.err);
+  const { code, out, err } = await runRestore(copy.settings, '--key-file', join(original.dataPath, 'secrets', 'encryption-key'));
+  assert.deepEqual([code, /Decrypted the stored secrets \(1\).*stay paused.*sink +ledger/s.test(out)], [0, true], out + err);
+  await copy.start();
+  assert.equal((await read(copy, 'secret', 'status')).fault, null);
+  assert.equal((await read(copy, 'sink', 'show', 'ledger')).state, 'paused');
+  await eventually('the alarm is raised', () => hasAlarm(copy), WAIT_MS);
+  assert.match(await said(copy, 'node', 'resume', '--yes'), /resumed sink "ledger"/);
 });

@@ -31,8 +31,6 @@ export interface BackupHeader {
   readonly shape: JournalShape;
   readonly expectedBytes: number;
   readonly usesStore: boolean;
-  /** The broker's `storage.remote.url`. Older backups lack it. */
-  readonly storeUrl?: string | undefined;
   readonly warnings: readonly string[];
 }
 
@@ -53,7 +51,6 @@ const HEADER: z.ZodType<BackupHeader> = ORIGIN.extend({
   shape: z.object({ groups: COUNT, groupLanes: COUNT, lanes: COUNT }).refine(({ groupLanes, lanes }) => groupLanes <= lanes),
   expectedBytes: z.number(),
   usesStore: z.boolean(),
-  storeUrl: z.string().optional(),
   warnings: z.array(z.string()),
 });
 

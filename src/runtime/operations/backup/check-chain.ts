@@ -7,7 +7,7 @@ const TAKE_FULL = 'Take a full backup, or put the right link back';
 
 /**
  * Follows the headers from the base of a new increment back to its full backup, as a restore will. A link that is not at hand may have
- * been moved to an archive, so it only ends the search.
+ * been moved to an archive, so the caller decides about it.
  * @param chain the ids of all links up to the base, oldest first.
  * @returns why the search ended early, or null. @throws BrokerError RMQ-1043 if a link was replaced or has a damaged header.
  */

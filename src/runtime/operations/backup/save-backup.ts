@@ -21,6 +21,10 @@ export async function saveBackup(settings: () => Settings, request: SaveRequest)
   const id = randomUUID();
   const base = await readBase(settings, request);
   const chainGap = request.base === null || base === null ? null : await checkChain(settings, request.base, base.manifest.chain);
+  if (chainGap !== null && !request.hasBasesElsewhere)
+    throw new BrokerError('RMQ-1043', `(the chain does not lead back to its full backup, which a restore needs: ${chainGap})`, {
+      cure: 'Take a full backup, put the link back, or pass --bases-elsewhere if you keep the earlier links in another place',
+    });
   return await withLocation(request.location, settings, 'RMQ-1043', async (location) => {
     const draft = await location.create(request.overwrites);
     try {

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { ONE_NODE_ONLY } from '../../../admin/backup-report.js';
 import type { Clock } from '../../../base/clock.js';
 import { BrokerError, describeError } from '../../../base/errors.js';
 import { PRODUCT_VERSION } from '../../../base/version.js';
@@ -20,7 +21,6 @@ import { FrameWriter, SIGNATURE } from './frames.js';
 export interface BackedUpNode extends SnapshotSources {
   readonly reader: CatalogueReader;
   readonly remote: RemoteStorage | null;
-  readonly storeUrl: string;
   readonly clock: Clock;
   readonly history: BackupHistory;
   /** Writes to the log and to the audit log. */
@@ -102,7 +102,6 @@ async function takeSnapshot(
     shape: snapshot.shape,
     expectedBytes: extents.reduce((sum, { bytes }) => sum + bytes, 0),
     usesStore: extents.some(({ usesStore }) => usesStore),
-    storeUrl: node.storeUrl,
     warnings: warningsOf(node.reader, extents),
   };
   return { header, chunks: catalogue.chunks };
@@ -137,8 +136,7 @@ function warningsOf(reader: CatalogueReader, extents: readonly SnapshotExtent[])
   const warnings: string[] = [];
   const quarantined = extents.reduce((sum, extent) => sum + extent.quarantined, 0);
   if (quarantined > 0) warnings.push(`Damaged segments that the broker had set aside, and that are not in the backup: ${quarantined}.`);
-  if (unionOf(reader) === null && dataNodes(reader).length > 1)
-    warnings.push('The nodes of the cluster are separate brokers, so the backup has the messages of one node only.');
+  if (unionOf(reader) === null && dataNodes(reader).length > 1) warnings.push(ONE_NODE_ONLY);
   return warnings;
 }
 

@@ -1,6 +1,6 @@
-import type { Contact, RestoredContacts } from '../../../admin/restore-report.js';
+import type { Contact } from '../../../admin/restore-report.js';
 import { serverOf } from '../../../base/connector-url.js';
-import { isPausedByRestore, RESTORE_PAUSE_KEY } from '../../../metadata/restore-pause.js';
+import { RESTORE_PAUSE_KEY } from '../../../metadata/restore-pause.js';
 import type { Settings } from '../../../settings/schema.js';
 import { definitionOf } from '../../serving/connectors/plans.js';
 import { isFromSettings } from '../../serving/connectors/settings-origin.js';
@@ -16,8 +16,8 @@ export function pauseContacts({ tables, head }: RestoredCatalogue): void {
   }
 }
 
-/** The connectors and bridges that a start with these settings runs, or that only the restore has paused. */
-export function contactsOf({ tables }: RestoredCatalogue, { connectors, mqtt }: Settings): RestoredContacts {
+/** The connectors and bridges that `node resume` starts with these settings. */
+export function contactsOf({ tables }: RestoredCatalogue, { connectors, mqtt }: Settings): Contact[] {
   const contacts = new Map<string, Contact>();
   const add = (kind: Contact['kind'], { tenant, name }: Pick<Contact, 'tenant' | 'name'>, url: string): void => {
     const key = JSON.stringify([kind, tenant, name]);
@@ -34,7 +34,7 @@ export function contactsOf({ tables }: RestoredCatalogue, { connectors, mqtt }: 
       if (stored === null || stored.isEnabled || !isFromSettings(stored)) add(kind, connector, connector.url);
     }
   for (const bridge of mqtt.bridges) add('bridge', bridge, bridge.url);
-  return { isPaused: isPausedByRestore(tables), contacts: [...contacts.values()] };
+  return [...contacts.values()];
 }
 
 /** The user, path and query of a server's URL may be secret. */

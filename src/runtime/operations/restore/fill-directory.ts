@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { SystemClock } from '../../../base/clock.js';
 import { flushPath, makeDurableDirectory, renameDurably } from '../../../base/durable-file.js';
 import { SILENT_LOGGER } from '../../../base/logger.js';
@@ -12,6 +12,7 @@ import { ShardJournal } from '../../../journal/shard-journal.js';
 import { MetadataStore } from '../../../metadata/store/metadata-store.js';
 import type { Settings } from '../../../settings/schema.js';
 import { markAlone } from '../../core/data-directory/journal-shape.js';
+import { keyFileOf } from '../../core/data-directory/key-file.js';
 import { commit, openLaneStore } from '../../core/data-directory/lane-migration.js';
 import { refusal } from './find-checkpoints.js';
 import type { RestorePlan } from './plan-restore.js';
@@ -39,7 +40,9 @@ export function expectSingleNode(settings: Settings): void {
 export function expectEmpty(dataPath: string): void {
   const stage = join(dataPath, STAGE);
   const isHalfMoved = existsSync(join(stage, 'metadata')) && !existsSync(join(stage, 'journal'));
-  const found = readdirSync(dataPath).filter((name) => !IGNORED.includes(name) && !(isHalfMoved && name === 'journal'));
+  const found = readdirSync(dataPath).filter(
+    (name) => !IGNORED.includes(name) && !(isHalfMoved && name === 'journal') && !hasOnlyKey(dataPath, name),
+  );
   if (found.length > 0)
     throw refusal(
       `${dataPath} is not empty: it has ${found.sort().join(', ')}`,
@@ -47,6 +50,12 @@ export function expectEmpty(dataPath: string): void {
     );
   if (isHalfMoved) rmSync(join(dataPath, 'journal'), { recursive: true, force: true });
   rmSync(stage, { recursive: true, force: true });
+}
+
+/** An operator or an interrupted restore may have put the encryption key in place. */
+function hasOnlyKey(dataPath: string, name: string): boolean {
+  const [folder, keyFile] = [join(dataPath, name), keyFileOf(dataPath)];
+  return folder === dirname(keyFile) && readdirSync(folder).every((file) => file.startsWith(basename(keyFile)));
 }
 
 /** @throws StoreError, BrokerError, and errors of the file system. */

@@ -19,7 +19,7 @@ export interface FoundCheckpoints {
   readonly groups: ReadonlyMap<GroupId, Found<GroupCheckpoint>>;
 }
 
-export interface Search extends Omit<RestoreRequest, 'isDryRun'> {
+export interface Search extends Omit<RestoreRequest, 'isDryRun' | 'keyFile'> {
   readonly remote: Pick<RemoteStorage, 'list' | 'read'>;
   readonly warn: (sentence: string) => void;
 }
@@ -69,7 +69,7 @@ export function latestOf(names: readonly CheckpointName[]): CheckpointName {
 
 /** @param names the highest number first. @returns null if none of the chosen history can be read. */
 async function readNewest<Content>(
-  { remote, beforeMs, warn }: Search,
+  { remote, beforeMs, skipsMissing, warn }: Search,
   what: string,
   names: readonly CheckpointName[],
   decode: (object: Uint8Array) => Content,
@@ -89,7 +89,9 @@ async function readNewest<Content>(
       if (object !== null) return { name, content: decode(object) };
     } catch (error) {
       if (!(error instanceof WireViolation)) throw error;
-      warn(`The checkpoint ${name.name} cannot be used, because ${error.message}. An older one of ${what} is used if there is one.`);
+      const fault = `checkpoint ${name.name} cannot be used, because ${error.message}`;
+      if (!skipsMissing) throw refusal(`the ${fault}`, `Put it back, or pass --skip-missing to use an older checkpoint of ${what}`);
+      warn(`The ${fault}. An older one of ${what} is used if there is one.`);
     }
   }
   return null;

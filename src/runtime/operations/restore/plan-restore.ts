@@ -21,10 +21,7 @@ export interface RestorePlan {
   /** Null if no log group has a checkpoint. */
   readonly groupCount: number | null;
   readonly groups: ReadonlyMap<GroupId, Found<GroupCheckpoint>>;
-  readonly report: Omit<
-    RestoreReport,
-    'encryptionKeys' | 'isDryRun' | 'url' | 'dataPath' | 'clusterId' | 'warnings' | 'isPaused' | 'contacts'
-  >;
+  readonly report: Omit<RestoreReport, 'encryptionKeys' | 'isDryRun' | 'url' | 'dataPath' | 'clusterId' | 'warnings' | 'contacts'>;
 }
 
 type Groups = Map<GroupId, Found<GroupCheckpoint>>;

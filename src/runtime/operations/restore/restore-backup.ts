@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BackupProgress, BackupRestoreReport, BackupRestoreRequest } from '../../../admin/backup-report.js';
 import type { Settings } from '../../../settings/schema.js';
+import { keepKeys } from '../../core/data-directory/key-file.js';
 import { type Archive, type ArchiveItem, type BackupHeader, readArchive, reportOf } from '../backup/archive.js';
 import { withLink } from '../backup/links.js';
 import { withSystemErrors } from '../backup/open-location.js';
@@ -12,7 +13,8 @@ import { expectEmpty, expectSingleNode, foundMetadata, moveIntoPlace, STAGE } fr
 import { findChain, readChain, verifyChain } from './find-chain.js';
 import { refusal } from './find-checkpoints.js';
 import { RestoredCatalogue } from './restored-catalogue.js';
-import { refuseOriginalStore, Stage } from './stage.js';
+import { readRestoredKeys } from './restored-keys.js';
+import { Stage } from './stage.js';
 
 type Visit = (item: ArchiveItem) => Promise<void> | void;
 
@@ -42,6 +44,7 @@ export function restoreBackup(settings: Settings, request: BackupRestoreRequest,
 }
 
 async function restore(settings: Settings, request: BackupRestoreRequest, onProgress: BackupProgress): Promise<BackupRestoreReport> {
+  const keys = readRestoredKeys(settings, request.keyFile);
   const { archive, links } = await readAll(settings, request, onProgress);
   const { cluster, base, warnings } = archive.header;
   // The cluster gets a new id, so that the nodes and the remote store of the original do not take it for their own.
@@ -49,16 +52,19 @@ async function restore(settings: Settings, request: BackupRestoreRequest, onProg
   const catalogue = new RestoredCatalogue(archive.catalogue, { ...cluster, id, tokenHash: '' });
   catalogue.keepTopicIds(cluster.id);
   catalogue.keepCompatibility(archive.header.version);
-  if (request.isPaused) pauseContacts(catalogue);
-  if (!request.isDryRun) await foundMetadata(settings, id, catalogue);
+  pauseContacts(catalogue);
+  if (!request.isDryRun) {
+    keepKeys(settings.data_path, keys.given);
+    await foundMetadata(settings, id, catalogue);
+  }
   const unchecked = base !== undefined && links.length === 1 ? ['Only this increment was checked, because it came from a pipe.'] : [];
   return {
     ...reportOf(archive),
     objects: archive.manifest?.objects.length ?? archive.objects,
     warnings: [...warnings, ...unchecked],
     links,
-    encryptionKeys: catalogue.tryKeysOf(settings),
-    ...contactsOf(catalogue, settings),
+    encryptionKeys: catalogue.tryKeys(keys.all),
+    contacts: contactsOf(catalogue, settings),
   };
 }
 
@@ -73,7 +79,7 @@ async function readAll(
       request.location,
       () => settings,
       'RMQ-1042',
-      (location) => readAlone(settings, location, request, visit),
+      (location) => readAlone(location, request, visit),
     );
   try {
     const archive = request.isDryRun
@@ -90,10 +96,9 @@ async function readAll(
 }
 
 /** A full backup may come from a pipe, so there is no separate look at the header. @throws NeedsChain before it visits anything. */
-function readAlone(settings: Settings, location: BackupLocation, request: BackupRestoreRequest, visit: Visit): Promise<Archive> {
+function readAlone(location: BackupLocation, request: BackupRestoreRequest, visit: Visit): Promise<Archive> {
   return readArchive(location.read(), async (item) => {
     const { header, content } = item;
-    if (content.kind === 'header' && request.isPaused) refuseOriginalStore(settings, header);
     if (header.base === undefined && request.bases.length > 0)
       throw refusal(`${request.location} is a full backup, and has no base`, 'Name the newest backup first, or leave out --base');
     if (content.kind === 'header' && header.base !== undefined) {

@@ -9,14 +9,16 @@ import type { Settings } from '../../../settings/schema.js';
 import { openObjectStore } from '../../../storage/objects/open-store.js';
 import { ObjectError, type ObjectStore } from '../../../storage/objects/ports.js';
 import { StoreError } from '../../../storage/ports.js';
+import { keepKeys } from '../../core/data-directory/key-file.js';
 import { storageConfigOf } from '../../serving/storage/config.js';
 import { GuardedStorage } from '../../serving/storage/guarded-storage.js';
 import { claimIdentity, readIdentity } from '../../serving/storage/identity.js';
 import type { StorageConfig } from '../../serving/storage/orders.js';
-import { contactsOf } from './contacts.js';
+import { contactsOf, pauseContacts } from './contacts.js';
 import { expectEmpty, expectSingleNode, fillDirectory, STAGE } from './fill-directory.js';
 import { refusal } from './find-checkpoints.js';
 import { planRestore } from './plan-restore.js';
+import { readRestoredKeys } from './restored-keys.js';
 import { writeFirstCheckpoints } from './write-checkpoints.js';
 
 /** Reading or claiming the identity takes up to three requests. */
@@ -46,6 +48,7 @@ export async function restoreFromStore(settings: Settings, request: RestoreReque
 
 async function restore(settings: Settings, config: StorageConfig, store: ObjectStore, request: RestoreRequest): Promise<RestoreReport> {
   const { isDryRun } = request;
+  const keys = readRestoredKeys(settings, request.keyFile);
   const [clock, random] = [new SystemClock(), new SystemRandom()];
   const remote = new GuardedStorage({
     askOtherNodes: async () => ({ seenBy: [], missedBy: [] }),
@@ -63,7 +66,9 @@ async function restore(settings: Settings, config: StorageConfig, store: ObjectS
   const search = { ...request, remote, warn: (sentence: string) => void warnings.push(sentence) };
   const plan = await planRestore(search, owner?.cluster ?? null, randomUUID(), Math.floor(clock.nowMs()));
   const { id } = plan.cluster;
+  pauseContacts(plan.catalogue);
   if (!isDryRun) {
+    keepKeys(settings.data_path, keys.given);
     const { cluster } = await claimIdentity(store, { number: (owner?.number ?? 0) + 1, cluster: id }, deadline());
     if (cluster !== id) throw refusal(`cluster ${cluster} has just taken over the store`, 'Run only one restore at a time');
     remote.ownership.clusterId = id;
@@ -75,8 +80,8 @@ async function restore(settings: Settings, config: StorageConfig, store: ObjectS
     dataPath: settings.data_path,
     clusterId: isDryRun ? null : id,
     ...plan.report,
-    ...contactsOf(plan.catalogue, settings),
-    encryptionKeys: plan.catalogue.tryKeysOf(settings),
+    contacts: contactsOf(plan.catalogue, settings),
+    encryptionKeys: plan.catalogue.tryKeys(keys.all),
     warnings,
   };
 }

@@ -10,8 +10,6 @@ import { isReservedSetting } from '../../../metadata/cluster-records.js';
 import { tryKeys } from '../../../metadata/encryption/try-keys.js';
 import { isBefore010, UPGRADED_FROM_0_9 } from '../../../metadata/stored-compatibility.js';
 import { SEED_KEY, seedSetting } from '../../../metadata/topic-id-seed.js';
-import { encryptionKeysIn } from '../../../settings/encryption-schema.js';
-import type { Settings } from '../../../settings/schema.js';
 import { refusal } from './find-checkpoints.js';
 
 /** The restored node is the first of its cluster, and registers itself when it starts. */
@@ -54,8 +52,8 @@ export class RestoredCatalogue {
   }
 
   /** Decrypts the secrets with the keys that the restored broker will have. */
-  tryKeysOf({ encryption }: Settings): KeyTrial[] {
-    return tryKeys([...this.tables.capture('secret'), ...this.tables.access.usersWithSecretKeys()], encryptionKeysIn(encryption.key));
+  tryKeys(keys: readonly string[]): KeyTrial[] {
+    return tryKeys([...this.tables.capture('secret'), ...this.tables.access.usersWithSecretKeys()], keys);
   }
 
   get head(): StateHead {

@@ -6,21 +6,14 @@ import type { Settings } from '../../../settings/schema.js';
 import { writeShape } from '../../core/data-directory/journal-shape.js';
 import { openLaneStore } from '../../core/data-directory/lane-migration.js';
 import { readIdentity } from '../../serving/storage/identity.js';
-import type { Archive, ArchiveItem, BackupHeader } from '../backup/archive.js';
+import type { Archive, ArchiveItem } from '../backup/archive.js';
 import { damaged } from '../backup/frames.js';
-import { absoluteName } from '../backup/links.js';
 import { StoreClient } from '../backup/store-client.js';
 import { STAGE } from './fill-directory.js';
 import { refusal } from './find-checkpoints.js';
 import { JournalWriter } from './journal-writer.js';
 
 const NEW_STORE = 'Set storage.remote.url to a new, empty folder. The restore uploads the tiered records there';
-
-/** The original claims its store only with its first upload. A trial that claimed it earlier would lock the original out. */
-export function refuseOriginalStore({ storage: { remote } }: Settings, { storeUrl = '' }: BackupHeader): void {
-  if (remote.url !== '' && absoluteName(remote.url) === absoluteName(storeUrl))
-    throw refusal(`${remote.url} is the store of the original broker`, NEW_STORE);
-}
 
 /** The journal and the remote store of a broker, while they are built from backups. */
 export class Stage {

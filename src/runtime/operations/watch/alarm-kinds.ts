@@ -15,6 +15,7 @@ export type AlarmName =
   | 'descriptors-short'
   | 'certificate-expiring'
   | 'encryption-key-missing'
+  | 'restore-paused'
   | 'authentication-source-down'
   | 'shard-restarted'
   | 'store-failing'
@@ -106,11 +107,17 @@ export const ALARMS: Readonly<Record<AlarmName, AlarmKind>> = {
     advice: 'Replace the files and run `robust-server reload`. Open connections are not interrupted.',
   },
   'encryption-key-missing': {
-    summary: 'The settings of this node lack the key of some stored secrets, or it cannot encrypt because another node lacks its key.',
+    summary: 'This node lacks the key of some stored secrets, or does not use the key of its settings because another node lacks it.',
     advice:
-      'Run `robust-ctl secret status` to see which key is missing on which node. Add it to `encryption.key` or its file, and reload. ' +
+      'Run `robust-ctl secret status` to see which key is missing on which node. ' +
+      'Copy a generated key to `data_path/secrets/encryption-key`, or add your own to `encryption.key` and reload. ' +
+      'If the key is lost, set the secrets that `robust-server check` names again. ' +
       'Do not restart a node that has the key only in memory. ' +
       'Without the key, connectors with such a secret wait, and RocketMQ users with one cannot log in.',
+  },
+  'restore-paused': {
+    summary: 'Connectors or bridges are paused, because this broker was restored. Their messages wait.',
+    advice: 'Make sure that the original broker has stopped, and run `robust-ctl node resume`. Leave them paused in a trial restore.',
   },
   'authentication-source-down': {
     summary: 'An authentication source does not answer, so its users may be unable to connect.',

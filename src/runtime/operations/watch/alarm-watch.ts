@@ -42,6 +42,8 @@ export interface WatchedNode {
   readonly publishes: readonly PublishCount[];
   readonly certificates: readonly CertificateTerm[];
   readonly encryptionFault?: string | null;
+  /** The number of connectors and bridges that wait for `node resume`. */
+  readonly pausedByRestore?: number;
   /** Sources of authentication, by their names in the settings. */
   readonly sources: readonly { readonly name: string; readonly isDown: boolean }[];
 }
@@ -134,6 +136,7 @@ export class AlarmWatch {
       certificates,
       sources,
       encryptionFault = null,
+      pausedByRestore = 0,
     } = this.#node();
     const { connections_high, certificate_expires_within } = this.#settings();
     const share = (connections * 100) / connectionsMax;
@@ -159,6 +162,8 @@ export class AlarmWatch {
       alarms.look('certificate-expiring', subject, stateOf(isNear), message, nowMs);
     }
     alarms.look('encryption-key-missing', '', stateOf(encryptionFault !== null), () => encryptionFault ?? '', nowMs);
+    const paused = (): string => `connectors and bridges (${pausedByRestore}) are paused until \`robust-ctl node resume\``;
+    alarms.look('restore-paused', '', stateOf(pausedByRestore > 0), paused, nowMs);
     for (const { name, isDown } of sources)
       alarms.look('authentication-source-down', name, stateOf(isDown), () => `authentication source ${name} does not answer`, nowMs);
   }

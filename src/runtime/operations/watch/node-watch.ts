@@ -66,6 +66,8 @@ export interface WatchHost {
   connectorReports?(): readonly ConnectorReport[];
   /** Why stored secrets cannot be decrypted or encrypted; null if they can. */
   encryptionFault?(): string | null;
+  /** Counts the connectors and bridges that wait for `node resume`. */
+  pausedByRestore?(): number;
   /** Absent or null without `storage.remote.url`. */
   readonly storage?: Pick<NodeStorage, 'status' | 'checkpoints'> | null;
 }
@@ -295,6 +297,7 @@ export class NodeWatch {
         };
       }),
       encryptionFault: this.#host.encryptionFault?.() ?? null,
+      pausedByRestore: this.#host.pausedByRestore?.() ?? 0,
       certificates: this.#host.certificates(),
       sources: Object.entries(this.#host.sources()).map(([name, { isDown }]) => ({ name, isDown })),
     };

@@ -3,6 +3,7 @@ import { BrokerError } from '../../../base/errors.js';
 import type { Catalogue } from '../../../metadata/catalogue/catalogue.js';
 import { RESOURCE_KINDS } from '../../../metadata/catalogue/record-forms.js';
 import type { ResourceKind } from '../../../metadata/catalogue/resources.js';
+import { isReservedSetting } from '../../../metadata/cluster-records.js';
 import type { MetadataAccess } from '../../../metadata/grpc/ports.js';
 import type { CatalogueSnapshot } from './orders.js';
 
@@ -22,7 +23,9 @@ export async function snapshotOf(catalogue: Catalogue): Promise<CatalogueSnapsho
   const { revision } = catalogue.reader;
   const clusterId = catalogue.reader.get('cluster', {})?.id ?? '';
   const chunks: Uint8Array[] = [];
-  for (const chunk of catalogue.encodeFull(RESOURCE_KINDS.filter((kind) => !KINDS_OF_MEMBERS.includes(kind)))) {
+  const kinds = RESOURCE_KINDS.filter((kind) => !KINDS_OF_MEMBERS.includes(kind));
+  // Reserved settings belong to these nodes too. They have the generated encryption key and the dashboard's sessions.
+  for (const chunk of catalogue.encodeFull(kinds, (setting) => !isReservedSetting(setting))) {
     chunks.push(chunk);
     await nextTurn();
   }

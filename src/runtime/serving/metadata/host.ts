@@ -20,6 +20,7 @@ import { answerCluster } from './cluster-answers.js';
 import { Confirmations } from './confirmations.js';
 import { addressOf, type GrpcPort, openGrpcPort } from './grpc-port.js';
 import { askToJoin, faultOfGoingOnAlone, faultOfJoining, type Joined } from './joining.js';
+import { KeyFileKeeper } from './key-file-keeper.js';
 import type { MetadataHandOver, MetadataNotice, MetadataOrder } from './orders.js';
 import { OutsideCalls } from './outside-calls.js';
 import { OwnLease } from './own-lease.js';
@@ -49,6 +50,7 @@ export class MetadataHost {
   readonly #confirmations: Confirmations;
   readonly #timer: NodeJS.Timeout;
   readonly #access: NodeAccess;
+  readonly #keyFile: KeyFileKeeper;
   #node: MetadataNode;
   #lease: OwnLease | null = null;
   #encryptionKeys: readonly string[];
@@ -107,8 +109,10 @@ export class MetadataHost {
     this.#node = access.node;
     this.#encryptionKeys = encryptionKeysIn(handOver.settings.encryption.key);
     this.#formerKeys = handOver.formerKeys ?? [];
+    this.#keyFile = new KeyFileKeeper(handOver.settings.data_path, parts.log);
     this.#take(access.node, parts.joinedPeers);
     this.#timer = setInterval(() => {
+      if (this.#node.catalogue.isReporting && this.#keyFile.update(this.#node)) this.#postFull();
       this.#postStatus();
       this.#lease?.tick();
     }, STATUS_MS);
@@ -158,6 +162,7 @@ export class MetadataHost {
     this.#node = node;
     this.#access.node = node;
     node.encryption.setKeys(this.#encryptionKeys, this.#formerKeys);
+    node.encryption.setFileKeys(this.#keyFile.keys);
     node.address = addressOf(this.#handOver.settings, this.#grpc);
     node.onFatal = (error) => this.#post({ kind: 'fatal', fault: faultOf(error, 'RMQ-1027') });
     node.onDelta = (delta) => this.#onDelta(delta);
@@ -186,7 +191,7 @@ export class MetadataHost {
       // A single node lacks a leader only because its disk is full, and then it refuses to start below.
       const mayServeStale = waitedMs > STALE_MS_MAX && !(node.isAlone && store.queue.isFull) && !node.peers.isContested;
       this.#lease?.tick();
-      if (this.#isComplete && ((node.leader !== 0 && !this.#lease?.isInDoubt) || mayServeStale)) {
+      if (this.#isComplete && (mayServeStale || (node.leader !== 0 && !this.#lease?.isInDoubt && !this.#awaitsEncryption()))) {
         this.#adoptToken();
         this.#serve();
         return;
@@ -212,6 +217,11 @@ export class MetadataHost {
       setTimeout(look, LOOK_MS);
     };
     look();
+  }
+
+  /** The key comes before the first secret, and the plain secrets of older data are encrypted before a backup can copy them. */
+  #awaitsEncryption(): boolean {
+    return !this.#parts.store.queue.isFull && this.#node.takeEncryptionStep();
   }
 
   /** Heard only by a main that waits for its first start: a node that serves waits for room. */
@@ -264,6 +274,7 @@ export class MetadataHost {
     const { reader } = this.#node;
     if (this.#refusesLevel()) return;
     this.#node.catalogue.isReporting = true;
+    this.#keyFile.update(this.#node);
     // Watchers of the node that this one was before begin again.
     this.#access.onDelta({ type: 'reset', revision: reader.revision, index: reader.index });
     this.#tellShape();

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { keepKeys } from '../../../../src/runtime/core/data-directory/key-file.js';
 import { expectEmpty } from '../../../../src/runtime/operations/restore/fill-directory.js';
 
 test('restore: it clears what an interrupted restore has left, and nothing else', (context) => {
@@ -24,4 +25,13 @@ test('restore: it clears what an interrupted restore has left, and nothing else'
     else assert.throws(() => expectEmpty(dataPath), /is not empty: it has journal/);
     assert.deepEqual(readdirSync(dataPath, { recursive: true }), isCleared ? [] : before);
   }
+});
+
+test('restore: the directory may have the encryption key, but no other secret', (context) => {
+  const dataPath = mkdtempSync(join(tmpdir(), 'robustmq-restore-'));
+  context.after(() => rmSync(dataPath, { recursive: true }));
+  keepKeys(dataPath, ['k'.repeat(32)]);
+  expectEmpty(dataPath);
+  writeFileSync(join(dataPath, 'secrets', 'cluster-token'), '');
+  assert.throws(() => expectEmpty(dataPath), /is not empty: it has secrets/);
 });

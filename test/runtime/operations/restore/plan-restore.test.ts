@@ -184,7 +184,7 @@ test('restore: missing objects and unreadable log groups are refused unless they
   const planned = await plan(world, { skipsMissing: true });
   assert.deepEqual([spansOf(planned), planned.report.streams[0].partitions[0].lostOffsets], [['events/0 2-4'], 2]);
   for (const { name } of await world.names()) world.remote.objects.set(name, { bytes: Buffer.alloc(30), modifiedMs: 0 });
-  await assert.rejects(plan(world), /no checkpoint of log group 0 can be read/);
+  await assert.rejects(plan(world), /the checkpoint \S+ cannot be used, because it does not match its checksum/);
   assert.deepEqual(spansOf(await plan(world, { skipsMissing: true })), []);
 });
 
