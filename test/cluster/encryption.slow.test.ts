@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -8,14 +8,17 @@ import { askControl } from '../../src/launcher/control-client.js';
 import { KeyRing } from '../../src/metadata/encryption/key-ring.js';
 import { read, run, said } from '../clients/run-ctl.js';
 import { runServer } from '../durability/restore-runs.js';
+import { Cluster } from '../harness/cluster.js';
 import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { eventually } from '../resilience/deadline.js';
 import { Receiver } from '../runtime/operations/operators/connectors/receiver.js';
+import { ROOT } from '../source-files.js';
 
 const [OLD, NEW] = ['old-key-'.repeat(4), 'new-key-'.repeat(4)];
 const [OLD_ID, NEW_ID] = new KeyRing([OLD, NEW]).ids;
 const PASSWORD = 'planted-password';
 const SECRET_NAME = 'name-of-the-secret';
+const BOOTSTRAP = ['bootstrap.user=ann', `bootstrap.password=${PASSWORD}`, 'bootstrap.secret_key=true'];
 const OPTIONS = { timeout: 2 * DEADLINE_MS };
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-encryption-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -151,9 +154,8 @@ test(
     const [store, backups] = ['own-store', 'own-backups'].map((name) => join(folder, name));
     for (const path of [store, backups]) mkdirSync(path);
     const remote = [`storage.remote.url=file://${store}`, 'storage.remote.checkpoint_interval=1s', 'storage.remote.upload_interval=1s'];
-    const bootstrap = ['bootstrap.user=ann', `bootstrap.password=${PASSWORD}`, 'bootstrap.secret_key=true'];
     const [first, second] = await Promise.all([
-      ClusterNode.startAlone(context, 'g1', ...remote, ...bootstrap),
+      ClusterNode.startAlone(context, 'g1', ...remote, ...BOOTSTRAP),
       ClusterNode.startAlone(context, 'g2', ...remote),
     ]);
     const [key, ownKey] = [keyOf(first), keyOf(second)];
@@ -207,3 +209,37 @@ test('encryption: a restore without the key names the secrets, and setting them 
   await sign(restored);
   assert.equal(keyOf(restored), `${ownKey},${keyOf(original)}`);
 });
+
+async function expectOneKey({ members }: Cluster) {
+  for (const node of members) await untilSays(node, 'secret status', 'Unencrypted secrets: 0');
+  const hasFiles = () => members.every(({ dataPath }) => existsSync(join(dataPath, 'secrets', 'encryption-key')));
+  await eventually('all nodes have the key file', hasFiles, DEADLINE_MS);
+  const [id] = new KeyRing([keyOf(members[0])]).ids;
+  const status = { keyId: id, plainSecrets: 0, keys: [{ id, secrets: 1, missingOn: [] }], fault: null };
+  for (const node of members) assert.deepEqual([keyOf(node), await read(node, 'secret', 'status')], [keyOf(members[0]), status]);
+}
+
+test('encryption: nodes that found a cluster agree on one key before the first secret', OPTIONS, () =>
+  Cluster.use('loopback', async (cluster) => {
+    await cluster.startThree(undefined, () => BOOTSTRAP);
+    await expectOneKey(cluster);
+    await Promise.all(cluster.members.map((node) => node.stop()));
+    for (const { dataPath } of cluster.members) assert.deepEqual(filesWith(dataPath, btoa(PASSWORD)), []);
+  }),
+);
+
+const { CLUSTER_OLD_BUILD } = process.env;
+const WITH_OLD_BUILD = { ...OPTIONS, skip: CLUSTER_OLD_BUILD === undefined && 'CLUSTER_OLD_BUILD is not set' };
+
+test('encryption: an upgraded cluster gets its key with the last node, and encrypts the secrets that it has', WITH_OLD_BUILD, () =>
+  Cluster.use('loopback', async (cluster) => {
+    await cluster.startThree(CLUSTER_OLD_BUILD, () => BOOTSTRAP);
+    for (const [at, node] of cluster.members.entries()) {
+      await node.stop();
+      node.build = ROOT;
+      await node.start();
+      if (at < 2) assert.deepEqual(await read(node, 'secret', 'status'), { keyId: null, plainSecrets: 1, keys: [], fault: null });
+    }
+    await expectOneKey(cluster);
+  }),
+);
