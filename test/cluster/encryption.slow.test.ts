@@ -193,6 +193,7 @@ test('encryption: a restore without the key names the secrets, and setting them 
   await original.stop();
 
   const restored = await ClusterNode.prepareAlone(context, 'o2');
+  // One shard: the node that opens the directory has one.
   const settings = [`data_path=${restored.dataPath}`, 'runtime.shards=1'];
   const { code, out } = await runServer(settings, 'restore', backup);
   assert.deepEqual([code, out.match(/^(?:secret|user) +\S+$/gm)?.map((row) => row.split(/ +/)[1])], [0, [SECRET_NAME, 'ann']]);
