@@ -13,8 +13,8 @@ import { TABLE_FILE } from '../../storage/lmdb/names.js';
 import { keyFileOf, readKeyFile } from '../core/data-directory/key-file.js';
 
 /*
-  Decrypts the secrets of the data directory with its own and the configured keys, as the next start would. It reads the files also while a server
-  runs, because that server may have other keys than these settings.
+  Decrypts the secrets of the data directory with its own and the configured keys, as the next start would. It reads the files also
+  while a server runs, because that server may have other keys than these settings.
 */
 
 /** A running server can reuse pages of the file while it is read. The checksums then fail, and it is read again. */
