@@ -209,7 +209,7 @@ export interface Authenticator {
   takesAnonymous(origin: Origin): boolean;
   /** Returns why a client that has logged in earlier could not do so in the same way now, or null. Its source is not asked. */
   whyUnwelcome(origin: Origin, identity: Identity): string | null;
-  /** Whether the catalogue has this tenant, even if it has no stream and so admits no clients. */
+  /** Whether a tenant has or had this name, even if it admits no clients. */
   hasTenant(tenant: string): boolean;
   /** Whether the catalogue has this user. Other sources are not asked. */
   hasUser(tenant: string, name: string): boolean;

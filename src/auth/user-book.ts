@@ -1,5 +1,5 @@
 import type { CatalogueReader } from '../metadata/ports.js';
-import { hasHadCredentials, isOpenToAnonymous } from '../metadata/ports.js';
+import { hasHadCredentials, isOpenToAnonymous, isTenantName } from '../metadata/ports.js';
 
 /** A user of the catalogue. */
 export interface KnownUser {
@@ -31,7 +31,7 @@ export class UserBook {
   }
 
   hasTenant(name: string): boolean {
-    return this.#reader().get('tenant', { name }) !== null;
+    return isTenantName(this.#reader(), name);
   }
 
   get hasHadCredentials(): boolean {

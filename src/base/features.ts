@@ -150,6 +150,8 @@ const RULES = {
   'size-limit-drops': { level: 13 },
   /** The catalogue has an encryption key for the brokers whose settings have none. */
   'generated-key': { level: 13 },
+  /** Stored state has the number of its tenant, and the catalogue remembers the first tenant of each name. */
+  'tenant-numbers': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -152,7 +152,7 @@ export class BrokerEngine {
     serveCursors(context);
     this.#readers = new WaitingReaders(context);
     parts.journal.keepFor(this.#readers);
-    this.#tenantChanges = new TenantChanges(context, (tenant) => void clearDelayed(context, { tenant, filter: '#' }));
+    this.#tenantChanges = new TenantChanges(context, (tenant) => void clearDelayed(context, { tenant, isDeleted: true, filter: '#' }));
     this.#replays = new ReplayServer(context, parts.replayLogs);
     this.#pushes = new LivePushes(context);
     this.#forwarded = new ForwardedRuns(context, this.#pushes);

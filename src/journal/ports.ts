@@ -327,6 +327,8 @@ export interface Journal {
   ownerOf(group: GroupId): number;
   /** Its records are gone, and its sequences begin anew, with the shard that has it. */
   isVolatile(group: GroupId): boolean;
+  /** The id of a deleted stream is never used again. */
+  isStreamDeleted(stream: StreamId): boolean;
   /** Whose partition of a stream is; the same on every shard. */
   groupOf(stream: StreamId, partition: number): GroupId;
   /** The group, if this shard owns it. */

@@ -259,6 +259,10 @@ export class ShardJournal implements Journal {
     return true;
   }
 
+  isStreamDeleted(stream: StreamId): boolean {
+    return this.#deleted.isDeleted(stream);
+  }
+
   /** `isDeleted` is true of more streams than before. */
   onStreamsDeleted(): void {
     this.#deleted.sweep();

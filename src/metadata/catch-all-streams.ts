@@ -1,6 +1,7 @@
 import type { Command } from './catalogue/commands.js';
 import { TENANT_DEFAULT } from './catalogue/resources.js';
-import type { CatalogueReader } from './ports.js';
+import { hasFeature } from './feature-level.js';
+import { type CatalogueReader, firstTenantKey, firstTenantNumber } from './ports.js';
 
 /*
   Each tenant has a catch-all stream like that of the default tenant. It stores what the tenant's clients publish, and the shards know the
@@ -16,6 +17,13 @@ export function catchAllCommand(reader: CatalogueReader, tenant: string): Comman
   if (pattern === null || reader.get('stream', { tenant, name: CATCH_ALL }) !== null) return null;
   const { id: _id, revision: _revision, ...stream } = pattern;
   return { kind: 'create-stream', stream: { ...stream, tenant, filters: [], origin: 'system' } };
+}
+
+/** Returns the command that records a tenant as the first of its name, or null if there is nothing to record. */
+export function firstTenantCommand(reader: CatalogueReader, tenant: string): Command | null {
+  const stream = tenant === TENANT_DEFAULT ? null : reader.get('stream', { tenant, name: CATCH_ALL });
+  if (stream === null || firstTenantNumber(reader, tenant) !== null || !hasFeature(reader, 'tenant-numbers')) return null;
+  return { kind: 'put-setting', value: { ...firstTenantKey(tenant), value: String(stream.id) }, expected: 0 };
 }
 
 /** Returns the same commands, with the catch-all stream of each new tenant directly after the command that creates the tenant. */

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { AccessThing, PersonalKind } from '../base/access-actions.js';
 import { DEFAULT_TENANT } from '../base/tenant-names.js';
 import type { KnownNames } from '../base/user-names.js';
@@ -147,9 +148,32 @@ export function isOpenToAnonymous(reader: CatalogueReader, tenant: string, isLis
   return reader.get('permission', { tenant, user: '', vhostTenant: tenant })?.isGranted ?? isListenerTenant;
 }
 
+/*
+  The catalogue remembers each name that a tenant has had (format 22):
+
+    setting   scope 0, key "first-tenant:" and the SHA-256 of the name   the number of the first tenant of that name
+
+  A name can be as long as a key, hence the hash. Backups keep these settings too.
+*/
+
+export function firstTenantKey(name: string): ResourceKey<'setting'> {
+  return { scope: 0, key: `first-tenant:${createHash('sha256').update(name).digest('base64url')}` };
+}
+
+/** Null if no tenant has had the name, or if that is not recorded yet. */
+export function firstTenantNumber(reader: CatalogueReader, name: string): number | null {
+  const record = reader.get('setting', firstTenantKey(name));
+  return record === null ? null : Number(record.value);
+}
+
+/** Whether a tenant has or had this name. Clients that name a deleted tenant are refused, and do not land in another one. */
+export function isTenantName(reader: CatalogueReader, name: string): boolean {
+  return reader.get('tenant', { name }) !== null || firstTenantNumber(reader, name) !== null;
+}
+
 export function knownNamesOf(reader: CatalogueReader): KnownNames {
   return {
-    hasTenant: (name) => reader.get('tenant', { name }) !== null,
+    hasTenant: (name) => isTenantName(reader, name),
     hasUser: (tenant, name) => reader.get('user', { tenant, name }) !== null,
   };
 }

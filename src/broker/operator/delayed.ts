@@ -18,6 +18,8 @@ const DESTINATIONS_MAX = 1000;
 
 export interface DelayedMatch {
   readonly tenant: string;
+  /** Selects the messages of deleted tenants of that name instead. */
+  readonly isDeleted?: boolean;
   /** As clients of the tenant know it. */
   readonly filter: string;
 }
@@ -118,11 +120,11 @@ function cancel(context: ShardContext, id: string): Promise<boolean> {
 }
 
 /** Reads how much a message counts to the storage quota of its tenant. @throws StoreError busy. */
-function heldOf({ delayed }: ShardContext, id: string): { readonly tenant: string; readonly bytes: number } | null {
+function heldOf({ delayed }: ShardContext, id: string): { readonly tenant: string | number; readonly bytes: number } | null {
   let held: ReturnType<typeof heldOf> = null;
   delayed.read(id, (batch) => {
     const headers = readMessage(batch);
-    if (headers !== null) held = { tenant: headers.tenant, bytes: delayedBytesOf(batch) };
+    if (headers !== null) held = { tenant: headers.tenantNumber || headers.tenant, bytes: delayedBytesOf(batch) };
   });
   return held;
 }
@@ -161,6 +163,7 @@ function forEachPiece(
 function factsOf(context: ShardContext, match: DelayedMatch, id: string, dueAtMs: number, batch: RecordBatch): DelayedFacts | null {
   const message = messageOf(batch, context.nowMs);
   if (message === null || message.tenant !== match.tenant) return null;
+  if (context.tenants.owns(message.tenant, message.tenantNumber) === (match.isDeleted === true)) return null;
   const topic = Buffer.from(message.topic.buffer, message.topic.byteOffset, message.topic.length).toString();
   if (!matchesFilter(match.filter, topic)) return null;
   const { tenant, publisher, qos, retain, receivedAtMs } = message;

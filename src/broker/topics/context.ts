@@ -287,7 +287,13 @@ export class ShardContext implements ShardCore {
     this.accessEvents = parts.accessEvents ?? NO_ACCESS_EVENTS;
     this.quotas = parts.quotas;
     this.overload = new Overload(parts.overload, parts.clock.monotonicMs());
-    this.tenants = new Tenants(parts.quotas, parts.transport.topicGenerations, () => this.nowMs);
+    this.tenants = new Tenants({
+      quotas: parts.quotas,
+      topicGenerations: parts.transport.topicGenerations,
+      features: parts.features,
+      isStreamDeleted: (stream) => parts.journal.isStreamDeleted(stream),
+      nowMs: () => this.nowMs,
+    });
     this.nowMs = parts.clock.nowMs();
     this.slow = parts.slow === null ? null : new SlowSubscriptions(parts.slow);
     this.delayed = parts.delayed;

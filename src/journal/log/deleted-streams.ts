@@ -10,13 +10,13 @@ import { forgetStart } from './retention.js';
  */
 export class DeletedStreams {
   readonly #groups: readonly Group[];
-  readonly #isDeleted: (stream: StreamId) => boolean;
+  readonly isDeleted: (stream: StreamId) => boolean;
   /** Batches may be under way to them. */
   readonly #leaving = new Set<Partition>();
 
   constructor(groups: readonly Group[], isDeleted: (stream: StreamId) => boolean) {
     this.#groups = groups;
-    this.#isDeleted = isDeleted;
+    this.isDeleted = isDeleted;
   }
 
   /** Nobody finds their records from now on. */
@@ -25,7 +25,7 @@ export class DeletedStreams {
     for (const group of this.#groups)
       for (const partition of group.partitions()) {
         const stream = streamOf(partition.key);
-        const isDeleted = verdicts.get(stream) ?? this.#isDeleted(stream);
+        const isDeleted = verdicts.get(stream) ?? this.isDeleted(stream);
         verdicts.set(stream, isDeleted);
         if (isDeleted) this.#leave(partition, partition.nextOffset);
       }
@@ -33,7 +33,7 @@ export class DeletedStreams {
 
   /** Another shard may append before it knows. Offsets must rise all the same, and none was ever above the group's sequence. */
   onOpened(partition: Partition): void {
-    if (this.#isDeleted(streamOf(partition.key))) this.#leave(partition, partition.group.records.nextAssigned);
+    if (this.isDeleted(streamOf(partition.key))) this.#leave(partition, partition.group.records.nextAssigned);
   }
 
   onTick(): void {

@@ -65,7 +65,7 @@ export class Routes {
     const ask: Ask = (...asked) => this.dispatch(...asked);
     this.#transactions = new TransactionCoordinator(context);
     broker.openTransactions = () => this.#transactions.open();
-    this.#coordinator.onForgetTenants = (isGone) => this.#transactions.forgetTenants(isGone);
+    this.#coordinator.transactionalIds = this.#transactions;
     serveTransactionalOffsets(broker, this.#transactions, this.#coordinator);
     countSizeLimitDrops(broker, this.#coordinator.byHome);
     serveCopyReads(context);

@@ -59,6 +59,8 @@ export abstract class Session {
   version: 4 | 5 = 4;
   /** The user that opened it: it is nobody else's. Null: an earlier version kept it without. */
   owner: string | null = null;
+  /** The owner logged in as a user of the catalogue, so the session is free for others once that user is deleted. */
+  isOwnerStored = false;
   isSuperuser = false;
   /** The roles that the owner's source gave. They are stored, because the will needs them after a restart. */
   sourceRoles: readonly string[] | undefined = undefined;

@@ -79,7 +79,9 @@ function takeFrame(
   if (qos === 2) durable?.noteReceived(packetId, group, isRepeated);
   const uid = qos === 2 ? (durable?.uid ?? 0) : 0;
   const origin = originFor(intakeOn(context).optionsOf(session.tenant, topic), session);
-  const request: DelayRequest = { frame, version, dueMs, tenant: session.tenant, publisher: session.clientId, session: uid, origin };
+  const { tenant, clientId: publisher } = session;
+  const tenantNumber = context.tenants.numberToStore(tenant);
+  const request: DelayRequest = { frame, version, dueMs, tenant, tenantNumber, publisher, session: uid, origin };
   const kind = qos === 2 && uid === 0 ? DELAY_ONCE : DELAY;
   let mayHaveArrived = isRepeated;
   const ask = (): void => {
@@ -152,8 +154,8 @@ export function delayWill(
     return;
   }
   const dueMs = Math.min(dueMsOf(delayed.when, context.nowMs), context.nowMs + context.limits.delayedMaxMs);
-  const message = [tenant, publisher, dueMs, withTopic(frame, 0, frame.length, 5, delayed.topic)] as const;
-  context.outbox.send(home, group, DELAY_WILL, origin === null ? message : [...message, origin]);
+  const will = withTopic(frame, 0, frame.length, 5, delayed.topic);
+  context.outbox.send(home, group, DELAY_WILL, [tenant, publisher, dueMs, will, origin, context.tenants.numberToStore(tenant)]);
 }
 
 function withTopic(bytes: Uint8Array, offset: number, length: number, version: 4 | 5, topic: string): Uint8Array {

@@ -54,13 +54,13 @@ function takeDue(context: ShardContext, group: DueMessages): GroupPublish[] {
   try {
     group.take(nowMs, (dueMs, batch) => {
       const message = batch === null ? null : messageOf(batch, nowMs);
-      if (batch !== null && message !== null) context.gate.held.remove(group.log, message.tenant, delayedBytesOf(batch));
+      if (batch !== null && message !== null) context.gate.held.remove(group.log, message.tenantNumber || message.tenant, delayedBytesOf(batch));
       if (message === null)
         context.log.error('delayed.lost', 'a delayed message could not be read and was skipped', { group: group.log.id, dueMs });
       else if (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs) counts[DROP.expired] += 1;
       else {
-        const { tenant, frame, origin } = message;
-        due.push(origin === null ? [tenant, frame, null] : [tenant, frame, null, new Uint8Array(origin)]);
+        const { tenant, tenantNumber, frame, origin } = message;
+        due.push([tenant, frame, null, origin && new Uint8Array(origin), tenantNumber]);
         bytes += message.frame.length;
       }
       return due.length < MESSAGES_MAX && bytes < BYTES_MAX && context.clock.monotonicMs() - startedMs < READ_MS_MAX;

@@ -17,6 +17,8 @@ export interface DelayRequest {
   readonly version: 4 | 5;
   readonly dueMs: number;
   readonly tenant: string;
+  /** See `Tenants.numberToStore`. Earlier versions do not send it. */
+  readonly tenantNumber?: number;
   /** The client identifier of its publisher. */
   readonly publisher: string;
   /** The number of the persistent session, if that publishes with QoS 2. Otherwise 0. */
@@ -40,7 +42,7 @@ export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = {
   failsWhenDown: true,
 };
 /** The frame is of MQTT 5. */
-export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array]> = {
+export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array | null, tenantNumber?: number]> = {
   name: 'delay-will',
 };
 
@@ -49,10 +51,10 @@ export function serveDelays(context: ShardContext): void {
   const { delayed, journal, outbox, peers } = context;
   delayed.lead(context.leadership);
   for (const kind of [DELAY, DELAY_ONCE]) peers.serve(kind, (request, call) => onDelay(context, request, call));
-  outbox.handle(DELAY_WILL, ([tenant, publisher, dueMs, frame, origin = null], log) => {
+  outbox.handle(DELAY_WILL, ([tenant, publisher, dueMs, frame, origin = null, tenantNumber = 0], log) => {
     if (!mayAppend(journal, true)) return false;
     if (delayed.isFull) context.counts[DROP.notStored] += 1;
-    else append(context, log, { frame, version: 5, dueMs, tenant, publisher, session: 0, origin });
+    else append(context, log, { frame, version: 5, dueMs, tenant, tenantNumber, publisher, session: 0, origin });
     return true;
   });
 }
@@ -80,11 +82,12 @@ function onDelay(context: ShardContext, request: DelayRequest, call: Call<Cause>
 }
 
 /** If a change of streams has moved the topic, the message waits here all the same, and is sent on when it is due. */
-function append(context: ShardContext, log: GroupLog, { frame, version, dueMs, tenant, publisher, origin = null }: DelayRequest): void {
+function append(context: ShardContext, log: GroupLog, request: DelayRequest): void {
+  const { frame, version, dueMs, tenant, tenantNumber = 0, publisher, origin = null } = request;
   const { nowMs } = context;
   context.delayed.append(log.id, nowMs, dueMs, (batch, actualDueMs) => {
-    const bytes = appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant, origin });
-    context.gate.held.add(log.onDisk, tenant, bytes, actualDueMs);
+    const bytes = appendDelayed(batch, frame, version, { nowMs, dueMs: actualDueMs, publisher, tenant, tenantNumber, origin });
+    context.gate.held.add(log.onDisk, tenantNumber || tenant, bytes, actualDueMs);
   });
   context.counts[COUNT.delayedTaken] += 1;
 }

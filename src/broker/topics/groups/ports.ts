@@ -53,6 +53,8 @@ export interface ConsumerGroups {
   whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void;
   /** Removes the groups of deleted tenants, with their members and offsets, and their transactional ids. */
   forgetTenants(isGone: (tenant: string) => boolean): void;
+  /** Does the same for deleted tenants whose names are in use again (predecessors.ts). */
+  forgetPredecessors(): void;
 }
 
 /** The consumer groups of a protocol that shares the offsets of Kafka's coordinators, and keeps its members and settings itself. */

@@ -9,6 +9,7 @@ import { awaitRows } from '../flow/patience.js';
 import { mayPassUnstored } from '../intake/frame-checks.js';
 import { groupOfTopic, PUBLISH } from '../publish/publish-in-group.js';
 import { spreadFrame } from '../publish/spread.js';
+import { NO_NUMBER } from '../tenants/tenants.js';
 import { sendFormerWills } from './former-wills.js';
 import { WillFences } from './will-fences.js';
 
@@ -36,13 +37,14 @@ export class HomeWills {
   }
 
   /** @param will see `Change.wills`. */
-  send(key: string, will: Uint8Array): void {
+  send(key: string, will: Uint8Array, tenantNumber: number = NO_NUMBER): void {
+    const { tenant, clientId } = splitSessionKey(key);
+    if (!this.#context.tenants.owns(tenant, tenantNumber)) return;
     const frame = will.subarray(0, frameLength(will, 0));
     const origin = frame.length < will.length ? will.subarray(frame.length) : null;
     const context = this.#context;
     const { outbox, journal } = context;
     const log = this.#log;
-    const { tenant, clientId } = splitSessionKey(key);
     const topicBytes = topicBytesOf(frame, 0);
     const topic = Buffer.from(topicBytes).toString();
     if (!outbox.hasRoom(log) && (!journal.hasReserve || outbox.isStalled(log))) {
@@ -53,7 +55,7 @@ export class HomeWills {
     else {
       const target = groupOfTopic(context, tenant, topicBytes);
       if (target !== null)
-        outbox.send(log, target, PUBLISH, origin === null ? [tenant, frame, key] : [tenant, frame, key, origin], this.#fences.raise(key));
+        outbox.send(log, target, PUBLISH, [tenant, frame, key, origin, tenantNumber], this.#fences.raise(key));
     }
   }
 

@@ -39,6 +39,8 @@ export interface Claim {
   readonly key: string;
   /** The name of the user; empty for an anonymous client. */
   readonly owner: string;
+  /** See `Tenants.numberToStore`. Earlier versions do not send it. */
+  readonly tenantNumber?: number;
   /** An earlier session ends. */
   readonly discard: boolean;
 }
@@ -73,6 +75,8 @@ export interface Change extends Hold {
   readonly filters: readonly string[] | null;
   /** PUBLISH packets of MQTT 5. Each is followed by its origin if its stream stores that (messages/origin.ts). */
   readonly wills: readonly Uint8Array[];
+  /** With wills; see `Tenants.numberToStore`. */
+  readonly tenantNumber?: number;
   readonly messages: readonly Outgoing[];
   /** `leaves`: the holder gives the session up, and its rows stay. `ends`: the session is over. */
   readonly last: 'leaves' | 'ends' | null;

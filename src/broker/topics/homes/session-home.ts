@@ -114,7 +114,7 @@ export class SessionHome {
     leadership.whenCommitted(this.#log, () => {}, again);
     return changes.map((change, at) => {
       if (!this.rows.write(from, change, sleeps[at])) return false;
-      for (const will of change.wills) this.#wills.send(change.key, will);
+      for (const will of change.wills) this.#wills.send(change.key, will, change.tenantNumber);
       for (const [target, name, message] of change.messages) outbox.send(this.#log, target, { name }, message);
       return true;
     });
@@ -131,7 +131,17 @@ export class SessionHome {
     const { sleepers } = this.#shared;
     const sleep = discard || sleepers.isOver(key) ? null : sleepers.sleepOf(key);
     const stored = sleep === null || sleep.dueMs <= this.#context.nowMs ? null : this.rows.read(key);
-    return stored !== null && sessionRowOf(stored.session)?.owner === owner;
+    const row = stored && sessionRowOf(stored.session);
+    return row?.owner === owner && this.#context.tenants.owns(splitSessionKey(key).tenant, row.tenantNumber);
+  }
+
+  /** Whether a stored session belongs to a deleted tenant. Its row is read only if a later tenant has that name. */
+  isOfDeletedTenant(key: string): boolean {
+    const { tenants } = this.#context;
+    const { tenant } = splitSessionKey(key);
+    if (tenants.owns(tenant)) return false;
+    const stored = tenants.facts.has(tenant) ? this.rows.read(key) : null;
+    return !tenants.owns(tenant, stored === null ? undefined : sessionRowOf(stored.session)?.tenantNumber);
   }
 
   /** The rows go on saying that the session sleeps until its new holder saves a change. */
@@ -161,6 +171,6 @@ export class SessionHome {
     }
     if (last !== null) this.holders.release(from, change);
     // The tenant may have been deleted while the change was on its way. A restored session of such a tenant ends.
-    if (sleep !== null && !this.#context.tenants.facts.has(splitSessionKey(key).tenant)) this.holders.wake(key);
+    if (sleep !== null && this.isOfDeletedTenant(key)) this.holders.wake(key);
   }
 }

@@ -88,7 +88,9 @@ export class SessionHomes implements Homes {
     this.relocate(() => true);
     for (const home of this.#homes.values()) home.start(mayBeAlive);
     // A tenant may have been deleted while this shard was not running.
-    this.endSleeping((tenant) => !this.#context.tenants.facts.has(tenant));
+    const { tenants } = this.#context;
+    this.sleeping.endTenants((tenant) => !tenants.facts.has(tenant));
+    if (this.sleeping.hasTenant((tenant) => !tenants.owns(tenant))) this.#shared.restores.add(this.#wakeEnded());
   }
 
   relocate(isMeant: (filter: string) => boolean): void {
@@ -110,8 +112,9 @@ export class SessionHomes implements Homes {
   /** Restores the sleeping sessions of deleted tenants, which then end. */
   #wakeEnded(): Steps {
     return siftInSteps(this.sleeping.keys(), WAKE_STEP, (key) => {
-      const isOver = this.sleeping.isOver(key);
-      if (isOver) this.#homeOf(key)?.holders.wake(key);
+      const home = this.#homeOf(key);
+      const isOver = this.sleeping.isOver(key) || home?.isOfDeletedTenant(key) === true;
+      if (isOver) home?.holders.wake(key);
       return isOver;
     });
   }

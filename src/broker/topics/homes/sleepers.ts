@@ -64,6 +64,10 @@ export class Sleepers implements SleepingSessions {
     return hasEnded;
   }
 
+  hasTenant(isMeant: (tenant: string) => boolean): boolean {
+    return [...this.#byTenant.keys()].some(isMeant);
+  }
+
   countsOf(tenant: string): SessionCounts {
     return this.#byTenant.get(tenant) ?? NOTHING;
   }

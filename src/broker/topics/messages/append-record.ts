@@ -41,6 +41,8 @@ export interface Arrival {
   readonly origin: Uint8Array | null;
   /** The value of `mq:source`, or 0. It needs an `orderUs`, and `appendPlainRun` does not take it. */
   readonly sourceMark: number;
+  /** The value of `mq:tenant-no`, for `appendFrame`. */
+  readonly tenantNumber?: number;
 }
 
 /** The batch that records are written to. */
@@ -202,6 +204,7 @@ export interface DelayedFacts {
   readonly dueMs: number;
   readonly publisher: string;
   readonly tenant: string;
+  readonly tenantNumber?: number;
   readonly origin?: Uint8Array | null;
 }
 
@@ -213,7 +216,7 @@ export function appendDelayed(
   batch: OpenBatch,
   frame: Uint8Array,
   version: 4 | 5,
-  { nowMs, dueMs, publisher, tenant, origin = null }: DelayedFacts,
+  { nowMs, dueMs, publisher, tenant, tenantNumber = 0, origin = null }: DelayedFacts,
 ): number {
   decodePublishProperties(frame, 0, frame.length, version, view);
   headers.begin();
@@ -223,6 +226,7 @@ export function appendDelayed(
   headers.addText(HEADER.publisher, publisher);
   if (origin !== null) headers.add(HEADER.origin, origin, 0, origin.length);
   if (tenant !== DEFAULT_TENANT) headers.addText(HEADER.tenant, tenant);
+  if (tenantNumber > 0) headers.addNumber(HEADER.tenantNumber, tenantNumber);
   headers.addProperties(view, frame, dueMs);
   headers.finish();
   const { topicOffset, topicLength, payloadOffset, payloadLength } = view;
@@ -253,9 +257,10 @@ function addOrigin(batch: RecordSink, { origin }: Arrival): void {
 }
 
 /** The order must be the first header, where `isPlainRecord` and `orderOf` look for it. */
-function addOrder({ orderUs, sourceMark }: Arrival, nowMs: number): void {
+function addOrder({ orderUs, sourceMark, tenantNumber = 0 }: Arrival, nowMs: number): void {
   if (orderUs > 0) headers.addOrder(orderUs - nowMs * 1000);
   if (sourceMark > 0) headers.addNumber(HEADER.source, sourceMark);
+  if (tenantNumber > 0) headers.addNumber(HEADER.tenantNumber, tenantNumber);
 }
 
 function addFlags(

@@ -48,6 +48,7 @@ export class FoundHeaders {
   own = 0;
   /** The value of `mq:source`, or 0. */
   sourceMark = 0;
+  tenantNumber = 0;
   /** The place of the topic in the record's bytes: the header `mqtt:topic`, or else the key. The length is 0 without either. */
   topicOffset = 0;
   topicLength = 0;
@@ -157,6 +158,7 @@ export class FoundHeaders {
 
   #reset(): void {
     this.sourceMark = 0;
+    this.tenantNumber = 0;
     this.#publisher.length = ABSENT;
     this.#origin.length = ABSENT;
     this.#tenant.length = ABSENT;
@@ -245,6 +247,9 @@ export class FoundHeaders {
         break;
       case HEADER.tenant:
         this.#tenant.set(at, length);
+        break;
+      case HEADER.tenantNumber:
+        this.tenantNumber = decimalOf(this.#source, at, length);
         break;
       case HEADER.correlationData:
         this.#correlationData.set(at, length);

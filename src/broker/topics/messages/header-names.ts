@@ -12,6 +12,7 @@
     mq:source       in `mqtt.retained`: one more than the log group whose outbox brought the change, decimal (retained/write-order.ts)
     mq:deliver-at   of a delayed message: when it is due, milliseconds since the epoch; mq:publisher and
                     mq:tenant: the client that sent it, and its tenant (not said: default)
+    mq:tenant-no    of a delayed or retained message: the number of its tenant, decimal (format 22)
     mq:origin       who published the message (origin.ts)
     mq:event        marks a client event, and mq:diverted a message that a schema has diverted. Both are empty, and the first header
     any other name  a user property, in order. One whose name is taken or reserved is written behind `mq:user:`
@@ -33,6 +34,7 @@ export const HEADER = {
   deliverAt: 'mq:deliver-at',
   publisher: 'mq:publisher',
   tenant: 'mq:tenant',
+  tenantNumber: 'mq:tenant-no',
   origin: 'mq:origin',
   event: 'mq:event',
   diverted: 'mq:diverted',

@@ -30,6 +30,8 @@ export interface LoggedMessage {
   /** Of a delayed message: who sent it, and its tenant. */
   readonly publisher: string;
   readonly tenant: string;
+  /** Of a delayed or retained message; see `Tenants.numberToStore`. */
+  readonly tenantNumber: number;
   /** A view of the header `mq:origin`. It can be believed only of a delayed message, whose stream no producer can write. */
   readonly origin: Uint8Array | null;
 }
@@ -94,10 +96,10 @@ export function messageOf(
 ): LoggedMessage | null {
   const headers = readMessage(batch, named);
   if (headers === null) return null;
-  const { topicOffset, topicLength, qos, retain, expiresAtMs, notFor, own, publisher, tenant, origin } = headers;
+  const { topicOffset, topicLength, qos, retain, expiresAtMs, notFor, own, publisher, tenant, tenantNumber, origin } = headers;
   const topic = named ?? batch.recordsBytes.subarray(topicOffset, topicOffset + topicLength);
   const frame = writeFrame(null, batch, headers, nowMs, more, named);
-  return { topic, qos, retain, frame, expiresAtMs, notFor, own, receivedAtMs: batch.timestamp, publisher, tenant, origin };
+  return { topic, qos, retain, frame, expiresAtMs, notFor, own, receivedAtMs: batch.timestamp, publisher, tenant, tenantNumber, origin };
 }
 
 /**

@@ -15,8 +15,8 @@ import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
   one log group, and reach the group of their topic through its outbox.
 */
 
-/** @param willOf the key of the session if it is a will, otherwise null. @param origin see messages/origin.ts. */
-export type GroupPublish = readonly [tenant: string, frame: Uint8Array, willOf: string | null, origin?: Uint8Array];
+/** @param willOf the key of the session if it is a will. @param origin see messages/origin.ts. @param tenantNumber since format 22. */
+export type GroupPublish = readonly [tenant: string, frame: Uint8Array, willOf: string | null, origin?: Uint8Array | null, tenantNumber?: number];
 
 export const PUBLISH: OutboxKind<GroupPublish> = { name: 'publish' };
 
@@ -44,10 +44,11 @@ export function groupOfTopic(context: ShardContext, tenant: string, topicBytes: 
  */
 export function publishInGroup(context: ShardContext, log: GroupLog, message: GroupPublish, isPaced = false): void {
   const [name, frame, willOf] = message;
+  if (!context.tenants.owns(name, message[4])) return; // The tenant was deleted, with all its sessions.
   const tenant = context.tenantOf(name);
   takeOwnFrame(context, tenant, frame);
   const { log: target, routing, isMoving, topic: plainTopic } = routeOf(context, tenant, topicBytesOf(frame, 0));
-  if (target === null) return; // The tenant was deleted, with all its sessions.
+  if (target === null) return;
   const isLogged = qosOf(frame[0]) > 0 || target.takesQos0;
   const needsPacing = !isPaced && (target.intake?.binding ?? null) !== null;
   if (needsPacing || (isLogged && (isMoving || durableSiblingOf(target.group) !== log.id))) {

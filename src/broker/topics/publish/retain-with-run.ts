@@ -51,11 +51,12 @@ function releaseOf(context: ShardContext, pages: readonly WaitingPage[], rows: r
 }
 
 /** Describes the run's last frame. The result is valid until the next call. */
-function lastOf({ retainedBatches, nowMs }: ShardContext, run: LoggedRun): ChangeView {
+function lastOf({ retainedBatches, tenants, nowMs }: ShardContext, run: LoggedRun): ChangeView {
   const { slab, tenant, offset, length, count, version, orderUs } = run;
   const last = retainedBatches.change;
   const skipped = framesLength(slab.bytes, offset, count - 1);
   last.key = tenant.name === DEFAULT_TENANT ? '' : routingName(tenant.name, topicOfFrame(slab.bytes, offset));
+  last.tenantNumber = tenants.numberToStore(tenant.name);
   last.bytes = slab.bytes;
   last.offset = offset + skipped;
   last.length = length - skipped;

@@ -9,6 +9,7 @@ import type { StoredMessage } from '../../core/model.js';
 
     key length u32 | frame length u32 | partition u32 | orderUs f64 | receivedAtMs f64 | MQTT version u8 | key | PUBLISH frame
 
+  If the version has the bit HAS_TENANT, the key and its length include the tenant's number u32, before the name (format 22).
   The key is the routing name in UTF-8. It may be left out if it equals the frame's topic. A change without a frame, or with an empty
   payload, deletes the message (MQTT 5 §3.3.1.3). The expiry follows from the frame and receivedAtMs.
 */
@@ -18,6 +19,8 @@ const ORDER_AT = 12;
 const RECEIVED_AT = 20;
 const VERSION_AT = 28;
 const HEAD_BYTES = 29;
+const HAS_TENANT = 0x80;
+const TENANT_BYTES = 4;
 const INITIAL_BYTES = 1024;
 const GROWTH_FACTOR = 4;
 const NO_FRAME = new Uint8Array(0);
@@ -32,12 +35,16 @@ export interface RetainedChange {
   readonly message: StoredMessage | null;
   /** When it was published (base/arrival-clock.ts). */
   readonly orderUs: number;
+  /** See `Tenants.numberToStore`. `retainFrom` and `retainDirectly` fill it in. */
+  readonly tenantNumber?: number;
 }
 
 /** A change whose frame lies in borrowed memory. One view is filled again for each message. */
 export class ChangeView {
   /** The routing name, or empty if that is the frame's topic. */
   key = '';
+  /** Only with a key. */
+  tenantNumber = 0;
   bytes: Uint8Array = NO_FRAME;
   offset = 0;
   length = 0;
@@ -45,8 +52,9 @@ export class ChangeView {
   receivedAtMs = 0;
   orderUs = 0;
 
-  set({ topic, message, orderUs }: RetainedChange): this {
+  set({ topic, message, orderUs, tenantNumber = 0 }: RetainedChange): this {
     this.key = topic;
+    this.tenantNumber = tenantNumber;
     this.bytes = message?.frame ?? NO_FRAME;
     this.offset = 0;
     this.length = this.bytes.length;
@@ -69,26 +77,28 @@ export class ChangeBatchWriter {
   }
 
   add(change: ChangeView, partition: number): void {
-    const { key, length } = change;
+    const { key, tenantNumber, length } = change;
     const at = this.length;
-    const keyLength = key === '' ? 0 : Buffer.byteLength(key);
+    const tenantBytes = tenantNumber === 0 ? 0 : TENANT_BYTES;
+    const keyLength = key === '' ? 0 : tenantBytes + Buffer.byteLength(key);
     const end = at + HEAD_BYTES + keyLength + length;
     if (end > this.#bytes.length) this.#grow(end);
     this.#numbers.setUint32(at, keyLength, true);
     this.#numbers.setUint32(at + FRAME_LENGTH_AT, length, true);
     this.#numbers.setUint32(at + PARTITION_AT, partition, true);
-    if (keyLength > 0) this.#bytes.write(key, at + HEAD_BYTES);
+    if (tenantBytes > 0) this.#numbers.setUint32(at + HEAD_BYTES, tenantNumber, true);
+    if (keyLength > 0) this.#bytes.write(key, at + HEAD_BYTES + tenantBytes);
     this.replace(at, change);
     this.length = end;
     this.count += 1;
   }
 
   /** Overwrites a change with one that has the same key and a frame of the same length. */
-  replace(position: number, { bytes, offset, length, version, receivedAtMs, orderUs }: ChangeView): void {
+  replace(position: number, { tenantNumber, bytes, offset, length, version, receivedAtMs, orderUs }: ChangeView): void {
     const numbers = this.#numbers;
     numbers.setFloat64(position + ORDER_AT, orderUs, true);
     numbers.setFloat64(position + RECEIVED_AT, receivedAtMs, true);
-    numbers.setUint8(position + VERSION_AT, version);
+    numbers.setUint8(position + VERSION_AT, tenantNumber === 0 ? version : version | HAS_TENANT);
     copier.copy(this.#bytes, numbers, this.#frameAt(position), bytes, offset, length);
   }
 
@@ -102,7 +112,7 @@ export class ChangeBatchWriter {
   }
 
   /** Whether a stored change has the key and the frame's topic of another one. Both must have frames. */
-  hasTopicAt(position: number, { key, bytes, offset }: ChangeView): boolean {
+  hasTopicAt(position: number, { key, tenantNumber, bytes, offset }: ChangeView): boolean {
     const own = this.#bytes;
     const frame = this.#frameAt(position);
     // The comparison includes the two bytes of the topic's length.
@@ -111,7 +121,9 @@ export class ChangeBatchWriter {
     const shift = topicOffsetOf(own, frame) - 2 - from;
     for (let at = from; at < to; at += 1) if (bytes[at] !== own[at + shift]) return false;
     const keyAt = position + HEAD_BYTES;
-    return key === '' ? frame === keyAt : own.toString(undefined, keyAt, frame) === key;
+    if (key === '') return frame === keyAt;
+    if (tenantNumberAt(this.#numbers, position) !== tenantNumber) return false;
+    return own.toString(undefined, tenantNumber === 0 ? keyAt : keyAt + TENANT_BYTES, frame) === key;
   }
 
   #frameAt(position: number): number {
@@ -133,6 +145,7 @@ export class ChangeBatchReader {
   position = 0;
   keyFrom = 0;
   keyTo = 0;
+  tenantNumber = 0;
   /** The place of the frame in `bytes`. */
   offset = 0;
   length = 0;
@@ -173,8 +186,10 @@ export class ChangeBatchReader {
     this.partition = numbers.getUint32(position + PARTITION_AT, true);
     this.orderUs = numbers.getFloat64(position + ORDER_AT, true);
     this.receivedAtMs = numbers.getFloat64(position + RECEIVED_AT, true);
-    this.version = numbers.getUint8(position + VERSION_AT) === 4 ? 4 : 5;
-    this.keyFrom = keyLength > 0 ? position + HEAD_BYTES : topicOffsetOf(this.bytes, this.offset);
+    this.version = (numbers.getUint8(position + VERSION_AT) & ~HAS_TENANT) === 4 ? 4 : 5;
+    this.tenantNumber = tenantNumberAt(numbers, position);
+    const nameAt = position + HEAD_BYTES + (this.tenantNumber === 0 ? 0 : TENANT_BYTES);
+    this.keyFrom = keyLength > 0 ? nameAt : topicOffsetOf(this.bytes, this.offset);
     this.keyTo = keyLength > 0 ? this.offset : behindTopicOf(this.bytes, this.offset);
     this.#readFrame();
   }
@@ -197,6 +212,10 @@ export class ChangeBatchReader {
       if (publish.expirySeconds >= 0) this.expiresAtMs = this.receivedAtMs + publish.expirySeconds * 1000;
     }
   }
+}
+
+function tenantNumberAt(numbers: DataView, position: number): number {
+  return (numbers.getUint8(position + VERSION_AT) & HAS_TENANT) === 0 ? 0 : numbers.getUint32(position + HEAD_BYTES, true);
 }
 
 function numbersOf({ buffer, byteOffset, length }: Uint8Array): DataView {

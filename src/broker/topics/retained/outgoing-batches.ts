@@ -99,7 +99,7 @@ export class OutgoingBatches {
     }
     const { changes, latest } = batch;
     this.#recordedInTick += 1;
-    batch.records?.add(run.tenant.name, run.target, records);
+    batch.records?.add(run.tenant.name, change.tenantNumber, run.target, records);
     if (latest === null) changes.add(change, target.partition);
     else latest.add(change, target.partition, hash);
     const isFull =

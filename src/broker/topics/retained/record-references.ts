@@ -12,7 +12,7 @@ import { ChangeBatchWriter, ChangeView } from './change-batch.js';
 */
 
 /** The offsets from `first` to before `end`. Each record there with the retain flag was a change, for this target group or another one. */
-type Stretch = [tenant: string, stream: StreamId, partition: number, first: Offset, end: Offset];
+type Stretch = [tenant: string, stream: StreamId, partition: number, first: Offset, end: Offset, tenantNumber?: number];
 /** The number of partitions of `mqtt.retained` decides which records are for the target. */
 type Reference = readonly [partitions: number, stretches: readonly Readonly<Stretch>[]];
 
@@ -50,7 +50,7 @@ export class RecordReferences {
   }
 
   /** Adds the record that was appended last. */
-  add(tenant: string, { stream, partition }: LogTarget, { baseOffset, count }: OpenBatch): void {
+  add(tenant: string, tenantNumber: number, { stream, partition }: LogTarget, { baseOffset, count }: OpenBatch): void {
     const stretches = this.#stretches;
     const end = baseOffset + count;
     this.#reference = null;
@@ -64,7 +64,7 @@ export class RecordReferences {
       stretch[4] = end;
       return;
     }
-    stretches.push([tenant, stream, partition, end - 1, end]);
+    stretches.push([tenant, stream, partition, end - 1, end, tenantNumber]);
   }
 }
 
@@ -73,7 +73,7 @@ export function changesOfRecords(source: GroupLog, stored: unknown, target: Grou
   const [partitions, stretches] = stored as Reference;
   const changes = new ChangeBatchWriter();
   const change = new ChangeView();
-  for (const [tenant, stream, partition, first, end] of stretches) {
+  for (const [tenant, stream, partition, first, end, tenantNumber = 0] of stretches) {
     // An operator may have deleted the stream or its records.
     const log = source.find(partitionKeyOf(stream, partition));
     log?.read(Math.max(first, log.logStart), Number.POSITIVE_INFINITY, (batch) => {
@@ -84,7 +84,7 @@ export function changesOfRecords(source: GroupLog, stored: unknown, target: Grou
         const topic = routingName(tenant, Buffer.from(logged.topic).toString());
         const home = partitionOfKey(Buffer.from(topic), partitions);
         if (targets[home].group !== target) continue;
-        changes.add(change.set({ topic, message: { ...logged, topic, version: 5 }, orderUs: orderOf(batch) }), home);
+        changes.add(change.set({ topic, message: { ...logged, topic, version: 5 }, orderUs: orderOf(batch), tenantNumber }), home);
       }
       return batch.lastOffset + 1 < end;
     });

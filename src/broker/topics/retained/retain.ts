@@ -1,5 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import type { Steps } from '../../../base/steps.js';
+import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
 import { decodePublishProperties, PublishView } from '../../../wire/frame/frame-view.js';
@@ -28,7 +29,7 @@ import { serveRetainedPages } from './retained-pages.js';
 */
 
 type PackedMessage = readonly [frame: Uint8Array, version: 4 | 5, receivedAtMs: number, expiresAtMs: number];
-type PackedChange = readonly [topic: string, message: PackedMessage | null, orderUs: number, usesReserve: boolean];
+type PackedChange = readonly [topic: string, message: PackedMessage | null, orderUs: number, usesReserve: boolean, tenantNumber?: number];
 
 interface DirectChange extends RetainedChange {
   /** On a full disk the change is made in memory alone. */
@@ -95,9 +96,9 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     return true;
   };
   outbox.handle(RETAIN_BATCH, takeLogged);
-  outbox.handle(RETAIN, ([topic, packed, orderUs, usesReserve], log, source) => {
+  outbox.handle(RETAIN, ([topic, packed, orderUs, usesReserve, tenantNumber = 0], log, source) => {
     const message = packed === null ? null : unpackMessage(topic, packed);
-    return takeLogged(batchOf(context, { topic, message, orderUs }), log, source, usesReserve);
+    return takeLogged(batchOf(context, { topic, message, orderUs, tenantNumber }), log, source, usesReserve);
   });
   const reply = <Answer>(call: Call<Answer>, answer: Answer, awaitsCommit: boolean): void => {
     const send = (): void => call.answer(answer);
@@ -168,7 +169,8 @@ export function retainedOf(
  */
 export function retainFrom(context: ShardContext, source: GroupLog, change: RetainedChange, done: () => void, usesReserve = false): void {
   const { retainedBatches, nowMs } = context;
-  const borrowed = new ChangeView().set(change);
+  const tenantNumber = context.tenants.numberToStore(tenantOf(change.topic));
+  const borrowed = new ChangeView().set({ ...change, tenantNumber });
   const target = retainedBatches.targetOf(borrowed);
   const batch = usesReserve ? null : retainedBatches.addLogged(source, target, borrowed, nowMs);
   if (batch !== null) {
@@ -178,19 +180,20 @@ export function retainFrom(context: ShardContext, source: GroupLog, change: Reta
   const { topic, message, orderUs } = change;
   const end = context.broker.retained.inFlight.begin(topic);
   const packed: PackedMessage | null = message && [message.frame, message.version, message.receivedAtMs, message.expiresAtMs];
-  context.outbox.send(source, target.group, RETAIN, [topic, packed, orderUs, usesReserve], () => {
+  context.outbox.send(source, target.group, RETAIN, [topic, packed, orderUs, usesReserve, tenantNumber], () => {
     end();
     done();
   });
 }
 
 /** Asks the group to make the change. `done` is called when it is committed or refused. */
-export function retainDirectly(context: ShardContext, change: DirectChange, done: (status: RetainStatus) => void): void {
+export function retainDirectly(context: ShardContext, given: DirectChange, done: (status: RetainStatus) => void): void {
   if (context.unavailable !== null) {
     done('not-stored');
     return;
   }
   const { retainedBatches, nowMs } = context;
+  const change = { ...given, tenantNumber: context.tenants.numberToStore(tenantOf(given.topic)) };
   const batch = change.isBestEffort ? retainedBatches.addDirect(new ChangeView().set(change), nowMs) : null;
   if (batch !== null) {
     batch.awaitLast(done);

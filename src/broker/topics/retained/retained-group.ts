@@ -19,6 +19,7 @@ const LOAD_STEP_RECORDS = 256;
 /** A record of `mqtt.retained`. Its message is null if it deletes that of the topic. */
 interface LoadedRecord {
   readonly topic: string;
+  readonly tenantNumber: number;
   readonly message: StoredMessage | null;
   readonly way: number;
   readonly orderUs: number;
@@ -63,7 +64,7 @@ export class RetainedGroup implements GroupRole {
    * @param isStored the last accepted change of each topic is appended to the open entry too.
    */
   apply(batch: Uint8Array, way: number, isStored: boolean): Refusals {
-    const { arrivals, counts, nowMs } = this.#context;
+    const { arrivals, counts, tenants, nowMs } = this.#context;
     const store = this.#store;
     const order = this.#order;
     const change = new ChangeBatchReader(batch);
@@ -71,17 +72,22 @@ export class RetainedGroup implements GroupRole {
     const positions = new Map<string, number>();
     const refusals: [number, RetainStatus][] = [];
     let tenant: string | null = null;
+    let tenantNumber = 0;
+    let isOfDeletedTenant = false;
     let limits: RetainedLimits | null = null;
     for (let index = 0; change.next(); index += 1) {
       const topic = change.readTopic();
+      if (tenantOf(topic) !== tenant || change.tenantNumber !== tenantNumber) {
+        tenant = tenantOf(topic);
+        tenantNumber = change.tenantNumber;
+        isOfDeletedTenant = tenants.wasDeleted(tenant, tenantNumber);
+        limits = store.limitsOf(topic);
+      }
+      if (isOfDeletedTenant) continue;
       // A stamp from before a restart lies in the future if the clock was set back.
       const orderUs = Math.min(change.orderUs, nowUs);
       const node = store.nodeOf(topic);
       if (order.isOvertaken(topic, node, way, orderUs)) continue;
-      if (tenantOf(topic) !== tenant) {
-        tenant = tenantOf(topic);
-        limits = store.limitsOf(topic);
-      }
       if (change.isDeletion) {
         store.remove(topic);
         order.noteDeleted(topic, way, orderUs);
@@ -103,7 +109,7 @@ export class RetainedGroup implements GroupRole {
   #append(change: ChangeBatchReader, positions: ReadonlyMap<string, number>, way: number): void {
     const nowMs = this.#context.clock.nowMs();
     const target = { ...this.#targets()[0] }; // The partitions share the stream and its settings.
-    const arrival = { ...UNTOLD, sourceMark: sourceMarkFor(way) };
+    const arrival = { ...UNTOLD, sourceMark: sourceMarkFor(way), tenantNumber: 0 };
     let records: OpenBatch | null = null;
     let partition = -1;
     for (const [topic, position] of positions) {
@@ -116,6 +122,7 @@ export class RetainedGroup implements GroupRole {
       target.keyIsTopic = tenantOf(topic) === DEFAULT_TENANT;
       if (change.isDeletion || !target.keyIsTopic) target.key = bytes.subarray(keyFrom, keyTo);
       arrival.orderUs = change.orderUs;
+      arrival.tenantNumber = change.tenantNumber;
       if (change.isDeletion) appendTombstone(records, target.key, nowMs, arrival);
       else appendFrame(records, target, bytes, offset, length, version, nowMs, arrival);
     }
@@ -148,7 +155,7 @@ export class RetainedGroup implements GroupRole {
       yield;
     } while (records >= LOAD_STEP_RECORDS);
     for (const record of deferred.values()) {
-      if (this.#context.tenants.facts.has(tenantOf(record.topic))) this.#restore(record);
+      if (this.#context.tenants.owns(tenantOf(record.topic), record.tenantNumber)) this.#restore(record);
       else this.#erase(record.topic); // Its tenant was deleted before its messages were.
       records += 1;
       if (records % LOAD_STEP_RECORDS === 0) yield;
@@ -171,8 +178,11 @@ export class RetainedGroup implements GroupRole {
       return;
     }
     if (isMisplaced) context.routes.hasMisplacedRetained = true;
-    if (isMisplaced || !context.tenants.facts.has(tenantOf(topic))) deferred.set(topic, record);
-    else this.#restore(record);
+    if (isMisplaced || !context.tenants.owns(tenantOf(topic), record.tenantNumber)) deferred.set(topic, record);
+    else {
+      deferred.delete(topic); // It replaces the message of a deleted tenant.
+      this.#restore(record);
+    }
   }
 
   #restore({ topic, message, way, orderUs }: LoadedRecord): void {
@@ -188,9 +198,9 @@ function readRecord(batch: RecordBatch, nowMs: number, nowUs: number): LoadedRec
   const way = sourceMarkOf(batch) - 1;
   const orderUs = hasOrder(batch) ? Math.min(orderOf(batch), nowUs) : 0;
   const logged = messageOf(batch, nowMs);
-  if (logged === null) return { topic, message: null, way, orderUs };
-  const { frame, receivedAtMs, expiresAtMs } = logged;
-  return { topic, message: { topic, frame, version: 5, receivedAtMs, expiresAtMs }, way, orderUs };
+  if (logged === null) return { topic, tenantNumber: 0, message: null, way, orderUs };
+  const { frame, tenantNumber, receivedAtMs, expiresAtMs } = logged;
+  return { topic, tenantNumber, message: { topic, frame, version: 5, receivedAtMs, expiresAtMs }, way, orderUs };
 }
 
 /** Records do not tell the direct ways apart. */

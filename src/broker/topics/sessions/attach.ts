@@ -1,6 +1,5 @@
 import type { Identity, Origin } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
-import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
@@ -16,7 +15,7 @@ import { onSharedOffline, onSharedOnline } from '../shared/membership.js';
 import { onOffline, onOnline, openDurable } from './life.js';
 import type { ClaimOutcome } from './ports.js';
 import { dropForbidden, takeIdentity } from './rights.js';
-import { endSession, keepSession, scheduleExpiry, scheduleWill } from './session-end.js';
+import { endByTenant, endSession, keepSession, scheduleExpiry, scheduleWill } from './session-end.js';
 import { keepOrphan } from './take-over.js';
 
 /*
@@ -46,17 +45,22 @@ export function claimSession(
   connection.phase = 'claiming';
   const { tenant, clientId, user, address } = identity;
   const isWanted = (): boolean => connection.phase === 'claiming';
-  context.holder.claim({ key, owner: user, discard }, isWanted, (outcome) => {
+  const tenantNumber = context.tenants.numberToStore(tenant);
+  context.holder.claim({ key, owner: user, tenantNumber, discard }, isWanted, (outcome) => {
     if (outcome === 'unavailable') {
       connection.end(CAUSE.unavailable, LANE_DOWN);
       return;
     }
-    if (tenant !== DEFAULT_TENANT && !context.tenants.facts.has(tenant)) connection.end(CAUSE.administrative, 'the tenant was deleted');
+    const isTenantGone = !context.tenants.owns(tenant, tenantNumber);
+    if (isTenantGone) connection.end(CAUSE.administrative, 'the tenant was deleted');
     if (connection.phase === 'claiming') {
       if (outcome === REFUSED)
         context.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });
       done(outcome);
-    } else if (outcome !== null && outcome !== REFUSED) keepOrphan(context, key, outcome);
+    } else if (outcome !== null && outcome !== REFUSED) {
+      const orphan = keepOrphan(context, key, outcome);
+      if (isTenantGone) endByTenant(context, orphan);
+    }
     if (outcome !== REFUSED) context.holder.release(key);
   });
 }

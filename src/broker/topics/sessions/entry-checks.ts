@@ -5,12 +5,10 @@ import type { ConnectionId } from '../../../transport/ports.js';
 import { CAUSE } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
 import { eachConnection } from '../clients/passes.js';
-import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { endIfUnwelcome } from './attach.js';
 import { storeSessionRow } from './life.js';
 import { takeIdentity } from './rights.js';
-import { endSession } from './session-end.js';
 
 /* What let a client in may end while it is here: its credentials expire, its source knows it no more, or it is banned. */
 
@@ -27,13 +25,6 @@ export function endExpired(context: ShardContext): void {
     if (connection === null || connection.expiresAtMs === 0 || connection.expiresAtMs > nowMs) continue;
     connection.end(CAUSE.credentialsExpired, 'the credentials have expired');
   }
-}
-
-/** The tenant of the session is gone: so are its client and what it kept. */
-export function endByTenant(context: ShardContext, session: Session): void {
-  const { connection } = session;
-  if (connection !== null) connection.end(CAUSE.administrative, 'the tenant was deleted');
-  endSession(context, session);
 }
 
 /** A ban was added: whoever it hits goes. */

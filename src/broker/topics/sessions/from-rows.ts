@@ -50,8 +50,9 @@ export function sessionOfRows(context: ShardContext, key: string, row: SessionRo
   return session;
 }
 
-export function takeOwner(session: Session, { owner = null, isSuperuser = false, roles }: SessionRow): void {
+export function takeOwner(session: Session, { owner = null, isOwnerStored, isSuperuser = false, roles }: SessionRow): void {
   session.owner = owner;
+  session.isOwnerStored = isOwnerStored === true;
   session.isSuperuser = isSuperuser;
   session.sourceRoles = roles;
 }

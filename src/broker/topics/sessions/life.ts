@@ -31,7 +31,7 @@ export function storeSessionRow(context: ShardContext, session: Session): void {
   if (session.durable !== null) noteRecord(context, session);
   else if (will !== null) {
     const unsaved = context.holder.unsavedOf(session);
-    if (unsaved !== null) unsaved.transientRow = encodeTransient(session, will);
+    if (unsaved !== null) unsaved.transientRow = encodeTransient(context, session, will);
   }
 }
 

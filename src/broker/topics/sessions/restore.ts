@@ -26,10 +26,11 @@ export function restoreSession(context: ShardContext, restore: Restore): boolean
   }
   context.holder.take(restore, true);
   // The tenant may have been deleted while the node was down.
-  const isDurable = row.uid !== TRANSIENT && restore.isOver !== true && context.tenants.facts.has(splitSessionKey(key).tenant);
-  const isRestored = isDurable
-    ? takeUp(context, 'session', key, () => restoreDurable(context, restore, row))
-    : takeUp(context, 'will', key, () => endStored(context, key, row));
+  const isOver = restore.isOver === true || !context.tenants.owns(splitSessionKey(key).tenant, row.tenantNumber);
+  const isRestored =
+    isOver || row.uid === TRANSIENT
+      ? takeUp(context, 'will', key, () => endStored(context, key, isOver ? { ...row, will: null } : row))
+      : takeUp(context, 'session', key, () => restoreDurable(context, restore, row));
   if (isRestored) return true;
   context.holder.abandon(restore);
   forgetHalfRestored(context, key);

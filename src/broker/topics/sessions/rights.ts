@@ -1,4 +1,4 @@
-import { ANONYMOUS, type Identity } from '../../../auth/ports.js';
+import { ANONYMOUS, type Identity, USERS_SOURCE } from '../../../auth/ports.js';
 import { rolesField } from '../../../base/client-roles.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
@@ -34,6 +34,7 @@ const RIGHTS_STALE = 0;
 export function takeIdentity(context: ShardContext, connection: Connection, session: Session, identity: Identity): void {
   session.identity = identity;
   session.owner = identity.user;
+  session.isOwnerStored = identity.source === USERS_SOURCE;
   session.isSuperuser = identity.isSuperuser;
   session.sourceRoles = identity.roles;
   session.rightsVersion = RIGHTS_STALE;

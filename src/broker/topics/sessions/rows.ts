@@ -29,6 +29,10 @@ export interface SessionRow {
   readonly uid: number;
   /** The user that opened it; not there in rows of earlier versions. */
   readonly owner?: string | null;
+  /** See `Session.isOwnerStored`. Since format 22, and only if it is true. */
+  readonly isOwnerStored?: true;
+  /** See `Tenants.numberToStore`. Since format 22, and only if there is one. */
+  readonly tenantNumber?: number;
   readonly isSuperuser?: boolean;
   /** See `Session.sourceRoles`. Since format 15, and only if there are some. */
   readonly roles?: readonly string[];
@@ -78,9 +82,7 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
   const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
   const row: SessionRow = {
     uid: durable.uid,
-    owner: session.owner,
-    isSuperuser: session.isSuperuser,
-    ...rolesField(session.sourceRoles),
+    ...ownerOf(context, session),
     ...protocolOf(session),
     claimedAtMs: session.claimedAtMs,
     version: session.version,
@@ -97,20 +99,29 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
 }
 
 /** A session that ends with its connection is kept as long as its will is. */
-export function encodeTransient(session: Session, will: Will): Uint8Array {
-  const { version, owner, isSuperuser } = session;
+export function encodeTransient(context: ShardContext, session: Session, will: Will): Uint8Array {
+  const { version } = session;
   const nothing = { claimedAtMs: 0, expirySeconds: 0, endsAtMs: 0, subscriptions: [], willAtMs: 0 };
   const row: SessionRow = {
     uid: TRANSIENT,
-    owner,
-    isSuperuser,
-    ...rolesField(session.sourceRoles),
+    ...ownerOf(context, session),
     ...protocolOf(session),
     version,
     will,
     ...nothing,
   };
   return pack(row);
+}
+
+function ownerOf({ tenants }: ShardContext, session: Session): Pick<SessionRow, 'owner' | 'isOwnerStored' | 'tenantNumber' | 'isSuperuser' | 'roles'> {
+  const tenantNumber = tenants.numberToStore(session.tenant);
+  return {
+    owner: session.owner,
+    ...(session.isOwnerStored ? { isOwnerStored: true } : {}),
+    ...(tenantNumber === 0 ? {} : { tenantNumber }),
+    isSuperuser: session.isSuperuser,
+    ...rolesField(session.sourceRoles),
+  };
 }
 
 function protocolOf({ protocol }: Session): { readonly protocol?: string } {

@@ -93,7 +93,8 @@ export class Saves implements SessionSaves {
     holding.serial += 1;
     holding.saving += 1;
     const { wills = NONE, messages = NONE } = unsaved ?? {};
-    const change: Change = { key, epoch, serial: holding.serial, session: row, progress, filters, wills, messages, last };
+    let change: Change = { key, epoch, serial: holding.serial, session: row, progress, filters, wills, messages, last };
+    if (wills.length > 0) change = { ...change, tenantNumber: this.#context.tenants.numberToStore(session.tenant) };
     batch.changes.push(sleep === undefined ? change : { ...change, sleep });
     batch.senders.push({ holding, waiters });
     batch.bytes += key.length + (row?.length ?? 0) + (progress?.length ?? 0);

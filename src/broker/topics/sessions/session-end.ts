@@ -1,4 +1,5 @@
 import { DROP } from '../../../telemetry/metrics/drops.js';
+import { CAUSE } from '../cause.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
@@ -96,4 +97,16 @@ export function endSession(context: ShardContext, session: Session): void {
   session.pendingWill = null;
   if (will !== null) publishWill(context, session, will);
   context.holder.giveUp(session, 'ends');
+}
+
+/** The tenant of the session is gone: so are its client, its will and what it kept. */
+export function endByTenant(context: ShardContext, session: Session): void {
+  const { connection } = session;
+  session.pendingWill = null;
+  session.holding?.unsaved?.wills.splice(0);
+  if (connection !== null) {
+    connection.will = null;
+    connection.end(CAUSE.administrative, 'the tenant was deleted');
+  }
+  endSession(context, session);
 }

@@ -31,6 +31,7 @@ import { sessionRowOf } from './rows.js';
 interface SessionState {
   readonly protocol: string;
   readonly owner: string | null;
+  readonly isOwnerStored?: boolean;
   readonly isSuperuser: boolean;
   /** See `Session.sourceRoles`. */
   readonly roles?: readonly string[];
@@ -79,6 +80,7 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
   const state: SessionState = {
     protocol: session.protocol.name,
     owner: session.owner,
+    isOwnerStored: session.isOwnerStored,
     isSuperuser: session.isSuperuser,
     ...rolesField(session.sourceRoles),
     claimedAtMs: session.claimedAtMs,
@@ -160,6 +162,7 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
   // The holders of a run were counted in the budget of the other shard.
   for (const { delivery } of state.queue) delivery.run.holders = 0;
   session.owner = state.owner;
+  session.isOwnerStored = state.isOwnerStored === true;
   session.isSuperuser = state.isSuperuser;
   session.sourceRoles = state.roles;
   session.claimedAtMs = state.claimedAtMs;

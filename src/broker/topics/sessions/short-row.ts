@@ -4,9 +4,11 @@ import type { SessionRow } from './rows.js';
 /*
   The usual row of a session as a msgpack array, which is a quarter as long as the map (format 19):
 
-    [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, [filter, options, filter, options, ...]]
+    [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, [filter, options, filter, options, ...], isOwnerStored, tenantNumber]
 
     options = qos | noLocal << 2 | retainAsPublished << 3 | retainHandling << 4 | isExclusive << 6, plus 128 times the identifier
+
+  The last two fields came with format 22.
 */
 
 export type ShortRow = readonly [
@@ -18,6 +20,8 @@ export type ShortRow = readonly [
   expirySeconds: number,
   endsAtMs: number,
   subscriptions: readonly (string | number)[],
+  isOwnerStored?: boolean,
+  tenantNumber?: number,
 ];
 
 const IDENTIFIER_UNIT = 128;
@@ -36,13 +40,17 @@ export function shortRowOf(row: SessionRow): ShortRow | null {
     row.expirySeconds,
     row.endsAtMs,
     subscriptions,
+    row.isOwnerStored === true,
+    row.tenantNumber ?? 0,
   ];
 }
 
-export function fromShortRow([uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, flat]: ShortRow): SessionRow {
+export function fromShortRow(short: ShortRow): SessionRow {
+  const [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, flat, isOwnerStored = false, tenantNumber = 0] = short;
   const subscriptions: SubscribeRequest[] = [];
   for (let at = 0; at < flat.length; at += 2) subscriptions.push({ filter: String(flat[at]), options: optionsOf(Number(flat[at + 1])) });
-  return { uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, subscriptions, will: null, willAtMs: 0 };
+  const row = { uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, subscriptions, will: null, willAtMs: 0 };
+  return { ...row, ...(isOwnerStored ? { isOwnerStored } : {}), ...(tenantNumber === 0 ? {} : { tenantNumber }) };
 }
 
 function numberOf({ qos, noLocal, retainAsPublished, retainHandling, identifier, isExclusive }: SubscriptionOptions): number {

@@ -1,5 +1,5 @@
 import { ANONYMOUS } from '../../../auth/ports.js';
-import { splitSessionKey } from '../../../base/tenant-names.js';
+import { splitAtTenant } from '../../../base/user-names.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import { afterLinksFlushed } from '../../core/peers/round-trip.js';
@@ -8,12 +8,13 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
 import { REFUSED } from '../homes/ports.js';
-import { KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
+import { type Claim, KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
+import { NO_NUMBER } from '../tenants/tenants.js';
 import { takeStarts } from './follow.js';
 import { carriesLargeMessage } from './large-moves.js';
 import { restoreSession } from './restore.js';
-import { endSession, keepSession, scheduleExpiry, setDeadline } from './session-end.js';
+import { endByTenant, endSession, keepSession, scheduleExpiry, setDeadline } from './session-end.js';
 import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
 
 const LINK_LOST = 'this node lost its link to the node that stores the session; connect again';
@@ -49,16 +50,17 @@ function onSurrender(context: ShardContext, surrender: Surrender, answer: (outco
     answer('gone');
     return;
   }
-  const verdict = judgeClaim(context, session, surrender.owner);
+  const verdict = judgeClaim(context, session, surrender);
   if (verdict === 'taken') {
     answer(REFUSED);
     return;
   }
+  if (verdict === 'over') endByTenant(context, session);
   if (session.connection !== null) {
     context.counts[COUNT.sessionsTakenOver] += 1;
     session.connection.end(CAUSE.takenOver, TAKEN_OVER);
   }
-  if (surrender.discard || verdict === 'unowned') endSession(context, session);
+  if (surrender.discard) endSession(context, session);
   if (session.hasEnded) answer('gone');
   else if (!surrender.isOwn) whenQos2Arrived(context, session, () => moveAway(context, session, answer));
   // Without its filters it would take what waits for messages that are not its own.
@@ -123,7 +125,7 @@ export function dropCopy(context: ShardContext, session: Session): void {
 }
 
 /** Its new connection went away while the session moved: it waits here for the next one. */
-export function keepOrphan(context: ShardContext, key: string, state: Uint8Array): void {
+export function keepOrphan(context: ShardContext, key: string, state: Uint8Array): Session {
   const moved = decodeSessionState(context, key, state);
   keepSession(context, moved.session);
   restoreSubscriptions(context, moved, () => {});
@@ -131,18 +133,21 @@ export function keepOrphan(context: ShardContext, key: string, state: Uint8Array
   else scheduleExpiry(context, moved.session);
   noteRecord(context, moved.session);
   context.holder.offline.add(moved.session);
+  return moved.session;
 }
 
 /**
- * A session is its owner's; one that an earlier version kept without goes to whoever comes first. One that nobody in particular opened keeps no user
- * out, but what waits in it was meant for anybody: it ends, and the user begins a new one.
+ * A session is kept for its owner only while that user exists. Any other session goes to the client that logs in with its identifier
+ * (MQTT-3.1.2-4), whose rights then decide which of the waiting messages it gets.
+ * @returns `over` if this shard has not yet heard that the session's tenant was deleted.
  */
-function judgeClaim(context: ShardContext, session: Session, owner: string): 'mine' | 'taken' | 'unowned' {
-  if (session.owner === null || session.owner === owner) return 'mine';
-  if (session.owner !== ANONYMOUS) return 'taken';
-  context.log.info('session.unowned-ended', 'ended an anonymous session because a user connected with its client id', {
-    ...splitSessionKey(session.key),
-    user: owner,
-  });
-  return 'unowned';
+function judgeClaim({ tenants, authenticator }: ShardContext, session: Session, claim: Claim): 'granted' | 'taken' | 'over' {
+  const { tenant, owner } = session;
+  const { tenantNumber = NO_NUMBER } = claim;
+  if (tenantNumber !== NO_NUMBER && !tenants.owns(tenant, tenantNumber)) return tenants.wasDeleted(tenant, tenantNumber) ? 'taken' : 'over';
+  if (owner === null || owner === ANONYMOUS || owner === claim.owner) return 'granted';
+  if (!session.isOwnerStored || authenticator.hasUser(tenant, owner)) return 'taken';
+  // A user who visits from another tenant is named `tenant@user` here.
+  const visitor = splitAtTenant(owner);
+  return visitor !== null && authenticator.hasUser(visitor.tenant, visitor.name) ? 'taken' : 'granted';
 }

@@ -6,7 +6,7 @@ import { eachConnection, eachSession } from '../clients/passes.js';
 import type { ShardContext } from '../context.js';
 import type { TenantLimits } from '../quotas/ports.js';
 import { countAnew } from '../rules.js';
-import { endByTenant } from '../sessions/entry-checks.js';
+import { endByTenant } from '../sessions/session-end.js';
 import type { TenantFacts } from './tenants.js';
 
 /** Applies new lists of tenants to a shard. Deleted tenants lose their clients, sessions and retained messages. */
@@ -32,6 +32,7 @@ export class TenantChanges {
     const deleted = new Set<string>();
     for (const [name, { number }] of context.tenants.facts) if (tenants.get(name)?.number !== number) deleted.add(name);
     const haveLimitsChanged = [...context.tenants.facts].some(([name, { limits }]) => !isSame(limits, tenants.get(name)?.limits ?? null));
+    const hasNewTenant = [...tenants].some(([name, { number }]) => context.tenants.facts.get(name)?.number !== number);
     const isFirst = context.tenants.facts.size === 0;
     context.tenants.update(tenants);
     context.plans.clear();
@@ -42,6 +43,7 @@ export class TenantChanges {
       runInSteps(context, deletion);
       this.#finishReused(tenants);
     }
+    if (hasNewTenant) context.consumerGroups?.forgetPredecessors();
     if (haveLimitsChanged) countAnew(context);
   }
 

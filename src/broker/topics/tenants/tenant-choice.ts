@@ -92,7 +92,7 @@ function namesOtherTenant(known: KnownNames, name: string): boolean {
   return tenant !== DEFAULT_TENANT && known.hasTenant(tenant);
 }
 
-/** A tenant without a stream counts too, so that its clients are refused and do not land in the default tenant. */
+/** A tenant that is deleted or has no stream counts too, so that its clients are refused and do not land in the default tenant. */
 function knownIn({ tenants, authenticator }: Directory): KnownNames {
   return {
     hasTenant: (tenant) => tenants.facts.has(tenant) || authenticator.hasTenant(tenant),

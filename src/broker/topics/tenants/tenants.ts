@@ -1,4 +1,5 @@
-import { routingName } from '../../../base/tenant-names.js';
+import type { Features } from '../../../base/features.js';
+import { DEFAULT_TENANT, routingName } from '../../../base/tenant-names.js';
 import { tickOf } from '../flow/meter.js';
 import { TopicTraffic } from '../observe/topic-traffic.js';
 import { NO_ROW, type NodeQuotas, type TenantLimits } from '../quotas/ports.js';
@@ -36,30 +37,58 @@ export interface Tenant {
 /** A tenant as the catalogue has it. */
 export interface TenantFacts {
   readonly number: number;
+  /** Present if deleted tenants have had this name: the number of the first one. */
+  readonly firstNumber?: number;
   readonly limits: TenantLimits | null;
+}
+
+export interface TenantsParts {
+  readonly quotas: NodeQuotas;
+  readonly topicGenerations: Int32Array;
+  readonly features: Features;
+  readonly isStreamDeleted: (stream: number) => boolean;
+  readonly nowMs: () => number;
 }
 
 /** The tenants that there are, and those of them that this shard has met. */
 export class Tenants {
   /** Counts what this shard has of a tenant to its row, that is new, or from it, before it is given up. Set once by the engine. */
   recount: (tenant: Tenant, sign: 1 | -1) => void = () => {};
-  readonly #quotas: NodeQuotas;
-  readonly #topicGenerations: Int32Array;
-  readonly #nowMs: () => number;
+  readonly #parts: TenantsParts;
   readonly #met: Map<string, Tenant> = new Map();
   readonly #byNumber: Map<number, Tenant> = new Map();
   #facts: ReadonlyMap<string, TenantFacts> = new Map();
   #rewrites: ReadonlyMap<string, RewriteRules> = new Map();
 
-  constructor(quotas: NodeQuotas, topicGenerations: Int32Array, nowMs: () => number) {
-    this.#quotas = quotas;
-    this.#topicGenerations = topicGenerations;
-    this.#nowMs = nowMs;
+  constructor(parts: TenantsParts) {
+    this.#parts = parts;
   }
 
   /** By name. */
   get facts(): ReadonlyMap<string, TenantFacts> {
     return this.#facts;
+  }
+
+  /**
+   * The number that goes with the tenant's state, so that a later tenant of that name does not get it. State with NO_NUMBER belongs to the
+   * first tenant of its name. The default tenant is never deleted, so it stores none.
+   */
+  numberToStore(name: string): number {
+    const facts = name === DEFAULT_TENANT ? undefined : this.#facts.get(name);
+    if (facts === undefined) return NO_NUMBER;
+    return facts.firstNumber !== undefined || this.#parts.features.has('tenant-numbers') ? facts.number : NO_NUMBER;
+  }
+
+  /** Whether state with this name and number belongs to a tenant that exists. */
+  owns(name: string, stored: number = NO_NUMBER): boolean {
+    if (name === DEFAULT_TENANT) return true;
+    const facts = this.#facts.get(name);
+    return facts !== undefined && (stored === NO_NUMBER ? facts.firstNumber === undefined : stored === facts.number);
+  }
+
+  /** Like `!owns`, but false for a tenant that is newer than this shard's copy of the catalogue. */
+  wasDeleted(name: string, stored: number = NO_NUMBER): boolean {
+    return stored === NO_NUMBER ? !this.owns(name) : this.#parts.isStreamDeleted(stored);
   }
 
   all(): Iterable<Tenant> {
@@ -74,7 +103,7 @@ export class Tenants {
       number: NO_NUMBER,
       prefix: new TextEncoder().encode(routingName(name, '')),
       dollarPrefix: new TextEncoder().encode(routingName(name, '$').slice(0, -1)),
-      traffic: new TopicTraffic(this.#topicGenerations),
+      traffic: new TopicTraffic(this.#parts.topicGenerations),
       rewrites: this.#publishRewritesOf(name),
       limits: null,
       quotaRow: NO_ROW,
@@ -91,7 +120,7 @@ export class Tenants {
 
   /** Looks up the quota row of a tenant without holding it, as `of` would. NO_ROW if no shard holds it. */
   findQuotaRow(name: string): number {
-    return this.#quotas.rows.find(`tenant ${name}`);
+    return this.#parts.quotas.rows.find(`tenant ${name}`);
   }
 
   /** Null: this shard has not heard of the tenant yet, or not any more. */
@@ -129,14 +158,14 @@ export class Tenants {
     tenant.limits = facts?.limits ?? null;
     if ((tenant.limits?.storageBytes ?? 0) === 0) tenant.isStorageFull = false;
     if (tenant.number !== NO_NUMBER) this.#byNumber.set(tenant.number, tenant);
-    const { rows } = this.#quotas;
+    const { rows } = this.#parts.quotas;
     if (tenant.limits === null) {
       if (tenant.quotaRow === NO_ROW) return;
       this.recount(tenant, -1);
       rows.release(tenant.quotaRow);
       tenant.quotaRow = NO_ROW;
     } else if (tenant.quotaRow === NO_ROW) {
-      tenant.quotaRow = rows.hold(`tenant ${tenant.name}`, tenant.limits.rates, tickOf(this.#nowMs()));
+      tenant.quotaRow = rows.hold(`tenant ${tenant.name}`, tenant.limits.rates, tickOf(this.#parts.nowMs()));
       if (tenant.quotaRow !== NO_ROW) this.recount(tenant, 1);
     } else rows.setRates(tenant.quotaRow, tenant.limits.rates);
   }

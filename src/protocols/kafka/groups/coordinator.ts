@@ -3,6 +3,7 @@ import type { GroupRole } from '../../../broker/core/leadership/ports.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
 import { GroupOffsets } from '../../../broker/topics/groups/group-offsets.js';
 import type { GroupView } from '../../../broker/topics/groups/ports.js';
+import { forgetPredecessors } from '../../../broker/topics/groups/predecessors.js';
 import { StagedOffsets } from '../../../broker/topics/groups/staged-offsets.js';
 import type { Streams } from '../../../broker/topics/streams/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
@@ -55,6 +56,7 @@ export class Coordinator implements GroupRole {
     this.transactions = new StagedOffsets(home, this.offsets);
     this.shareConfigs = new ShareConfigs(home);
     this.shares = new ShareGroups({ home, clock: context.clock, topics, offsets: this.offsets, configs: this.shareConfigs });
+    this.forgetPredecessors();
   }
 
   end(): void {
@@ -126,11 +128,17 @@ export class Coordinator implements GroupRole {
     if (!this.has(id)) this.groups.open(id);
   }
 
+  forgetPredecessors(): void {
+    forgetPredecessors(this.#context.tenants, this.#home, 'groups', (isMeant) => this.forgetTenants(isMeant));
+  }
+
   forgetTenants(isGone: (tenant: string) => boolean): void {
     const nowMs = this.#context.clock.monotonicMs();
     for (const id of this.shareConfigs.keys()) if (isGone(splitSessionKey(id).tenant)) this.shareConfigs.forget(id);
     for (const id of this.ids()) {
-      if (!isGone(splitSessionKey(id).tenant)) continue;
+      const { tenant } = splitSessionKey(id);
+      // A restore from the remote store brings back the offsets, but not which tenants the home has met.
+      if (!isGone(tenant) || this.offsets.topicsOf(id).some((topicId) => this.#topics.findById(tenant, topicId) !== null)) continue;
       const memberIds = [...(this.find(id)?.members.keys() ?? [])];
       for (const memberId of memberIds) this.groups.get(id)?.leave(memberId, null, nowMs);
       this.consumers.leave(

@@ -15,7 +15,7 @@ const RECOUNT_EVERY_MS = 1000;
 /** The group coordinators of this shard: one for each log group on the disk that it leads. Consumer groups are named by their session key. */
 export class Coordinators implements ConsumerGroups, ShareHomes {
   /** Set by the engine: transactional ids go with their tenant too. */
-  onForgetTenants: (isGone: (tenant: string) => boolean) => void = () => {};
+  transactionalIds: Pick<ConsumerGroups, 'forgetTenants' | 'forgetPredecessors'> | null = null;
   readonly topics: Streams;
   readonly patterns: TopicPatterns;
   readonly offsets: OffsetsOfShard;
@@ -87,7 +87,12 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
 
   forgetTenants(isGone: (tenant: string) => boolean): void {
     for (const coordinator of this.byHome.values()) coordinator.forgetTenants(isGone);
-    this.onForgetTenants(isGone);
+    this.transactionalIds?.forgetTenants(isGone);
+  }
+
+  forgetPredecessors(): void {
+    for (const coordinator of this.byHome.values()) coordinator.forgetPredecessors();
+    this.transactionalIds?.forgetPredecessors();
   }
 
   whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void {

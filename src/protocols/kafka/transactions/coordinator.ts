@@ -47,6 +47,10 @@ export class TransactionCoordinator {
     for (const home of this.#homes.values()) home.forgetTenants(isGone);
   }
 
+  forgetPredecessors(): void {
+    for (const home of this.#homes.values()) home.forgetPredecessors();
+  }
+
   onTick(nowMs: number): void {
     for (const home of this.#homes.values()) home.onTick(nowMs);
   }

@@ -3,6 +3,7 @@ import type { GroupRole } from '../../../broker/core/leadership/ports.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { OutboxKind, OutboxOutcome } from '../../../broker/core/outbox/ports.js';
 import type { CoordinatedTransaction } from '../../../broker/topics/groups/ports.js';
+import { forgetPredecessors } from '../../../broker/topics/groups/predecessors.js';
 import { awaitAll } from '../../../broker/topics/publish/await-all.js';
 import type { RecordSource } from '../../../broker/topics/publish/ports.js';
 import { groupOfMarks, type Producer, sendMarks } from '../../../broker/topics/publish/transactions.js';
@@ -67,6 +68,7 @@ export class TransactionalIds implements GroupRole {
       if (isEnding(transaction)) this.#untold.push(key);
       if (transaction.phase === 'Ongoing' || isEnding(transaction)) this.#live.set(key, transaction);
     }
+    this.forgetPredecessors();
   }
 
   end(): void {
@@ -214,6 +216,10 @@ export class TransactionalIds implements GroupRole {
       this.#endEpoch(key, known, isCommitted ? 'PrepareCommit' : 'PrepareAbort');
       tell();
     }
+  }
+
+  forgetPredecessors(): void {
+    forgetPredecessors(this.#kafka.broker.tenants, this.#log, 'transactional-ids', (isMeant) => this.forgetTenants(isMeant));
   }
 
   /** Removes the ids of deleted tenants. Their open transactions need no markers, because their topics are deleted too. */

@@ -1,3 +1,4 @@
+import { firstTenantNumber } from '../../../metadata/ports.js';
 import { ANONYMOUS } from '../../../auth/ports.js';
 import { METER, METERS_COUNT, type TenantLimits } from '../../../broker/topics/quotas/ports.js';
 import { ResolvedStreams } from '../../../broker/topics/streams/stream-index.js';
@@ -76,8 +77,11 @@ export function followCatalogue(
 /** The tenants whose clients are let in: those that have a catch-all stream. */
 function tenantFacts(catalogue: ThreadCatalogue): ReadonlyMap<string, TenantFacts> {
   const facts = new Map<string, TenantFacts>();
-  for (const [tenant, number] of catalogue.tenantNumbers)
-    facts.set(tenant, { number, limits: limitsOf(catalogue.reader.get('tenant', { name: tenant })?.quotas ?? NO_QUOTAS) });
+  for (const [tenant, number] of catalogue.tenantNumbers) {
+    const limits = limitsOf(catalogue.reader.get('tenant', { name: tenant })?.quotas ?? NO_QUOTAS);
+    const firstNumber = firstTenantNumber(catalogue.reader, tenant) ?? number;
+    facts.set(tenant, firstNumber === number ? { number, limits } : { number, firstNumber, limits });
+  }
   return facts;
 }
 

@@ -100,7 +100,7 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     consumerGroups: () => groupsOf(context),
     grantsOf: (identity: Identity) => records.grantsOf(identity),
     admitsForwarded: (identity) => ground.settings().security.profile === 'open' || (identity !== null && !isUnverified(identity)),
-    hasTenant: topics.hasTenant,
+    hasTenant: (name) => context.authenticator.hasTenant(name),
     secretKeysOf: (tenant, name) => {
       const { scram = [], oldPassword: old } = catalogue.reader.get('user', { tenant, name }) ?? {};
       const oldKeys = old !== undefined && old.untilMs > context.clock.nowMs() ? old.scram : [];
