@@ -1,4 +1,3 @@
-import { createHmac, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rolesField } from '../base/client-roles.js';
 import type { Clock } from '../base/clock.js';
@@ -8,7 +7,8 @@ import { parseStoredPassword } from '../base/stored-password.js';
 import { Attempt } from './chain/attempt.js';
 import { BoundedMemory } from './chain/bounded-memory.js';
 import type { Chain, ChainOutcome } from './chain/chain.js';
-import { type BackOff, FailedLogins } from './chain/failed-logins.js';
+import type { BackOff } from './chain/failed-logins.js';
+import { Guesses, type Login } from './chain/guesses.js';
 import type { ConnectFacts, ExchangeStep, Identity, RefusedVerdict } from './ports.js';
 import { GUEST, USERS_SOURCE } from './ports.js';
 import { ScramServer } from './scram/scram-server.js';
@@ -40,54 +40,45 @@ export interface AdmissionParts {
 /** A client that was told to try later keeps its place for this long. */
 const TURNED_AWAY_MS = 60 * 1000;
 const TURNED_AWAY_MAX = 50_000;
-/** The first and the longest pause of a held login that found a source busy, or its account throttled. */
+/** The first and the longest pause of a held login that found a source busy. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 8000;
+const DELAY_PAUSE_MS = 1000;
 /** A held login that has taken longer is checked once more. */
 const STALE_MS = 8000;
-const GOOD_MAX = 50_000;
-const GOOD_MS = 60 * 60 * 1000;
-/** The source of users of the catalogue, as the chain calls it. */
 
 /** Decides about clients on the thread of authentication: back-off, the chain of the listener, enhanced authentication. */
 export class Admission {
   readonly #parts: AdmissionParts;
-  readonly #failed: FailedLogins;
-  /** Credentials that were good lately: clients with them are not delayed by failed logins of others at their address. */
-  readonly #good: BoundedMemory<true>;
+  readonly #guesses: Guesses;
   /** When clients that were told to try later first tried, by account and address. */
   readonly #turnedAway: BoundedMemory<number>;
-  readonly #key = randomBytes(32);
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
-    this.#failed = new FailedLogins(parts.backOff);
-    this.#good = new BoundedMemory(GOOD_MAX, () => parts.clock.monotonicMs());
+    this.#guesses = new Guesses(parts.backOff, () => parts.clock.monotonicMs());
     this.#turnedAway = new BoundedMemory(TURNED_AWAY_MAX, () => parts.clock.monotonicMs());
   }
 
   /** @param attempt ended by the caller when the client has gone. */
   async admit(facts: ConnectFacts, attempt: Attempt = new Attempt()): Promise<Admitted | Refused> {
-    const failedKey = FailedLogins.keyOf(facts.tenant, facts.userName ?? '', facts.address);
-    const goodKey = this.#goodKeyOf(facts);
-    const isThrottled = (): boolean => this.#mustWait(failedKey) && this.#good.get(goodKey) === undefined;
-    if (isThrottled()) return TOO_MANY;
-    // Any number of held guesses could be queued before the first has failed, so the throttle applies again when their turn comes.
-    if (attempt.isHeld) attempt.isThrottled = isThrottled;
-    attempt.sinceMs = this.#turnedAway.get(failedKey) ?? this.#parts.clock.monotonicMs();
-    const outcome = await this.#judge(facts, attempt);
-    if (outcome.kind === 'busy') this.#turnedAway.set(failedKey, attempt.sinceMs, TURNED_AWAY_MS);
-    else this.#turnedAway.delete(failedKey);
+    const guesses = this.#guesses;
+    const login = this.#beginLogin(facts, facts.userName ?? '');
+    if (guesses.ownWaitMs(login) > 0) return facts.prover === undefined ? WRONG_AGAIN : TOO_MANY;
+    if (!attempt.isHeld && guesses.accountWaitMs(login) > 0) return TOO_MANY;
+    attempt.sinceMs = this.#turnedAway.get(login.accountKey) ?? this.#parts.clock.monotonicMs();
+    const outcome = await this.#judge(facts, login, attempt);
+    if (outcome.kind === 'busy') this.#turnedAway.set(login.accountKey, attempt.sinceMs, TURNED_AWAY_MS);
+    else this.#turnedAway.delete(login.accountKey);
     switch (outcome.kind) {
       case 'allowed':
-        this.#failed.onSuccess(failedKey);
-        if (facts.password !== null) this.#good.set(goodKey, true, GOOD_MS);
+        guesses.onSuccess(login);
         return admitted(facts, outcome.grant, outcome.source);
       case 'denied':
-        this.#onFailure(failedKey, facts, facts.userName ?? '');
+        this.#onFailure(login, facts, facts.userName ?? '');
         return { kind: 'refused', why: 'bad-credentials', sentence: `${outcome.sentence} (${outcome.source})` };
       case 'unknown':
-        this.#onFailure(failedKey, facts, facts.userName ?? '');
+        this.#onFailure(login, facts, facts.userName ?? '');
         return { kind: 'refused', why: 'bad-credentials', sentence: facts.namesOtherTenant === true ? UNKNOWN_IN_TENANT : UNKNOWN };
       case 'unavailable':
         return { kind: 'refused', why: 'unavailable', sentence: `authentication source ${outcome.source} does not answer` };
@@ -97,11 +88,25 @@ export class Admission {
   }
 
   /** Asks the chain. A held login asks again for as long as the outcome is `busy`, or its user has changed while it waited. */
-  async #judge(facts: ConnectFacts, attempt: Attempt): Promise<ChainOutcome> {
+  async #judge(facts: ConnectFacts, login: Login, attempt: Attempt): Promise<ChainOutcome> {
     const { chainOf, users, clock } = this.#parts;
-    if (!attempt.isHeld) return await chainOf(facts.listener).judge(facts, attempt);
+    const guesses = this.#guesses;
+    const takeTurn = (): void => {
+      const hasTurn = guesses.takeTurn(login);
+      // Any number of guesses could be queued before the first has failed, so the delay applies again when their hash is due.
+      attempt.isThrottled = () =>
+        !hasTurn && (guesses.accountWaitMs(login) > 0 || (login.kind === 'proof' && guesses.ownWaitMs(login) > 0));
+    };
+    if (!attempt.isHeld) {
+      takeTurn();
+      return await chainOf(facts.listener).judge(facts, attempt);
+    }
     const revisionOfUser = (): number | undefined => users.find(facts.tenant, facts.userName ?? '')?.revision;
     for (let pauseMs = RETRY_MS_MIN; ; pauseMs = Math.min(RETRY_MS_MAX, 2 * pauseMs)) {
+      // The pauses are short, because a right password ends the delay for all who wait.
+      while (guesses.accountWaitMs(login) > 0 && !attempt.isOver) await sleep(Math.min(guesses.accountWaitMs(login), DELAY_PAUSE_MS));
+      if (attempt.isOver) return { kind: 'busy' };
+      takeTurn();
       const revision = revisionOfUser();
       const askedMs = clock.monotonicMs();
       let outcome = await chainOf(facts.listener).judge(facts, attempt);
@@ -135,14 +140,15 @@ export class Admission {
     const server = new ScramServer({ mechanism, decoyKey: this.#parts.decoyKey(), keysOf, oldKeysOf });
     return (data) => {
       const step = server.step(data);
-      const failedKey = FailedLogins.keyOf(facts.tenant, server.userName, facts.address);
+      const login = this.#beginLogin({ ...facts, password: null }, server.userName);
+      // A right proof and a wrong one get the same refusal, also in an exchange that began before the delay.
+      if (this.#guesses.ownWaitMs(login) > 0 || this.#guesses.accountWaitMs(login) > 0) return TOO_MANY;
       if (step.kind === 'failed') {
-        if (step.why === 'wrong') this.#onFailure(failedKey, facts, server.userName);
+        if (step.why === 'wrong') this.#onFailure(login, facts, server.userName);
         return { kind: 'refused', why: 'bad-credentials', sentence: SCRAM_FAULTS[step.why] };
       }
-      if (this.#mustWait(failedKey)) return TOO_MANY;
       if (step.kind === 'continue') return step;
-      this.#failed.onSuccess(failedKey);
+      this.#guesses.onSuccess(login);
       return this.#proven(facts, server.userName, server.hasProvenOld ? hashes.old : hashes.current, step.data);
     };
   }
@@ -155,20 +161,16 @@ export class Admission {
     return { ...admitted(facts, grant, USERS_SOURCE), data };
   }
 
-  #mustWait(failedKey: string): boolean {
-    return this.#failed.waitMs(failedKey, this.#parts.clock.monotonicMs()) > 0;
+  #beginLogin({ tenant, address, listener, clientId, certificate, pskIdentity, password, prover }: ConnectFacts, user: string): Login {
+    const client = JSON.stringify([listener, prover ?? clientId, certificate?.fingerprint, pskIdentity]);
+    const revision = String(this.#parts.users.find(tenant, user)?.revision);
+    return this.#guesses.begin({ tenant, user, address, client, password, isProof: prover !== undefined, revision });
   }
 
-  #onFailure(failedKey: string, { tenant, address, clientId: client, listener }: ConnectFacts, user: string): void {
-    if (this.#failed.onFailure(failedKey, this.#parts.clock.monotonicMs()))
-      this.#parts.log.warn('auth.back-off', 'too many failed logins for an account from an address; attempts are delayed', {
-        ...{ tenant, user, address, client, listener },
-      });
-  }
-
-  #goodKeyOf({ tenant, userName, password, listener }: ConnectFacts): string {
-    const hmac = createHmac('sha256', this.#key).update(JSON.stringify([tenant, userName, listener]));
-    return hmac.update(password ?? '').digest('base64');
+  #onFailure(login: Login, { tenant, address, clientId: client, listener }: ConnectFacts, user: string): void {
+    if (!this.#guesses.onFailure(login)) return;
+    const fields = { tenant, user, address, client, listener };
+    this.#parts.log.warn('auth.back-off', 'too many failed logins for an account from an address; attempts are delayed', fields);
   }
 }
 
@@ -179,8 +181,8 @@ const TOO_MANY: Refused = {
   kind: 'refused',
   why: 'busy',
   sentence: 'too many failed logins for this account from this address; attempts are delayed',
-  isBackOff: true,
 };
+const WRONG_AGAIN: Refused = { kind: 'refused', why: 'bad-credentials', sentence: 'this client has just failed with the same credentials' };
 
 const SCRAM_FAULTS = {
   malformed: 'malformed SASL message',

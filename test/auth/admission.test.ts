@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Admission } from '../../src/auth/admission.js';
 import { Attempt } from '../../src/auth/chain/attempt.js';
 import { Chain } from '../../src/auth/chain/chain.js';
+import { FORGIVEN_MS } from '../../src/auth/chain/failed-logins.js';
 import { Gate } from '../../src/auth/chain/gate.js';
 import { makeCredentials } from '../../src/auth/passwords/credentials.js';
 import { PasswordChecker } from '../../src/auth/passwords/password-checker.js';
@@ -45,8 +46,8 @@ async function scene(): Promise<Scene> {
   return { admission, clock, pool, tables, log };
 }
 
-async function outcomeOf({ admission }: Scene, name: string, password: string, address = '10.0.0.1'): Promise<string> {
-  const outcome = await admission.admit({ ...factsOf(name, password), address });
+async function outcomeOf({ admission }: Scene, name: string, password: string, address = '10.0.0.1', clientId = 'c'): Promise<string> {
+  const outcome = await admission.admit({ ...factsOf(name, password, clientId), address });
   return outcome.kind === 'admitted' ? `in as ${outcome.identity.user}` : outcome.why;
 }
 
@@ -71,24 +72,71 @@ test('admission: who guesses too often is refused without a hash until the wait 
   at.clock.advance(1000);
   assert.equal(await outcomeOf(at, 'alice', 'd'), 'bad-credentials');
   at.clock.advance(1000);
-  assert.equal(await outcomeOf(at, 'alice', 'secret'), 'in as alice', 'known to be good, it does not wait');
+  assert.equal(await outcomeOf(at, 'alice', 'secret'), 'busy', 'a password that was right elsewhere is a guess here');
+  at.clock.advance(1000);
+  assert.equal(await outcomeOf(at, 'alice', 'secret'), 'in as alice');
   assert.equal(at.log.records.filter(({ event }) => event === 'auth.back-off').length, 1);
 });
 
 test('admission: credentials that were good lately do not wait for what others guess at the same address', async () => {
   const at = await scene();
   assert.equal(await outcomeOf(at, 'alice', 'secret'), 'in as alice');
-  for (const guess of ['a', 'b', 'c']) await outcomeOf(at, 'alice', guess);
-  assert.equal(await outcomeOf(at, 'alice', 'd'), 'busy');
+  for (const guess of ['a', 'b', 'c']) await outcomeOf(at, 'alice', guess, '10.0.0.1', 'guesser');
+  assert.equal(await outcomeOf(at, 'alice', 'd', '10.0.0.1', 'guesser'), 'busy');
   assert.equal(await outcomeOf(at, 'alice', 'secret'), 'in as alice');
+  assert.equal(await outcomeOf(at, 'alice', 'secret', '10.0.0.1', 'guesser'), 'busy', 'the guesser learns nothing, and gets no new tries');
   at.tables.delete('user', { tenant: 'default', name: 'alice' });
   assert.equal(await outcomeOf(at, 'alice', 'secret'), 'bad-credentials', 'and are judged as ever');
 });
 
+test("admission: a guesser that uses a known client's identifier cannot try passwords at full speed", async () => {
+  const at = await scene();
+  assert.equal(await outcomeOf(at, 'alice', 'secret'), 'in as alice');
+  for (const guess of ['a', 'b', 'c', 'd']) await outcomeOf(at, 'alice', guess);
+  assert.equal(await outcomeOf(at, 'alice', 'secret'), 'busy');
+});
+
+test('admission: a client that repeats an old password or token delays only itself, and gets in once that is right', async () => {
+  const at = await scene();
+  const tokenOf = (number: number): string => `eyJhbGciOiJIUzI1NiJ9.e${number}.${'s'.repeat(43)}`;
+  for (let i = 0; i < 10; i += 1) assert.equal(await outcomeOf(at, 'alice', tokenOf(i), '10.0.0.1', 'tab'), 'bad-credentials');
+  const hashes = at.pool.verified;
+  for (let i = 0; i < 100; i += 1) assert.equal(await outcomeOf(at, 'alice', 'other', '10.0.0.1', 'plug'), 'bad-credentials');
+  assert.ok(at.pool.verified <= hashes + 3);
+  assert.equal(await outcomeOf(at, 'alice', 'secret'), 'in as alice');
+  at.tables.put('user', {
+    tenant: 'default',
+    name: 'alice',
+    isSuperuser: true,
+    comment: '',
+    revision: 2,
+    ...(await makeCredentials('other')),
+  });
+  assert.equal(await outcomeOf(at, 'alice', 'other', '10.0.0.1', 'plug'), 'in as alice');
+});
+
+test('admission: a held login waits for the end of a delay, and only one guess is checked then', async () => {
+  const at = await scene();
+  for (const guess of ['a', 'b', 'c']) await outcomeOf(at, 'alice', guess);
+  const hashes = at.pool.verified;
+  const attempts = ['d', 'e', 'f'].map((password) => ({ password, attempt: new Attempt(true) }));
+  const guesses = attempts.map(({ password, attempt }) =>
+    at.admission.admit({ ...factsOf('alice', password), address: '10.0.0.1' }, attempt),
+  );
+  at.clock.advance(1000);
+  await Promise.race(guesses);
+  for (const { attempt } of attempts) attempt.end();
+  await Promise.all(guesses);
+  assert.equal(at.pool.verified, hashes + 1);
+  const right = at.admission.admit({ ...factsOf('alice', 'secret'), address: '10.0.0.1' }, new Attempt(true));
+  at.clock.advance(2000);
+  assert.equal((await right).kind, 'admitted');
+});
+
 test('admission: guesses by enhanced authentication wait like the others', async () => {
   const { admission, clock } = await scene();
-  const outcomeOfScram = (password: string): string => {
-    const exchange = admission.begin('SCRAM-SHA-256', factsOf(null, null));
+  const outcomeOfScram = (password: string, clientId = 'c'): string => {
+    const exchange = admission.begin('SCRAM-SHA-256', factsOf(null, null, clientId));
     assert.ok(exchange !== null);
     const client = new ScramClient('SCRAM-SHA-256', 'alice', password);
     const first = exchange.step(Buffer.from(client.first));
@@ -99,9 +147,34 @@ test('admission: guesses by enhanced authentication wait like the others', async
   assert.equal(outcomeOfScram('secret'), 'in as alice');
   for (let i = 0; i < 3; i += 1) assert.equal(outcomeOfScram('wrong'), 'bad-credentials');
   assert.equal(outcomeOfScram('secret'), 'busy');
+  assert.equal(outcomeOfScram('secret', 'neighbour'), 'in as alice');
   clock.advance(1000);
   assert.equal(outcomeOfScram('secret'), 'in as alice');
+  for (const clientId of ['x', 'y', 'z']) assert.equal(outcomeOfScram('wrong', clientId), 'bad-credentials');
+  assert.equal(outcomeOfScram('secret', 'next'), 'busy', 'new client identifiers give no further tries');
+  assert.equal(outcomeOfScram('secret'), 'in as alice', 'a client that has logged in does not wait for them');
+  clock.advance(FORGIVEN_MS);
+  for (const clientId of ['f1', 'f2', 'f3']) assert.equal(outcomeOfScram('secret', clientId), 'in as alice');
+  for (const clientId of ['f1', 'f2', 'f3']) assert.equal(outcomeOfScram('wrong', clientId), 'bad-credentials');
+  assert.equal(outcomeOfScram('secret', 'next'), 'busy', 'guesses in the names of known clients count too');
   assert.equal(admission.begin('PLAIN', factsOf(null, null)), null);
+});
+
+test('admission: the logins of an account with a similar name give a guesser no new tries', async () => {
+  const at = await scene();
+  at.tables.put('user', {
+    tenant: 'default',
+    name: 'ALICE',
+    isSuperuser: false,
+    comment: '',
+    revision: 2,
+    ...(await makeCredentials('own')),
+  });
+  for (const guess of ['a', 'b', 'c']) {
+    assert.equal(await outcomeOf(at, 'ALICE', 'own', '10.0.0.1', guess), 'in as ALICE');
+    assert.equal(await outcomeOf(at, 'alice', guess), 'bad-credentials');
+  }
+  assert.equal(await outcomeOf(at, 'alice', 'd'), 'busy');
 });
 
 test('admission: a certificate proves its name, and no other', async () => {

@@ -116,7 +116,7 @@ test('operators: a viewer changes the own password, stays signed in, and everybo
   assert.equal(await change(PASSWORD, `${PASSWORD}!`), 200);
   assert.deepEqual([await statusOf(own), await statusOf(other)], [200, 401]);
   assert.equal((await signIn({ name: 'vic', password: `${PASSWORD}!` })).status, 200);
-  const guesses = [await change('wrong', PASSWORD), await change('wrong', PASSWORD), await change(`${PASSWORD}!`, PASSWORD)];
+  const guesses = [await change('wrong 1', PASSWORD), await change('wrong 2', PASSWORD), await change(`${PASSWORD}!`, PASSWORD)];
   assert.deepEqual(guesses, [403, 403, 429], 'wrong ones are delayed as for who signs in');
   await put(OPERATOR_CHANGE, { name: 'vic', password: PASSWORD });
   assert.equal(await statusOf(own), 401, 'a password of an admin ends the session that outlived the last one');

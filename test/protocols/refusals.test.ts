@@ -64,10 +64,10 @@ function connectKafka(): Promise<KafkaClient> {
   return KafkaClient.connect(broker.portOf('kafka.tcp'));
 }
 
-test('refusals: wrong Kafka passwords remain failed authentications during their back-off', async () => {
+test('refusals: a wrong Kafka password remains a failed authentication during its back-off', async () => {
   result = 'deny';
   for (let attempt = 0; attempt < 8; attempt += 1)
-    assert.equal(await login(await connectKafka(), 'forgetful', `wrong ${attempt}`), ERROR.saslAuthenticationFailed);
+    assert.equal(await login(await connectKafka(), 'forgetful', 'wrong'), ERROR.saslAuthenticationFailed);
 });
 
 test('refusals: a Kafka login that cannot be checked is closed without an error code', async () => {

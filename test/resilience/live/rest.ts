@@ -12,11 +12,12 @@ import { lastSeen, type Stage } from './stage.js';
 const NOBODY = { username: '' };
 const BOB = { username: 'bob', password: Buffer.from('secret') };
 
-/** CONNACK for somebody who names a wrong password twice, and then the right one. */
-async function entryOfGuesser(stage: Stage): Promise<unknown> {
-  const username = `guess-${Math.random()}`;
-  for (let i = 0; i < 3; i += 1) await entry({ username, password: Buffer.from('no') })(stage);
-  return entry({ username, password: Buffer.from('no') })(stage);
+/** Whether the first wrong password delays the account. */
+async function delaysGuesser(stage: Stage): Promise<boolean> {
+  const delays = (): number => stage.broker.log.filter(({ event }) => event === 'auth.back-off').length;
+  const before = delays();
+  await entry({ username: `guess-${Math.random()}`, password: Buffer.from('no') })(stage);
+  return lastSeen(async () => delays() > before, Boolean, 2000);
 }
 
 /** Whether a new listener takes clients. */
@@ -167,7 +168,7 @@ export function rest(stage: Stage): readonly LiveSetting[] {
     { path: 'auth.chain', to: chain, beside: { auth: { sources } }, look: entry(BOB), sees: 0 },
     { path: 'auth.sources', to: [{ ...staff, path: everybody }], look: entry(BOB), sees: 0 },
     { path: 'auth.listeners', to: [{ name: 'mqtt.tcp', anonymous: false }], look: entry(NOBODY), sees: 0x86 },
-    { path: 'auth.failures_max', to: 1, beside: { auth: { backoff: '10s' } }, look: entryOfGuesser, sees: 0x89 },
+    { path: 'auth.failures_max', to: 1, beside: { auth: { backoff: '10s' } }, look: delaysGuesser, sees: true },
     { path: 'security.profile', to: 'open', look: admitsForeignPage, sees: true },
     { path: 'mqtt.listeners', to: [extra], look: isOpen('extra'), sees: true, isQuick: true },
     { path: 'mqtt.tcp.connections_max', to: 3, look: entryOrEnd, sees: -1 },

@@ -86,7 +86,9 @@ export class Logins {
     };
     this.isLoggingIn = true;
     socket.hold();
-    const outcome = yield* wait<LoginOutcome>((resume) => entry.withProof(accessKey === '' ? null : accessKey, tenant, passwordOf, resume));
+    const outcome = yield* wait<LoginOutcome>((resume) =>
+      entry.withProof({ userName: accessKey === '' ? null : accessKey, tenant, clientId }, passwordOf, resume),
+    );
     this.isLoggingIn = false;
     socket.release();
     if ('refusal' in outcome) throw refusalOf(accessKey, outcome);

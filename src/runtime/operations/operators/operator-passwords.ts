@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { type BackOff, FailedLogins } from '../../../auth/chain/failed-logins.js';
+import type { BackOff } from '../../../auth/chain/failed-logins.js';
+import { Guesses, type Login } from '../../../auth/chain/guesses.js';
 import { makeDecoy } from '../../../auth/passwords/credentials.js';
 import type { HashPool } from '../../../auth/passwords/password-checker.js';
 import { TooBusy } from '../../../auth/sources/source.js';
@@ -31,18 +32,16 @@ export interface OperatorPasswordsOptions {
 
 /** Verifies passwords of operators, with the delays that clients have after wrong ones. */
 export class OperatorPasswords {
-  readonly #clock: Clock;
   readonly #log: Logger;
-  readonly #failed: FailedLogins;
+  readonly #guesses: Guesses;
   readonly #pool: HashPool;
   readonly #decoyKey = randomBytes(DECOY_KEY_BYTES);
 
   constructor({ clock, log, backOff, pool }: OperatorPasswordsOptions) {
     const nowMs = (): number => clock.monotonicMs();
-    this.#clock = clock;
     this.#log = log;
     this.#pool = pool ?? new HashThreads({ threads: 1, waitingMax: WAITING_MAX, waitMsMax: WAIT_MS_MAX, nowMs });
-    this.#failed = new FailedLogins({
+    const rules: BackOff = {
       get failures_max() {
         return backOff().failures_max;
       },
@@ -52,23 +51,25 @@ export class OperatorPasswords {
       get backoff_max() {
         return backOff().backoff_max;
       },
-    });
+    };
+    this.#guesses = new Guesses(rules, nowMs);
   }
 
   /** @throws BrokerError RMQ-1032 if it is wrong, RMQ-1033 if it is not looked at. */
   async check({ name, passwordHash, password, address }: SignInTry): Promise<void> {
-    const key = FailedLogins.keyOf('', name, address);
-    this.#refuseHasty(key);
+    const facts = { tenant: '', user: name, address, client: '', password: Buffer.from(password), isProof: false, revision: passwordHash };
+    const login = this.#guesses.begin(facts);
+    this.#refuseHasty(login);
     const stored = parseStoredPassword(passwordHash);
     // An unknown name takes as long, so that time does not tell who is an operator.
     const verified = stored ?? ({ kind: 'argon2', phc: makeDecoy(this.#decoyKey, name) } as const);
     const isRight = await this.#verify(verified, password, address);
-    this.#refuseHasty(key); // Guesses that came together with this one failed meanwhile.
+    this.#refuseHasty(login); // Guesses that came together with this one failed meanwhile.
     if (isRight && stored !== null) {
-      this.#failed.onSuccess(key);
+      this.#guesses.onSuccess(login);
       return;
     }
-    if (this.#failed.onFailure(key, this.#clock.monotonicMs()))
+    if (this.#guesses.onFailure(login))
       this.#log.warn('http.back-off', 'too many wrong passwords for an operator from an address; attempts are delayed', { name, address });
     throw new BrokerError('RMQ-1032', '(wrong name or password)', {
       cure: 'On the server, `robust-ctl operator list` lists the accounts, and `robust-ctl dashboard` prints a sign-in link',
@@ -88,8 +89,8 @@ export class OperatorPasswords {
     }
   }
 
-  #refuseHasty(key: string): void {
-    const waitMs = this.#failed.waitMs(key, this.#clock.monotonicMs());
+  #refuseHasty(login: Login): void {
+    const waitMs = Math.max(this.#guesses.ownWaitMs(login), this.#guesses.accountWaitMs(login));
     if (waitMs === 0) return;
     throw new BrokerError('RMQ-1033', '(too many wrong passwords for this name)', { cure: `Try again in ${Math.ceil(waitMs / 1000)} s` });
   }
