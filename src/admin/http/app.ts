@@ -17,7 +17,7 @@ import { addDashboard } from './dashboard-files.js';
 import { addEvents } from './events.js';
 import { group, type HealthAnswer, live, oneCheck, ready, StopCheck, started } from './health.js';
 import { addIngestRoute } from './ingest-route.js';
-import { isLocalRequest } from './local-request.js';
+import { isFromLocalProgram } from './local-request.js';
 import { metricsPage } from './metrics-page.js';
 import { NO_SCHEMA_COMPILERS } from './no-schema-compilers.js';
 import { openApi } from './openapi.js';
@@ -147,7 +147,8 @@ export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
   addRegistry(app, { access, callers, isBehindProxy, log });
   addIngestRoute(app, access);
   addSessionRoutes(app, { access, token, callers, sessions, sso, rechecks });
-  const isOpenTo = (request: FastifyRequest): boolean => metrics === 'anybody' || (metrics === 'loopback' && isLocalRequest(request.raw));
+  const isOpenTo = (request: FastifyRequest): boolean =>
+    metrics === 'anybody' || (metrics === 'loopback' && isFromLocalProgram(request.raw, isBehindProxy));
   app.get('/metrics', { config: { isOpenTo, needs: TO_SCRAPERS } }, async (_request, reply) =>
     reply.type(EXPOSITION_TYPE).send(await metricsPage(access)),
   );

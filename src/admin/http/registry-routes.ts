@@ -5,7 +5,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
 import type { AdminAccess, RegistryRequest, RegistryResponse } from '../ports.js';
 import type { Callers } from './callers.js';
-import { isLocalRequest } from './local-request.js';
+import { isFromLocalProgram } from './local-request.js';
 import { problemOf } from './problem.js';
 
 /* Confluent's Schema Registry API below /registry. Clients of the broker may use it too, so the node decides who is let in. */
@@ -85,7 +85,7 @@ async function answer({ access, callers, isBehindProxy }: RegistryRoutesOptions,
     url,
     body: body.toString(),
     address,
-    isLocal: !isBehindProxy && isLocalRequest(raw),
+    isLocal: isFromLocalProgram(raw, isBehindProxy),
     operator,
     credentials,
   });

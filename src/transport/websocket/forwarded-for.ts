@@ -13,14 +13,14 @@ export function isTrustedProxy(address: IpAddress | null, proxies: readonly IpNe
 }
 
 /**
- * Finds the client of a request. A forwarded request is local only if a trusted proxy names a local client.
+ * Finds the client of a request. One that is forwarded, or comes from a trusted proxy, is local only if that proxy names a local client.
  * @param header returns the value of a header, or the empty string.
  * @returns null if a trusted proxy has sent an invalid X-Forwarded-For.
  */
 export function clientOf(direct: PeerFacts, header: (lowerCaseName: string) => string, proxies: readonly IpNetwork[]): PeerFacts | null {
   const forwardedFor = header('x-forwarded-for');
-  if (forwardedFor === '' || !isTrustedProxy(parseAddress(direct.address), proxies))
-    return isForwarded(header) ? { ...direct, isRemoteBehindProxy: true } : direct;
+  const isFromProxy = isTrustedProxy(parseAddress(direct.address), proxies);
+  if (forwardedFor === '' || !isFromProxy) return isFromProxy || isForwarded(header) ? { ...direct, isRemoteBehindProxy: true } : direct;
   const peer = forwardedPeer(direct, forwardedFor, proxies);
   // A proxy that names its client in another header may pass on the client's own X-Forwarded-For.
   const isContradicted = !isLocalAddress(header('x-real-ip')) || /\bfor=(?!"?(?:127\.|\[::1\]))/i.test(header('forwarded'));

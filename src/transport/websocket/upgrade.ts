@@ -112,6 +112,14 @@ export function decideUpgrade(request: UpgradeRequest, rules: UpgradeRules, dire
   if (origin === '' || isTrustedOrigin(origin, request.header('host'), rules)) return { subProtocol, peer };
   const foreignOrigin = printable(origin);
   if (rules.origins.length > 0) return refuse(rules, peer, '403 Forbidden', `${foreignOrigin} is not among the origins of the listener`);
+  // A browser presents its certificate for any page. With TLS, no other site can have the broker's own name.
+  if (peer.certificate !== null && normalOrigin(origin) !== normalOrigin(`https://${request.header('host')}`))
+    return refuse(
+      rules,
+      peer,
+      '403 Forbidden',
+      `a page of ${foreignOrigin} may use a client certificate only if the listener has it in its origins`,
+    );
   return { subProtocol, peer: { ...peer, foreignOrigin } };
 }
 

@@ -14,11 +14,12 @@ import { NO_UWS } from './no-uws.js';
 const ENGINES = NO_UWS === false ? ['auto', 'ws', 'uws'] : ['auto', 'ws'];
 const FOREIGN = { origin: 'https://other.example' };
 const REMOTE = { 'x-forwarded-for': '203.0.113.7' };
+const LOCAL = { 'x-forwarded-for': '127.0.0.1' };
 const ALICE = { username: 'alice', password: 'a password for this test' };
 
 /** Sends CONNECT, PUBLISH and the close frame in one write. */
 async function publishAndLeave(url: string, origin: string): Promise<void> {
-  const client = new WebSocket(url, 'mqtt', { origin, rejectUnauthorized: false });
+  const client = new WebSocket(url, 'mqtt', { origin, headers: LOCAL, rejectUnauthorized: false });
   const [{ socket }] = await once(client, 'upgrade');
   const packets = Buffer.concat([
     mqttPacket.generate({ cmd: 'connect', clientId: '', clean: true }),
@@ -54,13 +55,13 @@ test('WebSocket: anonymous access is for this machine', { timeout: DEADLINE_MS }
 
     for (const listener of [...ENGINES, 'secure']) {
       await context.test(`${listener}: local clients are admitted, but foreign pages and remote clients are not`, async () => {
-        await connect(listener, {});
-        await connect(listener, { origin: 'http://localhost:3000', 'x-forwarded-for': '127.0.0.1' });
-        for (const headers of [FOREIGN, REMOTE]) await assert.rejects(connect(listener, headers), /Not authorized/);
+        await connect(listener, LOCAL);
+        await connect(listener, { origin: 'http://localhost:3000', ...LOCAL });
+        for (const headers of [{ ...FOREIGN, ...LOCAL }, REMOTE, {}]) await assert.rejects(connect(listener, headers), /Not authorized/);
       });
 
       await context.test(`${listener}: a foreign page cannot publish by leaving before its CONNECT is read`, async () => {
-        const watcher = await connect(listener, {});
+        const watcher = await connect(listener, LOCAL);
         await watcher.subscribeAsync('door');
         const first = nextMessage(watcher);
         await publishAndLeave(urlOf(listener), FOREIGN.origin);
@@ -74,9 +75,8 @@ test('WebSocket: anonymous access is for this machine', { timeout: DEADLINE_MS }
       const signs = [{ 'x-real-ip': '203.0.113.7' }, { forwarded: 'for=203.0.113.7' }, { 'x-forwarded-proto': 'https' }, { via: '1.1 a' }];
       for (const listener of [...ENGINES, 'secure', 'listed'])
         for (const headers of [REMOTE, ...signs]) await assert.rejects(connect(listener, headers), /Not authorized/);
-      const claimsLocal = { 'x-forwarded-for': '127.0.0.1' };
-      await assert.rejects(connect('listed', claimsLocal), /Not authorized/);
-      for (const headers of signs.slice(0, 2)) await assert.rejects(connect('auto', { ...claimsLocal, ...headers }), /Not authorized/);
+      await assert.rejects(connect('listed', LOCAL), /Not authorized/);
+      for (const headers of signs.slice(0, 2)) await assert.rejects(connect('auto', { ...LOCAL, ...headers }), /Not authorized/);
     });
 
     await context.test('a listed page may be anonymous', async () => {
@@ -84,9 +84,9 @@ test('WebSocket: anonymous access is for this machine', { timeout: DEADLINE_MS }
     });
 
     await context.test('a name that nobody checks is not a login', async () => {
-      for (const listener of ['auto', 'any-name']) {
-        await connect(listener, {}, ALICE);
-        await assert.rejects(connect(listener, FOREIGN, ALICE), /Not authorized/);
+      for (const [listener, headers] of Object.entries({ auto: LOCAL, 'any-name': {} })) {
+        await connect(listener, headers, ALICE);
+        await assert.rejects(connect(listener, { ...FOREIGN, ...headers }, ALICE), /Not authorized/);
       }
     });
 

@@ -117,3 +117,19 @@ test('X-Forwarded-For: it is ignored without behind_proxy, and from other peers'
   assert.equal(answer(head).peer?.address, '127.0.0.1');
   assert.equal(answer(head, PROXIED, '192.0.2.1').peer?.address, '192.0.2.1');
 });
+
+test('behind_proxy: a trusted proxy that names no client has no local one', () => {
+  assert.equal(answer(HEAD, PROXIED).peer?.isRemoteBehindProxy, true);
+  assert.equal(answer(HEAD).peer?.isRemoteBehindProxy, undefined);
+});
+
+test("origins: only a trusted page, or a library that names the broker, may use a client's certificate", () => {
+  const statusOf = (origin: string, origins: string[] = []): string => {
+    const rules = upgradeRulesOf(LISTENER_SCHEMAS.ws.parse({ origins }), () => {});
+    const head = `${HEAD}Host: broker.example:8084\r\nOrigin: ${origin}\r\n\r\n`;
+    return answerUpgrade(head, rules, { ...NOBODY, address: '192.0.2.1', certificate: {} as never }).response.split(' ')[1];
+  };
+  assert.equal(statusOf('https://app.example'), '403');
+  assert.equal(statusOf('https://app.example', ['https://app.example']), '101');
+  assert.equal(statusOf('https://broker.example:8084'), '101');
+});
