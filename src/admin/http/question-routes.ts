@@ -3,8 +3,8 @@ import { parseBoundedJson } from '../../base/bounded-json.js';
 import type { AnyQuestion, HttpPlace } from '../questions/question.js';
 
 /*
-  From a request to what is asked: fields in the path, then those of the query (GET and DELETE) or of the body. What comes in path and query is text;
-  the form of the question says what it is meant to be.
+  From a request to what is asked: fields in the path, then those of the body (POST and PUT), then those of the query. What comes in path and
+  query is text; the form of the question says what it is meant to be.
 */
 
 export const API_PREFIX = '/api/v1';
@@ -78,7 +78,9 @@ export function askOf(
 ): object {
   const given = hasBody && typeof body === 'object' && body !== null ? body : {};
   const names = Object.entries(params).map(([name, text]) => [name, text === NAME_IN_QUERY ? (query[name] ?? text) : text]);
-  const texts = { ...(hasBody ? {} : query), ...Object.fromEntries(names) };
+  // Ignoring `?tenant=` beside a body would change the default tenant instead.
+  const queried = Object.entries(query).filter(([name]) => !hasBody || (Object.hasOwn(fields, name) && !Object.hasOwn(given, name)));
+  const texts = Object.fromEntries([...queried, ...names]);
   return { ...given, ...Object.fromEntries(Object.entries(texts).map(([name, value]) => [name, typed(value, fields[name])])) };
 }
 

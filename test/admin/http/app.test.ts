@@ -61,11 +61,11 @@ test('http: fields come from path, query and body in the form that the question 
   assert.deepEqual(retained.json(), { question: 'mqtt-retained-show', ask: { topic: 'a/b c/é', tenant: 'acme' } });
   const put = await app.inject({
     method: 'PUT',
-    url: '/api/v1/mqtt/users/alice?name=mallory',
+    url: '/api/v1/mqtt/users/alice?name=mallory&tenant=acme&password=y&unknown=1',
     headers: BEARER,
     payload: { password: 'x' },
   });
-  assert.deepEqual(put.json(), { question: 'mqtt-user-put', ask: { password: 'x', name: 'alice' } });
+  assert.deepEqual(put.json(), { question: 'mqtt-user-put', ask: { password: 'x', name: 'alice', tenant: 'acme' } });
   const gone = await app.inject({ method: 'DELETE', url: '/api/v1/mqtt/bans/address/10.0.0.0%2F8?expected=3', headers: BEARER });
   assert.deepEqual(gone.json(), { question: 'mqtt-ban-delete', ask: { expected: 3, kind: 'address', value: '10.0.0.0/8' } });
 });
@@ -151,6 +151,12 @@ test('http: metrics are for programs of this machine, or those with the token, a
   assert.deepEqual([await status(loopback, '10.0.0.9'), await status(loopback, '10.0.0.9', BEARER)], [401, 200]);
   assert.equal(await status(anybody, '10.0.0.9'), 200);
   assert.deepEqual([await status(nobody, '127.0.0.1'), await status(nobody, '127.0.0.1', BEARER)], [401, 200]);
+});
+
+test('http: a page whose name points at this machine does not get the metrics', async () => {
+  const app = await open(new StubAccess());
+  const statusFor = async (host: string): Promise<number> => (await app.inject({ url: '/metrics', headers: { host } })).statusCode;
+  assert.deepEqual([await statusFor('127.0.0.1:58080'), await statusFor('rebound.example:58080')], [200, 401]);
 });
 
 test('http: metrics fold shards, and what transports passed over was not sent', async () => {
