@@ -26,8 +26,8 @@ export interface EmptyProps {
 }
 
 export function Empty({ title, about, examples = [], topic, command, children }: EmptyProps): JSX.Element {
-  const { value } = useAnswer(examples.length === 0 ? null : 'overview', {});
-  const addresses = (value?.addresses ?? []).map((address) => ({ ...address, host: address.host || location.hostname }));
+  const { value } = useAnswer(examples.length === 0 ? null : 'address-list', {});
+  const addresses = (value?.items ?? []).map((address) => ({ ...address, host: address.host || location.hostname }));
   return (
     <div class="empty-state">
       <strong>{title}</strong>

@@ -3,7 +3,6 @@ import type { OverviewPage } from '../../src/admin/questions/overview.js';
 import { Icon } from '../parts/icon.js';
 import type { Tone } from '../parts/page.js';
 import { t } from '../texts/texts.js';
-import { isOfAll } from './operator.js';
 import { linkTo } from './route.js';
 
 export interface HealthProps {
@@ -17,7 +16,7 @@ export interface HealthProps {
 export function Health({ overview, isStale }: HealthProps): JSX.Element {
   const [tone, text, page] = healthOf(overview, isStale);
   return (
-    <a class={`badge health ${tone}`} href={linkTo([isOfAll() ? page : 'overview'])} aria-label={t.health.label(text)}>
+    <a class={`badge health ${tone}`} href={linkTo([page])} aria-label={t.health.label(text)}>
       <Icon name={tone === 'good' ? 'check' : 'alarm'} />
       {text}
     </a>

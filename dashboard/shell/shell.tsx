@@ -52,7 +52,7 @@ function AwayNotice(): JSX.Element {
 function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly onSignOut: () => void }): JSX.Element {
   const { path, query } = useRoute();
   const [isOpen, setIsOpen] = useState(false);
-  const overview = useAnswer('overview', {}, { everyMs: HEALTH_MS });
+  const overview = useAnswer(isOfAll() ? 'overview' : null, {}, { everyMs: HEALTH_MS });
   const address = JSON.stringify(path);
   useEffect(() => setIsOpen(false), [address]);
   const [name = '', ...rest] = path;
@@ -79,7 +79,7 @@ function Inside({ operator, onSignOut }: { readonly operator: Operator; readonly
         </a>
         <Search />
         {(isOfAll() || operator.grants !== undefined) && <TenantSelector />}
-        <Health overview={overview.value} isStale={overview.problem !== null} />
+        {isOfAll() && <Health overview={overview.value} isStale={overview.problem !== null} />}
         <Account operator={operator} onSignOut={onSignOut} />
       </header>
       <main id="main" tabIndex={-1}>

@@ -12,11 +12,11 @@ import { NOT_SHOWN } from '../../src/telemetry/audit/not-shown.js';
 /** The released operations by role, tenant scope and auditing. The fields that the audit log masks are in parentheses. */
 const RELEASED = {
   'viewer any': `
-    overview rates sink-type-list source-type-list`,
+    address-list sink-type-list source-type-list`,
   'viewer none': `
     alarm-list amqp-permission-list amqp-topic-permission-list amqp-user-list amqp-vhost-list audit-list auth-source-list bridge-list
     cluster-lanes cluster-lost-lanes cluster-show
-    mqtt-slow-list mqtt-trace-list mqtt-trace-read node-show secret-status setting-list storage-show
+    mqtt-slow-list mqtt-trace-list mqtt-trace-read node-show overview rates secret-status setting-list storage-show
     storage-status`,
   'viewer own': `
     acl-delete-test acl-put-test amqp-binding-list amqp-channel-list amqp-connection-list amqp-consumer-list amqp-exchange-list

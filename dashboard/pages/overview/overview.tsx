@@ -8,7 +8,7 @@ import { linkToCause } from '../../parts/causes.js';
 import { Field, Form, textOf } from '../../parts/form.js';
 import { ChartGrid, Charts, usePeriod } from '../../parts/history.js';
 import { ProblemNotice } from '../../parts/notice.js';
-import { count, duration, moment, rate, sizeRate } from '../../parts/numbers.js';
+import { count, duration, moment, rate, size, sizeRate } from '../../parts/numbers.js';
 import { Box, Page, Silent } from '../../parts/page.js';
 import { type Stat, Stats } from '../../parts/stats.js';
 import { isOfAll, ownTenant } from '../../shell/operator.js';
@@ -31,8 +31,43 @@ const STEP_SECONDS = 5;
 const ALARMS_SHOWN = 3;
 const CONSUMERS_SHOWN = 5;
 
-/** The state of the node, with a link from each problem to its cause. */
 export function OverviewPage(): JSX.Element {
+  return isOfAll() ? <NodeOverview /> : <TenantOverview />;
+}
+
+/** The figures of the node include other tenants, so an operator of one tenant gets that tenant's own. */
+function TenantOverview(): JSX.Element {
+  const tenant = useTenant();
+  const { value, problem } = useAnswer('tenant-usage-list', { tenant }, { everyMs: CHARTS_MS });
+  const consumers = useAnswer('consumer-list', { tenant, sort: 'lag', limit: CONSUMERS_SHOWN }, { everyMs: CHARTS_MS });
+  const usage = value?.items.at(0)?.usage;
+  const stats: Stat[] = [
+    {
+      label: t.overview.messagesIn,
+      value: rate(usage?.messagesPerSecond),
+      about: sizeRate(usage?.bytesPerSecond),
+      link: linkToCause('busiest'),
+    },
+    { label: t.overview.connections, value: count(usage?.connections), link: linkToCause('clients') },
+    lagStat(consumers.value),
+    { label: t.overview.stored, value: size(usage?.storageBytes) },
+  ];
+  return (
+    <Page title={t.overview.title}>
+      <ProblemNotice problem={problem} />
+      <Silent of={value} />
+      <Stats stats={stats} />
+      <div class="boxes pairs">
+        <BusiestClients />
+        <LaggingConsumers consumers={consumers} />
+        <WhyNot />
+      </div>
+    </Page>
+  );
+}
+
+/** The state of the node, with a link from each problem to its cause. */
+function NodeOverview(): JSX.Element {
   const tenant = useTenant();
   const [seconds, setSeconds] = usePeriod();
   const { value: now, problem } = useAnswer('overview', {}, { everyMs: NOW_MS });
@@ -44,7 +79,7 @@ export function OverviewPage(): JSX.Element {
     <Page title={t.overview.title} about={tenant === '' ? about : `${about ?? ''}. ${t.overview.wholeNode}`}>
       <ProblemNotice problem={problem ?? history.problem} />
       <Silent of={now} />
-      {isOfAll() && <ActiveAlarms />}
+      <ActiveAlarms />
       <Stats stats={statsOf(now, consumers.value)} />
       <Charts charts={trafficCharts(protocols, history.value)} answer={history.value} period={seconds} onPeriod={setSeconds} />
       <div class="boxes pairs">

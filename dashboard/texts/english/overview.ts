@@ -14,6 +14,7 @@ export const OVERVIEW = {
     bytesIn: 'Bytes in',
     bytesOut: 'Bytes out',
     connections: 'Connections',
+    stored: 'Stored',
     lag: 'Consumer lag',
     lagAbout: 'unread messages',
     drops: 'Drops',

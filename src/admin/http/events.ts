@@ -22,9 +22,14 @@ const HEADERS = {
 
 const NEEDS: Need = { role: 'viewer', tenantScope: 'own' };
 
-/** Who may see what. The numbers of the node tell nothing of a single tenant. */
+/** Who may see what. The event `numbers` reaches everybody, because it also shows that the stream is alive. */
 export function maySee({ tenant }: Caller, event: NodeEvent): boolean {
   return tenant === null || event.tenant === tenant || event.name === 'numbers';
+}
+
+/** The node's numbers include other tenants. */
+function shownTo({ tenant }: Caller, event: NodeEvent): NodeEvent {
+  return tenant !== null && event.name === 'numbers' ? { ...event, data: '{}' } : event;
 }
 
 export interface EventRouteOptions {
@@ -91,7 +96,7 @@ export function addEvents(app: FastifyInstance<Server>, { events, callers, log }
     reply.headers(HEADERS);
     for (const [name, value] of Object.entries(reply.getHeaders())) if (value !== undefined) reply.raw.setHeader(name, value);
     stream.begin(ask.after === '' ? listening.id : null);
-    listening.begin({ isMeant: (event) => maySee(opened.caller, event), onEvent: (event) => stream.take(event) });
+    listening.begin({ isMeant: (event) => maySee(opened.caller, event), onEvent: (event) => stream.take(shownTo(opened.caller, event)) });
     timer ??= setInterval(tick, TICK_MS).unref();
   });
 

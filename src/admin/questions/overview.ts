@@ -84,9 +84,21 @@ export const OVERVIEW = defineQuestion({
   }),
   http: { method: 'GET', path: '/overview' },
   role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
+});
+
+export const ADDRESS_LIST = defineQuestion({
+  name: 'address-list',
+  summary: 'Lists where the clients of each protocol connect',
+  asks: z.strictObject({}),
+  answers: openObject({ items: z.array(clientAddress) }),
+  http: { method: 'GET', path: '/addresses' },
+  role: 'viewer',
   tenantScope: 'any',
   isAudited: false,
 });
+
 export type ProtocolTraffic = Omit<OverviewPage['protocols'][number], 'connections'>;
 export type OverviewAnswer = Pick<OverviewPage, 'node' | 'nowMs' | 'totals' | 'rates' | 'disk' | 'alarms' | 'shards' | 'silent'>;
 /** In a cluster, totals, rates, protocols, drops and alarms cover all nodes. The other fields describe the node that was asked. */

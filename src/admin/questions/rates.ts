@@ -37,7 +37,7 @@ export const RATES = defineQuestion({
   }),
   http: { method: 'GET', path: '/rates' },
   role: 'viewer',
-  tenantScope: 'any',
+  tenantScope: 'none',
   isAudited: false,
 });
 /** Besides `RATE_SERIES` it has the traffic of each protocol, such as `kafka.messagesIn`. */

@@ -118,7 +118,7 @@ test('roles: an operator of one tenant asks for that one alone, and is refused w
   };
   for (const { method, url, name, hasTenant } of operations) {
     const [status, wasAsked] = await ask({ method, url, headers: { cookie, ...OURS } });
-    if (!hasTenant) assert.equal(wasAsked, ['overview', 'rates', 'sink-type-list', 'source-type-list'].includes(name), name);
+    if (!hasTenant) assert.equal(wasAsked, ['address-list', 'sink-type-list', 'source-type-list'].includes(name), name);
     assert.ok(!wasAsked || !hasTenant || asked.get(name) === 'acme', `${name} was asked for ${asked.get(name)}`);
     assert.equal(status, wasAsked ? 200 : 403, name);
     const other = method === 'GET' || method === 'DELETE' ? { url: `${url}?tenant=other` } : { url, payload: { tenant: 'other' } };

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { HISTORY_KINDS, HISTORY_READ, type HistoryAsk, type HistoryKind, type SeriesAnswer } from '../../../../admin/questions/history.js';
 import type { NodeListener } from '../../../../admin/questions/node.js';
-import { type ClientAddress, OVERVIEW, type OverviewPage } from '../../../../admin/questions/overview.js';
+import { ADDRESS_LIST, type ClientAddress, OVERVIEW, type OverviewPage } from '../../../../admin/questions/overview.js';
 import type { AskOf, Question } from '../../../../admin/questions/question.js';
 import { RATES, type RatesAnswer } from '../../../../admin/questions/rates.js';
 import { BrokerError } from '../../../../base/errors.js';
@@ -137,6 +137,7 @@ async function copiesOf({ watch }: AskedNode, { seconds, step }: RatesAsk): Prom
 
 export const OVERVIEW_ANSWERS: readonly Answerer[] = [
   answerer(OVERVIEW, showOverview),
+  answerer(ADDRESS_LIST, async (node) => ({ items: (await ownOverview(node)).addresses })),
   answerer(RATES, readRates),
   answerer(HISTORY_READ, readHistory),
 ];
