@@ -4,7 +4,7 @@ import { BrokerError, systemCodeOf } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
 
 /** The data folders and logs, which older versions left open to other accounts. */
-const PRIVATE_ENTRY = /^(?:metadata|journal|journal\.set-aside-\d+|server\.log(?:\.1)?)$/;
+const PRIVATE_ENTRY = /^(?:metadata|secrets|journal|journal\.set-aside-\d+|server\.log(?:\.1)?)$/;
 const GROUP = 0o070;
 const OTHERS = 0o007;
 

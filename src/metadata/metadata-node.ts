@@ -234,6 +234,16 @@ export class MetadataNode {
   }
 
   propose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void): void {
+    const command = this.encryption.keyCommandFor(envelopes);
+    if (command === null) this.#encryptAndPropose(envelopes, deadlineMs, done);
+    else
+      this.requests.propose([{ command, requestId: null }], deadlineMs, ({ kind }) => {
+        if (this.encryption.keyCommandFor(envelopes) === null) this.#encryptAndPropose(envelopes, deadlineMs, done);
+        else done({ kind: kind === 'busy' ? 'busy' : 'no-leader' });
+      });
+  }
+
+  #encryptAndPropose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void): void {
     const nowMs = this.#options.clock.nowMs();
     const encrypted = this.encryption.encrypt(envelopes.map((envelope) => withoutEndedPassword(envelope, nowMs)));
     if (typeof encrypted === 'string') done({ kind: 'invalid', why: encrypted });

@@ -256,6 +256,15 @@ test('generated key: of several proposals one wins, and all nodes encrypt the ol
   }
 });
 
+test('generated key: it is due before the first secret, unless the settings have a key or older nodes remain', () => {
+  const secrets = [{ command: putSecret('planted'), requestId: null }];
+  const cluster = new Cluster([[], []], '0.12.0');
+  assert.equal(cluster.nodes[0].keyCommandFor([]), null);
+  cluster.apply([cluster.nodes[0].keyCommandFor(secrets) ?? assert.fail('no key is due')]);
+  for (const { nodes } of [cluster, new Cluster([['k'.repeat(32)]], '0.12.0'), new Cluster([[], []], '0.11.0')])
+    assert.equal(nodes[0].keyCommandFor(secrets), null);
+});
+
 test('generated key: a cluster with older nodes has none, because they could not read it and would copy it into backups', () => {
   const cluster = new Cluster([[], []], '0.11.0');
   cluster.settle();

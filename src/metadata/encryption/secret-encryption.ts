@@ -82,6 +82,12 @@ export class SecretEncryption {
     if (delta.type === 'reset' || delta.changes.some(({ kind }) => kind === 'secret' || kind === 'user')) this.#inventory = null;
   }
 
+  /** The command that must be applied first, because these have secrets and the cluster has yet to generate its key. */
+  keyCommandFor(envelopes: readonly CommandEnvelope[]): Command | null {
+    const isDue = envelopes.some(({ command }) => hasSecrets(command)) && this.#writeKeyId() === null && this.#needsGeneratedKey();
+    return isDue ? putGeneratedKey(this.#fileKeys.at(0)) : null;
+  }
+
   /** @returns the commands as they may be stored, or the reason for refusing all of them. */
   encrypt(envelopes: readonly CommandEnvelope[]): readonly CommandEnvelope[] | string {
     const holders = envelopes.flatMap(({ command }) => (hasSecrets(command) ? [command.value] : []));
