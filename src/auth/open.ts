@@ -18,6 +18,7 @@ export function openAuthenticator(): Authenticator {
     whyUnwelcome: () => null,
     hasTenant: () => false,
     hasUser: () => false,
+    hasHadCredentials: () => false,
     methodsOf: () => [],
     beginExchange: () => ({
       step: (_data, done) => done({ kind: 'refused', why: 'bad-method', sentence: 'no enhanced authentication method is configured' }),

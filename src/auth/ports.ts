@@ -72,6 +72,8 @@ export interface ConnectFacts extends Origin {
   readonly userName: string | null;
   /** Null: none was given. */
   readonly password: Uint8Array | null;
+  /** The name of a client that has signed its request. Then `password` is the stored one if the signature is right, and otherwise null. */
+  readonly prover?: string;
   /** The login is small, and its client might not try again after a refusal. So it may be held for up to `auth.mqtt_wait_max`. */
   readonly mayBeHeld?: boolean;
 }
@@ -160,8 +162,6 @@ export interface RefusedVerdict {
   readonly sentence: string;
   /** The sentence tells nothing about an account, whatever the kind of the refusal. */
   readonly isPublic?: true;
-  /** The attempt is delayed because of earlier wrong passwords. */
-  readonly isBackOff?: true;
 }
 
 /** Whether the client was admitted without a checked credential. */
@@ -180,8 +180,8 @@ export function sentenceForClient({ why, sentence, isPublic }: Omit<RefusedVerdi
 }
 
 /** Whether the refusal says nothing about the credentials, so that the client should try them again. */
-export function isTemporary({ why, isBackOff }: Pick<RefusedVerdict, 'why' | 'isBackOff'>): boolean {
-  return why === 'unavailable' || (why === 'busy' && isBackOff !== true);
+export function isTemporary({ why }: Pick<RefusedVerdict, 'why'>): boolean {
+  return why === 'unavailable' || why === 'busy';
 }
 
 export type Verdict = { readonly kind: 'admitted'; readonly identity: Identity } | RefusedVerdict;
@@ -213,6 +213,8 @@ export interface Authenticator {
   hasTenant(tenant: string): boolean;
   /** Whether the catalogue has this user. Other sources are not asked. */
   hasUser(tenant: string, name: string): boolean;
+  /** Whether the broker has, or has had, a user or an authentication source. */
+  hasHadCredentials(): boolean;
   /** Methods of enhanced authentication that the listener offers. */
   methodsOf(listener: string): readonly string[];
   beginExchange(method: string, facts: ConnectFacts): AuthExchange;

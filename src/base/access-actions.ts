@@ -78,11 +78,20 @@ interface RuleShape {
   readonly permission: 'allow' | 'deny';
   readonly principal: { readonly kind: string };
   readonly actions: readonly AccessAction[];
+  readonly filter: string;
 }
 
-/** A closing rule stands where a Kafka ACL was deleted. It keeps what the ACL named closed, and overrides no rule that allows. */
-export function isClosingRule({ order, permission, principal, actions }: RuleShape): boolean {
-  return order === ORDER_CLOSING && permission === 'deny' && principal.kind === 'any' && thingOf(actions) !== 'topic';
+/** A closing rule stands where another rule was deleted. It keeps what that rule named closed, and overrides no rule that allows. */
+export function isClosingRule({ order, permission, principal, actions, filter }: RuleShape): boolean {
+  return order === ORDER_CLOSING && permission === 'deny' && principal.kind === 'any' && (thingOf(actions) !== 'topic' || filter === '#');
+}
+
+/** The names of the rules that `--allow-rest` adds begin so. They keep things as they were, so they do not overrule an owner. */
+export const REST_RULE = 'the-rest';
+
+/** Such as `the-rest-of-groups`, or `the-rest-2` if the name was taken. */
+export function isRestRule(name: string): boolean {
+  return /^the-rest(?:-of-[a-z]+)?(?:-\d+)?$/.test(name);
 }
 
 export type PersonalKind = 'user' | 'client';

@@ -148,10 +148,14 @@ const RULES = {
   'wide-streams': { level: 13 },
   /** The leader of a partition tells the coordinators of consumer groups which records a size limit has deleted. */
   'size-limit-drops': { level: 13 },
-  /** The catalogue has an encryption key for the brokers whose settings have none. */
-  'generated-key': { level: 13 },
   /** Stored state has the number of its tenant, and the catalogue remembers the first tenant of each name. */
   'tenant-numbers': { level: 13 },
+  /** The catalogue has the command that leaves a closing rule behind the last rule of a kind. */
+  'closing-rules': { level: 13 },
+  /** Homes store which user owns a consumer group or a transactional id. */
+  'name-owners': { level: 13 },
+  /** The catalogue has an encryption key for the brokers whose settings have none. */
+  'generated-key': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

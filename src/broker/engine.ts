@@ -477,6 +477,7 @@ function topicsPortOf(context: ShardContext): TopicsPort {
     gate: context.gate,
     intake: intakeOn(context),
     hasTenant: (name) => context.tenants.facts.has(name),
+    tenants: context.tenants,
     knowsSubscribers: () => context.broker.knowsLiveInterest,
     appendBatch: (log, request) => appendMadeBatch(context, log.holderOf(request.target.stream), request),
     setFeed: (feed) => {

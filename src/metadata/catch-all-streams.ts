@@ -25,11 +25,3 @@ export function firstTenantCommand(reader: CatalogueReader, tenant: string): Com
   if (stream === null || firstTenantNumber(reader, tenant) !== null || !hasFeature(reader, 'tenant-numbers')) return null;
   return { kind: 'put-setting', value: { ...firstTenantKey(tenant), value: String(stream.id) }, expected: 0 };
 }
-
-/** Returns the same commands, with the catch-all stream of each new tenant directly after the command that creates the tenant. */
-export function withTenantStreams(reader: CatalogueReader, commands: readonly Command[]): readonly Command[] {
-  return commands.flatMap((command) => {
-    const stream = command.kind === 'put-tenant' ? catchAllCommand(reader, command.value.name) : null;
-    return stream === null ? [command] : [command, stream];
-  });
-}

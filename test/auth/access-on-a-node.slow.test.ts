@@ -58,8 +58,8 @@ for (const transport of TRANSPORTS)
     }, `runtime.transport=${transport}`);
   });
 
-test('access: a session that was opened without a name ends for a user with its client id, and then nobody without the name gets it', async (context) => {
-  await withNode(keepingAnonymous(settingsFor(TRANSPORTS[0], 3)), async (node, log) => {
+test('access: a session that was opened without a name goes to a user with its client id, and then nobody without the name gets it', async (context) => {
+  await withNode(keepingAnonymous(settingsFor(TRANSPORTS[0], 3)), async (node) => {
     const operator = new Operator(node);
     const url = plainUrl(node);
     const connect = (secret: string | null): Promise<MqttClient> =>
@@ -74,15 +74,11 @@ test('access: a session that was opened without a name ends for a user with its 
     await again.endAsync();
     await operator.ask(USER_PUT, { name: 'ann', password: 'her secret', tenant: 'default' });
     const client = await connect('her secret');
-    await eventually('the end of the session is logged', () => log.records.some(({ event }) => event === 'session.unowned-ended'));
     context.after(() => client.endAsync(true));
     const heard: string[] = [];
     client.on('message', (topic) => heard.push(topic));
     await client.publishAsync('a', 'x', { qos: 1 });
-    await client.subscribeAsync('end', { qos: 1 });
-    await client.publishAsync('end', 'x', { qos: 1 });
-    await eventually('what follows has come', () => heard.includes('end'));
-    assert.deepEqual(heard, ['end'], 'nothing of the earlier session is hers');
+    await eventually('the subscription of the session is hers', () => heard.includes('a'));
     const outcome = await connect(null).then(
       () => 0,
       (error: { code?: number }) => error.code ?? -1,

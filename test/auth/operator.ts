@@ -31,8 +31,11 @@ export class Operator {
     return this.write(name, filter, { permission: 'deny', ...fields });
   }
 
+  /** Also deletes the closing rule that a last rule leaves. */
   async erase(name: string, tenant = 'default'): Promise<void> {
-    await this.ask(ACL_RULES.delete, { tenant, name });
+    const { text } = await this.ask(ACL_RULES.delete, { tenant, name });
+    const closing = /delete the rule "(closed-.*)"/.exec(text)?.[1];
+    if (closing !== undefined) await this.ask(ACL_RULES.delete, { tenant, name: closing });
   }
 
   async ban(kind: Ban['kind'], value: string, fields: Partial<Ban> = {}): Promise<void> {

@@ -15,7 +15,8 @@ export async function emptyCatalogue(node: RunningNode): Promise<void> {
     if (name !== DEFAULT) await ask(TENANT_CLEAR, { name });
     else if (Object.values(quotas).some((quota) => quota > 0)) await ask(TENANTS.put, { name });
   }
-  for (const { list, delete: erase } of [ACL_RULES, TOPIC_REWRITES, AUTO_SUBSCRIPTIONS])
+  // The first pass over the access rules leaves closing rules.
+  for (const { list, delete: erase } of [ACL_RULES, ACL_RULES, TOPIC_REWRITES, AUTO_SUBSCRIPTIONS])
     for (const { tenant, name } of (await ask<object, { readonly items: readonly { tenant: string; name: string }[] }>(list, all)).items)
       await ask(erase, { tenant, name });
   for (const { tenant, kind, value } of (await ask(BANS.list, all)).items) await ask(BANS.delete, { tenant, kind, value });

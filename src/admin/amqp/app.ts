@@ -1,11 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import type { RequestListener } from 'node:http';
-import { hostname } from 'node:os';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { JsonTooLarge, parseBoundedJson, parseJsonLists } from '../../base/bounded-json.js';
 import { textOf } from '../../base/file-text.js';
 import type { Logger } from '../../base/logger.js';
-import { isLocalRequest } from '../http/local-request.js';
+import { hasLocalName, isLocalRequest } from '../http/local-request.js';
 import { NO_SCHEMA_COMPILERS } from '../http/no-schema-compilers.js';
 import { problemOf } from '../http/problem.js';
 import { isCrossOrigin } from '../http/same-origin.js';
@@ -20,7 +19,7 @@ import type { ManagedNode } from './managed-node.js';
 import { nodeRoutes } from './node-routes.js';
 import { policyRoutes } from './policy-routes.js';
 import { queueRoutes } from './queue-routes.js';
-import { admit, isLocalName } from './rights.js';
+import { admit } from './rights.js';
 import {
   type Ask,
   badRequest,
@@ -141,8 +140,7 @@ async function logIn({ headers, method, ip, raw }: FastifyRequest, access: Manag
   const isLocal = isLocalRequest(raw);
   const user = headers.authorization === undefined ? null : await access.authenticate(headers.authorization, ip, isLocal);
   if (user === null) throw new ManagementError(401, 'not_authorized', 'Not_Authorized');
-  if (user.name === 'guest' && isLocal && !isLocalName(headers.host, [hostname()]))
-    throw notAuthorized('User guest can only log in via localhost');
+  if (user.name === 'guest' && isLocal && !hasLocalName(raw)) throw notAuthorized('User guest can only log in via localhost');
   return user;
 }
 

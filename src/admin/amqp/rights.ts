@@ -1,4 +1,3 @@
-import { isIP } from 'node:net';
 import { GUEST } from '../../auth/ports.js';
 import { type ManagementRoute, type ManagementUser, notAuthorized, notFound, type Tag, type VhostName } from './route.js';
 
@@ -43,16 +42,4 @@ export function admit(
   const vhost = visible.find(({ name }) => name === named);
   if (vhost !== undefined) return [vhost];
   throw all.some(({ name }) => name === named) ? notAuthorized('User not authorised to access virtual host') : notFound();
-}
-
-/**
- * Whether the header `Host` is one that no stranger can point at this machine. A web page whose own name resolves to 127.0.0.1 could
- * otherwise log in as guest, whose password is well known.
- */
-export function isLocalName(host: string | undefined, own: readonly string[]): boolean {
-  const name = (host ?? 'localhost')
-    .toLowerCase()
-    .replace(/:\d+$/, '')
-    .replace(/^\[(.*)\]$/, '$1');
-  return isIP(name) !== 0 || name === 'localhost' || name.endsWith('.localhost') || own.some((known) => known.toLowerCase() === name);
 }

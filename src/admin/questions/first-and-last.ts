@@ -1,10 +1,10 @@
-import { type AccessThing, actionsOn, thingOf } from '../../base/access-actions.js';
+import { type AccessThing, actionsOn, REST_RULE, thingOf } from '../../base/access-actions.js';
 import type { AclRule } from './mqtt-access.js';
 import type { RestRule } from './rule-tests.js';
 
 /*
-  Some changes turn the whole of a tenant around, and nobody sees it coming: its first rule forbids what no rule allows, its first user makes
-  clients log in, and with its last rule everything is open again. What people are told, before and after.
+  Some changes turn the whole of a tenant around, and nobody sees it coming: its first rule forbids what no rule allows, and its first user
+  makes clients log in. What people are told, before and after.
 */
 
 /** A new rule that allows everybody everything locks nobody out. */
@@ -20,7 +20,7 @@ const ORDER_OF_REST = 1_000_000;
 export function ruleForTheRest(tenant: string): RestRule {
   return {
     tenant,
-    name: 'the-rest',
+    name: REST_RULE,
     order: ORDER_OF_REST,
     permission: 'allow',
     principal: { kind: 'any', value: '' },
@@ -62,11 +62,12 @@ function closedKindText(rule: AclRule): string {
   );
 }
 
-export function lastRuleText(tenant: string, thing: AccessThing): string {
-  if (thing === 'queue' || thing === 'exchange')
-    return `That was the last rule of tenant "${tenant}" for ${NAMED[thing]}: they are open only while it has no rule for topics or streams`;
-  if (thing !== 'topic') return `That was the last rule of tenant "${tenant}" for ${NAMED[thing]}: all clients can use them again`;
-  return `That was the last rule of tenant "${tenant}": all clients can now publish and subscribe to everything`;
+/** @param closingRule the name of the rule that takes its place; null if a closing rule was deleted, or an older node prevents one. */
+export function lastRuleText(tenant: string, thing: AccessThing, closingRule: string | null): string {
+  const last = `That was the last rule of tenant "${tenant}" for ${thing === 'topic' ? 'topics' : NAMED[thing]}`;
+  if (closingRule !== null) return `${last}. They stay closed: to open them, add a rule that allows, or delete the rule "${closingRule}"`;
+  if (thing === 'queue' || thing === 'exchange') return `${last}: they are open only while it has no rule for topics or streams`;
+  return `${last}: all clients can use them again`;
 }
 
 const FIRST_USER_EFFECTS = {

@@ -55,7 +55,7 @@ const ANSWER = openObject({
   connected: z.int().describe('All connected clients of the tenant'),
   idle: z.int().describe('Connected clients that have not yet written or read anything, so the effect on them is unknown'),
   isFirst: z.boolean().describe('The rule would be the first for its kind of resource, so all that no rule allows would be denied'),
-  isLast: z.boolean().describe('No rule about its kind of resource would be left, so that kind would be open again'),
+  isLast: z.boolean().describe('It is the last rule about its kind of resource. Unless it is a closing rule, one takes its place'),
   rest: openObject({
     ...impact,
     rule: restRule,

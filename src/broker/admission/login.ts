@@ -26,6 +26,7 @@ type Done = (outcome: LoginOutcome) => void;
 
 type Refused = Omit<RefusedVerdict, 'kind'>;
 
+const PROVER_LENGTH_MAX = 256;
 const NO_BYTES = new Uint8Array(0);
 const NO_CREDENTIALS: Credentials = { userName: null, password: null };
 const UNCHECKED: Refused = { why: 'bad-credentials', sentence: 'no authentication source knows this client' };
@@ -87,10 +88,18 @@ export class ConnectionLogin implements Login {
     this.#keptOrigin = this.#origin;
     return new ConnectionEntry(this.#context, this.#connection, {
       withPassword: (userName, password, done) => this.#check('', { userName, password }, done),
-      withProof: (userName, tenant, passwordOf, done) => {
+      withProof: ({ userName, tenant, clientId }, passwordOf, done) => {
         const facts = this.#factsOf('', { userName, password: null }, tenant);
         if ('refusal' in facts) done(facts);
-        else this.#authenticate({ ...facts, password: facts.userName === null ? null : passwordOf(facts.tenant, facts.userName) }, done);
+        else
+          this.#authenticate(
+            {
+              ...facts,
+              prover: clientId.slice(0, PROVER_LENGTH_MAX),
+              password: facts.userName === null ? null : passwordOf(facts.tenant, facts.userName),
+            },
+            done,
+          );
       },
       isBanned: (identity) => this.#isBanned(identity),
       noteRefusal: (userName, sentence) => void this.#refuse('', userName, { why: 'bad-credentials', sentence }),

@@ -54,12 +54,11 @@ export interface DeferredEntry {
   withPassword(userName: string | null, password: Uint8Array, done: (outcome: LoginOutcome) => void): void;
   /**
    * Logs in a client that proves its password without sending it. A name that no source checks is ignored, as with MQTT.
-   * @param tenant null if the client names none apart from its user name.
+   * @param client its tenant is null if it names none apart from its user name.
    * @param passwordOf returns the password of that user if the client's proof is good for it, and null otherwise.
    */
   withProof(
-    userName: string | null,
-    tenant: string | null,
+    client: { readonly userName: string | null; readonly tenant: string | null; readonly clientId: string },
     passwordOf: (tenant: string, user: string) => Uint8Array | null,
     done: (outcome: LoginOutcome) => void,
   ): void;

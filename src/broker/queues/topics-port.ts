@@ -8,6 +8,8 @@ export interface TopicsPort {
   readonly gate: Gate;
   readonly intake: Intake;
   hasTenant(name: string): boolean;
+  /** See topics/tenants/README.md. */
+  readonly tenants: { numberToStore(name: string): number; wasDeleted(name: string, stored?: number): boolean };
   /** False until a new shard has heard the subscriptions of the other shards. Records appended before that would miss their subscribers. */
   knowsSubscribers(): boolean;
   /** Appends a batch to the open entry of the log group, without checking quotas or schemas. The journal must be writable. */

@@ -69,6 +69,7 @@ import { DoneLines } from './shared/done-lines.js';
 import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
 import type { Share } from './shared/shares.js';
 import type { Partitions } from './streams/ports.js';
+import type { StreamResolver } from './streams/stream-resolver.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
 import type { PatientAnswer } from './waiting.js';
 
@@ -154,6 +155,7 @@ export class ShardContext implements ShardCore {
   readonly protocols: Map<string, Protocol> = new Map();
   /** Null: no protocol has any. */
   consumerGroups: ConsumerGroups | null = null;
+  readonly streams: Pick<StreamResolver, 'find'>;
   guestGroups: GuestGroups | null = null;
   /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
   openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
@@ -261,7 +263,11 @@ export class ShardContext implements ShardCore {
   /** From anywhere: what a shard that died had asked may still be answered to this one. */
   #ticketLast: number;
 
-  constructor(parts: BrokerParts, isKeptFrom: IsKeptFrom, openFeatures: (context: ShardContext) => ContextFeatures) {
+  constructor(
+    parts: BrokerParts & { readonly resolver: StreamResolver },
+    isKeptFrom: IsKeptFrom,
+    openFeatures: (context: ShardContext) => ContextFeatures,
+  ) {
     this.transport = parts.transport;
     this.commands = parts.transport.commands;
     this.largeDeliveries = new LargeDeliveries(parts.transport);
@@ -298,6 +304,7 @@ export class ShardContext implements ShardCore {
     this.slow = parts.slow === null ? null : new SlowSubscriptions(parts.slow);
     this.delayed = parts.delayed;
     this.storageUse = parts.storageUse;
+    this.streams = parts.resolver;
     this.resolveRetained = parts.retained.resolve;
     this.features = parts.features;
     this.memberChoice = new MemberChoice(isKeptFrom);

@@ -3,7 +3,7 @@ import { USER_ROLES_MAX } from '../../base/client-roles.js';
 import { storedLengthMax } from '../../base/encrypted-text.js';
 import { storedSecretKeyOf } from '../../base/secret-keys.js';
 import { faultOfAmqpUser, faultOfPermission, faultOfVhost } from './apply-amqp.js';
-import type { CommandOutcome, Expected, PlainKind, Refused } from './commands.js';
+import type { Command, CommandOutcome, Expected, PlainKind, Refused } from './commands.js';
 import { type Edit, faultOfExpected, refuse } from './edit.js';
 import {
   COMMENT_LENGTH_MAX,
@@ -101,6 +101,14 @@ export function putPlain<K extends PlainKind>(edit: Edit, kind: K, value: ValueB
   if (fault !== null) return fault;
   edit.put(kind, value);
   return edit.accept();
+}
+
+export function putClosingRule(edit: Edit, { value }: Command<'put-closing-rule'>): CommandOutcome {
+  const { tables } = edit;
+  if (tables.access.hasRuleAbout(value.tenant, thingOf(value.actions), '')) return edit.acceptUnchanged();
+  let { name } = value;
+  for (let number = 2; tables.get('acl-rule', { tenant: value.tenant, name }) !== null; number += 1) name = `${value.name}-${number}`;
+  return putPlain(edit, 'acl-rule', { ...value, name }, 0);
 }
 
 /** @param deleteDependents deletes the records that must not outlive this one. */

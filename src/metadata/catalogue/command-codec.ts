@@ -148,6 +148,11 @@ const COMMANDS: { readonly [K in CommandKind]: CommandForm<K> } = {
       word: text,
     }),
   },
+  'put-closing-rule': {
+    number: 65,
+    form: record({ kind: constant('put-closing-rule'), value: VALUES['acl-rule'] }),
+    isAudited: false, // It follows every deletion of a rule. The audit log has the record, if one is written.
+  },
   'put-user': { number: 32, form: record({ kind: constant('put-user'), value: VALUES.user, expected }) },
   'delete-user': { number: 33, form: record({ kind: constant('delete-user'), key: KEYS.user, expected }) },
   'put-acl-rule': { number: 34, form: record({ kind: constant('put-acl-rule'), value: VALUES['acl-rule'], expected }) },

@@ -91,6 +91,8 @@ interface SpecialCommands {
   readonly 'delete-tenant': Delete<'tenant'>;
   /** With everything in it: streams, users, rules, offsets, whatever has its name. */
   readonly 'clear-tenant': Delete<'tenant'>;
+  /** Writes the rule only if its tenant has no rule about that kind of resource. It needs feature level 13. */
+  readonly 'put-closing-rule': { readonly value: ValueByKind['acl-rule'] };
   /** Allocates the id. With `hasBlocks`, which needs feature level 9, the stream keeps its partitions in blocks (base/stream-ids.ts). */
   readonly 'create-stream': { readonly stream: StreamWish; readonly hasBlocks?: boolean | undefined };
   readonly 'change-stream': { readonly stream: StreamWish; readonly expected: Expected };

@@ -1,5 +1,6 @@
 import { describeError } from '../../base/errors.js';
 import { SIZE_LIMIT_DEFAULT } from '../../base/size-limit.js';
+import { creatorOf, withCreator } from '../../base/stream-creator.js';
 import type { ConfigChange, TopicChange, TopicFault } from '../../broker/topics/streams/ports.js';
 import { streamIdOf } from '../../broker/topics/streams/topic-id.js';
 import type { Command, CommandOutcome, RefusalCode } from '../../metadata/catalogue/commands.js';
@@ -31,6 +32,7 @@ interface Waiting {
   readonly change: TopicChange;
   readonly tenant: string;
   readonly by: string;
+  readonly creator: string | null;
   readonly done: (fault: TopicFault | null) => void;
 }
 
@@ -52,9 +54,11 @@ export class StreamChangeQueue {
     this.#audit = audit;
   }
 
-  add({ tenant, by, changes }: StreamChange, done: (faults: StreamFault) => void): void {
+  add({ tenant, by, creator, changes }: StreamChange, done: (faults: StreamFault) => void): void {
     const faults = changes.map((change) => {
-      return new Promise<TopicFault | null>((resolve) => this.#waiting.push({ change, tenant, by, done: resolve }));
+      return new Promise<TopicFault | null>((resolve) =>
+        this.#waiting.push({ change, tenant, by, creator: creator ?? null, done: resolve }),
+      );
     });
     void Promise.all(faults).then(done);
     if (!this.#isRunning) void this.#run();
@@ -99,7 +103,7 @@ export class StreamChangeQueue {
     return this.#waiting.splice(0, keys.size);
   }
 
-  #commandOf({ change, tenant }: Waiting, allowance: StreamAllowance): Command | TopicFault {
+  #commandOf({ change, tenant, creator }: Waiting, allowance: StreamAllowance): Command | TopicFault {
     const { name } = change;
     const current = this.#streams.find(name, tenant);
     if (change.kind === 'create') {
@@ -107,7 +111,7 @@ export class StreamChangeQueue {
       const exceeded = allowance.take(tenant, 0, change.partitionCount);
       if (exceeded !== null) return { kind: 'limit', message: exceeded };
       const plain: StreamWish = { ...this.#defaults, tenant, name, partitions: change.partitionCount, origin: 'command' };
-      const stream = this.#configured(plain, change.configs, true);
+      const stream = this.#configured(withCreator(plain, creator), change.configs, true);
       if ('message' in stream) return stream;
       // A cluster spreads the partitions, so that its nodes share the leads of each topic.
       const hasBlocks = change.prefersBlocks === true && this.#streams.isOnSingleNode;
@@ -161,7 +165,7 @@ function configured(stream: StreamWish, changes: readonly ConfigChange[], replac
     settings: { flush, retention: limits, isCompacted, tombstoneMs },
     topicConfigs: withModeOf(stream, topicConfigs),
   };
-  return withPriority(withIntake(changed, intakeOptionsOf(stream)), priorityOf(stream));
+  return withCreator(withPriority(withIntake(changed, intakeOptionsOf(stream)), priorityOf(stream)), creatorOf(stream));
 }
 
 function faultOf(outcome: CommandOutcome): TopicFault | null {

@@ -41,7 +41,9 @@ export class TenantStreams {
         commands = next;
       }
     } catch (error) {
-      this.#log.warn('tenant.without-stream', 'a new tenant is not complete yet; its clients may be refused', { error: describeError(error) });
+      this.#log.warn('tenant.without-stream', 'a new tenant is not complete yet; its clients may be refused', {
+        error: describeError(error),
+      });
     } finally {
       this.#isAsking = false;
     }

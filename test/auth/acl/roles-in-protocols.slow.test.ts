@@ -28,7 +28,8 @@ test('access in all protocols', async (suite) => {
   const json = (line: string) => read(broker, ...line.split(' '));
   const ruleNames = async (): Promise<string[]> => (await json('acl list')).items.map(({ name }: { name: string }) => name);
   const clearRules = async (): Promise<void> => {
-    for (const name of await ruleNames()) await ctl(`acl delete ${name} --yes`);
+    // The second round deletes the closing rules.
+    for (const _ of [1, 2]) for (const name of await ruleNames()) await ctl(`acl delete ${name} --yes`);
   };
   const putUser = (ask: object) => broker.ask({ verb: 'ask', question: 'mqtt-user-put', ask });
   await putUser({ name: 'ann', password: SECRET, hasSecretKey: true });

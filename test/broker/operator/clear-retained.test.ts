@@ -38,6 +38,7 @@ function slowShard(state: string): { context: ShardContext; retained: RetainedMe
     journal: { state },
     broker: { retained },
     features: { has: () => false },
+    tenants: { numberToStore: () => 0 },
     arrivals: { next: () => 0 },
     peers: { ask },
     retainedBatches: { addDirect: () => null, sendDirect: () => {} },

@@ -1,3 +1,4 @@
+import { closingRuleFor } from '../../../src/base/closing-rule.js';
 import { Catalogue } from '../../../src/metadata/catalogue/catalogue.js';
 import { encodeBatch } from '../../../src/metadata/catalogue/command-codec.js';
 import type { Accepted, Command, CommandEnvelope, CommandKind, CommandOutcome, Refused } from '../../../src/metadata/catalogue/commands.js';
@@ -82,6 +83,7 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
     },
     expected: 0,
   },
+  'put-closing-rule': { kind: 'put-closing-rule', value: closingRuleFor({ tenant: T, actions: ['use-group'], filter: 'billing' }) },
   'put-acl-rule': {
     kind: 'put-acl-rule',
     value: {
@@ -220,13 +222,14 @@ export const SAMPLES: { readonly [K in CommandKind]: Command<K> } = {
 
 export const ALL_SAMPLES: readonly Command[] = Object.values(SAMPLES);
 export const PUT_SAMPLES: readonly Command[] = ALL_SAMPLES.filter(
-  ({ kind }) => !/^(delete|clear|unplace|remove|retire|begin|import)/.test(kind),
+  ({ kind }) => !/^(delete|clear|unplace|remove|retire|begin|import|put-closing)/.test(kind),
 );
 
 /** Each is accepted after those before it. */
 export const SAMPLES_IN_TURN: readonly Command[] = ALL_SAMPLES.flatMap((command): readonly Command[] => {
   if (command.kind === 'import') return []; // Only where there is nothing.
   if (command.kind === 'retire-node') return [{ ...SAMPLES['register-node'], id: 0, uuid: command.uuid, roles: ['broker'] }, command];
+  if (command.kind === 'put-closing-rule') return [command, { kind: 'delete-acl-rule', key: command.value, expected: null }];
   return command.kind === 'clear-tenant' ? [SAMPLES['put-tenant'], command] : [command];
 });
 

@@ -23,7 +23,16 @@ export class ShardRig {
     const { clock, journal } = this.journal;
     if (nowMs !== null) clock.setEpoch(nowMs);
     const leadership = new Leadership(journal.groups);
-    const context = { journal, clock, nowMs: clock.nowMs(), random: new SeededRandom(1), leadership, limits: this.limits };
+    const context = {
+      journal,
+      clock,
+      nowMs: clock.nowMs(),
+      random: new SeededRandom(1),
+      leadership,
+      limits: this.limits,
+      peers: { serve: () => {} },
+      tenants: { facts: new Map() },
+    };
     this.context = context as unknown as ShardContext; // As far as it goes.
     journal.onCommitted = () => leadership.onCommitted();
     journal.onReopened = (logs) => leadership.reopen(logs);

@@ -11,7 +11,6 @@ import { DivertedWriter, divertedRecord } from '../../topics/intake/diverted-rec
 import { topicMessageOf } from '../../topics/messages/topic-message.js';
 import type { QueueMessage, QueueName } from '../ports.js';
 import type { ShardQueues } from '../shard-queues.js';
-import type { TopicsPort } from '../topics-port.js';
 import { GroupLines, type Progress } from './group-lines.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAYED } from './parcels.js';
 import type { RelayRouter } from './ports.js';
@@ -26,7 +25,6 @@ const OWNERS_TABLE = 'relay-owners';
 const NEW_STREAM_MS = 2000;
 
 export interface GroupRelayParts extends ParcelParts {
-  readonly topics: TopicsPort;
   readonly queues: Pick<ShardQueues, 'appendIn'>;
   readonly router: RelayRouter;
   /** The relays that have open parcels. */
@@ -69,18 +67,19 @@ export class GroupRelay extends Parcels implements GroupRole {
 
   /** Takes a topic message whose record is in the open entry. */
   takeFrame(tenant: string, topic: string, frame: Uint8Array, version: 4 | 5): void {
-    const { context, router } = this.#parts;
+    const { context, router, topics } = this.#parts;
     if (router.isReady && !this.lines.hasBacklog && this.hasRoom) {
       router.onTopicMessage(topicMessageOf(tenant, topic, frame, version, context.nowMs), this);
       return;
     }
-    this.lines.defer(encodeDeferred(tenant, frame, version, context.nowMs));
+    this.lines.defer(encodeDeferred(tenant, topics.tenants.numberToStore(tenant), frame, version, context.nowMs));
   }
 
   /** See `OutboxReceiver`. */
-  apply({ madeAtMs, queued, records, held }: Parcel): boolean | 'soon' {
+  apply({ madeAtMs, queued, records: sent, held }: Parcel): boolean | 'soon' {
     const { context, topics, queues, drop } = this.#parts;
     if (context.journal.state !== 'writable') return false;
+    const records = sent.filter(([tenant, , , tenantNumber]) => !topics.tenants.wasDeleted(tenant, tenantNumber));
     if (records.length > 0) {
       const places = records.map(([tenant, destination, { key }]) => this.#parts.records.placeOf(tenant, destination, key));
       if (!topics.knowsSubscribers()) return 'soon'; // Subscribers on other shards would miss them.
@@ -160,11 +159,17 @@ export class GroupRelay extends Parcels implements GroupRole {
     repeat((mayGoOn) => lines.turn((bytes) => this.#guarded(() => this.#release(bytes)), mayGoOn));
     repeat((mayGoOn) =>
       lines.takeBacklog((bytes) => {
-        this.#guarded(() => router.onTopicMessage(decodeDeferred(bytes), this));
+        this.#guarded(() => this.#routeDeferred(bytes));
         return mayGoOn();
       }),
     );
     this.flush();
+  }
+
+  #routeDeferred(bytes: Uint8Array): void {
+    const { router, topics } = this.#parts;
+    const { message, tenantNumber } = decodeDeferred(bytes);
+    if (!topics.tenants.wasDeleted(message.tenant, tenantNumber)) router.onTopicMessage(message, this);
   }
 
   #release(bytes: Uint8Array): void {

@@ -9,13 +9,14 @@ import { copyOfRecord } from '../../topics/messages/record-fields.js';
 import type { QueueMessage } from '../ports.js';
 import { sizeOf } from '../records.js';
 import { groupOfQueue } from '../requests.js';
+import type { TopicsPort } from '../topics-port.js';
 import type { Forwarder, QueueTarget } from './ports.js';
 
 /** Messages for one log group, which applies them in one entry. Outboxes store it, so its shape is part of the data format. */
 export interface Parcel {
   readonly madeAtMs: number;
   readonly queued: (readonly [message: Omit<QueueMessage, 'priority'>, targets: QueueTarget[]])[];
-  readonly records: (readonly [tenant: string, destination: Destination, record: NewRecord])[];
+  readonly records: (readonly [tenant: string, destination: Destination, record: NewRecord, tenantNumber?: number])[];
   readonly held: (readonly [dueMs: number, bytes: Uint8Array])[];
 }
 
@@ -45,6 +46,7 @@ export interface OpenParcel {
 export interface ParcelParts {
   readonly context: ShardCore;
   readonly records: RecordPlaces;
+  readonly topics: TopicsPort;
   drop(why: string, fields: Readonly<Record<string, string>>): void;
 }
 
@@ -98,7 +100,7 @@ export abstract class Parcels implements Forwarder {
       (sum, [name, bytes]) => sum + name.length + bytes.length,
       copy.value.length,
     );
-    open.parcel.records.push([tenant, destination, copy]);
+    open.parcel.records.push([tenant, destination, copy, this.parts.topics.tenants.numberToStore(tenant)]);
     const isChecked = (place.target.intake?.binding ?? null) !== null;
     this.#count(open, size, isChecked ? CHECKED_WEIGHT * (size + ENTRY_BYTES) : size);
     this.#closeIfFull(group);

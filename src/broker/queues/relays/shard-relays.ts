@@ -107,7 +107,7 @@ export class ShardRelays implements Relays, TopicFeed {
     this.#context = context;
     this.#topics = topics;
     this.#queues = queues;
-    this.#parts = { context, records, drop: (why, fields) => this.drop(why, fields) };
+    this.#parts = { context, records, topics, drop: (why, fields) => this.drop(why, fields) };
     this.#unlogged = new FrontParcels(this.#parts, this.#unflushed);
     this.#ofClients = new ClientParcels(this.#parts, this.#unflushed, writes, (group) => this.#relayOf(group));
   }
@@ -116,7 +116,7 @@ export class ShardRelays implements Relays, TopicFeed {
     const context = this.#context;
     const { peers, leadership } = context;
     this.#router = router;
-    const parts = { ...this.#parts, topics: this.#topics, queues: this.#queues, router, unflushed: this.#unflushed };
+    const parts = { ...this.#parts, queues: this.#queues, router, unflushed: this.#unflushed };
     this.#groups = leadership.add((log) => new GroupRelay(parts, log), 'on-disk');
     this.#isAnyArmed = [...this.#groups.values()].some(({ lines }) => lines.isArmed);
     if (this.#isAnyArmed) this.#topics.setFeed(this);

@@ -23,7 +23,7 @@ import type { ShardRecords } from '../records/shard-records.js';
 import { type EventParts, StoredEvents } from './stored-events.js';
 
 /** `stream` is the name of the stream that has the schema. */
-type DivertedBatch = readonly [tenant: string, stream: string, batch: Uint8Array];
+type DivertedBatch = readonly [tenant: string, stream: string, batch: Uint8Array, tenantNumber?: number];
 
 const DIVERTED: OutboxKind<DivertedBatch> = { name: 'diverted' };
 /** A batch waits this long for a stream that its target may not have heard of yet. */
@@ -52,7 +52,10 @@ export class ShardIntake implements Intake {
     this.#context = parts.context;
     this.#events = new StoredEvents(parts);
     this.#steps = new PacedQueue(parts.context, (step) => step());
-    parts.context.outbox.handle(DIVERTED, (message, log) => this.#append(message, log));
+    parts.context.outbox.handle(
+      DIVERTED,
+      (message, log) => parts.context.tenants.wasDeleted(message[0], message[3]) || this.#append(message, log),
+    );
   }
 
   optionsOf(tenant: string, topic: string): StreamIntake | undefined {
@@ -126,9 +129,10 @@ export class ShardIntake implements Intake {
 
   divertFrom(log: GroupLog, tenant: string, { stream, batches }: DivertedBatches, done: () => void = () => {}): void {
     const group = durableSiblingOf(this.#placeOf(tenant, stream)?.target.group ?? log.id);
+    const tenantNumber = this.#context.tenants.numberToStore(tenant);
     askAll(
       batches,
-      (batch, settle) => this.#context.outbox.send(log.onDisk, group, DIVERTED, [tenant, stream, batch], () => settle()),
+      (batch, settle) => this.#context.outbox.send(log.onDisk, group, DIVERTED, [tenant, stream, batch, tenantNumber], () => settle()),
       done,
     );
   }

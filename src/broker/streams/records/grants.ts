@@ -3,7 +3,7 @@ import type { NamedAction } from '../../../base/access-actions.js';
 import type { ShardContext } from '../../topics/context.js';
 import { heldTopics } from '../../topics/streams/held-topics.js';
 import type { Streams } from '../../topics/streams/ports.js';
-import { may } from '../../topics/streams/rights.js';
+import { isManaging, may, overrulesOwner } from '../../topics/streams/rights.js';
 import type { Grants } from './ports.js';
 
 const ANSWERS_MAX = 1024;
@@ -36,7 +36,8 @@ export class IdentityGrants implements Grants {
   may(action: NamedAction, name: string): boolean {
     this.rightsBy();
     const stream = this.#streams.find(this.identity.tenant, name);
-    if (stream === null) return may(this.#context, this, action, heldTopics(name, []));
+    // Who may manage a stream depends on its creator, and so on more than the rules.
+    if (stream === null || isManaging(action)) return may(this.#context, this, action, stream ?? heldTopics(name, []));
     const key = `${action} ${name}`;
     const known = this.#answers.get(key);
     if (known !== undefined) return known;
@@ -46,8 +47,8 @@ export class IdentityGrants implements Grants {
     return isAllowed;
   }
 
-  isAllowedByRule(action: NamedAction, name: string): boolean {
-    return this.rightsBy().rulingOn(action, name).verdict === 'allow';
+  overrulesOwner(action: NamedAction, name: string): boolean {
+    return overrulesOwner(this.#context, this, action, name);
   }
 
   mayPublish(topic: string, qos: 0 | 1): boolean {

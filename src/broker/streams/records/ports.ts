@@ -49,8 +49,8 @@ export interface RecordReader {
 /** What the rules about streams and MQTT topics allow one identity. The answers follow the current rules. */
 export interface Grants {
   may(action: NamedAction, stream: string): boolean;
-  /** Like `may`, but false for something that is open only because no rule is about its kind. */
-  isAllowedByRule(action: NamedAction, name: string): boolean;
+  /** Whether it is a superuser, or a rule allows the action whoever owns the name. */
+  overrulesOwner(action: NamedAction, name: string): boolean;
   mayPublish(topic: string, qos: 0 | 1): boolean;
   /** Whether its messages may enter the stream of the topic without being routed to that stream. */
   mayStore(topic: string): boolean;

@@ -54,7 +54,8 @@ function takeDue(context: ShardContext, group: DueMessages): GroupPublish[] {
   try {
     group.take(nowMs, (dueMs, batch) => {
       const message = batch === null ? null : messageOf(batch, nowMs);
-      if (batch !== null && message !== null) context.gate.held.remove(group.log, message.tenantNumber || message.tenant, delayedBytesOf(batch));
+      if (batch !== null && message !== null)
+        context.gate.held.remove(group.log, message.tenantNumber || message.tenant, delayedBytesOf(batch));
       if (message === null)
         context.log.error('delayed.lost', 'a delayed message could not be read and was skipped', { group: group.log.id, dueMs });
       else if (message.expiresAtMs > 0 && message.expiresAtMs <= nowMs) counts[DROP.expired] += 1;

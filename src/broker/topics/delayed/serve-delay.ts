@@ -42,7 +42,9 @@ export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = {
   failsWhenDown: true,
 };
 /** The frame is of MQTT 5. */
-export const DELAY_WILL: OutboxKind<readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array | null, tenantNumber?: number]> = {
+export const DELAY_WILL: OutboxKind<
+  readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array | null, tenantNumber?: number]
+> = {
   name: 'delay-will',
 };
 

@@ -1,3 +1,4 @@
+import { type Identity, USERS_SOURCE } from '../../../auth/ports.js';
 import type { GroupLog, Offset, StreamId } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
 import type { GroupOffsets } from './group-offsets.js';
@@ -38,6 +39,20 @@ export interface OffsetsOfShard extends Pick<GroupOffsets, 'commit' | 'find' | '
   isHere(group: string): boolean;
 }
 
+/** A user's request about a consumer group or a transactional id. It crosses between nodes. */
+export interface NameUse {
+  readonly user: string;
+  readonly isStoredUser: boolean;
+  /** `joins`: it becomes a member or the producer. `uses`: it reads or commits. `manages`: it configures or deletes. */
+  readonly intent: 'joins' | 'uses' | 'manages';
+  /** It is a superuser, or a rule allows it the name. */
+  readonly overrulesOwner: boolean;
+}
+
+export function nameUseOf({ user, source }: Identity, intent: NameUse['intent'], overrulesOwner: boolean): NameUse {
+  return { user, isStoredUser: source === USERS_SOURCE, intent, overrulesOwner };
+}
+
 /** The groups of this shard, by sessionKey of tenant-names.ts. */
 export interface ConsumerGroups {
   readonly offsets: OffsetsOfShard;
@@ -45,6 +60,8 @@ export interface ConsumerGroups {
   /** All that there are: of some, only offsets are known. */
   ids(): ReadonlySet<string>;
   has(id: string): boolean;
+  /** False if the group belongs to another user. */
+  admit(id: string, use: NameUse): boolean;
   /** One that there is not is empty. */
   view(id: string): GroupView;
   /** It has no members. @returns whether there was such a group. */
@@ -53,7 +70,7 @@ export interface ConsumerGroups {
   whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void;
   /** Removes the groups of deleted tenants, with their members and offsets, and their transactional ids. */
   forgetTenants(isGone: (tenant: string) => boolean): void;
-  /** Does the same for deleted tenants whose names are in use again (predecessors.ts). */
+  /** Does the same for deleted tenants whose names are in use again. */
   forgetPredecessors(): void;
 }
 

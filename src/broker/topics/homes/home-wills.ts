@@ -54,8 +54,7 @@ export class HomeWills {
     } else if (isDelayedTopic(topic)) delayWill(context, log, tenant, clientId, topic, frame, origin);
     else {
       const target = groupOfTopic(context, tenant, topicBytes);
-      if (target !== null)
-        outbox.send(log, target, PUBLISH, [tenant, frame, key, origin, tenantNumber], this.#fences.raise(key));
+      if (target !== null) outbox.send(log, target, PUBLISH, [tenant, frame, key, origin, tenantNumber], this.#fences.raise(key));
     }
   }
 

@@ -16,7 +16,13 @@ import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 */
 
 /** @param willOf the key of the session if it is a will. @param origin see messages/origin.ts. @param tenantNumber since format 22. */
-export type GroupPublish = readonly [tenant: string, frame: Uint8Array, willOf: string | null, origin?: Uint8Array | null, tenantNumber?: number];
+export type GroupPublish = readonly [
+  tenant: string,
+  frame: Uint8Array,
+  willOf: string | null,
+  origin?: Uint8Array | null,
+  tenantNumber?: number,
+];
 
 export const PUBLISH: OutboxKind<GroupPublish> = { name: 'publish' };
 

@@ -15,7 +15,7 @@ import { spreadWhenCommitted, takeOwnFrame } from './spread.js';
 /* Copies of records (copies.ts) reach the log group of their topic through the outbox of the group that has the records. */
 
 /** The frames are PUBLISH packets of MQTT 5. */
-const COPIES: OutboxKind<readonly [tenant: string, frames: readonly Uint8Array[]]> = { name: 'copies' };
+const COPIES: OutboxKind<readonly [tenant: string, frames: readonly Uint8Array[], tenantNumber?: number]> = { name: 'copies' };
 /** The limits of one message of the outbox, which its target applies in one go. */
 const FRAMES_MAX = 512;
 const BYTES_MAX = 128 * 1024;
@@ -53,12 +53,14 @@ export class OutgoingCopies {
 
   #send(group: GroupId, frames: readonly Uint8Array[]): void {
     this.#byGroup.delete(group);
-    this.#context.outbox.send(this.#source, group, COPIES, [this.#tenant, frames], this.#awaitMore());
+    const { outbox, tenants } = this.#context;
+    outbox.send(this.#source, group, COPIES, [this.#tenant, frames, tenants.numberToStore(this.#tenant)], this.#awaitMore());
   }
 }
 
 export function handleCopies(context: ShardContext): void {
-  context.outbox.handle(COPIES, ([tenant, frames], log, source) => {
+  context.outbox.handle(COPIES, ([tenant, frames, tenantNumber], log, source) => {
+    if (context.tenants.wasDeleted(tenant, tenantNumber)) return true;
     if (!context.broker.knowsLiveInterest) return 'soon'; // Subscribers on other shards would miss them.
     if (context.journal.state !== 'writable') return false;
     if (frames.some((frame) => isOfMovingTopic(context, tenant, frame))) return 'soon';

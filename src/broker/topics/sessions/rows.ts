@@ -82,7 +82,7 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
   const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
   const row: SessionRow = {
     uid: durable.uid,
-    ...ownerOf(context, session),
+    ...userFieldsOf(context, session),
     ...protocolOf(session),
     claimedAtMs: session.claimedAtMs,
     version: session.version,
@@ -104,7 +104,7 @@ export function encodeTransient(context: ShardContext, session: Session, will: W
   const nothing = { claimedAtMs: 0, expirySeconds: 0, endsAtMs: 0, subscriptions: [], willAtMs: 0 };
   const row: SessionRow = {
     uid: TRANSIENT,
-    ...ownerOf(context, session),
+    ...userFieldsOf(context, session),
     ...protocolOf(session),
     version,
     will,
@@ -113,7 +113,10 @@ export function encodeTransient(context: ShardContext, session: Session, will: W
   return pack(row);
 }
 
-function ownerOf({ tenants }: ShardContext, session: Session): Pick<SessionRow, 'owner' | 'isOwnerStored' | 'tenantNumber' | 'isSuperuser' | 'roles'> {
+function userFieldsOf(
+  { tenants }: ShardContext,
+  session: Session,
+): Pick<SessionRow, 'owner' | 'isOwnerStored' | 'tenantNumber' | 'isSuperuser' | 'roles'> {
   const tenantNumber = tenants.numberToStore(session.tenant);
   return {
     owner: session.owner,

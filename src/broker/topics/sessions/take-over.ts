@@ -1,5 +1,4 @@
-import { ANONYMOUS } from '../../../auth/ports.js';
-import { splitAtTenant } from '../../../base/user-names.js';
+import { isKeptFromUser } from '../../../base/ownership.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import { afterLinksFlushed } from '../../core/peers/round-trip.js';
@@ -137,17 +136,13 @@ export function keepOrphan(context: ShardContext, key: string, state: Uint8Array
 }
 
 /**
- * A session is kept for its owner only while that user exists. Any other session goes to the client that logs in with its identifier
- * (MQTT-3.1.2-4), whose rights then decide which of the waiting messages it gets.
+ * A session that is not kept for its owner goes to the client that logs in with its identifier (MQTT-3.1.2-4), whose rights then decide
+ * which of the waiting messages it gets.
  * @returns `over` if this shard has not yet heard that the session's tenant was deleted.
  */
 function judgeClaim({ tenants, authenticator }: ShardContext, session: Session, claim: Claim): 'granted' | 'taken' | 'over' {
-  const { tenant, owner } = session;
+  const { tenant } = session;
   const { tenantNumber = NO_NUMBER } = claim;
   if (tenantNumber !== NO_NUMBER && !tenants.owns(tenant, tenantNumber)) return tenants.wasDeleted(tenant, tenantNumber) ? 'taken' : 'over';
-  if (owner === null || owner === ANONYMOUS || owner === claim.owner) return 'granted';
-  if (!session.isOwnerStored || authenticator.hasUser(tenant, owner)) return 'taken';
-  // A user who visits from another tenant is named `tenant@user` here.
-  const visitor = splitAtTenant(owner);
-  return visitor !== null && authenticator.hasUser(visitor.tenant, visitor.name) ? 'taken' : 'granted';
+  return isKeptFromUser(authenticator, tenant, session, claim.owner) ? 'taken' : 'granted';
 }

@@ -75,6 +75,8 @@ export interface TopicChanges {
   readonly tenant: string;
   /** Names the client in the audit log. */
   readonly by: string;
+  /** The user who owns the streams that these changes create. */
+  readonly creator?: string;
   readonly changes: readonly TopicChange[];
 }
 

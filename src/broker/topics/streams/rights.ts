@@ -1,5 +1,6 @@
-import { type Identity, isAllowedInAmqp, type Rights, type RightsBook } from '../../../auth/ports.js';
-import type { NamedAction } from '../../../base/access-actions.js';
+import { type Identity, isAllowedInAmqp, isUnverified, type Rights, type RightsBook } from '../../../auth/ports.js';
+import { isRestRule, type NamedAction } from '../../../base/access-actions.js';
+import { creatorOf } from '../../../base/stream-creator.js';
 import { isSessionKey } from '../../../base/tenant-names.js';
 import type { ShardContext } from '../context.js';
 import { RETAINED } from './definition.js';
@@ -16,6 +17,10 @@ import type { HeldTopics } from './held-topics.js';
 
 const MANAGING_STREAMS = ['alter-stream', 'configure-stream', 'delete-stream'] as const;
 type Managing = (typeof MANAGING_STREAMS)[number] | 'delete-group';
+
+export function isManaging(action: NamedAction): boolean {
+  return MANAGING_STREAMS.some((managing) => managing === action);
+}
 
 /** Who wants to do something. */
 export interface Claimant {
@@ -71,13 +76,31 @@ export function mayCreate(context: ShardContext, client: Claimant, name: string,
   );
 }
 
-/** What changes or takes away what others have: without a rule that allows it, it is for tenants without rules, and for superusers. */
+/** What changes or takes away what others have. The home of a consumer group checks its owner. */
 export function mayManage(context: ShardContext, client: Claimant, action: Managing, name: string): boolean {
   if (name === RETAINED && action !== 'delete-group') return false;
-  return mayDo(context, client, action, name, (verdict) => verdict === 'open' && !client.rightsBy(context.rights).hasTopicRules);
+  if (!mayDo(context, client, action, name, isOpen)) return false;
+  if (overrulesOwner(context, client, action, name)) return true;
+  // Without a rule of its own, managing is for tenants without rules about topics.
+  return !client.rightsBy(context.rights).hasTopicRules && (action === 'delete-group' || ownsStream(context, client, name));
 }
 
-/** Groups are open to all users of their tenant until a rule is about groups, and so are transactional ids. */
+/** Whether the client is a superuser, or a rule allows it the action whoever owns the name. */
+export function overrulesOwner({ rights }: ShardContext, client: Claimant, action: NamedAction, name: string): boolean {
+  const { verdict, rule } = client.rightsBy(rights).rulingOn(action, name);
+  return verdict === 'allow' && !isRestRule(rule);
+}
+
+/** A vhost permission counts as in RabbitMQ. On a broker that has never had a credential, all streams belong to everybody. */
+function ownsStream({ streams, authenticator, rights }: ShardContext, { identity }: Claimant, name: string): boolean {
+  if (identity === null) return false;
+  const stream = streams.find(identity.tenant, name);
+  if (stream === undefined || creatorOf(stream) === identity.user) return true;
+  if (isUnverified(identity) && !authenticator.hasHadCredentials()) return true;
+  return rights.permissionOf(identity)?.allows('configure', name) === true;
+}
+
+/** Until a rule is about groups, every user of the tenant may use those that have no other owner. So it is with transactional ids. */
 export function mayUseGroup(context: ShardContext, client: Claimant, groupId: string): boolean {
   return mayDo(context, client, 'use-group', groupId, isOpen);
 }

@@ -28,9 +28,7 @@ export function previewDelete({ node }: RunCall, name: string, tenant: string): 
 export async function showPreview({ form, terminal }: RunCall, preview: RuleTestAnswer): Promise<number> {
   const notes = [
     ...(preview.isFirst ? ['This would be the first rule of its kind, so everything that no rule allows would be denied.\n'] : []),
-    ...(preview.isLast
-      ? ['This is the last rule of its kind, so without it all clients would be allowed again, unless other rules keep them out.\n']
-      : []),
+    ...(preview.isLast ? ['This is the last rule of its kind. A closing rule takes its place, unless it is one itself.\n'] : []),
   ];
   await terminal.out(form === 'json' ? json(preview) : `${notes.join('')}${impactText(preview)}${queuesText(preview)}`);
   return warnOfSilence(terminal, preview) ? EXIT.failure : EXIT.ok;

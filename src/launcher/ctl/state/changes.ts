@@ -1,4 +1,5 @@
 import { type EntryKey, isStreamSetting, type StateEntry, type StateKind } from '../../../admin/questions/state-forms.js';
+import { ORDER_CLOSING } from '../../../base/access-actions.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { areEqual, builtInSettingsOf, byKey, CATCH_ALL, isRunTimeStream, keyOf, keyOfName, titleOf } from './entries.js';
 import { defaultsOf, differingFields } from './file-text.js';
@@ -77,7 +78,10 @@ export function deletionsOf(file: StateFile, current: Entries): Change[] {
   for (const entry of file.entries)
     for (const reference of referencesOf(entry).values())
       if ('secret' in reference) kept.add(keyOfName({ kind: 'secrets', tenant: entry.tenant, name: reference.secret }));
-  const isImplied = ({ kind, tenant, name, queue, isReferenced }: StateEntry): boolean => {
+  const isImplied = ({ kind, tenant, name, value, queue, isReferenced }: StateEntry): boolean => {
+    // The broker has left it behind a deleted rule, and the next `apply` must not open what it closes.
+    if (kind === 'access_rules')
+      return value.order === ORDER_CLOSING && value.permission === 'deny' && (tenant === DEFAULT_TENANT || tenants.has(tenant));
     // The registry needs it to decode stored records, even after the version that refers to it is deleted.
     if (isReferenced) return tenant === DEFAULT_TENANT || tenants.has(tenant);
     if (kind !== 'streams') return kind === 'tenants' && name === DEFAULT_TENANT;

@@ -93,7 +93,7 @@ function firstGuardText(thing: Guard['thing']): string {
 
 function lastGuardText(thing: Guard['thing']): string {
   if (thing === 'login') return 'loses its last user: listeners that accept anonymous clients may no longer check user names';
-  return `loses its last access rule for ${THINGS[thing]}, which can open them to all clients`;
+  return `loses its last access rule for ${THINGS[thing]}: a closing rule will deny them to all clients`;
 }
 
 function risksOfDeletion({ kind, value, records = 0 }: StateEntry): string[] {

@@ -106,7 +106,7 @@ export class StreamQueues {
   /** @param harmless the fault that means that another client was quicker. */
   #change({ vhost, identity }: Access, queue: QueueSpec, change: TopicChange, harmless: TopicFault['kind'], done: Done<null>): void {
     const by = `amqp ${vhost.tenant}@${identity.user} ${identity.address}`;
-    this.#parts.streams.change({ tenant: vhost.tenant, by, changes: [change] }, ([fault]) => {
+    this.#parts.streams.change({ tenant: vhost.tenant, by, creator: identity.user, changes: [change] }, ([fault]) => {
       if (fault === null || fault.kind === harmless) return done(null);
       const text = `cannot ${change.kind} the stream of ${resourceText('queue', queue.name, vhost.name)}: ${fault.message}`;
       done(new Refusal(fault.kind === 'unavailable' ? 'INTERNAL_ERROR' : 'PRECONDITION_FAILED', text));

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
-import { actionsOn, isClosingRule, ORDER_CLOSING, thingOf } from '../../../base/access-actions.js';
+import { isClosingRule, thingOf } from '../../../base/access-actions.js';
+import { closingRuleFor } from '../../../base/closing-rule.js';
 import type { CatalogueCommand, StoredAclRule } from '../../../metadata/ports.js';
 
 /*
@@ -9,27 +9,9 @@ import type { CatalogueCommand, StoredAclRule } from '../../../metadata/ports.js
   It is written even if other rules remain, because another request may be deleting those at the same time.
 */
 
-const NAME_DIGITS = 12;
-
 /** The closing rules that take the place of deleted rules, each once. */
 export function closingRulesFor(deleted: readonly StoredAclRule[]): readonly StoredAclRule[] {
   return [...new Map(deleted.map(closingRuleFor).map((rule) => [rule.name, rule])).values()];
-}
-
-function closingRuleFor({ tenant, actions, filter }: StoredAclRule): StoredAclRule {
-  const thing = thingOf(actions);
-  const digest = createHash('sha256').update(filter).digest('hex').slice(0, NAME_DIGITS);
-  return {
-    tenant,
-    name: thing === 'stream' ? `closed-streams-${digest}` : `closed-${thing}s`,
-    order: ORDER_CLOSING,
-    permission: 'deny',
-    principal: { kind: 'any', value: '' },
-    actions: actionsOn(thing),
-    filter: thing === 'stream' ? filter : '*',
-    qos: [],
-    retain: 'any',
-  };
 }
 
 /**

@@ -2,13 +2,14 @@ import { ExpressionFault } from '../../../base/expression-syntax.js';
 import { drawUuid } from '../../../base/random.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
-import { mayDescribe, mayDescribeGroup, mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
+import { mayDescribe, mayDescribeGroup, mayRead } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ASSIGNORS, isAssignor } from '../groups/assignors.js';
 import { type ConsumerGroup, HEARTBEAT_MS, MEMBERS_MAX } from '../groups/consumer-group.js';
 import { type ConsumerMember, type Heartbeat, IS_AWAY, JOINS, LEAVES } from '../groups/consumer-member.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { admitToGroup } from '../groups/own-names.js';
 import { GROUP_PARTITIONS_MAX } from '../groups/subscriptions.js';
 import { byTopic, partitionsIn, type TopicPartition } from '../groups/topic-partitions.js';
 import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../messages/consumer-groups.js';
@@ -159,7 +160,7 @@ export function consumerGroupRoutes(coordinators: Coordinators): readonly Route[
           answer({ throttleTimeMs: 0, errorCode, errorMessage, memberEpoch: 0, heartbeatIntervalMs: 0 });
         const fault = faultOfForm(request, version);
         if (fault !== null) return refuse(fault);
-        if (!mayUseGroup(kafka.broker, client, request.groupId))
+        if (!admitToGroup(kafka.broker, client, request.groupId, 'joins'))
           return refuse(new Refusal(ERROR.groupAuthorizationFailed, 'not authorized to use this group'));
         const key = sessionKey(client.tenantName, request.groupId);
         const coordinator = coordinators.of(key);

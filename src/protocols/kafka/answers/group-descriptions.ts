@@ -5,6 +5,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { ClassicGroup } from '../groups/classic-group.js';
 import type { Coordinators } from '../groups/coordinators.js';
 import { NOTHING } from '../groups/member.js';
+import { admitToGroup } from '../groups/own-names.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS } from '../messages/groups.js';
 import { type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { byLeader, mapValues } from '../spreads.js';
@@ -129,7 +130,7 @@ export function deleteGroupsRoute(coordinators: Coordinators): Route {
     ({ groupsNames }, { kafka, client, answer }) => {
       const errorOf = (groupId: string): ErrorCode => {
         const key = sessionKey(client.tenantName, groupId);
-        if (!mayManage(kafka.broker, client, 'delete-group', groupId)) return ERROR.groupAuthorizationFailed;
+        if (!admitToGroup(kafka.broker, client, groupId, 'manages')) return ERROR.groupAuthorizationFailed;
         if ((coordinators.of(key).find(key)?.members.size ?? 0) > 0) return ERROR.nonEmptyGroup;
         return coordinators.forget(key) ? ERROR.none : ERROR.groupIdNotFound;
       };

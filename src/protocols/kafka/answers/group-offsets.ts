@@ -1,11 +1,12 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
 import type { StagedOffset } from '../../../broker/topics/groups/staged-offsets.js';
-import { mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
+import { mayRead } from '../../../broker/topics/streams/rights.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { admitToGroup } from '../groups/own-names.js';
 import { topicPartition } from '../groups/topic-partitions.js';
 import { OFFSET_COMMIT } from '../messages/offsets.js';
 import { NO_TOPIC_ID } from '../ports.js';
@@ -113,7 +114,8 @@ export function offsetRoutes(coordinators: Coordinators): readonly Route[] {
     (request, { kafka, client, version, answer }) => {
       const group = sessionKey(client.tenantName, request.groupId);
       const reply = (topics: Committed): void => answer({ throttleTimeMs: 0, topics });
-      if (!mayUseGroup(kafka.broker, client, request.groupId)) return reply(refuseOffsets(request.topics, ERROR.groupAuthorizationFailed));
+      if (!admitToGroup(kafka.broker, client, request.groupId, 'uses'))
+        return reply(refuseOffsets(request.topics, ERROR.groupAuthorizationFailed));
       const coordinator = coordinators.of(group);
       const kind = version >= SAYS_EPOCH ? 'with-epoch' : 'classic';
       const { answers, taken } = takeOffsets(kafka, client, request.topics, (offsets) =>

@@ -1,11 +1,12 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
-import { mayDescribeGroup, mayDescribeTransaction, mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
+import { mayDescribeGroup, mayDescribeTransaction, mayRead } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { refused, unsynced } from '../groups/classic-group.js';
 import type { Coordinators } from '../groups/coordinators.js';
 import type { JoinAnswer } from '../groups/member.js';
+import { admitToGroup } from '../groups/own-names.js';
 import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../messages/groups.js';
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
@@ -57,7 +58,7 @@ export function groupRoutes(coordinators: Coordinators): readonly Route[] {
             members: members.map((member) => ({ ...member, groupInstanceId: member.instanceId })),
           });
         if (!isGroupId(groupId)) reply(refused(ERROR.invalidGroupId, memberId));
-        else if (!mayUseGroup(kafka.broker, client, groupId)) reply(refused(ERROR.groupAuthorizationFailed, memberId));
+        else if (!admitToGroup(kafka.broker, client, groupId, 'joins')) reply(refused(ERROR.groupAuthorizationFailed, memberId));
         else if (sessionTimeoutMs < SESSION_MS_MIN || sessionTimeoutMs > SESSION_MS_MAX)
           reply(refused(ERROR.invalidSessionTimeout, memberId));
         else if (coordinator.shares.get(key) !== undefined) reply(refused(ERROR.inconsistentGroupProtocol, memberId));
@@ -89,7 +90,7 @@ export function groupRoutes(coordinators: Coordinators): readonly Route[] {
         const reply = ({ errorCode, protocolType: type, protocol, assignment }: ReturnType<typeof unsynced>): void =>
           answer({ throttleTimeMs: 0, errorCode, protocolType: type, protocolName: protocol, assignment });
         if (version >= NAMES_PROTOCOL && (protocolType === null || protocolName === null)) reply(unsynced(ERROR.inconsistentGroupProtocol));
-        else if (!mayUseGroup(kafka.broker, client, groupId)) reply(unsynced(ERROR.groupAuthorizationFailed));
+        else if (!admitToGroup(kafka.broker, client, groupId, 'uses')) reply(unsynced(ERROR.groupAuthorizationFailed));
         else if (!isGroupId(groupId)) reply(unsynced(ERROR.invalidGroupId));
         else {
           const place = { memberId, instanceId: groupInstanceId, generation: generationId, protocolType, protocol: protocolName };
@@ -103,7 +104,7 @@ export function groupRoutes(coordinators: Coordinators): readonly Route[] {
       ({ groupId, generationId, memberId, groupInstanceId }, { kafka, client, answer }) => {
         const key = sessionKey(client.tenantName, groupId);
         const reply = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode });
-        if (!mayUseGroup(kafka.broker, client, groupId)) reply(ERROR.groupAuthorizationFailed);
+        if (!admitToGroup(kafka.broker, client, groupId, 'uses')) reply(ERROR.groupAuthorizationFailed);
         else if (!isGroupId(groupId)) reply(ERROR.invalidGroupId);
         else reply(coordinators.of(key).heartbeat(key, { memberId, instanceId: groupInstanceId, generation: generationId }));
       },
@@ -113,7 +114,7 @@ export function groupRoutes(coordinators: Coordinators): readonly Route[] {
       LEAVE_GROUP,
       ({ groupId, memberId, members }, { kafka, client, version, answer }) => {
         const key = sessionKey(client.tenantName, groupId);
-        const isAllowed = mayUseGroup(kafka.broker, client, groupId);
+        const isAllowed = admitToGroup(kafka.broker, client, groupId, 'uses');
         if (!isAllowed || !isGroupId(groupId)) {
           answer({ throttleTimeMs: 0, errorCode: isAllowed ? ERROR.invalidGroupId : ERROR.groupAuthorizationFailed, members: [] });
           return;

@@ -1,10 +1,11 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
-import { mayManage, mayRead } from '../../../broker/topics/streams/rights.js';
+import { mayRead } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { OF_CONSUMERS, subscribedTopics } from '../groups/classic-forms.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { admitToGroup } from '../groups/own-names.js';
 import { OFFSET_DELETE } from '../messages/offsets.js';
 import { type Route, route } from '../route.js';
 import { toGroup } from '../spreads.js';
@@ -35,7 +36,7 @@ export function offsetDeleteRoute(coordinators: Coordinators): Route {
       const key = sessionKey(client.tenantName, groupId);
       const coordinator = coordinators.of(key);
       const refuse = (errorCode: ErrorCode): void => answer({ errorCode, throttleTimeMs: 0, topics: [] });
-      const isAllowed = mayManage(kafka.broker, client, 'delete-group', groupId);
+      const isAllowed = admitToGroup(kafka.broker, client, groupId, 'manages');
       const fault = isAllowed ? faultOf(coordinator, groupId, key) : ERROR.groupAuthorizationFailed;
       if (fault !== ERROR.none) return refuse(fault);
       const read = topicsRead(coordinator, key);

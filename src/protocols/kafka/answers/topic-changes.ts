@@ -92,12 +92,15 @@ export function* changeTopics<Entry>(
   const outcomes: Outcome[] = [];
   let round: { readonly at: number; readonly change: TopicChange }[] = [];
   const sendRound = (resume: () => void): void => {
-    topics.change({ tenant: client.tenantName, by: nameOf(client), changes: round.map(({ change }) => change) }, (faults) => {
-      for (const [index, fault] of faults.entries())
-        if (fault !== null) outcomes[round[index].at] = refusal(codes[fault.kind], fault.message);
-      round = [];
-      resume();
-    });
+    topics.change(
+      { tenant: client.tenantName, by: nameOf(client), creator: client.identity?.user ?? '', changes: round.map(({ change }) => change) },
+      (faults) => {
+        for (const [index, fault] of faults.entries())
+          if (fault !== null) outcomes[round[index].at] = refusal(codes[fault.kind], fault.message);
+        round = [];
+        resume();
+      },
+    );
   };
   for (const [at, entry] of entries.entries()) {
     const plan = planOf(entry);

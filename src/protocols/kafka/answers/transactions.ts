@@ -5,6 +5,7 @@ import { mayUseGroup, mayUseTransaction, mayWrite } from '../../../broker/topics
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { admitToGroup, admitToTransaction, useOf } from '../groups/own-names.js';
 import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID, TXN_OFFSET_COMMIT } from '../messages/transactions.js';
 import { HERE, type KafkaContext, type Route, route, type Spread } from '../route.js';
 import { toGroup } from '../spreads.js';
@@ -49,7 +50,7 @@ export function initRoute(coordinator: TransactionCoordinator): Route {
       if ((producerId === NONE) !== (epoch === NONE)) refuse(ERROR.invalidRequest);
       else if (id === null) answer({ throttleTimeMs: 0, errorCode: ERROR.none, producerId: newProducerId(kafka), producerEpoch: 0 });
       else if (!isGroupId(id)) refuse(ERROR.invalidRequest);
-      else if (!mayUseTransaction(kafka.broker, client, id)) refuse(ERROR.transactionalIdAuthorizationFailed);
+      else if (!admitToTransaction(kafka.broker, coordinator, client, id, 'uses')) refuse(ERROR.transactionalIdAuthorizationFailed);
       else if (transactionTimeoutMs <= 0 || transactionTimeoutMs > kafka.node.settings.transactionTimeoutMsMax)
         refuse(ERROR.invalidTransactionTimeout);
       else if (!order.admit(sessionKey(client.tenantName, id), askedMs ?? nowMs, nowMs)) refuse(ERROR.coordinatorNotAvailable);
@@ -98,7 +99,7 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
         const faultOf = faultsOfAdded(kafka, client, topics);
         // If one partition cannot be added, none is.
         const hasFault = topics.some(([name, partitions]) => partitions.some((partition) => faultOf(name, partition) !== ERROR.none));
-        if (!mayUseTransaction(kafka.broker, client, id)) reply(() => ERROR.transactionalIdAuthorizationFailed);
+        if (!admitToTransaction(kafka.broker, transactions, client, id)) reply(() => ERROR.transactionalIdAuthorizationFailed);
         else if (hasFault) reply((name, partition) => faultOf(name, partition) || ERROR.operationNotAttempted);
         else
           transactions
@@ -116,7 +117,7 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
       ADD_OFFSETS_TO_TXN,
       ({ transactionalId: id, producerId, producerEpoch: epoch, groupId }, { kafka, client, version, answer }) => {
         const reply = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode: fencedFrom(2, version, errorCode) });
-        if (!mayUseTransaction(kafka.broker, client, id)) reply(ERROR.transactionalIdAuthorizationFailed);
+        if (!admitToTransaction(kafka.broker, transactions, client, id)) reply(ERROR.transactionalIdAuthorizationFailed);
         else if (!isGroupId(groupId)) reply(ERROR.invalidGroupId);
         else if (!mayUseGroup(kafka.broker, client, groupId)) reply(ERROR.groupAuthorizationFailed);
         else transactions.homeOf(client.tenantName, id).addGroup(sessionKey(client.tenantName, id), { producerId, epoch }, groupId, reply);
@@ -127,7 +128,7 @@ export function transactionRoutes(transactions: TransactionCoordinator, groups: 
       END_TXN,
       ({ transactionalId: id, producerId, producerEpoch: epoch, committed }, { kafka, client, version, answer }) => {
         const reply = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode: fencedFrom(2, version, errorCode) });
-        if (!mayUseTransaction(kafka.broker, client, id)) return reply(ERROR.transactionalIdAuthorizationFailed);
+        if (!admitToTransaction(kafka.broker, transactions, client, id)) return reply(ERROR.transactionalIdAuthorizationFailed);
         const [home, key] = [transactions.homeOf(client.tenantName, id), sessionKey(client.tenantName, id)];
         if (version < HAS_EPOCH_PER_TRANSACTION) home.endTransaction(key, { producerId, epoch }, committed, reply);
         else
@@ -158,7 +159,7 @@ export function serveTransactionalOffsets(broker: ShardContext, transactions: Tr
 function faultOfStaged(errorCode: ErrorCode, version: number): ErrorCode {
   if (errorCode === ERROR.coordinatorNotAvailable || errorCode === ERROR.concurrentTransactions) return ERROR.coordinatorNotAvailable;
   if (errorCode === ERROR.producerFenced) return ERROR.invalidProducerEpoch;
-  if (errorCode === ERROR.invalidProducerIdMapping) return errorCode;
+  if (errorCode === ERROR.invalidProducerIdMapping || errorCode === ERROR.transactionalIdAuthorizationFailed) return errorCode;
   if (errorCode === ERROR.none) return errorCode;
   return version < KNOWS_ABORTABLE ? ERROR.invalidTxnState : ERROR.transactionAbortable;
 }
@@ -188,11 +189,12 @@ function stageRoute(groups: Coordinators): Route {
         else refuse(ERROR.invalidProducerEpoch);
       };
       if (!mayUseTransaction(kafka.broker, client, transactionalId)) refuse(ERROR.transactionalIdAuthorizationFailed);
-      else if (!mayUseGroup(kafka.broker, client, groupId)) refuse(ERROR.groupAuthorizationFailed);
+      else if (!admitToGroup(kafka.broker, client, groupId, 'uses')) refuse(ERROR.groupAuthorizationFailed);
       else if (version >= HAS_EPOCH_PER_TRANSACTION && !isGroupId(groupId)) refuse(ERROR.invalidGroupId);
       else {
         const step = { kind: version < HAS_EPOCH_PER_TRANSACTION ? 'check-group' : 'add-group', groupId } as const;
-        const asked = { tenant: client.tenantName, id: transactionalId, producer: { producerId, epoch: producerEpoch }, step };
+        const use = useOf(kafka.broker, client, 'use-transaction', transactionalId, 'joins');
+        const asked = { tenant: client.tenantName, id: transactionalId, producer: { producerId, epoch: producerEpoch }, step, use };
         askCoordinator(kafka.broker, asked, (errorCode) => stage(faultOfStaged(errorCode, version)));
       }
     },

@@ -3,7 +3,6 @@ import type { GroupRole } from '../../../broker/core/leadership/ports.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
 import { GroupOffsets } from '../../../broker/topics/groups/group-offsets.js';
 import type { GroupView } from '../../../broker/topics/groups/ports.js';
-import { forgetPredecessors } from '../../../broker/topics/groups/predecessors.js';
 import { StagedOffsets } from '../../../broker/topics/groups/staged-offsets.js';
 import type { Streams } from '../../../broker/topics/streams/ports.js';
 import type { GroupLog } from '../../../journal/ports.js';
@@ -18,8 +17,11 @@ import type { ConsumerGroup } from './consumer-group.js';
 import { ConsumerGroups } from './consumer-groups.js';
 import { EMPTY_GROUP, viewOfClassic, viewOfConsumers, viewOfShareGroup } from './group-views.js';
 import type { JoinAnswer, JoinRequest, SyncAnswer } from './member.js';
+import { NameOwners } from './owners.js';
+import { forgetPredecessors } from './predecessors.js';
 import { downgradedGeneration, hasOnlyClassicMembers, upgradedMembers } from './protocol-change.js';
 
+const OWNER_TABLE = 'group-owner';
 /** Expired offsets are looked for this often, or ten times within `kafka.offsets_retention` if that is more often. */
 const EXPIRY_EVERY_MS = 600_000;
 /** After a restart, members get this long to come back before offsets expire, or the whole retention if that is shorter. */
@@ -35,6 +37,7 @@ export class Coordinator implements GroupRole {
   readonly groups: ClassicGroups;
   readonly shares: ShareGroups;
   readonly shareConfigs: ShareConfigs;
+  readonly owners: NameOwners;
   readonly #context: ShardContext;
   readonly #home: GroupLog;
   readonly #topics: Streams;
@@ -56,11 +59,13 @@ export class Coordinator implements GroupRole {
     this.transactions = new StagedOffsets(home, this.offsets);
     this.shareConfigs = new ShareConfigs(home);
     this.shares = new ShareGroups({ home, clock: context.clock, topics, offsets: this.offsets, configs: this.shareConfigs });
+    this.owners = new NameOwners(context, home.table(OWNER_TABLE), (id) => this.has(id));
     this.forgetPredecessors();
   }
 
   end(): void {
     this.groups.end();
+    this.owners.end();
   }
 
   /** Calls back when this turn's changes are committed, or with false if the lead has ended first. */
@@ -248,6 +253,7 @@ export class Coordinator implements GroupRole {
       const isIdle = this.groups.get(id)?.isIdle ?? consumers.get(id)?.members.size === 0;
       if (isIdle && !this.offsets.has(id) && !this.transactions.has(id) && !this.isGuest(id)) this.forget(id);
     }
+    this.owners.sweep();
   }
 
   /** Whether the consumer group is one of RocketMQ. */

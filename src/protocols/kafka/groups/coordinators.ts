@@ -2,10 +2,11 @@ import { assert } from '../../../base/assert.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { ShareHomes, ShareSettings } from '../../../broker/queues/shares/ports.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
-import type { ConsumerGroups, GroupView, OffsetsOfShard } from '../../../broker/topics/groups/ports.js';
+import type { ConsumerGroups, GroupView, NameUse, OffsetsOfShard } from '../../../broker/topics/groups/ports.js';
 import type { Streams } from '../../../broker/topics/streams/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { Coordinator } from './coordinator.js';
+import { ADMIT_TO_GROUP } from './own-names.js';
 import { TopicPatterns } from './topic-patterns.js';
 
 /** The limit of a shard. Groups that have only offsets count too. */
@@ -34,6 +35,7 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
     this.groupsMax = groupsMax;
     const byHome = leadership.add((log) => new Coordinator(context, log, topics, () => this.#admitGroup()), 'on-disk');
     this.byHome = byHome;
+    context.peers.serve(ADMIT_TO_GROUP, ([id, use], call) => call.answer(this.admit(id, use)));
     this.offsets = {
       isHere: (id) => byHome.has(homeOf(journal, id)),
       commit: (id, ...offset) => this.of(id).offsets.commit(id, ...offset),
@@ -65,6 +67,10 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
 
   has(id: string): boolean {
     return this.offsets.isHere(id) && this.of(id).has(id);
+  }
+
+  admit(id: string, use: NameUse): boolean {
+    return this.of(id).owners.admit(id, use);
   }
 
   view(id: string): GroupView {

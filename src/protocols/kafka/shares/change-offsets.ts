@@ -1,9 +1,10 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
-import { mayManage, mayRead, mayUseGroup } from '../../../broker/topics/streams/rights.js';
+import { mayRead } from '../../../broker/topics/streams/rights.js';
 import { mayByName } from '../answers/named-topics.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { admitToGroup } from '../groups/own-names.js';
 import { ALTER_SHARE_GROUP_OFFSETS, DELETE_SHARE_GROUP_OFFSETS } from '../messages/share-offsets.js';
 import { NO_TOPIC_ID } from '../ports.js';
 import { type Route, route } from '../route.js';
@@ -25,7 +26,7 @@ export function alterShareOffsetsRoute(coordinators: Coordinators): Route {
     ({ groupId, topics }, { kafka, client, answer }) => {
       const refuse = (errorCode: ErrorCode, errorMessage: string | null = null): void =>
         answer({ throttleTimeMs: 0, errorCode, errorMessage, responses: [] });
-      if (!mayUseGroup(kafka.broker, client, groupId)) return refuse(ERROR.groupAuthorizationFailed);
+      if (!admitToGroup(kafka.broker, client, groupId, 'uses')) return refuse(ERROR.groupAuthorizationFailed);
       if (!isGroupId(groupId)) return refuse(ERROR.invalidGroupId);
       const key = sessionKey(client.tenantName, groupId);
       const coordinator = coordinators.of(key);
@@ -68,7 +69,7 @@ export function deleteShareOffsetsRoute(coordinators: Coordinators): Route {
     DELETE_SHARE_GROUP_OFFSETS,
     ({ groupId, topics }, { kafka, client, answer }) => {
       const refuse = (errorCode: ErrorCode): void => answer({ throttleTimeMs: 0, errorCode, responses: [] });
-      if (!mayManage(kafka.broker, client, 'delete-group', groupId)) return refuse(ERROR.groupAuthorizationFailed);
+      if (!admitToGroup(kafka.broker, client, groupId, 'manages')) return refuse(ERROR.groupAuthorizationFailed);
       if (!isGroupId(groupId)) return refuse(ERROR.invalidGroupId);
       const key = sessionKey(client.tenantName, groupId);
       const coordinator = coordinators.of(key);

@@ -4,6 +4,7 @@ import { answerWhenCommitted, homeOf } from '../../../broker/core/leadership/por
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
 import { whenTurnAllows } from '../../../broker/core/turn-budget.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
+import type { NameUse } from '../../../broker/topics/groups/ports.js';
 import type { ConfigChange } from '../../../broker/topics/streams/ports.js';
 import { mayDescribeGroup, mayManage } from '../../../broker/topics/streams/rights.js';
 import type { GroupId } from '../../../journal/ports.js';
@@ -12,6 +13,7 @@ import type { ShownSetting } from '../answers/topic-settings.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { OTHER_OWNER, useOf } from '../groups/own-names.js';
 import type { KafkaContext } from '../route.js';
 import type { Sliced } from '../slices.js';
 import { type ConfigValues, faultOfChange, GROUP_SETTINGS } from './share-configs.js';
@@ -32,7 +34,7 @@ interface Changed {
 
 const POLICY = { whenLeadEnds: 'ask-again', failsWhenDown: true } as const;
 const READ_CONFIGS: RequestKind<string, ConfigValues> = { name: 'share-configs', feature: 'share-groups', ...POLICY };
-const CHANGE_CONFIGS: RequestKind<GroupConfigChange & { readonly key: string }, Changed> = {
+const CHANGE_CONFIGS: RequestKind<GroupConfigChange & { readonly key: string; readonly use?: NameUse }, Changed | 'other-owner'> = {
   name: 'share-configure',
   feature: 'share-groups',
   ...POLICY,
@@ -48,7 +50,8 @@ export function serveGroupConfigs({ broker }: KafkaContext, coordinators: Coordi
     const values = coordinators.of(key).shareConfigs.valuesOf(key);
     broker.whenLeadConfirmed(call.log, () => call.answer(values));
   });
-  peers.serve(CHANGE_CONFIGS, ({ key, configs, replacesAll, isDryRun }, call) => {
+  peers.serve(CHANGE_CONFIGS, ({ key, configs, replacesAll, isDryRun, use }, call) => {
+    if (use !== undefined && !coordinators.admit(key, use)) return call.answer('other-owner');
     const { shareConfigs, shares, offsets } = coordinators.of(key);
     const fault = shareConfigs.change(key, configs, replacesAll, isDryRun);
     const topicIds = fault !== null || isDryRun || shares.get(key) === undefined ? [] : offsets.topicsOf(key);
@@ -86,8 +89,10 @@ export function* alterGroupConfigs(kafka: KafkaContext, client: Client, group: s
     if (fault !== null) return refusal(ERROR.invalidConfig, fault);
   }
   const key = sessionKey(tenant, group);
-  const changed = yield* ask(kafka, CHANGE_CONFIGS, homeOf(broker.journal, key), { ...change, key });
+  const use = useOf(broker, client, 'delete-group', group, 'manages');
+  const changed = yield* ask(kafka, CHANGE_CONFIGS, homeOf(broker.journal, key), { ...change, key, use });
   if (changed === null) return UNAVAILABLE;
+  if (changed === 'other-owner') return OTHER_OWNER;
   if (changed.fault !== null) return refusal(ERROR.invalidConfig, changed.fault);
   const refresh = ([topicId, partition]: Changed['partitions'][number], done: () => void): void => {
     const stream = topics.findById(tenant, topicId)?.name;

@@ -8,6 +8,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import { JOINS, LEAVES } from '../groups/consumer-member.js';
 import type { Coordinator } from '../groups/coordinator.js';
 import type { Coordinators } from '../groups/coordinators.js';
+import { admitToGroup, OTHER_OWNER } from '../groups/own-names.js';
 import { GROUP_PARTITIONS_MAX } from '../groups/subscriptions.js';
 import { SHARE_GROUP_DESCRIBE, SHARE_GROUP_HEARTBEAT } from '../messages/share-groups.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';
@@ -87,6 +88,7 @@ function onHeartbeat(coordinators: Coordinators, request: Request, exchange: Exc
     coordinator.whenCommitted((isCommitted) => (isCommitted ? answer(response) : refuse(NOT_STORED)));
   const group =
     refusalOfMember(exchange, groupId, memberId) ??
+    (admitToGroup(exchange.kafka.broker, client, groupId, 'joins') ? null : OTHER_OWNER) ??
     refusalOfHeartbeat(request, exchange) ??
     groupFor(coordinator, key, memberEpoch === JOINS);
   if ('errorCode' in group) {

@@ -3,6 +3,7 @@ import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { DONE, type Outcome, refusal } from '../answers/topic-changes.js';
 import { KafkaConnection } from '../connection.js';
 import { ERROR } from '../error-codes.js';
+import { askGroupHome, OTHER_OWNER } from '../groups/own-names.js';
 import type { TopicPartition } from '../groups/topic-partitions.js';
 import { SHARE_FETCH } from '../messages/share-records.js';
 import { redirectsOf } from '../redirects.js';
@@ -20,6 +21,7 @@ const RECORDS_MAX = 10_000;
 const BATCH_OPTIMIZED = 0;
 const RECORD_LIMIT = 1;
 const NO_BYTES = new Uint8Array(0);
+const NO_SESSION = refusal(ERROR.shareSessionNotFound, 'the nodes that store the group are unavailable');
 
 type Request = RequestOf<typeof SHARE_FETCH>;
 type Response = ResponseOf<typeof SHARE_FETCH>;
@@ -27,9 +29,12 @@ type Fetched = Response['responses'][number]['partitions'][number] & { readonly 
 
 /** A ShareFetch first makes its acknowledgements durable, and then acquires records. */
 export function shareFetchRoute(sessions: ShareSessions): Route {
-  return route(SHARE_FETCH, (request, exchange) => {
+  const serve = (request: Request, exchange: Exchange<Response>): void => {
     const session = sessionOf(sessions, request, exchange);
-    if ('errorCode' in session) return exchange.answer({ ...EMPTY_RESPONSE, ...session });
+    if ('errorCode' in session) {
+      exchange.answer({ ...EMPTY_RESPONSE, ...session });
+      return;
+    }
     const topics = hasAcknowledgements(request) ? request.topics : [];
     acknowledgeAll(session, { topics, isRenewAck: request.isRenewAck }, exchange, (acknowledged) => {
       const respond = (fetched: Map<TopicPartition, Fetched> = new Map()): void => {
@@ -44,6 +49,16 @@ export function shareFetchRoute(sessions: ShareSessions): Route {
       if (request.shareSessionEpoch === CLOSES) sessions.close(exchange.client, session, respond);
       else if (request.isRenewAck) respond();
       else fetchRecords(session, request, exchange, respond);
+    });
+  };
+  return route(SHARE_FETCH, (request, exchange) => {
+    const groupId = request.groupId ?? '';
+    // A share session needs no membership, so the group's owner is checked when it opens.
+    if (request.shareSessionEpoch !== OPENS || refusalOfMember(exchange, groupId, request.memberId ?? '') !== null)
+      return serve(request, exchange);
+    askGroupHome(exchange.kafka.broker, exchange.client, groupId, (isAdmitted) => {
+      if (isAdmitted === true && exchange.client.isOpen) serve(request, exchange);
+      else exchange.answer({ ...EMPTY_RESPONSE, ...(isAdmitted === false ? OTHER_OWNER : NO_SESSION) });
     });
   });
 }

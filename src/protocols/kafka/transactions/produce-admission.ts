@@ -2,6 +2,7 @@ import type { Producer } from '../../../broker/topics/publish/transactions.js';
 import { mayUseTransaction, mayWrite } from '../../../broker/topics/streams/rights.js';
 import type { KafkaConnection } from '../connection.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
+import { useOf } from '../groups/own-names.js';
 import type { KafkaContext } from '../route.js';
 import { askCoordinator, type TransactionStep } from './requests.js';
 import type { TopicPartitions } from './transaction.js';
@@ -71,7 +72,8 @@ export class ProduceAdmission {
     const connection = this.#connection;
     const topics = this.#addsPartitions ? this.#nextPartitions(batch) : [];
     const step: TransactionStep = this.#addsPartitions ? { kind: 'add-partitions', topics } : { kind: 'check-id' };
-    askCoordinator(this.#kafka.broker, { tenant: connection.tenantName, id, producer, step }, (errorCode) => {
+    const use = useOf(this.#kafka.broker, connection, 'use-transaction', id, 'joins');
+    askCoordinator(this.#kafka.broker, { tenant: connection.tenantName, id, producer, step, use }, (errorCode) => {
       if (errorCode === ERROR.none) {
         const known = connection.transactionalProducer;
         const isSame = known?.transactionalId === id && known.producerId === producer.producerId && known.epoch === producer.epoch;
@@ -79,7 +81,9 @@ export class ProduceAdmission {
         for (const [name, partitions] of topics) for (const index of partitions) added.add(`${index} ${name}`);
         connection.transactionalProducer = { transactionalId: id, ...producer, added };
       } else if (errorCode === ERROR.producerFenced) this.#fault = ERROR.invalidProducerEpoch;
-      else this.#fault = errorCode === ERROR.invalidProducerIdMapping ? errorCode : ERROR.kafkaStorageError; // Clients retry that one.
+      else if (errorCode === ERROR.invalidProducerIdMapping || errorCode === ERROR.transactionalIdAuthorizationFailed)
+        this.#fault = errorCode;
+      else this.#fault = ERROR.kafkaStorageError; // Clients retry that one.
       resume();
     });
   }

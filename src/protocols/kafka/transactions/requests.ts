@@ -2,6 +2,7 @@ import { sessionKey } from '../../../base/tenant-names.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
+import type { NameUse } from '../../../broker/topics/groups/ports.js';
 import type { Producer } from '../../../broker/topics/publish/transactions.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import type { TransactionCoordinator } from './coordinator.js';
@@ -23,6 +24,8 @@ interface TransactionRequest {
   readonly id: string;
   readonly producer: Producer;
   readonly step: TransactionStep;
+  /** Earlier versions do not send it. */
+  readonly use?: NameUse;
 }
 
 const TRANSACTION_STEP: RequestKind<TransactionRequest, ErrorCode> = {
@@ -39,14 +42,15 @@ export function askCoordinator({ peers, journal }: ShardContext, request: Transa
 }
 
 export function serveTransactionSteps(broker: ShardContext, transactions: TransactionCoordinator): void {
-  broker.peers.serve(TRANSACTION_STEP, ({ tenant, id, producer, step }, call) => {
+  broker.peers.serve(TRANSACTION_STEP, ({ tenant, id, producer, step, use }, call) => {
     const key = sessionKey(tenant, id);
     const homeNow = (): TransactionalIds => transactions.homeOf(tenant, id);
     // What is added is committed before its answer. Any other answer of a deposed leader could be out of date.
     const confirm = (done: () => void): void => broker.whenLeadConfirmed(call.log, done);
     const answer = (errorCode: ErrorCode): void =>
       errorCode === ERROR.none ? call.answer(errorCode) : confirm(() => call.answer(errorCode));
-    if (step.kind === 'add-partitions') homeNow().addPartitions(key, producer, step.topics, answer);
+    if (use !== undefined && !homeNow().owners.admit(key, use)) answer(ERROR.transactionalIdAuthorizationFailed);
+    else if (step.kind === 'add-partitions') homeNow().addPartitions(key, producer, step.topics, answer);
     else if (step.kind === 'add-group') homeNow().addGroup(key, producer, step.groupId, answer);
     else if (step.kind === 'check-group') confirm(() => call.answer(homeNow().faultOfGroup(key, producer, step.groupId)));
     else confirm(() => call.answer(homeNow().find(key)?.producerId === producer.producerId ? ERROR.none : ERROR.invalidProducerIdMapping));

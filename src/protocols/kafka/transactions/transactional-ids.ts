@@ -3,17 +3,19 @@ import type { GroupRole } from '../../../broker/core/leadership/ports.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { OutboxKind, OutboxOutcome } from '../../../broker/core/outbox/ports.js';
 import type { CoordinatedTransaction } from '../../../broker/topics/groups/ports.js';
-import { forgetPredecessors } from '../../../broker/topics/groups/predecessors.js';
 import { awaitAll } from '../../../broker/topics/publish/await-all.js';
 import type { RecordSource } from '../../../broker/topics/publish/ports.js';
 import { groupOfMarks, type Producer, sendMarks } from '../../../broker/topics/publish/transactions.js';
 import type { GroupLog, StateTable } from '../../../journal/ports.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
+import { NameOwners } from '../groups/owners.js';
+import { forgetPredecessors } from '../groups/predecessors.js';
 import type { KafkaContext } from '../route.js';
 import { isEnding, readTransaction, storedTransaction, type TopicPartitions, type Transaction, withPartitions } from './transaction.js';
 
 /** The transactional ids of a log group, by sessionKey of tenant-names.ts. */
 const TABLE = 'transactional-id';
+const OWNER_TABLE = 'transactional-id-owner';
 /** Expired ids are looked for this often, or ten times within `kafka.transactional_id_expiration` if that is more often. */
 const EXPIRY_EVERY_MS = 600_000;
 /** After an outage, a producer gets this long to ask for the outcome of its transaction, or the whole expiration if that is shorter. */
@@ -43,6 +45,7 @@ type Done = (errorCode: ErrorCode) => void;
  * has the id's row and the messages for partitions and consumer groups. Methods name an id by its sessionKey.
  */
 export class TransactionalIds implements GroupRole {
+  readonly owners: NameOwners;
   readonly #kafka: KafkaContext;
   readonly #log: GroupLog;
   readonly #table: StateTable;
@@ -63,6 +66,7 @@ export class TransactionalIds implements GroupRole {
     this.#log = log;
     this.#table = log.table(TABLE);
     this.#hasRoom = hasRoom;
+    this.owners = new NameOwners(kafka.broker, log.table(OWNER_TABLE), (key) => this.#table.get(key) !== undefined);
     for (const [key, stored] of this.#table.entries()) {
       const transaction = readTransaction(stored);
       if (isEnding(transaction)) this.#untold.push(key);
@@ -73,6 +77,7 @@ export class TransactionalIds implements GroupRole {
 
   end(): void {
     this.#hasEnded = true;
+    this.owners.end();
     // An answer may let a connection go on with its next request, which needs the next lead.
     this.#kafka.broker.later(() => {
       for (const key of [...this.#waiting.keys()]) this.#wake(key, LEAD_ENDED);
@@ -245,6 +250,7 @@ export class TransactionalIds implements GroupRole {
     this.#expireAtMs = nowMs + Math.min(EXPIRY_EVERY_MS, unusedMsMax / 10);
     for (const [key, stored] of [...this.#table.entries()])
       if (!this.#live.has(key) && readTransaction(stored).usedMs < nowMs - unusedMsMax) this.#table.delete(key);
+    this.owners.sweep();
   }
 
   #add(key: string, producer: Producer, topics: TopicPartitions, groups: readonly string[]): ErrorCode {

@@ -3,7 +3,7 @@ import { groupBy } from '../../../base/group-by.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import { answerWhenCommitted } from '../../../broker/core/leadership/ports.js';
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
-import type { GroupMember, GroupView, GuestGroups } from '../../../broker/topics/groups/ports.js';
+import type { GroupMember, GroupView, GuestGroups, NameUse } from '../../../broker/topics/groups/ports.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import type { RocketMqParts } from '../ports.js';
 import type { GroupConfig } from './group-config.js';
@@ -18,12 +18,15 @@ export interface ListedGroup {
   readonly config: GroupConfig;
 }
 
-export const ASK_HOME: RequestKind<readonly [key: string, operation: HomeOperation, request: unknown], unknown> = {
+export const ASK_HOME: RequestKind<readonly [key: string, operation: HomeOperation, request: unknown, use?: NameUse | null], unknown> = {
   name: 'rocketmq-group',
   feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
+
+/** The answer to `ASK_HOME` if the group belongs to another user. */
+export const OTHER_OWNER = 'other-owner';
 
 /** With a topic id, only the groups that have an offset in that topic. */
 export const LIST_GROUPS: RequestKind<readonly [tenant: string, topicId: string | null], readonly ListedGroup[]> = {
@@ -46,7 +49,8 @@ export class GroupHomes implements GuestGroups {
     const members = new Members(peers);
     this.#members = members;
     this.#locks = leads.add((log) => new QueueLocks(log, host.clock), 'on-disk');
-    peers.serve(ASK_HOME, ([key, operation, request], call) => {
+    peers.serve(ASK_HOME, ([key, operation, request, use = null], call) => {
+      if (use !== null && !parts.consumerGroups().admit(key, use)) return call.answer(OTHER_OWNER);
       const { log, from: front } = call;
       const locks = this.#locks.get(log.id);
       assert(locks !== undefined, 'a home is a log group on the disk');

@@ -1,10 +1,11 @@
 import { sessionKey } from '../../../base/tenant-names.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
+import { type NameUse, nameUseOf } from '../../../broker/topics/groups/ports.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { GroupConfig } from '../groups/group-config.js';
 import type { GroupHome } from '../groups/group-home.js';
 import type { HomeOperation, ListedGroup } from '../groups/group-homes.js';
-import { ASK_HOME, LIST_GROUPS } from '../groups/group-homes.js';
+import { ASK_HOME, LIST_GROUPS, OTHER_OWNER } from '../groups/group-homes.js';
 import type { Member, Membership } from '../groups/members.js';
 import { GROUP_CHANGED } from '../groups/members.js';
 import type { RocketMqParts } from '../ports.js';
@@ -20,13 +21,29 @@ const CONFIG_MS = 1000;
 const CONFIGS_MAX = 16_384;
 const MEMBERSHIPS_MAX = 1024;
 
+/** `mqadmin` reads in this group, whoever runs it. */
+const TOOLS_GROUP = 'TOOLS_CONSUMER';
+/** The operations that only the owner of a group may ask for. */
+const INTENTS: Partial<Record<HomeOperation, NameUse['intent']>> = {
+  join: 'joins',
+  open: 'uses',
+  pull: 'uses',
+  commit: 'uses',
+  lock: 'uses',
+  unlock: 'uses',
+  configure: 'manages',
+  setMode: 'manages',
+  delete: 'manages',
+  reset: 'manages',
+};
+
 type HomeAnswer<Operation extends HomeOperation> = Exclude<ReturnType<GroupHome[Operation]>, 'no-room'>;
 
 /** The consumer groups of all tenants, as a front asks their homes. */
 export class Groups {
   readonly #parts: RocketMqParts;
   readonly #clients: Clients;
-  /** By session key. The times are by the monotonic clock. */
+  /** By group and user, because each user must have been admitted to the group. The times are by the monotonic clock. */
   readonly #configs = new Map<string, { readonly config: GroupConfig; readonly atMs: number }>();
 
   constructor(parts: RocketMqParts, clients: Clients) {
@@ -42,7 +59,7 @@ export class Groups {
   }
 
   *ask<Operation extends HomeOperation>(
-    { tenant }: Session,
+    { tenant, identity }: Session,
     group: string,
     operation: Operation,
     request: Parameters<GroupHome[Operation]>[0],
@@ -50,7 +67,12 @@ export class Groups {
     const { peers, journal } = this.#parts;
     const key = sessionKey(tenant, group);
     const home = homeOf(journal, key);
-    const answer = yield* wait<unknown>((resume) => peers.ask(ASK_HOME, home, [key, operation, request], resume));
+    const intent = group === TOOLS_GROUP ? undefined : INTENTS[operation];
+    const action = intent === 'manages' && operation !== 'reset' ? 'delete-group' : 'use-group';
+    const use = intent === undefined ? null : nameUseOf(identity, intent, this.#parts.grantsOf(identity).overrulesOwner(action, group));
+    const answer = yield* wait<unknown>((resume) => peers.ask(ASK_HOME, home, [key, operation, request, use], resume));
+    if (answer === OTHER_OWNER)
+      throw new Refusal('forbidden', `group ${quoted(group)} belongs to another user; sharing it needs a rule for ${action}`);
     // The lane forgets this front's members with its link, so leaving needs no answer.
     if (peers.isDown(home) && operation !== 'leave')
       throw new Refusal('unavailable', `the nodes that store group ${quoted(group)} are unavailable`);
@@ -60,7 +82,7 @@ export class Groups {
 
   /** The settings of a consumer group, which is created unless it exists. */
   *configOf(session: Session, group: string): Task<GroupConfig> {
-    const known = this.#configs.get(sessionKey(session.tenant, group));
+    const known = this.#configs.get(configKeyOf(session, group));
     if (known !== undefined && this.#parts.host.clock.monotonicMs() < known.atMs + CONFIG_MS) return known.config;
     return this.#remember(session, group, yield* this.ask(session, group, 'open', null));
   }
@@ -98,9 +120,9 @@ export class Groups {
     return listed;
   }
 
-  #remember({ tenant }: Session, group: string, config: GroupConfig): GroupConfig {
+  #remember(session: Session, group: string, config: GroupConfig): GroupConfig {
     if (this.#configs.size >= CONFIGS_MAX) this.#configs.clear();
-    this.#configs.set(sessionKey(tenant, group), { config, atMs: this.#parts.host.clock.monotonicMs() });
+    this.#configs.set(configKeyOf(session, group), { config, atMs: this.#parts.host.clock.monotonicMs() });
     return config;
   }
 
@@ -113,6 +135,10 @@ export class Groups {
         if (homes.includes(home)) peers.tell(ASK_HOME, home, [key, 'join', memberOf(client, membership)]);
       }
   }
+}
+
+function configKeyOf({ tenant, identity }: Session, group: string): string {
+  return `${tenant}\0${group}\0${identity.user}`;
 }
 
 function memberOf({ facts, number }: Client, membership: Membership): Member {

@@ -33,7 +33,7 @@ function streamOfOrigin(session: Session, origin: string | null): string | null 
 export function requireRetryWritable(session: Session, group: string, origin: string | null, isGivingUp: boolean): void {
   const stream = streamOfOrigin(session, origin) ?? streamNameOf(RETRY_PREFIX + group);
   session.require('read-stream', stream);
-  if (!isGivingUp && !session.model.parts.grantsOf(session.identity).isAllowedByRule('use-group', group))
+  if (!isGivingUp && !session.model.parts.grantsOf(session.identity).overrulesOwner('use-group', group))
     session.require('write-stream', stream);
 }
 

@@ -170,7 +170,9 @@ export class Topics {
   }
 
   #propose({ identity: { tenant, user, address } }: Session, change: TopicChange, done: (fault: TopicFault | null) => void): void {
-    this.#streams.change({ tenant, by: `rocketmq ${user || 'anonymous'} ${address}`, changes: [change] }, ([fault]) => done(fault));
+    this.#streams.change({ tenant, by: `rocketmq ${user || 'anonymous'} ${address}`, creator: user, changes: [change] }, ([fault]) =>
+      done(fault),
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/logger.js';
 import type { ShardId } from '../../../broker/core/model.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
-import { withTenantStreams } from '../../../metadata/catch-all-streams.js';
+import { withImpliedCommands } from '../../../metadata/implied-commands.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { Propose } from '../../cluster/formation/ports.js';
 import type { BrokerShards } from './broker-shards.js';
@@ -43,7 +43,7 @@ export class CatalogueChanges {
    */
   async change(commands: readonly Command[]): Promise<readonly CommandOutcome[]> {
     const { reader, propose } = this.#parts;
-    const entry = withTenantStreams(reader, commands);
+    const entry = withImpliedCommands(reader, commands);
     const outcomes = await propose(entry);
     await this.confirm();
     const given = new Set(commands);

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type CommandEnvelope, type CommandKind, REQUEST_ID_BYTES } from '../../../metadata/catalogue/commands.js';
-import { withTenantStreams } from '../../../metadata/catch-all-streams.js';
 import type { MetadataAccess } from '../../../metadata/grpc/ports.js';
+import { withImpliedCommands } from '../../../metadata/implied-commands.js';
 import type { ProposeAnswer } from '../../../metadata/requests.js';
 import type { MetadataNotice } from './orders.js';
 
@@ -28,7 +28,7 @@ export class Confirmations {
       this.#access.propose(envelopes, deadlineMs, done, by);
       return;
     }
-    const entry = envelopes.flatMap((envelope) => this.#withStream(envelope));
+    const entry = this.#withImplied(envelopes);
     const given = new Set(envelopes);
     const endMs = performance.now() + deadlineMs;
     const onAnswer = (answer: ProposeAnswer): void => {
@@ -44,11 +44,13 @@ export class Confirmations {
     respond?.();
   }
 
-  /** A proposal is repeated after a change of leader only if all its commands have request ids, so the stream gets one too. */
-  #withStream(envelope: CommandEnvelope): readonly CommandEnvelope[] {
-    const stream = withTenantStreams(this.#access.reader, [envelope.command]).at(1);
-    if (stream === undefined) return [envelope];
-    return [envelope, { command: stream, requestId: envelope.requestId === null ? null : randomBytes(REQUEST_ID_BYTES) }];
+  /** A proposal is repeated after a change of leader only if all its commands have request ids, so the implied ones get them too. */
+  #withImplied(envelopes: readonly CommandEnvelope[]): readonly CommandEnvelope[] {
+    const given = new Map(envelopes.map((envelope) => [envelope.command, envelope]));
+    const hasIds = envelopes.every(({ requestId }) => requestId !== null);
+    return withImpliedCommands(this.#access.reader, [...given.keys()]).map(
+      (command) => given.get(command) ?? { command, requestId: hasIds ? randomBytes(REQUEST_ID_BYTES) : null },
+    );
   }
 
   /** A silent shard must not use up the caller's deadline, because the caller would then not learn that its change was committed. */

@@ -146,6 +146,11 @@ export class AuthLink implements Authenticator {
     return this.#options.users.find(tenant, name) !== null;
   }
 
+  hasHadCredentials(): boolean {
+    const { auth, users } = this.#options;
+    return users.hasHadCredentials || auth.sources.length > 0;
+  }
+
   methodsOf(listener: string): readonly string[] {
     const { auth, users } = this.#options;
     return this.#loginRulesOf(listener).chain.includes('users') && users.count > 0 ? auth.methods : NO_METHODS;

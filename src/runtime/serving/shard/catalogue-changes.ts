@@ -1,9 +1,9 @@
-import { firstTenantNumber } from '../../../metadata/ports.js';
 import { ANONYMOUS } from '../../../auth/ports.js';
 import { METER, METERS_COUNT, type TenantLimits } from '../../../broker/topics/quotas/ports.js';
 import { ResolvedStreams } from '../../../broker/topics/streams/stream-index.js';
 import type { TenantFacts } from '../../../broker/topics/tenants/tenants.js';
 import { NO_QUOTAS, type TenantQuotas } from '../../../metadata/catalogue/resources.js';
+import { firstTenantNumber } from '../../../metadata/ports.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import { applySettings } from './journal-parts.js';
 import type { ShardParts } from './parts.js';

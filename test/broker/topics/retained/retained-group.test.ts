@@ -27,7 +27,15 @@ test('retained group: a message that has expired still outranks an earlier one t
   const limits = { messagesMax: 100, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 };
   const clock = { nowMs: () => nowMs };
   const retained = new RetainedMessages(clock, limits, () => null, 1);
-  const context = { nowMs, clock, arrivals: { next: () => nowMs * 1000 }, counts: [], broker: { retained }, journal: { state: 'full' } };
+  const context = {
+    nowMs,
+    clock,
+    arrivals: { next: () => nowMs * 1000 },
+    counts: [],
+    tenants: { wasDeleted: () => false },
+    broker: { retained },
+    journal: { state: 'full' },
+  };
   const group = new RetainedGroup(context as unknown as ShardContext, { id: 0 } as GroupLog, () => []);
   group.apply(batchOf(500, 1), DIRECT, false);
   assert.equal(retained.count, 1);

@@ -52,7 +52,7 @@ async function stage(context: TestContext, name: string): Promise<{ root: KafkaC
   await root.ask(CREATE_ACLS, 2, {
     creations: [{ ...resource, principal: 'User:bob', host: '*', operation: READ, permissionType: ALLOW }],
   });
-  await eventually('the rule holds', async () => (await commit(bob, name, ['hidden']))[0] === ERROR.topicAuthorizationFailed);
+  await eventually('the rule holds', async () => (await commit(bob, 'of-bob', ['hidden']))[0] === ERROR.topicAuthorizationFailed);
   return { root, bob };
 }
 
@@ -66,7 +66,7 @@ test('kafka groups: answers about groups and transactions show only the topics t
   assert.deepEqual(await fetched(root, null), ['shown 42 0', 'hidden 42 0']);
   assert.deepEqual(await fetched(bob, null), ['shown 42 0']);
   assert.deepEqual(await fetched(bob, ['shown', 'hidden', 'missing']), ['shown 42 0', 'hidden -1 29', 'missing -1 29']);
-  assert.deepEqual(await commit(bob, 'visible', ['hidden', 'missing']), [29, 29], 'a refusal does not reveal which topics exist');
+  assert.deepEqual(await commit(bob, 'of-bob', ['hidden', 'missing']), [29, 29], 'a refusal does not reveal which topics exist');
 
   const { groups } = await bob.ask(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: ['visible'], includeAuthorizedOperations: false });
   assert.deepEqual([groups[0].errorCode, groups[0].members], [ERROR.topicAuthorizationFailed, []]);

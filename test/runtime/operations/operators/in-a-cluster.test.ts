@@ -14,7 +14,7 @@ import { STREAM_SHOW } from '../../../../src/admin/questions/streams.js';
 import { TENANT_USAGE_LIST } from '../../../../src/admin/questions/tenant-usage.js';
 import type { BridgeReport } from '../../../../src/connectors/mqtt/bridge.js';
 import { groupOf } from '../../../../src/journal/placement.js';
-import { withTenantStreams } from '../../../../src/metadata/catch-all-streams.js';
+import { withImpliedCommands } from '../../../../src/metadata/implied-commands.js';
 import { COUNT } from '../../../../src/telemetry/metrics/slots.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { copyOf, type Reply } from '../../fake-cluster-view.js';
@@ -115,7 +115,7 @@ test('cluster answers: a change is confirmed when the threads of the other linke
   await second.ask(OVERVIEW);
   assert.deepEqual([isConfirmed, second.lastOrder('query')], [false, undefined]);
   const { revision: _, ...value } = first.catalogue.copy.reader.get('tenant', { name: 'plant' }) ?? assert.fail();
-  second.catalogue.apply(withTenantStreams(second.catalogue.copy.reader, [{ kind: 'put-tenant', value, expected: null }]));
+  second.catalogue.apply(withImpliedCommands(second.catalogue.copy.reader, [{ kind: 'put-tenant', value, expected: null }]));
   assert.equal((await change).text, 'saved tenant "plant". The change is not yet confirmed by node n3');
   assert.equal(second.lastOrder('query')?.question.kind, 'orders-done');
 });

@@ -3,13 +3,14 @@ import { ACL_RULES, BANS } from '../../../../admin/questions/mqtt-access.js';
 import { AUTO_SUBSCRIPTIONS, TENANT_CLEAR, TENANTS, TOPIC_REWRITES } from '../../../../admin/questions/mqtt-rules.js';
 import type { AskOf, Done, Page } from '../../../../admin/questions/question.js';
 import type { Expecting, Kept, ResourceListAsk, ResourceQuestions } from '../../../../admin/questions/resources.js';
-import { type AccessThing, thingOf } from '../../../../base/access-actions.js';
+import { type AccessThing, isClosingRule, thingOf } from '../../../../base/access-actions.js';
+import { closingRuleFor } from '../../../../base/closing-rule.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { DEFAULT_TENANT } from '../../../../base/tenant-names.js';
 import type { Command } from '../../../../metadata/catalogue/commands.js';
 import { keyText, listPrefix } from '../../../../metadata/catalogue/keys.js';
 import type { KeyByKind, ResourceKind, ResourceRecord, ValueByKind } from '../../../../metadata/catalogue/resources.js';
-import { faultOfCommandLevel } from '../../../../metadata/feature-level.js';
+import { faultOfCommandLevel, hasFeature } from '../../../../metadata/feature-level.js';
 import { faultOfCommand } from '../../../serving/metadata/command-faults.js';
 import { clearTenant } from '../../../serving/metadata/tenant-clearing.js';
 import { LongDeletions, type Tally } from '../long-deletions.js';
@@ -105,6 +106,12 @@ export function hasRuleAbout({ catalogue }: AskedNode, tenant: string, thing: Ac
   return catalogue.access.hasRuleAbout(tenant, thing, except);
 }
 
+/** The closing rule that takes the place of a rule when it is the last of its kind, if any. */
+export function closingRulesAfter(node: AskedNode, rule: ValueByKind['acl-rule']): readonly ValueByKind['acl-rule'][] {
+  const isLast = !hasRuleAbout(node, rule.tenant, thingOf(rule.actions), rule.name);
+  return isLast && !isClosingRule(rule) && hasFeature(node.catalogue, 'closing-rules') ? [closingRuleFor(rule)] : [];
+}
+
 /** The first rule about topics or streams also closes queues and exchanges that have no rules: see `isAllowedInAmqp`. */
 export function amqpKindsClosedBy(node: AskedNode, { tenant, actions }: ValueByKind['acl-rule'], except = ''): readonly AccessThing[] {
   const closing: readonly AccessThing[] = ['topic', 'stream'];
@@ -157,8 +164,8 @@ export const RESOURCE_ANSWERS: readonly Answerer[] = [
       hasRuleAbout(node, rule.tenant, thingOf(rule.actions)) ? '' : firstRuleText(rule, amqpKindsClosedBy(node, rule).length > 0),
     noteOfDelete: (node, key) => {
       const gone = node.catalogue.get('acl-rule', key);
-      const thing = gone === null ? null : thingOf(gone.actions);
-      return thing === null || hasRuleAbout(node, key.tenant, thing, key.name) ? '' : lastRuleText(key.tenant, thing);
+      if (gone === null || hasRuleAbout(node, key.tenant, thingOf(gone.actions), key.name)) return '';
+      return lastRuleText(key.tenant, thingOf(gone.actions), closingRulesAfter(node, gone).at(0)?.name ?? null);
     },
   }),
   ...resourceAnswers('ban', BANS, {

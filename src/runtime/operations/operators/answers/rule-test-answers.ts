@@ -14,7 +14,7 @@ import type { ClientCount } from '../../../../broker/operator/rule-impact.js';
 import { faultOfAclRule } from '../../../../metadata/catalogue/apply-plain.js';
 import { faultOfCommandLevel } from '../../../../metadata/feature-level.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
-import { hasRuleAbout } from './resource-answers.js';
+import { closingRulesAfter, hasRuleAbout } from './resource-answers.js';
 import { restRulesOf } from './rest-rules.js';
 
 type Prediction = Pick<RuleTestAnswer, keyof Impact | 'connected' | 'idle' | 'silent'>;
@@ -30,10 +30,11 @@ async function testPut(node: AskedNode, ask: RulePutTestAsk): Promise<RuleTestAn
   const replaced = node.catalogue.get('acl-rule', { tenant, name });
   const isFirst = !hasRuleAbout(node, tenant, thing);
   const isLast = replaced !== null && thingOf(replaced.actions) !== thing && !hasRuleAbout(node, tenant, thingOf(replaced.actions), name);
+  const written = isLast ? [rule, ...closingRulesAfter(node, replaced)] : [rule];
   const rest = isFirst || ask.allowRest === true ? restRulesOf(node, rule) : null;
   const [alone, together] = await Promise.all([
-    predict(node, tenant, [], [rule], limit),
-    rest === null ? null : predict(node, tenant, [], [rule, rest.rule, ...rest.amqpRules], limit),
+    predict(node, tenant, [], written, limit),
+    rest === null ? null : predict(node, tenant, [], [...written, rest.rule, ...rest.amqpRules], limit),
   ]);
   if (rest === null || together === null) return { ...alone, isFirst, isLast, rest: null };
   const { affected, byProtocol, items, queues } = together;
@@ -44,7 +45,7 @@ async function testDelete(node: AskedNode, { tenant, name, limit }: RuleDeleteTe
   const rule = node.catalogue.get('acl-rule', { tenant, name });
   if (rule === null) throw new BrokerError('RMQ-1023', `(access rule "${name}")`, { cure: 'List the rules with `robust-ctl acl list`' });
   const isLast = !hasRuleAbout(node, tenant, thingOf(rule.actions), name);
-  return { ...(await predict(node, tenant, [name], [], limit)), isFirst: false, isLast, rest: null };
+  return { ...(await predict(node, tenant, [name], closingRulesAfter(node, rule), limit)), isFirst: false, isLast, rest: null };
 }
 
 /** @throws BrokerError RMQ-1036 if the catalogue would refuse the rule. */

@@ -1,6 +1,6 @@
 import { pack, unpack } from 'msgpackr';
+import type { ShardContext } from '../../../broker/topics/context.js';
 import type { GroupLog } from '../../../journal/ports.js';
-import type { Tenants } from '../tenants/tenants.js';
 
 /*
   Consumer groups and transactional ids are stored under the name of their tenant. A home that misses the deletion of a tenant, or loses
@@ -12,7 +12,7 @@ const TABLE = 'tenant-met';
 
 /** Calls `forget` if the home has not yet met some tenants that have the names of deleted ones. It must remove their state in this entry. */
 export function forgetPredecessors(
-  { facts }: Tenants,
+  { facts }: ShardContext['tenants'],
   home: GroupLog,
   kind: 'groups' | 'transactional-ids',
   forget: (isMeant: (tenant: string) => boolean) => void,
