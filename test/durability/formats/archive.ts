@@ -31,7 +31,7 @@ const MADE_AT: Readonly<Record<string, string>> = {
   'format-19.gz': '2027-01-01T09:43Z',
   'format-20.gz': '2027-01-02T06:36Z',
   'format-21.gz': '2027-01-02T18:55Z',
-  'format-22.gz': '2027-01-05T15:50Z',
+  'format-22.gz': '2027-01-05T19:05Z',
 };
 
 /** Files of a data directory, whose broker does not run, as one file. */
