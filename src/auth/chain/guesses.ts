@@ -31,14 +31,14 @@ export interface Login {
   readonly accountKey: string;
   /** The name as the client has spelled it. */
   readonly user: string;
-  /** For a proof, the client stands in for the credential. */
+  /** Identifies the password. For a proof it is the `clientKey`. */
   readonly credentialKey: string;
   /** The credential as this client has it. */
   readonly attemptKey: string;
   readonly clientKey: string;
   /** Null for a proof. */
   readonly digest: string | null;
-  /** This client has recently logged in with this password, or with a proof, so it waits for nobody. */
+  /** This client has recently logged in with this password, or with a proof, so no delay applies to it. */
   readonly isKnown: boolean;
 }
 

@@ -49,7 +49,7 @@ export interface RecordReader {
 /** What the rules about streams and MQTT topics allow one identity. The answers follow the current rules. */
 export interface Grants {
   may(action: NamedAction, stream: string): boolean;
-  /** Whether it is a superuser, or a rule allows the action whoever owns the name. */
+  /** Whether the identity is a superuser, or has a rule that allows the action regardless of the name's owner. */
   overrulesOwner(action: NamedAction, name: string): boolean;
   mayPublish(topic: string, qos: 0 | 1): boolean;
   /** Whether its messages may enter the stream of the topic without being routed to that stream. */

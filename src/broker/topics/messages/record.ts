@@ -30,7 +30,7 @@ export interface LoggedMessage {
   /** Of a delayed message: who sent it, and its tenant. */
   readonly publisher: string;
   readonly tenant: string;
-  /** Of a delayed or retained message; see `Tenants.numberToStore`. */
+  /** The tenant number of a delayed or retained message; see `Tenants.numberToStore`. */
   readonly tenantNumber: number;
   /** A view of the header `mq:origin`. It can be believed only of a delayed message, whose stream no producer can write. */
   readonly origin: Uint8Array | null;

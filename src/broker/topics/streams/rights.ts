@@ -76,7 +76,7 @@ export function mayCreate(context: ShardContext, client: Claimant, name: string,
   );
 }
 
-/** What changes or takes away what others have. The home of a consumer group checks its owner. */
+/** Whether the client may change or delete a stream, or delete a consumer group. The home of a group checks its owner. */
 export function mayManage(context: ShardContext, client: Claimant, action: Managing, name: string): boolean {
   if (name === RETAINED && action !== 'delete-group') return false;
   if (!mayDo(context, client, action, name, isOpen)) return false;
@@ -85,7 +85,7 @@ export function mayManage(context: ShardContext, client: Claimant, action: Manag
   return !client.rightsBy(context.rights).hasTopicRules && (action === 'delete-group' || ownsStream(context, client, name));
 }
 
-/** Whether the client is a superuser, or a rule allows it the action whoever owns the name. */
+/** Whether the client is a superuser, or has a rule that allows the action regardless of the name's owner. */
 export function overrulesOwner({ rights }: ShardContext, client: Claimant, action: NamedAction, name: string): boolean {
   const { verdict, rule } = client.rightsBy(rights).rulingOn(action, name);
   return verdict === 'allow' && !isRestRule(rule);
