@@ -45,9 +45,15 @@ test('first rule: robust-ctl says how many clients it restricts, and offers to a
   context.after(() => broker.dispose());
   await broker.start();
   for (let i = 0; i < 2; i += 1) await connectClient(context, `mqtt://127.0.0.1:${broker.portOf('mqtt.tcp')}`);
-  const takeRules = async (): Promise<string[]> => {
+  const deleteRules = async (): Promise<string[]> => {
     const names: string[] = (await read(broker, 'mqtt', 'acl', 'list')).items.map(({ name }: { name: string }) => name);
-    for (const name of names.length === 0 ? [] : [...names, 'closed-topics']) await said(broker, 'mqtt', 'acl', 'delete', name, '--yes');
+    for (const name of names) await said(broker, 'mqtt', 'acl', 'delete', name, '--yes');
+    return names;
+  };
+  /** Also deletes the closing rules that the others leave. */
+  const takeRules = async (): Promise<string[]> => {
+    const names = await deleteRules();
+    await deleteRules();
     return names;
   };
   assert.match(

@@ -93,6 +93,7 @@ const overGrpc: Attempt = (context, port, credential) => {
   const call = async (authorization: string): Promise<void> => {
     const headers = { ':method': 'POST', ':path': '/robustmq.v1.Cluster/Status', 'content-type': 'application/grpc', te: 'trailers' };
     const stream = session.request({ ...headers, ...(authorization && { authorization }) }).resume();
+    stream.on('error', () => {}); // The stream may still be open when the test ends the broker.
     const [response] = await once(stream.end(Buffer.alloc(5)), 'response');
     assert.equal(response['grpc-status'], undefined, 'a refusal comes in the headers');
   };

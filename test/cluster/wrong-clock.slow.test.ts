@@ -66,7 +66,7 @@ for (const hours of [2, -2])
   test(`wrong clock: a node that is off by ${hours} hours brings no deadline forward`, { timeout: 3 * DEADLINE_MS }, (context) =>
     Cluster.use('loopback', async (cluster) => {
       // One shard: three nodes share one machine.
-      await cluster.startThree(undefined, () => ['runtime.shards=1']);
+      await cluster.startThree(undefined, () => ['runtime.shards=1', 'auth.anonymous=true']);
       const [right, , wrong] = cluster.members;
       await restartShifted(cluster, wrong, hours * HOUR_MS);
       for (const [from, to] of [

@@ -162,11 +162,12 @@ test('kafka rights: what a client may do with a topic is what it may do with the
   assert.equal(deleted.responses[0].errorCode, NOT_AUTHORIZED);
   for (const name of ['orders', 'site', 'dotted']) await operator.erase(name);
   await eventually('without rules it may', async () => (await namesOf()).includes('mqtt'));
-  const again = await alice.ask(DELETE_TOPICS, 5, { topics: [], topicNames: ['orders', 'site.a'], timeoutMs: 30_000 });
-  assert.deepEqual(
-    again.responses.map(({ errorCode }) => errorCode),
-    [0, 0],
-  );
+  const deleteBoth = async (client: KafkaClient): Promise<number[]> => {
+    const { responses } = await client.ask(DELETE_TOPICS, 5, { topics: [], topicNames: ['orders', 'site.a'], timeoutMs: 30_000 });
+    return responses.map(({ errorCode }) => errorCode);
+  };
+  assert.deepEqual(await deleteBoth(alice), [NOT_AUTHORIZED, NOT_AUTHORIZED]);
+  assert.deepEqual(await deleteBoth(admin), [0, 0], 'their creator may');
   for (const client of [admin, alice]) client.close();
 });
 

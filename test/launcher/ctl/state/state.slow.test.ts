@@ -224,6 +224,8 @@ test('state: only a confirmed --prune deletes, and it spares other tenants of a 
   );
   await said(second, 'schema', 'delete', 'reading', '--permanent', '--yes');
   await apply(second, EMPTY, '--prune', '--yes');
+  assert.deepEqual(Object.keys((await read(second, 'state', 'export')).tenants.default.access_rules), ['closed-topics']);
+  await said(second, 'acl', 'delete', 'closed-topics', '--yes');
   assert.equal(await exported(second), EMPTY);
   assert.match(await said(second, 'stream', 'list'), /^fixed /m);
 });

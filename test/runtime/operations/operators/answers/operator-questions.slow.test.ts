@@ -349,6 +349,7 @@ test('operator questions: the first rule or user of a tenant, and the last, say 
     assert.match(await say(ACL_RULES.delete, { name: 'two' }), /last rule .* for topics. They stay closed: .*"closed-topics"/);
     assert.match(await say(ACL_RULES.delete, { name: 'groups' }), /last rule .* consumer groups. They stay closed/);
     assert.match(await say(ACL_RULES.delete, { name: 'closed-groups' }), /last rule .* consumer groups: .* use them again/);
+    assert.match(await say(ACL_RULES.delete, { name: 'closed-topics' }), /last rule .* topics: .* use them again/);
     assert.match(await say(ACL_RULES.put, rule('all', '#')), /^saved rule "all"\. AMQP clients/, 'it closes no topic');
     assert.match(
       await say(USER_PUT, { name: 'ann', password: '' }),
