@@ -45,6 +45,8 @@ test('owners', async (suite) => {
   const ctl = (line: string) => said(broker, ...line.split(' '));
   const addUser = (name: string, isSuperuser = false) =>
     broker.ask({ verb: 'ask', question: 'mqtt-user-put', ask: { name, password: SECRET, hasSecretKey: true, isSuperuser } });
+  const isAdvised = (action: string): Promise<unknown> =>
+    eventually(`the log names ${action}`, () => new RegExp(`access.rule-needed.*needs a rule for ${action}`).test(broker.output));
   const kafka = async (user: string): Promise<KafkaClient> => {
     const client = await loggedIn(broker.portOf('kafka.tcp'), user);
     suite.after(() => client.close());
@@ -81,6 +83,7 @@ test('owners', async (suite) => {
     assert.deepEqual([await replaceConfigs(sensor), await replaceConfigs(billing)], [denied, 0]);
     await ctl('stream change orders --retention-time 1d');
     assert.deepEqual([await deleteTopic(sensor, 'safety'), await deleteTopic(sensor, 'orders')], [denied, denied]);
+    await isAdvised('delete-stream');
     assert.deepEqual([await deleteTopic(billing, 'orders'), await deleteTopic(root, 'refunds')], [0, 0]);
   });
 
@@ -107,6 +110,7 @@ test('owners', async (suite) => {
         .errorCode,
     ];
     assert.deepEqual(ofGroups, new Array(5).fill(ERROR.groupAuthorizationFailed));
+    await isAdvised('use-group');
     const records = { ...produceOf('mqtt', 0, transactional(batchOf('x'), producerId, producerEpoch, 0)), transactionalId: 'root-1' };
     const produced = (await sensor.ask(PRODUCE, 12, records)).responses[0].partitionResponses[0].errorCode;
     const ofIds = [await takeId(sensor, 'billing-1'), await takeId(sensor, 'root-1'), produced];

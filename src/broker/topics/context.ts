@@ -8,6 +8,7 @@ import { describeError } from '../../base/errors.js';
 import { type Features, LEVEL_MAX } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
+import { RateLimitedLog } from '../../base/rate-limited-log.js';
 import type { GroupId, GroupLog, Journal, JournalView } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
@@ -145,6 +146,8 @@ export class ShardContext implements ShardCore {
   readonly arrivals: ArrivalClock;
   readonly random: Random;
   readonly log: Logger;
+  /** Names the rule that a refused client lacks, because most of Kafka's responses have no room for a message. */
+  readonly ruleAdvice: RateLimitedLog;
   /** Of a connection that is open. */
   readonly originOf: OriginOf;
   readonly authenticator: Authenticator;
@@ -284,6 +287,7 @@ export class ShardContext implements ShardCore {
     this.random = parts.random;
     this.#ticketLast = parts.random.nextU32() >>> 1;
     this.log = parts.log;
+    this.ruleAdvice = new RateLimitedLog(parts.log, parts.clock, { lines: 5, periodMs: 10_000 });
     this.metrics = parts.metrics;
     this.counts = parts.metrics.counts;
     this.originOf = parts.originOf;

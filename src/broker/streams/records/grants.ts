@@ -3,7 +3,7 @@ import type { NamedAction } from '../../../base/access-actions.js';
 import type { ShardContext } from '../../topics/context.js';
 import { heldTopics } from '../../topics/streams/held-topics.js';
 import type { Streams } from '../../topics/streams/ports.js';
-import { isManaging, may, overrulesOwner } from '../../topics/streams/rights.js';
+import { admitToManage, isManaging, may, overrulesOwner } from '../../topics/streams/rights.js';
 import type { Grants } from './ports.js';
 
 const ANSWERS_MAX = 1024;
@@ -35,9 +35,10 @@ export class IdentityGrants implements Grants {
 
   may(action: NamedAction, name: string): boolean {
     this.rightsBy();
-    const stream = this.#streams.find(this.identity.tenant, name);
     // Who may manage a stream depends on its creator, and so on more than the rules.
-    if (stream === null || isManaging(action)) return may(this.#context, this, action, stream ?? heldTopics(name, []));
+    if (isManaging(action)) return admitToManage(this.#context, this, action, name);
+    const stream = this.#streams.find(this.identity.tenant, name);
+    if (stream === null) return may(this.#context, this, action, heldTopics(name, []));
     const key = `${action} ${name}`;
     const known = this.#answers.get(key);
     if (known !== undefined) return known;

@@ -1,4 +1,5 @@
 import { type Identity, USERS_SOURCE } from '../../../auth/ports.js';
+import type { NamedAction } from '../../../base/access-actions.js';
 import type { GroupLog, Offset, StreamId } from '../../../journal/ports.js';
 import type { LogTarget } from '../../core/model.js';
 import type { GroupOffsets } from './group-offsets.js';
@@ -47,10 +48,12 @@ export interface NameUse {
   readonly intent: 'joins' | 'uses' | 'manages';
   /** It is a superuser, or a rule allows it the name. */
   readonly overrulesOwner: boolean;
+  /** The action that such a rule would have to allow. */
+  readonly action: NamedAction;
 }
 
-export function nameUseOf({ user, source }: Identity, intent: NameUse['intent'], overrulesOwner: boolean): NameUse {
-  return { user, isStoredUser: source === USERS_SOURCE, intent, overrulesOwner };
+export function nameUseOf({ user, source }: Identity, action: NamedAction, intent: NameUse['intent'], overrulesOwner: boolean): NameUse {
+  return { user, isStoredUser: source === USERS_SOURCE, action, intent, overrulesOwner };
 }
 
 /** The groups of this shard, by sessionKey of tenant-names.ts. */

@@ -18,7 +18,7 @@ import type { HeldTopics } from './held-topics.js';
 const MANAGING_STREAMS = ['alter-stream', 'configure-stream', 'delete-stream'] as const;
 type Managing = (typeof MANAGING_STREAMS)[number] | 'delete-group';
 
-export function isManaging(action: NamedAction): boolean {
+export function isManaging(action: NamedAction): action is (typeof MANAGING_STREAMS)[number] {
   return MANAGING_STREAMS.some((managing) => managing === action);
 }
 
@@ -83,6 +83,14 @@ export function mayManage(context: ShardContext, client: Claimant, action: Manag
   if (overrulesOwner(context, client, action, name)) return true;
   // Without a rule of its own, managing is for tenants without rules about topics.
   return !client.rightsBy(context.rights).hasTopicRules && (action === 'delete-group' || ownsStream(context, client, name));
+}
+
+/** Like `mayManage`, for a request that changes a stream. A refusal is logged. */
+export function admitToManage(context: ShardContext, client: Claimant, action: Managing, stream: string): boolean {
+  if (mayManage(context, client, action, stream)) return true;
+  const fields = { tenant: client.identity?.tenant ?? '', user: client.identity?.user ?? '', stream };
+  context.ruleAdvice.info('access.rule-needed', `a change of a stream was refused; it needs a rule for ${action}`, fields);
+  return false;
 }
 
 /** Whether the client is a superuser, or has a rule that allows the action regardless of the name's owner. */

@@ -1,5 +1,5 @@
 import type { ConfigChange, StreamTopic } from '../../../broker/topics/streams/ports.js';
-import { mayManage } from '../../../broker/topics/streams/rights.js';
+import { admitToManage } from '../../../broker/topics/streams/rights.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
@@ -185,8 +185,8 @@ function* alterConfigs(
     const topic = visibleTopic(kafka, client, name);
     const isMissing = 'errorCode' in topic;
     if (isMissing && topic.errorCode !== ERROR.unknownTopicOrPartition) return topic;
-    if (!mayManage(kafka.broker, client, 'configure-stream', name))
-      return refusal(ERROR.topicAuthorizationFailed, 'not authorized to change this topic');
+    if (!admitToManage(kafka.broker, client, 'configure-stream', name))
+      return refusal(ERROR.topicAuthorizationFailed, 'not authorized to change this topic; it needs a rule for configure-stream');
     const configuration = applyConfigChanges(replacesAll || isMissing ? null : topic, configs);
     if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
     if (isMissing) return topic;

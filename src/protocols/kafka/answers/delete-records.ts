@@ -1,5 +1,5 @@
 import type { Partitions, StreamTopic } from '../../../broker/topics/streams/ports.js';
-import { mayManage } from '../../../broker/topics/streams/rights.js';
+import { admitToManage } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';
@@ -34,7 +34,7 @@ function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<
   const changed = new Set<Partitions>();
   for (const { name, partitions: wanted } of request.topics) {
     const topic = visibleTopic(kafka, client, name);
-    const isAllowed = !('errorCode' in topic) && mayManage(kafka.broker, client, 'delete-stream', name);
+    const isAllowed = !('errorCode' in topic) && admitToManage(kafka.broker, client, 'delete-stream', name);
     const policyError = isAllowed && !deletesRecords(topic) ? ERROR.policyViolation : ERROR.none;
     const partitions: Answer[] = new Array(wanted.length);
     for (const [at, { partitionIndex, offset }] of wanted.entries()) {

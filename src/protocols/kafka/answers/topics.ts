@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import type { ConfigChange, TopicAllowance } from '../../../broker/topics/streams/ports.js';
-import { mayCreate, mayDescribe, mayManage } from '../../../broker/topics/streams/rights.js';
+import { admitToManage, mayCreate, mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import { ERROR } from '../error-codes.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS } from '../messages/topics.js';
@@ -158,8 +158,8 @@ function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exch
     if (isRepeated) return REPEATED;
     const topic = visibleTopic(kafka, client, name);
     if ('errorCode' in topic) return topic;
-    if (!mayManage(kafka.broker, client, 'alter-stream', name))
-      return refusal(ERROR.topicAuthorizationFailed, `not authorized to change ${name}`);
+    if (!admitToManage(kafka.broker, client, 'alter-stream', name))
+      return refusal(ERROR.topicAuthorizationFailed, `not authorized to change ${name}; it needs a rule for alter-stream`);
     const added = count - topic.partitionCount;
     if (added <= 0) return refusal(ERROR.invalidPartitions, `the topic has ${topic.partitionCount} partitions; the number can only grow`);
     if (assignments !== null && (assignments.length !== added || !assignments.every((assignment) => isPossible(cluster, assignment))))
@@ -186,7 +186,7 @@ interface Deletion extends Named {
   readonly plan: Plan;
 }
 
-const FORBIDDEN = refusal(ERROR.topicAuthorizationFailed, 'not authorized to delete this topic');
+const FORBIDDEN = refusal(ERROR.topicAuthorizationFailed, 'not authorized to delete this topic; it needs a rule for delete-stream');
 
 export const deleteTopicsRoute: Route = route(DELETE_TOPICS, (request, exchange) =>
   answerInSlices(exchange, deleteTopics(request, exchange)),
@@ -219,6 +219,6 @@ function deletionOf({ kafka, client }: Exchange<DeleteResponse>, { entry, isRepe
   if ('errorCode' in topic) return refused(topic);
   if (!mayDescribe(kafka.broker, client, topic)) return refused(FORBIDDEN);
   const { name, topicId } = topic;
-  if (!mayManage(kafka.broker, client, 'delete-stream', name)) return { name, topicId: entry.topicId, plan: FORBIDDEN };
+  if (!admitToManage(kafka.broker, client, 'delete-stream', name)) return { name, topicId: entry.topicId, plan: FORBIDDEN };
   return { name, topicId, plan: { kind: 'delete', name, topicId } };
 }

@@ -53,5 +53,5 @@ export function admitToTransaction(
 
 export function useOf(broker: ShardContext, client: Client, action: NamedAction, name: string, intent: NameUse['intent']): NameUse {
   assert(client.identity !== null, 'a client has logged in before it uses a name');
-  return nameUseOf(client.identity, intent, overrulesOwner(broker, client, action, name));
+  return nameUseOf(client.identity, action, intent, overrulesOwner(broker, client, action, name));
 }

@@ -13,15 +13,16 @@ import type { StateTable } from '../../../journal/ports.js';
     session key of the name   [user, is a user of the catalogue] as msgpack
 */
 type Row = readonly [owner: string, isOwnerStored: boolean];
+type Context = Pick<ShardContext, 'authenticator' | 'features' | 'later' | 'ruleAdvice'>;
 
 /** The owners of the consumer groups, or of the transactional ids, of one home. */
 export class NameOwners {
-  readonly #context: Pick<ShardContext, 'authenticator' | 'features' | 'later'>;
+  readonly #context: Context;
   readonly #table: StateTable;
   readonly #exists: (key: string) => boolean;
   #hasEnded = false;
 
-  constructor(context: Pick<ShardContext, 'authenticator' | 'features' | 'later'>, table: StateTable, exists: (key: string) => boolean) {
+  constructor(context: Context, table: StateTable, exists: (key: string) => boolean) {
     this.#context = context;
     this.#table = table;
     this.#exists = exists;
@@ -32,14 +33,19 @@ export class NameOwners {
   }
 
   /** Whether the user may go on. If it becomes the owner, that is stored in the entry of what the caller does next. */
-  admit(key: string, { user, isStoredUser, intent, overrulesOwner }: NameUse): boolean {
+  admit(key: string, { user, isStoredUser, action, intent, overrulesOwner }: NameUse): boolean {
     const context = this.#context;
     const exists = this.#exists(key);
     const stored = this.#table.get(key);
     if (exists && stored !== undefined) {
       const [owner, isOwnerStored] = unpack(stored) as Row;
       if (owner === user) return true;
-      if (isKeptFromUser(context.authenticator, splitSessionKey(key).tenant, { owner, isOwnerStored }, user)) return overrulesOwner;
+      const { tenant, clientId: name } = splitSessionKey(key);
+      if (isKeptFromUser(context.authenticator, tenant, { owner, isOwnerStored }, user)) {
+        const sentence = `a group or transactional id belongs to another user; sharing it needs a rule for ${action}`;
+        if (!overrulesOwner) context.ruleAdvice.info('access.rule-needed', sentence, { tenant, user, id: name, owner });
+        return overrulesOwner;
+      }
     }
     // An administrator who prepares the offsets or the settings of an application must not lock it out.
     const isClaimed = intent === 'joins' || (intent === 'uses' && !overrulesOwner);

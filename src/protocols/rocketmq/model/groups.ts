@@ -69,7 +69,8 @@ export class Groups {
     const home = homeOf(journal, key);
     const intent = group === TOOLS_GROUP ? undefined : INTENTS[operation];
     const action = intent === 'manages' && operation !== 'reset' ? 'delete-group' : 'use-group';
-    const use = intent === undefined ? null : nameUseOf(identity, intent, this.#parts.grantsOf(identity).overrulesOwner(action, group));
+    const use =
+      intent === undefined ? null : nameUseOf(identity, action, intent, this.#parts.grantsOf(identity).overrulesOwner(action, group));
     const answer = yield* wait<unknown>((resume) => peers.ask(ASK_HOME, home, [key, operation, request, use], resume));
     if (answer === OTHER_OWNER)
       throw new Refusal('forbidden', `group ${quoted(group)} belongs to another user; sharing it needs a rule for ${action}`);
