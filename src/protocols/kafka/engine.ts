@@ -293,15 +293,14 @@ export class KafkaEngine implements ProtocolEngine {
       },
       onHurry: () => {},
     };
-    if (reader.cost <= LARGE_REQUEST_COST || reader.hasViews || key === PRODUCE.definition.key) {
+    const serve = (part: object, ofPart: Exchange<Draft<Fields>>): void => {
       // An answer that waited behind a Fetch could name a former leader. If the next one corrects it at once, librdkafka 2.0
       // keeps fetching from the former leader for good.
-      if (key === METADATA.definition.key) connection.serveWhenFirst(place, () => this.#routes.dispatch(route, bounded, exchange));
-      else this.#routes.dispatch(route, bounded, exchange);
-      return;
-    }
-    const serve = (part: object, ofPart: Exchange<Draft<Fields>>): void => this.#routes.dispatch(route, part, ofPart);
-    if (budget.isDivisible) serveInPieces(connection, bounded, exchange, serve, (reason) => this.#refuse(connection, reason));
+      if (key === METADATA.definition.key) connection.serveWhenFirst(place, () => this.#routes.dispatch(route, part, ofPart));
+      else this.#routes.dispatch(route, part, ofPart);
+    };
+    if (reader.cost <= LARGE_REQUEST_COST || reader.hasViews || key === PRODUCE.definition.key) serve(bounded, exchange);
+    else if (budget.isDivisible) serveInPieces(connection, bounded, exchange, serve, (reason) => this.#refuse(connection, reason));
     else serveLarge(connection, bounded, exchange, serve);
   }
 

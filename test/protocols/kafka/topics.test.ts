@@ -16,6 +16,7 @@ import {
   DESCRIBE_TOPIC_PARTITIONS,
   METADATA,
 } from '../../../src/protocols/kafka/messages/topics.js';
+import { LARGE_REQUEST_COST } from '../../../src/protocols/kafka/wire/budget.js';
 import { startNode } from '../../../src/runtime/main/node.js';
 import { Operator } from '../../auth/operator.js';
 import { eventually } from '../../resilience/deadline.js';
@@ -58,17 +59,18 @@ test('kafka topics: CreateTopics returns the settings, also when it only validat
   }
 });
 
-test('kafka topics: Metadata that waits behind a Fetch says what is true when it is sent', async (context) => {
+test('kafka topics: Metadata that waits behind a Fetch says what is true when it is sent, also of many topics', async (context) => {
   const { port } = await withUsers(SHARDS);
   const [consumer, other] = [await KafkaClient.connect(port), await KafkaClient.connect(port)];
   for (const client of [consumer, other]) context.after(() => client.close());
   assert.deepEqual(await createTopics(other, [newTopic('awaited', 1)]), [ERROR.none]);
   const fetched = consumer.ask(FETCH, 12, fetchOf('awaited', 0, 0, { maxWaitMs: 60_000 }));
-  const described = [metadata(consumer, 'awaited'), metadata(consumer, 'awaited')];
+  const unknown = Array.from({ length: LARGE_REQUEST_COST }, (_, at) => `unknown-${at}`);
+  const described = [[], [], unknown].map((others) => consumer.ask(METADATA, 12, metadataOf(['awaited', ...others])));
   assert.equal(await grow(other, 'awaited', 3), ERROR.none);
   await other.ask(PRODUCE, 9, produceOf('awaited', 0, batchOf('ends the wait')));
   await fetched;
-  for (const answer of described) assert.equal((await answer).partitions.length, 3);
+  for (const answer of described) assert.equal((await answer).topics[0].partitions.length, 3);
 });
 
 test('kafka topics: of several clients that create a topic at once, one succeeds and the others hear that it exists', async (context) => {
