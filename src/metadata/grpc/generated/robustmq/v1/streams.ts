@@ -187,7 +187,7 @@ export interface StreamWish {
   readonly retentionTimeMs?:
     | number
     | undefined;
-  /** For each partition. Without it, a new stream has no size limit on the disk, and 1 GiB in memory. */
+  /** The size limit of each partition. Without it, a new stream has none on the disk, and 1 GiB in memory. */
   readonly retentionBytes?: number | undefined;
   readonly retentionRecords?: number | undefined;
   readonly isCompacted?: boolean | undefined;
