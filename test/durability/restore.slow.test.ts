@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { read, said } from '../clients/run-ctl.js';
@@ -33,19 +33,25 @@ test('restore: an erased broker gets its records, offsets and users back, and ca
   await kcat(broker.portOf('kafka.tcp'), ['-P', '-t', 'local'], ['a', 'b']);
   await Promise.all([consume('billing', '-c', '100', 'history'), consume('audit', '-c', '2', 'local')]);
   writeFileSync(join(top, 'password'), 'a long password');
-  for (const name of ['alice', 'bob']) {
+  const catalogues = join(store, 'checkpoints', 'catalogue');
+  const addUser = async (name: string) => {
     await said(broker, 'user', 'add', name, '--password-file', join(top, 'password'));
     await checkpointed();
-  }
+    const files = readdirSync(catalogues).sort();
+    const file = files.findLast((it) => !it.endsWith('.tmp')) ?? '';
+    return { file, bytes: readFileSync(join(catalogues, file)) };
+  };
+  const [older, newest] = [await addUser('alice'), await addUser('bob')];
   assert.match(await said(broker, 'storage', 'status'), /^Checkpoint +\d.* old$/m);
   assert.match((await runRestore(settings)).err, /RMQ-1004/);
   await broker.kill();
   assert.match((await runRestore(settings)).err, /RMQ-1042 .* is not empty/);
 
   await erase();
-  const catalogues = join(store, 'checkpoints', 'catalogue');
-  const newest = readdirSync(catalogues).sort().at(-1) ?? '';
-  truncateSync(join(catalogues, newest), 50);
+  // Each renewal of the broker's claim to the store adds a checkpoint, so only these two are left there.
+  for (const file of readdirSync(catalogues)) rmSync(join(catalogues, file));
+  writeFileSync(join(catalogues, older.file), older.bytes);
+  writeFileSync(join(catalogues, newest.file), newest.bytes.subarray(0, 50));
   const refused = await runRestore(settings);
   assert.deepEqual([refused.code, /cannot be used.*pass --skip-missing/s.test(refused.err)], [1, true], refused.err);
   await erase();
@@ -56,7 +62,7 @@ test('restore: an erased broker gets its records, offsets and users back, and ca
   const { code, out, err } = await runRestore(settings, '--skip-missing');
   assert.equal(code, 0, err);
   assert.match(out, new RegExp(`^history +0 +0 to ${COUNT - 1} +0 `, 'm'));
-  assert.ok(out.includes(`warning: The checkpoint checkpoints/catalogue/${newest} cannot be used`), out);
+  assert.ok(out.includes(`warning: The checkpoint checkpoints/catalogue/${newest.file} cannot be used`), out);
 
   await broker.start();
   assert.match(await said(broker, 'user', 'list'), /alice/);
