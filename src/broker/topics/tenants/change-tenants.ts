@@ -32,7 +32,9 @@ export class TenantChanges {
     const deleted = new Set<string>();
     for (const [name, { number }] of context.tenants.facts) if (tenants.get(name)?.number !== number) deleted.add(name);
     const haveLimitsChanged = [...context.tenants.facts].some(([name, { limits }]) => !isSame(limits, tenants.get(name)?.limits ?? null));
-    const hasNewTenant = [...tenants].some(([name, { number }]) => context.tenants.facts.get(name)?.number !== number);
+    const isNameReused = [...tenants].some(
+      ([name, { number, firstNumber }]) => firstNumber !== undefined && context.tenants.facts.get(name)?.number !== number,
+    );
     const isFirst = context.tenants.facts.size === 0;
     context.tenants.update(tenants);
     context.plans.clear();
@@ -43,7 +45,7 @@ export class TenantChanges {
       runInSteps(context, deletion);
       this.#finishReused(tenants);
     }
-    if (hasNewTenant) context.consumerGroups?.forgetPredecessors();
+    if (isNameReused) context.consumerGroups?.forgetPredecessors();
     if (haveLimitsChanged) countAnew(context);
   }
 
