@@ -94,7 +94,9 @@ const jwt = z
     public_key: optional().describe('Public key or certificate that signatures are verified with (PEM file)').meta(FILE),
     jwks_url: fixedUrl(['https:', 'http:']).default('').describe('URL of a JSON Web Key Set with the public keys'),
     jwks_refresh: duration(300 * SECOND, SECOND, DAY, 'Interval at which the key set is fetched again'),
-    issuer: optional().describe('Required value of the claim iss; empty: any, but with jwks_url a token that has this claim is refused'),
+    issuer: optional().describe(
+      'Required value of the claim iss; empty: not checked, but with jwks_url a token that has this claim is refused',
+    ),
     audience: optional().describe('Required value of the claim aud; empty: a token that has this claim is refused'),
     leeway: duration(5 * SECOND, 0, 600 * SECOND, 'Clock difference that is tolerated'),
     user_claim: z.string().max(255).default('sub').describe('Claim that has the user name'),

@@ -23,7 +23,7 @@ function faultsOfSwitches({ kafka, amqp, http }: Settings, isGiven: (path: strin
     'http.tls': http.tls,
     'amqp.management.tls': amqp.management.tls,
   };
-  // A listener that is written out as off accepts nobody. The HTTP ports would go on without TLS, unless they are closed themselves.
+  // An explicitly disabled TLS listener is harmless. An HTTP port whose TLS is off serves plain text, unless the port is disabled too.
   const isClosed: Readonly<Record<string, boolean>> = {
     'kafka.tls': isGiven('kafka.tls.enabled'),
     'amqp.tls': isGiven('amqp.tls.enabled'),

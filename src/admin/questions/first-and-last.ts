@@ -3,8 +3,8 @@ import type { AclRule } from './mqtt-access.js';
 import type { RestRule } from './rule-tests.js';
 
 /*
-  Some changes turn the whole of a tenant around, and nobody sees it coming: its first rule forbids what no rule allows, and its first user
-  makes clients log in. What people are told, before and after.
+  Messages for changes that affect all clients of a tenant: its first rule denies everything that no rule allows, and its first user makes
+  clients log in. The operator gets one before the change and one after it.
 */
 
 /** A new rule that allows everybody everything locks nobody out. */

@@ -6,8 +6,8 @@ import { checkJsonBounds } from '../../base/bounded-json.js';
 
     {"seq":7,"time":"2026-03-01T12:00:00.000Z","event":"ban.added",...,"previous":"<hash of line 6>","hash":"<hash of this line>"}
 
-  The hash is SHA-256, in hex, of the line as it would be without `hash`. So nothing in the middle can be changed, added or taken out
-  unseen by whoever keeps a later hash; what was cut off at the end is seen by the last one, which chain-end.ts keeps.
+  The hash is SHA-256, in hex, of the line as it would be without `hash`. So a later hash reveals any line that was changed, added or
+  removed before it. chain-end.ts stores the last hash separately, which reveals lines that were deleted at the end.
 */
 
 /** What is before the first line. */

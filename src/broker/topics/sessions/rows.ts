@@ -8,6 +8,7 @@ import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/taken-sequences.js';
 import { NOT_LOGGED } from '../ports.js';
+import { NO_NUMBER } from '../tenants/tenants.js';
 import type { DurableSession, RestoredFlight } from './durable-session.js';
 import { unpackFlights } from './packed-flights.js';
 import { fromShortRow, type ShortRow, shortRowOf } from './short-row.js';
@@ -121,7 +122,7 @@ function userFieldsOf(
   return {
     owner: session.owner,
     ...(session.isOwnerStored ? { isOwnerStored: true } : {}),
-    ...(tenantNumber === 0 ? {} : { tenantNumber }),
+    ...(tenantNumber === NO_NUMBER ? {} : { tenantNumber }),
     isSuperuser: session.isSuperuser,
     ...rolesField(session.sourceRoles),
   };

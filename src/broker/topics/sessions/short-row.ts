@@ -1,4 +1,5 @@
 import type { SubscribeRequest, SubscriptionOptions } from '../../core/model.js';
+import { NO_NUMBER } from '../tenants/tenants.js';
 import type { SessionRow } from './rows.js';
 
 /*
@@ -41,16 +42,17 @@ export function shortRowOf(row: SessionRow): ShortRow | null {
     row.endsAtMs,
     subscriptions,
     row.isOwnerStored === true,
-    row.tenantNumber ?? 0,
+    row.tenantNumber ?? NO_NUMBER,
   ];
 }
 
 export function fromShortRow(short: ShortRow): SessionRow {
-  const [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, flat, isOwnerStored = false, tenantNumber = 0] = short;
+  const [uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, flat, isOwnerStored = false, tenantNumber = NO_NUMBER] =
+    short;
   const subscriptions: SubscribeRequest[] = [];
   for (let at = 0; at < flat.length; at += 2) subscriptions.push({ filter: String(flat[at]), options: optionsOf(Number(flat[at + 1])) });
   const row = { uid, owner, isSuperuser, claimedAtMs, version, expirySeconds, endsAtMs, subscriptions, will: null, willAtMs: 0 };
-  return { ...row, ...(isOwnerStored ? { isOwnerStored } : {}), ...(tenantNumber === 0 ? {} : { tenantNumber }) };
+  return { ...row, ...(isOwnerStored ? { isOwnerStored } : {}), ...(tenantNumber === NO_NUMBER ? {} : { tenantNumber }) };
 }
 
 function numberOf({ qos, noLocal, retainAsPublished, retainHandling, identifier, isExclusive }: SubscriptionOptions): number {

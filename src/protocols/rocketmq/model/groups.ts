@@ -21,7 +21,7 @@ const CONFIG_MS = 1000;
 const CONFIGS_MAX = 16_384;
 const MEMBERSHIPS_MAX = 1024;
 
-/** `mqadmin` reads in this group, whoever runs it. */
+/** All users of `mqadmin` share this consumer group, so it has no owner. */
 const TOOLS_GROUP = 'TOOLS_CONSUMER';
 /** The operations that only the owner of a group may ask for. */
 const INTENTS: Partial<Record<HomeOperation, NameUse['intent']>> = {
@@ -43,7 +43,7 @@ type HomeAnswer<Operation extends HomeOperation> = Exclude<ReturnType<GroupHome[
 export class Groups {
   readonly #parts: RocketMqParts;
   readonly #clients: Clients;
-  /** By group and user, because each user must have been admitted to the group. The times are by the monotonic clock. */
+  /** The key includes the user, because a cached entry skips the check of the group's owner. `atMs` is monotonic time. */
   readonly #configs = new Map<string, { readonly config: GroupConfig; readonly atMs: number }>();
 
   constructor(parts: RocketMqParts, clients: Clients) {
