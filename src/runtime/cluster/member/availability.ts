@@ -2,12 +2,10 @@ import { levelHas } from '../../../base/features.js';
 import { lanesOfPlan } from '../../../journal/placement.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Directory } from './directory.js';
-import { LaneOutages, reachesMajority } from './lane-outages.js';
+import { LaneOutages, PAUSE_MS_MIN, reachesMajority } from './lane-outages.js';
 
 /** A node that is cut off waits only for its links to open again. The homes keep its sessions for longer (homes/holders.ts). */
 const MINORITY_MS_MAX = 1000;
-/** A thread that has not looked for so long was paused, and hears within as much time which links the other nodes have given up. */
-const PAUSE_MS_MIN = 1500;
 /** After all lanes were down, they elect their leaders at about the same time. Clients wait this long for the rest, instead of getting refusals. */
 const RETURN_MS_MAX = 1000;
 /**

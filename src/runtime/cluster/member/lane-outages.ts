@@ -6,6 +6,8 @@ import type { Directory } from './directory.js';
 const LEADERLESS_MS_MAX = 8000;
 /** No election can succeed while most voters are out of reach, so requests wait only for links to open again. */
 const NO_MAJORITY_MS_MAX = 3000;
+/** A thread that has not looked for so long was paused, and hears within as much time which links the other nodes have given up. */
+export const PAUSE_MS_MIN = 1500;
 
 interface Outage {
   readonly sinceMs: number;
@@ -17,6 +19,9 @@ interface Outage {
 /** Tells a lane that is changing its leader from one that is *down*. A lane stays down until this thread reaches a leader of it. */
 export class LaneOutages {
   readonly #outages = new Map<number, Outage>();
+  /** The times of an outage leave out the pauses of this thread, which may have a new leader among its unread messages. */
+  #runningMs = 0;
+  #lookedMs = Number.NEGATIVE_INFINITY;
 
   /** The lanes without a leader that this thread can reach. */
   get leaderless(): number[] {
@@ -31,7 +36,10 @@ export class LaneOutages {
     this.#outages.clear();
   }
 
-  look(directory: Directory, plan: ClusterPlan, nowMs: number): void {
+  look(directory: Directory, plan: ClusterPlan, monotonicMs: number): void {
+    if (monotonicMs - this.#lookedMs < PAUSE_MS_MIN) this.#runningMs += monotonicMs - this.#lookedMs;
+    this.#lookedMs = monotonicMs;
+    const nowMs = this.#runningMs;
     for (const lane of lanesOfPlan(plan)) {
       if (directory.lanes.has(lane)) {
         this.#outages.delete(lane);

@@ -4,6 +4,7 @@ import { FEATURES } from '../../../../src/base/features.js';
 import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
 import { Availability } from '../../../../src/runtime/cluster/member/availability.js';
 import type { Directory } from '../../../../src/runtime/cluster/member/directory.js';
+import { LaneOutages } from '../../../../src/runtime/cluster/member/lane-outages.js';
 
 const PLAN = { self: 1, nodes: [{ id: 1 }, { id: 2 }, { id: 3 }], lanes: [{ replicas: [1, 2, 3], leader: 2 }] } as unknown as ClusterPlan;
 
@@ -88,4 +89,17 @@ test('availability: a node that starts waits for a lane that opens slowly, also 
   };
   assert.equal(waitOf(new Availability()), 30_100);
   assert.equal(waitOf(new Availability(true)), 8100, 'the successor of a thread waits only for an election');
+});
+
+test('lane outages: the time for which a thread was paused does not count', () => {
+  const downAtMs = (directory: Directory): number => {
+    const outages = new LaneOutages();
+    for (const nowMs of [0, 1000]) outages.look(directory, PLAN, nowMs);
+    for (let nowMs = 21_000; ; nowMs += 100) {
+      outages.look(directory, PLAN, nowMs);
+      if (outages.isDown(0)) return nowMs;
+    }
+  };
+  assert.equal(downAtMs(linkedTo(3)), 28_000, 'an election has 8 seconds');
+  assert.equal(downAtMs(linkedTo()), 23_000, 'the links to a majority have 3 seconds');
 });
