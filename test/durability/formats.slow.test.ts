@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { type Finding, isDamage } from '../../src/journal/verify/findings.js';
 import { verifyLane } from '../../src/journal/verify/verify-lane.js';
 import { RawClient } from '../clients/raw-client.js';
-import { BrokerProcess } from '../harness/broker-process.js';
+import { BrokerProcess, brokerFolder } from '../harness/broker-process.js';
 import { WITH_AMQP } from '../protocols/amqp/connections.js';
 import { WITH_ROCKETMQ } from '../protocols/rocketmq/listeners.js';
 import { eventually } from '../resilience/deadline.js';
@@ -22,21 +22,14 @@ import { expectKept } from './formats/kept-content.js';
 import { expectRocketMq } from './formats/rocketmq-content.js';
 import { NEEDS_ROOT } from './full-lane.js';
 import { mountSmall } from './mounts.js';
-import { TEST_DISK } from './run-options.js';
 
 const ARCHIVES = fileURLToPath(new URL('../../../test/durability/formats/', import.meta.url));
 const MAKE = fileURLToPath(new URL('./formats/make.js', import.meta.url));
 const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
 const WITH_KAFKA = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
 
-function newFolder(context: TestContext): string {
-  const folder = mkdtempSync(join(TEST_DISK, 'robustmq-format-'));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-}
-
 async function expectWhole(context: TestContext, archive: string, format: number, environment = {}): Promise<void> {
-  const dataPath = newFolder(context);
+  const dataPath = brokerFolder(context, 'format');
   unpackData(readFileSync(archive), dataPath);
   const damage: Finding[] = [];
   const journal = join(dataPath, 'journal');
@@ -71,7 +64,7 @@ for (const name of readdirSync(ARCHIVES).filter((file) => file.endsWith('.gz')))
     expectWhole(context, join(ARCHIVES, name), Number(/\d+/.exec(name)?.[0]), clockOf(name)));
 
 test('formats: an archive of this version can be made, and opens', async (context) => {
-  const archive = join(newFolder(context), 'this.gz');
+  const archive = join(brokerFolder(context, 'format'), 'this.gz');
   await promisify(execFile)(process.execPath, [
     MAKE,
     '--amqp',

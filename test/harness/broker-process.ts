@@ -72,10 +72,21 @@ export interface BrokerOptions {
 }
 
 /** A test process that exits early must not leave brokers behind, which would slow all other tests. */
-const children = new Set<ChildProcess>();
+const children = new Map<ChildProcess, BrokerProcess>();
 process.once('exit', () => {
-  for (const child of children) child.kill('SIGKILL');
+  for (const child of children.keys()) child.kill('SIGKILL');
 });
+
+/** Creates a folder for data directories or stores. When the test ends, the brokers that use it are killed before it is removed. */
+export function brokerFolder(context: TestContext, name: string, disk: string = TEST_DISK): string {
+  const folder = mkdtempSync(join(disk, `robustmq-${name}-`));
+  context.after(async () => {
+    const users = [...children.values()].filter(({ settings }) => settings.some((setting) => setting.includes(folder)));
+    await Promise.all(users.map((broker) => broker.kill()));
+    rmSync(folder, { recursive: true, force: true });
+  });
+  return folder;
+}
 
 /** One data directory, and the broker processes that run on it one after another. */
 export class BrokerProcess {
@@ -130,7 +141,7 @@ export class BrokerProcess {
       words.push(...(await import('./remote-ctl.js')).WITH_HTTPS.flatMap((setting) => ['--set', setting]));
     const beganMs = performance.now();
     const child = spawn(command, words, { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...environment } });
-    children.add(child);
+    children.set(child, this);
     this.#child = child;
     this.#output = [];
     this.state = 'starting';

@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { said } from '../../clients/run-ctl.js';
 import type { BrokerOptions } from '../../harness/broker-process.js';
-import { BrokerProcess } from '../../harness/broker-process.js';
+import { BrokerProcess, brokerFolder } from '../../harness/broker-process.js';
 import { runServer } from '../restore-runs.js';
-import { TEST_DISK } from '../run-options.js';
 
 export const ALL_PROTOCOLS: readonly string[] = [
   ...['kafka.tcp', 'amqp.tcp', 'rocketmq.broker'].flatMap((listener) => [`${listener}.enabled=true`, `${listener}.port=0`]),
@@ -14,9 +11,7 @@ export const ALL_PROTOCOLS: readonly string[] = [
 ];
 
 export function backupFolder(context: TestContext): string {
-  const folder = mkdtempSync(join(TEST_DISK, 'robustmq-backup-'));
-  context.after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-  return folder;
+  return brokerFolder(context, 'backup');
 }
 
 /** Restores a backup into a new directory, verifies its files, and runs a broker on it. */

@@ -1,9 +1,10 @@
 import { createHash, pbkdf2Sync } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import type { Finding, Outcome } from '../../../../src/launcher/ctl/import/plan.js';
+import { brokerFolder } from '../../../harness/broker-process.js';
 import { ROOT } from '../../../source-files.js';
 
 export type Files = Readonly<Record<string, string | Buffer>>;
@@ -13,8 +14,7 @@ export const EMQX_EXPORT: string = join(ROOT, 'test/launcher/ctl/import/emqx-exp
 
 /** Creates a folder that is removed when the test ends. */
 export function folderWith(context: TestContext, files: Files): string {
-  const folder = mkdtempSync(join(tmpdir(), 'robustmq-import-'));
-  context.after(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = brokerFolder(context, 'import', tmpdir());
   writeFiles(folder, files);
   return folder;
 }
