@@ -37,7 +37,6 @@ const SOURCE_FILES = [
   'bin/licences.js',
   'bin/mongodb-bundle.js',
   'bin/third-party/parts.json',
-  'bin/uws.js',
   'tsconfig.json',
   'package-lock.json',
   'native-bindings/build.mjs',
@@ -74,7 +73,6 @@ function buildProgramsIfStale(onStale = () => {}) {
 
 function buildPrograms() {
   buildNative();
-  require('./uws.js').takeUws();
   if (!canBundle()) {
     process.stderr.write('esbuild is not installed, so every start loads the modules one by one. Run `npm install` to add it.\n');
     return true;

@@ -59,7 +59,7 @@ async function bundle() {
       bundle: true,
       format: 'cjs',
       platform: 'node',
-      target: 'node20.19',
+      target: 'node26',
       external: NOT_BUNDLED,
       supported: { 'dynamic-import': false },
       plugins: [TEXTS, MONGODB_IMPORTS],

@@ -30,11 +30,9 @@ const isServing = isMainThread && process.argv.includes('--foreground');
 
 /** All threads share these cells with src/runtime/core/threads/code-caches.ts. */
 const CELLS_KEY = 'robustmq.code-caches';
-const UNWRITTEN_CACHES = 0;
-const HAS_CHANGED_FLAGS = 1;
-const IS_STARTING = 2;
-const LOADED_THREADS = 3;
-const cells = getEnvironmentData(CELLS_KEY) ?? new Int32Array(new SharedArrayBuffer(4 * Int32Array.BYTES_PER_ELEMENT));
+const HAS_CHANGED_FLAGS = 0;
+const IS_STARTING = 1;
+const cells = getEnvironmentData(CELLS_KEY) ?? new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
 setEnvironmentData(CELLS_KEY, cells);
 if (isServing) Atomics.store(cells, IS_STARTING, 1);
 
@@ -54,7 +52,6 @@ exports.run = function run(name) {
   const module = { exports: {} };
   script.runInThisContext()(module.exports, createRequire(file), module, urlOf, addon);
   kept.keep(script);
-  if (!isMainThread) Atomics.add(cells, LOADED_THREADS, 1);
   return module.exports;
 };
 
@@ -122,7 +119,6 @@ class KeptCode {
   /** @param {vm.Script} script V8 may have refused what was read, as of another processor. */
   keep(script) {
     if (this.#isThere && !script.cachedDataRejected) return;
-    Atomics.add(cells, UNWRITTEN_CACHES, 1);
     // A cache is written only once. One from a failed or unfinished start would lack code that all later starts need.
     const isStarting = () => Atomics.load(cells, IS_STARTING) === 1;
     const finish = () => {
@@ -130,7 +126,6 @@ class KeptCode {
       process.off('exit', finish);
       // V8 marks a cache with the flags of this moment. If they have changed, the threads that look for this file would refuse it.
       if (!isStarting() && flagsTag() === this.#tag) this.#write(script.createCachedData());
-      Atomics.sub(cells, UNWRITTEN_CACHES, 1);
     };
     const timer = setInterval(() => {
       if (!isStarting()) finish();

@@ -19,7 +19,7 @@ exports.bundleLibrary = async function bundleLibrary(folder) {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     banner: { js: `'use strict';\n${MODULE_URL}` },
     define: { 'import.meta.url': 'moduleUrl' },
     metafile: true,

@@ -7,7 +7,7 @@
     sbom.cdx.json    the same parts as CycloneDX 1.5, for audit tools: `npm audit` does not see what is bundled
 
   npm packages are found from the inputs of the bundles. third-party/parts.json adds the texts that packages lack, and the libraries that are
-  compiled into binaries and WebAssembly. Review that file when uws-pack changes.
+  compiled into binaries and WebAssembly.
 */
 
 const fs = require('node:fs');
@@ -16,12 +16,7 @@ const path = require('node:path');
 const ROOT = path.resolve(__dirname, '..');
 const THIRD_PARTY = path.join(__dirname, 'third-party');
 /** Packages that are in binaries instead of a bundle. */
-const NATIVE_PACKAGES = [
-  'node_modules/uWebSockets.js',
-  'node_modules/node-api-headers',
-  'node_modules/node-addon-api',
-  'node_modules/msgpackr-extract',
-];
+const NATIVE_PACKAGES = ['node_modules/node-api-headers', 'node_modules/node-addon-api', 'node_modules/msgpackr-extract'];
 
 /** @typedef {{ name: string, version?: string, license: string, purl: string, within: string, text: string }} Part */
 

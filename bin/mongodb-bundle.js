@@ -26,7 +26,7 @@ exports.bundleMongoDb = async function bundleMongoDb(folder) {
     outfile: path.join(folder, FILE_NAME),
     bundle: true,
     platform: 'node',
-    target: 'node20.19',
+    target: 'node26',
     // The driver uses these for features such as Kerberos, if a user has installed them. SOCKS proxies always work.
     external: Object.keys(peerDependencies).filter((name) => name !== 'socks'),
     keepNames: true,

@@ -3,8 +3,7 @@
 /* Refuses what cannot work. Written so that an old Node can still read it and say what is wrong. */
 
 function isNodeKnown() {
-  var numbers = process.versions.node.split('.').map(Number);
-  return numbers[0] > 20 || (numbers[0] === 20 && numbers[1] >= 19);
+  return Number(process.versions.node.split('.')[0]) >= 26;
 }
 
 function canRunBroker() {
@@ -22,12 +21,12 @@ exports.canRunBroker = canRunBroker;
 
 /** Guards the programs that run a broker or load its addons. */
 exports.refuseUnknown = function refuseUnknown() {
-  var cure = 'Use Linux on x64 or arm64 with Node 20.19 or later, 22 or 24.';
+  var cure = 'Use Linux on x64 or arm64 with Node.js 26 or later.';
   if (!canRunBroker()) refuse(cure.concat(' This machine can manage a remote broker with `robust-ctl --server URL`.'));
   if (!isNodeKnown()) refuse(cure);
 };
 
 /** Guards robust-ctl, whose remote commands need only Node. */
 exports.refuseOldNode = function refuseOldNode() {
-  if (!isNodeKnown()) refuse('Use Node 20.19 or later, 22 or 24.');
+  if (!isNodeKnown()) refuse('Use Node.js 26 or later.');
 };

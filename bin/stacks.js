@@ -73,7 +73,7 @@ function find(file, sites) {
   let isPlaced = false;
   let line = 0;
   let next = 0;
-  for (let at = 0; at < mappings.length && next < wanted.length; ) {
+  for (let at = 0; at < mappings.length && next < wanted.length;) {
     const code = mappings.charCodeAt(at);
     if (code === 0x3b) {
       if (wanted[next].line === line) next = settle(wanted, next, line, Number.POSITIVE_INFINITY, isPlaced ? nameOf(state) : null);

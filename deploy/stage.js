@@ -29,8 +29,6 @@ const PRODUCT_FILES = [
   ['dist/workers', /\.js(on)?$/],
   ['native-bindings/build', new RegExp(`^robustmq-napi8-${arch}\\.node$`)],
 ];
-/** Without this binary, as on Node 24, WebSocket runs on the bundled package `ws`. */
-const UWS_BINARY = `native-bindings/build/uws_linux_${arch}_${versions.modules}.node`;
 
 /** Type declarations, and binaries for musl. */
 const UNUSED_PACKAGE = /\/(@types\/.*|undici-types|strict-event-emitter-types|.*-musl)$/;
@@ -41,12 +39,11 @@ const BROWSER_BUILD = /\/protobufjs\/dist\//;
 
 /** @returns {string[]} paths relative to the clone. */
 function productFiles() {
-  const files = PRODUCT_FILES.flatMap(([folder, names]) => {
+  return PRODUCT_FILES.flatMap(([folder, names]) => {
     const found = exists(folder) ? fs.readdirSync(path.join(ROOT, folder)).filter((name) => names.test(name)) : [];
     if (found.length === 0) throw new Error(`${folder} is not built. Install g++, and run \`npm ci\`.`);
     return found.map((name) => path.join(folder, name));
   });
-  return exists(UWS_BINARY) ? [...files, UWS_BINARY] : files;
 }
 
 /** @returns {string[]} paths relative to the clone. */

@@ -77,7 +77,7 @@ async function compile(compiler, { inputs, includes, flags, linkFlags }, folder)
   let isGood = true;
   const job = async () => {
     for (let source = waiting.shift(); source !== undefined && isGood; source = waiting.shift()) {
-      const language = source.endsWith('.c') ? ['-x', 'c'] : ['-std=c++17', '-fno-exceptions', '-fno-rtti'];
+      const language = source.endsWith('.c') ? ['-x', 'c'] : ['-std=c++23', '-fno-exceptions', '-fno-rtti'];
       if (!(await run(compiler, [...language, ...flags, ...headers, '-c', source, '-o', objectOf(source)]))) isGood = false;
     }
   };

@@ -49,7 +49,7 @@ function build() {
   need(process.execPath, [join(here, 'build.mjs'), '--sanitize', '--out', binaries]);
   copyFileSync(join(binaries, 'robustmq-napi8-asan.node'), join(binaries, OURS));
   const include = join(dirname(createRequire(import.meta.url).resolve('node-api-headers/package.json')), 'include');
-  const flags = ['-std=c++17', '-O0', '-g', '-fsanitize=address', '-fno-omit-frame-pointer', '-fPIC', '-shared', `-I${include}`];
+  const flags = ['-std=c++23', '-O0', '-g', '-fsanitize=address', '-fno-omit-frame-pointer', '-fPIC', '-shared', `-I${include}`];
   need('g++', [...flags, join(here, 'leak-probe.cc'), '-o', join(binaries, PROBE)]);
   run(process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.json', '--noCheck', '--outDir', tree]);
 }

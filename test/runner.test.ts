@@ -177,7 +177,6 @@ test('runner: a run installs the tools of its jobs, and no others', () => {
   const toolsOf = (name: string): string[] => load('tools.js').toolsOf(planOf({ names: [name], isRecording: true }).jobs, GRAPH);
   assert.deepEqual(toolsOf('test/ring/'), []);
   assert.deepEqual(toolsOf('dashboard/overview'), ['browser']);
-  assert.deepEqual(toolsOf('TLS on Node.js 22'), ['nodes']);
   assert.ok(toolsOf('robust-ctl over HTTPS').includes('moto'));
 });
 

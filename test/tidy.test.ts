@@ -347,17 +347,20 @@ test('tidy: dependencies are pinned exactly, and the version is one', () => {
   expectNone(loose, 'pin it');
 });
 
+test('tidy: every property test is awaited', () => {
+  const unawaited = WRITTEN.filter(({ text }) => /(?<!await )fc\.assert\(/.test(text)).map(({ path }) => path);
+  expectNone(unawaited, 'the test would pass before its property is checked');
+});
+
 test('tidy: the lock file installs alike everywhere', () => {
   interface Locked {
     readonly optionalDependencies?: Readonly<Record<string, string>>;
-    readonly engines?: unknown;
   }
   const packages: Readonly<Record<string, Locked>> = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')).packages;
   const missing = Object.values(packages)
     .flatMap((locked) => Object.keys(locked.optionalDependencies ?? {}))
     .filter((name) => packages[`node_modules/${name}`] === undefined);
   expectNone(missing, '`npm ci` refuses a lock file without these; see Dependencies in src/CONTRIBUTING.md');
-  assert.equal(packages['node_modules/uWebSockets.js']?.engines, undefined, 'npm on Node 20 would leave it out; see src/CONTRIBUTING.md');
 });
 
 test('tidy: docs/errors.md and the table of errors have the same codes, and no other is used', () => {

@@ -9,7 +9,6 @@ const path = require('node:path');
 /** @typedef {import('./pool.js').Job} Job */
 /** @typedef {import('./seed.js').FailedSeed} FailedSeed */
 
-const TLS_TESTS = '--test --test-concurrency=1 --test-reporter=dot dist/test/transport/{tls/*,native-stream-edges}.test.js';
 /** The tests of robust-ctl that use a broker. The full run repeats the first list over HTTPS, and `--long matrices` the second. */
 const CTL_TESTS = ['clients/robust-ctl', 'launcher/ctl-all-protocols', 'backup/commands'];
 const FURTHER_CTL_TESTS = [
@@ -46,8 +45,6 @@ const BROKER_SEEDS = {
 };
 const METADATA_SEEDS = 8;
 const SIMULATOR = 'dist/test/simulation';
-/** Much of a simulation's code runs too rarely to repay an early optimization. Later versions of V8 do not have this flag. */
-const LATE_OPTIMIZATION = process.versions.node.startsWith('20.') ? '--interrupt-budget=400000' : '';
 const SIMULATOR_FLAGS = '--single-threaded-gc --min-semi-space-size=32 --max-semi-space-size=32';
 
 /** @param {string} name @param {string} command for bash, in the root of the clone. @param {Job['load']} load @returns {Job} */
@@ -70,8 +67,6 @@ function protocolChecks() {
   return [
     check('MQTT conformance on one shard', 'CONFORMANCE_SHARDS=1 node bin/test.js mqtt/conformance'),
     check('MQTT conformance on node:net', 'CONFORMANCE_TRANSPORT=node node bin/test.js mqtt/conformance'),
-    check('TLS on Node.js 22', `"$NODEJS_22" ${TLS_TESTS}`),
-    check('TLS on Node.js 24', `"$NODEJS_24" ${TLS_TESTS}`),
     // The vectors and Debian's clients have short, fixed deadlines.
     check('MQTT clients and vectors', '.ci/mqtt-clients', 'alone'),
     ...['kafka-vectors', 'amqp-vectors', 'raft-vectors'].map((name) =>
@@ -147,7 +142,7 @@ function simulations(factor, failedSeeds = []) {
 
 /** @param {string} name @param {string[]} programs with their arguments. They run one after the other. */
 function simulation(name, ...programs) {
-  const node = `env -u NODE_EXTRA_CA_CERTS node ${SIMULATOR_FLAGS} ${LATE_OPTIMIZATION}`;
+  const node = `env -u NODE_EXTRA_CA_CERTS node ${SIMULATOR_FLAGS}`;
   return check(name, programs.map((program) => `${node} ${SIMULATOR}/${program}`).join('; '), 'spare');
 }
 

@@ -15,7 +15,6 @@ const TOOLS = {
   clients: /(CONFLUENT|PYARROW|CLIENTS)_PYTHON/,
   workers: /CELERY_PYTHON|ROCKETMQ_JARS/,
   ferretdb: /FERRETDB/,
-  nodes: /NODEJS_\d/,
   released: /CLUSTER_OLD_BUILD/,
   older: /CLUSTER_OLDER_BUILD/,
 };

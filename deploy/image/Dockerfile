@@ -4,7 +4,7 @@
 #
 # build.js makes the same image without an engine, and takes its configuration from the last stage of this file.
 
-ARG NODE_IMAGE=node:22.23.3-bookworm
+ARG NODE_IMAGE=node:26.15.1-bookworm
 
 FROM ${NODE_IMAGE} AS build
 WORKDIR /source

@@ -3,7 +3,6 @@
 #include <malloc.h>
 #include <node_api.h>
 #include <sys/resource.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -50,16 +49,6 @@ napi_value raiseDescriptorLimit(napi_env env, napi_callback_info) {
   raised.rlim_cur = limit.rlim_max;
   if (setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
   return toNumber(env, static_cast<double>(limit.rlim_cur));
-}
-
-// (path): the unit in which its file system counts blocks; 0 after an error.
-napi_value fragmentBytes(napi_env env, napi_callback_info info) {
-  Arguments arguments(env, info);
-  char path[PATH_MAX];
-  arguments.require(arguments.has(0) && napi_get_value_string_utf8(env, arguments.value(0), path, sizeof path, nullptr) == napi_ok, "the path is not a string");
-  if (!arguments.isGood()) return nullptr;
-  struct statvfs about;
-  return toNumber(env, ::statvfs(path, &about) == 0 ? static_cast<double>(about.f_frsize) : 0);
 }
 
 // For descriptors that were accepted and cannot be delivered.
@@ -190,7 +179,6 @@ extern "C" __attribute__((visibility("default"))) napi_value napi_register_modul
   robust::defineFunction(env, exports, "crc32c", robust::checksumOf<robust::crc32c>);
   robust::defineFunction(env, exports, "crc32cByTable", robust::checksumOf<robust::crc32cByTable>);
   robust::defineFunction(env, exports, "raiseDescriptorLimit", robust::raiseDescriptorLimit);
-  robust::defineFunction(env, exports, "fragmentBytes", robust::fragmentBytes);
   robust::defineFunction(env, exports, "closeDescriptor", robust::closeDescriptor);
   robust::defineFunction(env, exports, "duplicateDescriptor", robust::duplicateDescriptor);
   robust::defineFunction(env, exports, "endProcess", robust::endProcess);

@@ -48,8 +48,8 @@ export const ERROR_TABLE = {
   'RMQ-1006': {
     title: 'this platform is not supported',
     cause:
-      'Node.js is older than 20.19, or the system is not Linux on x64 or arm64. Other systems run only the remote commands of robust-ctl.',
-    cure: 'Use Linux on x64 or arm64 with Node 20.19 or later, 22 or 24',
+      'Node.js is older than 26, or the system is not Linux on x64 or arm64. Other systems run only the remote commands of robust-ctl.',
+    cure: 'Use Linux on x64 or arm64 with Node.js 26 or later',
   },
   'RMQ-1007': {
     title: 'build failed',
@@ -58,8 +58,8 @@ export const ERROR_TABLE = {
   },
   'RMQ-1008': {
     title: 'native transport is not available',
-    cause: 'runtime.transport is "native", but the addon was not built: there is no C++17 compiler, or the headers of Node.js are missing.',
-    cure: 'Install a C++17 compiler and run `npm run build`, or set runtime.transport = "auto"',
+    cause: 'runtime.transport is "native", but the addon was not built: there is no C++23 compiler, or the headers of Node.js are missing.',
+    cure: 'Install a C++23 compiler and run `npm run build`, or set runtime.transport = "auto"',
   },
   'RMQ-1009': {
     title: 'server is not running',
@@ -105,8 +105,8 @@ export const ERROR_TABLE = {
   'RMQ-1017': {
     title: 'WebSocket engine is not available',
     cause:
-      'The engine "native" needs the native transport, and native TLS for wss. The engine "uws" needs a verified binary of uWebSockets.js.',
-    cure: 'Set engine = "auto" for the listener, as in mqtt.ws.engine, or run `npm ci` again to install uWebSockets.js',
+      'The engine "native" needs the native transport, and native TLS for wss. The engine "uws" needs the package uWebSockets.js, which you install yourself.',
+    cure: 'Set engine = "auto" for the listener, as in mqtt.ws.engine, or install uWebSockets.js as docs/websocket.md describes',
   },
   'RMQ-1018': {
     title: 'journal cannot be opened',

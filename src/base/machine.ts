@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 
 /*
   The processors and the memory that this process may use: those of the machine, or less if a control group says so (cgroups(7)).
-  Node 20 reads no CPU quota and later versions read only some, so the files are read here. A limit of any enclosing group counts too.
+  Node.js reads only some CPU quotas, so the files are read here. A limit of any enclosing group counts too.
 */
 
 export interface Machine {

@@ -111,7 +111,7 @@ export class TimingWheel {
   /** Moves what is due from a slot to the due list. Not called back before all is moved: so callbacks may change any list. */
   #collect(slot: number): void {
     const nowTick = this.#nowTick;
-    for (let node = this.#next[slot]; node !== slot; ) {
+    for (let node = this.#next[slot]; node !== slot;) {
       const following = this.#next[node];
       if (this.#dueTick[node - this.#slots - 1] <= nowTick) {
         this.#unlink(node);

@@ -110,7 +110,7 @@ export function tellStarterWhileBusy(): void {
 /** In the new process: tells the starter, if there is one that waits. */
 export function tellStarter(message: StartMessage): void {
   process.send?.(message, () => {
-    if (process.connected) process.disconnect();
+    if (process.connected) process.disconnect?.();
   });
 }
 

@@ -30,8 +30,7 @@ export type RequestFailure =
   | { readonly kind: 'invalid'; readonly why: string };
 
 export type ProposeAnswer =
-  | { readonly kind: 'applied'; readonly index: LogIndex; readonly result: readonly CommandOutcome[] }
-  | RequestFailure;
+  { readonly kind: 'applied'; readonly index: LogIndex; readonly result: readonly CommandOutcome[] } | RequestFailure;
 /** fresh: this node's copy has everything that was committed when the read was asked for. */
 export type ReadAnswer = { readonly kind: 'fresh' } | RequestFailure;
 

@@ -166,8 +166,6 @@ export interface NativeBinding {
   readCached(descriptor: number, target: Uint8Array, from: number): number | null;
   /** Brings bytes of a file into the page cache, on another thread. Never rejects. @param ranges from, to, from, to, ... */
   prefetch(descriptor: number, ranges: Float64Array): Promise<void>;
-  /** The unit in which the file system of a path counts its blocks (`f_frsize`); 0 after an error. */
-  fragmentBytes(path: string): number;
   /** Sets the soft limit of open descriptors to the hard one. @returns the limit. */
   raiseDescriptorLimit(): number;
   closeDescriptor(descriptor: number): void;
@@ -201,7 +199,6 @@ const FUNCTIONS = [
   ...['crc32c', 'crc32cByTable', 'raiseDescriptorLimit', 'closeDescriptor', 'duplicateDescriptor'],
   ...['endProcess', 'setThreadSlice', 'releaseFreeMemory', 'writeRecords', 'readCached', 'prefetch', 'outlineEntry'],
   'writeChecksums',
-  'fragmentBytes',
   'releaseLargeBlocksAtOnce',
   'aliasOf',
   'sendDatagram',

@@ -10,12 +10,7 @@ import type { ConfigurationChange, ConfigurationState, NodeId, SingleChange } fr
 */
 
 export type ChangeRefusal =
-  | 'already-joint'
-  | 'not-joint'
-  | 'joint-needs-voters'
-  | 'simple-while-joint'
-  | 'more-than-one-voter'
-  | 'no-voter-left';
+  'already-joint' | 'not-joint' | 'joint-needs-voters' | 'simple-while-joint' | 'more-than-one-voter' | 'no-voter-left';
 
 export type ChangeResult =
   /** `added`: members that begin anew, also those that left and came back within the change. */

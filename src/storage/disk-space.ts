@@ -1,5 +1,4 @@
 import { statfsSync } from 'node:fs';
-import { loadNative } from '../native/binding.js';
 
 export interface DiskSpace {
   /** Bytes that a process without privileges may still write. */
@@ -13,11 +12,10 @@ const MARGIN_BYTES = 4 * 2 ** 30;
 
 /**
  * Measures the file system of a directory. statfs(2) counts blocks in units of `frsize`. `bsize` is only the preferred size of a write,
- * and 256 times larger on the bind mounts of Docker Desktop. Node 20 and 22 do not report `frsize`, so the addon reads it, once.
+ * and 256 times larger on the bind mounts of Docker Desktop.
  */
 export class DiskMeter {
   readonly #directory: string;
-  #blockBytes = 0;
   /** The free bytes at the last call of `hasRoom` that measured, less the writes since then. */
   #estimatedBytes = 0;
   #estimatedAtMs = 0;
@@ -28,10 +26,8 @@ export class DiskMeter {
 
   /** @throws Error of the system. */
   measure(): DiskSpace {
-    const stats = statfsSync(this.#directory);
-    this.#blockBytes ||= 'frsize' in stats && typeof stats.frsize === 'number' ? stats.frsize : this.#askAddon();
-    this.#blockBytes ||= stats.bsize;
-    return { freeBytes: stats.bavail * this.#blockBytes, totalBytes: stats.blocks * this.#blockBytes };
+    const { bavail, blocks, frsize } = statfsSync(this.#directory);
+    return { freeBytes: bavail * frsize, totalBytes: blocks * frsize };
   }
 
   /** Whether a write of this size fits. Far from a full disk, most calls need no system call. @throws Error of the system. */
@@ -43,10 +39,5 @@ export class DiskMeter {
     }
     this.#estimatedBytes -= bytes;
     return this.#estimatedBytes >= 0;
-  }
-
-  #askAddon(): number {
-    const native = loadNative();
-    return 'unavailable' in native ? 0 : native.fragmentBytes(this.#directory);
   }
 }

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DeadlineHeap } from '../../src/base/deadline-heap.js';
 import { randomRuns } from '../seed.js';
 
 /** A value, and its deadline from now on; null: none. */
 const CHANGES = fc.array(fc.tuple(fc.nat(60), fc.option(fc.nat(1000))), { maxLength: 300, size: 'max' });
 
-test('deadline heap: everything comes up once, at the last time that it was given, in order and not before', () => {
-  fc.assert(
+test('deadline heap: everything comes up once, at the last time that it was given, in order and not before', async () => {
+  await fc.assert(
     fc.property(CHANGES, fc.nat(1000), (changes, now) => {
       const heap = new DeadlineHeap<number>();
       const model = new Map<number, number>();

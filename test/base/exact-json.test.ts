@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jsonOf, parseJson } from '../../src/base/exact-json.js';
 import { BadValue, ExactNumber, type Value } from '../../src/base/values.js';
 import { TEST_SEED } from '../seed.js';
@@ -18,15 +18,15 @@ test('exact JSON: a number is a double only if that loses no digit', () => {
   }
 });
 
-test('exact JSON: any value comes back unchanged, with or without a wide integer beside it', () => {
-  fc.assert(
+test('exact JSON: any value comes back unchanged, with or without a wide integer beside it', async () => {
+  await fc.assert(
     fc.property(fc.json(), fc.bigInt(), (json, integer) => {
       assert.equal(jsonOf(parseJson(Buffer.from(json))), json);
       assert.equal(jsonOf(parseJson(`[${json},${integer}]`)), `[${json},${integer}]`);
     }),
     RUNS,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double({ min: -1e15, max: 1e15, noNaN: true }), (double) => parseJson(double.toPrecision(17)) === double),
     RUNS,
   );

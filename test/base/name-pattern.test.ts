@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { escapePattern, faultOfNamePattern, NamePattern } from '../../src/base/name-pattern.js';
 import { isSeparateTenantName } from '../../src/base/tenant-names.js';
 import { tenantOfVhost, vhostOfTenant } from '../../src/base/vhost-names.js';
@@ -55,7 +55,7 @@ test('name pattern: patterns that take a backtracking engine forever are answere
     assert.equal(new NamePattern(text).test(`${'a'.repeat(254)}!`), false, text);
 });
 
-test("name pattern: random patterns with lookarounds agree with JavaScript's engine", () => {
+test("name pattern: random patterns with lookarounds agree with JavaScript's engine", async () => {
   const { pattern } = fc.letrec<{ pattern: string }>((tie) => ({
     pattern: fc.oneof(
       { maxDepth: 4 },
@@ -67,7 +67,7 @@ test("name pattern: random patterns with lookarounds agree with JavaScript's eng
     ),
   }));
   const names = fc.array(fc.string({ unit: fc.constantFrom('a', 'b', '.'), maxLength: 5 }), { minLength: 4, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, names, (text, some) => {
       const [ours, theirs] = [new NamePattern(text), new RegExp(text)];
       return some.every((name) => ours.test(name) === theirs.test(name));
@@ -76,9 +76,9 @@ test("name pattern: random patterns with lookarounds agree with JavaScript's eng
   );
 });
 
-test('name pattern: an escaped text matches only itself', () => {
+test('name pattern: an escaped text matches only itself', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'a.*+?()[]{}|\\^$-:=!<1, '), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (one, other) => {
       const pattern = new NamePattern(`^(${escapePattern(one)})$`);
       return pattern.test(one) && pattern.test(other) === (one === other);
@@ -87,14 +87,14 @@ test('name pattern: an escaped text matches only itself', () => {
   );
 });
 
-test('vhost names: each vhost has a tenant of its own, and each tenant a vhost', () => {
+test('vhost names: each vhost has a tenant of its own, and each tenant a vhost', async () => {
   const vhosts = ['/', 'acme', 'my vhost', '/prod', 'a%2Fb', 'default', '%2F', 'a+#$', '100%'];
   assert.deepEqual(vhosts.map(tenantOfVhost), ['default', 'acme', 'my vhost', '%2Fprod', 'a%252Fb', '%2F', '%252F', 'a%2B%23%24', '100%']);
   const name = fc.array(fc.constantFrom('/', '+', '#', '$', '%', '25', '2F', '2B', '23', '24', 'a', 'default'), {
     minLength: 1,
     maxLength: 5,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(name, (parts) => {
       const text = parts.join('');
       const isTenantKept = !isSeparateTenantName(text) || tenantOfVhost(vhostOfTenant(text)) === text;

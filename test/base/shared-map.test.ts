@@ -32,7 +32,7 @@ test('shared map: a reader sees each revision as a sorted model had it, and a co
   }
   for (const [revision, content] of history.entries()) assert.deepEqual(contentOf(reader, revision * 2 ** 30), content);
   const copy = new SharedMap();
-  for (let next: string | null = ''; next !== null; ) next = writer.copyTo(copy, next, 7);
+  for (let next: string | null = ''; next !== null;) next = writer.copyTo(copy, next, 7);
   assert.deepEqual(contentOf(copy, 0), history.at(-1));
   assert.deepEqual([reader.hasMemoryOf(writer), reader.hasMemoryOf(new SharedMap(copy.share()))], [true, false]);
 });

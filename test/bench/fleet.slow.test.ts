@@ -46,7 +46,7 @@ async function recordLoad(words: string): Promise<{ packets: Packet[]; outcome: 
       if (packet.cmd === 'unsubscribe') reply({ cmd: 'unsuback', messageId, granted: [0] });
       if (packet.cmd === 'publish') reply({ cmd: 'puback', messageId, reasonCode: 0 });
     });
-    socket.on('data', (bytes) => decoder.parse(bytes));
+    socket.on('data', (bytes: Buffer) => decoder.parse(bytes));
     socket.on('error', () => socket.destroy());
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { build } from 'hdr-histogram-js';
 import {
   LATENCY_BYTES,
@@ -21,8 +21,8 @@ test('latency cells: every cell begins where the one before it ends', () => {
   assert.equal(latencyCellOf(LATENCY_US_MAX), LATENCY_CELLS - 1);
 });
 
-test('latency cells: percentiles of several threads are those of one HDR histogram with all values', () => {
-  fc.assert(
+test('latency cells: percentiles of several threads are those of one HDR histogram with all values', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ us: fc.integer({ min: 0, max: 60_000_000 }), count: fc.integer({ min: 1, max: 1000 }) }), {
         minLength: 1,

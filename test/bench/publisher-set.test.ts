@@ -107,7 +107,7 @@ test('publishers: nothing becomes due after the window, what was due is still se
 test('publishers: packet ids go round without 0 and acknowledgement times stay with their messages', () => {
   const stage = new Stage(planWith({ qos: 1, window: 31, durationMs: 1_000_000 }));
   let next = 1;
-  for (let sent = 0; sent < 70_000; ) {
+  for (let sent = 0; sent < 70_000;) {
     stage.pump(sent);
     sent = stage.count(TALLY.sent);
     const count = Math.min(31, 65_535 - next + 1);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SubscriptionOptions } from '../../src/broker/core/model.js';
 
 /** MQTT 5.0 §4.7 as it is written, slow and plain: what the trie is compared with. */

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import mqttPacket, { type IPublishPacket, type Packet } from 'mqtt-packet';
+import mqttPacket, { type IConnectPacket, type IPublishPacket, type Packet } from 'mqtt-packet';
 
 /** Long, for machines that are busy: who passes does not wait for it. */
 const DEADLINE_MS: number = 20_000;
@@ -24,7 +24,7 @@ export class RawClient {
       this.onPacket(packet);
       this.#wake();
     });
-    socket.on('data', (bytes) => parser.parse(bytes));
+    socket.on('data', (bytes: Buffer) => parser.parse(bytes));
     socket.on('error', () => {}); // The close that follows is what tests wait for.
     socket.on('close', () => {
       this.isClosed = true;
@@ -42,12 +42,7 @@ export class RawClient {
   }
 
   /** Opens, connects and waits for a CONNACK that accepts. */
-  static async connect(
-    context: TestContext,
-    url: string,
-    fields: Partial<mqttPacket.IConnectPacket> = {},
-    version: 4 | 5 = 5,
-  ): Promise<RawClient> {
+  static async connect(context: TestContext, url: string, fields: Partial<IConnectPacket> = {}, version: 4 | 5 = 5): Promise<RawClient> {
     const client = await RawClient.open(context, url, version);
     client.say({
       cmd: 'connect',

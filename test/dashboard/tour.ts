@@ -47,7 +47,7 @@ async function loaded(page: Page): Promise<void> {
   const onStart = (request: { url(): string }): void => void (request.url().includes('/events') || pending.add(request));
   const onEnd = (request: object): void => void pending.delete(request);
   page.on('request', onStart).on('requestfinished', onEnd).on('requestfailed', onEnd);
-  for (let calmFrames = 0; calmFrames < 6; ) {
+  for (let calmFrames = 0; calmFrames < 6;) {
     const isLoaded = await page.evaluate(`new Promise(requestAnimationFrame).then(() => ${IS_LOADED})`);
     calmFrames = isLoaded && pending.size === 0 ? calmFrames + 1 : 0;
   }

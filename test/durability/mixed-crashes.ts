@@ -100,7 +100,7 @@ export async function playOn(machine: RealMachine, plan: Plan): Promise<CrashRep
   };
   direct().catch(fail);
 
-  for (let lastMs = performance.now(); !isOver; ) {
+  for (let lastMs = performance.now(); !isOver;) {
     await pass(1);
     const passedMs = Math.min(performance.now() - lastMs, STRIDE_MS_MAX);
     lastMs = performance.now();

@@ -20,7 +20,7 @@ export class MqttLink {
       if (this.#isOpen) this.#onPacket(packet);
     });
     parser.on('error', () => socket.destroy());
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (this.#isOpen) parser.parse(bytes);
     });
     socket.on('error', () => {}); // The close that follows says it.

@@ -17,7 +17,7 @@ const skip: string | false = withoutMounts();
 /** Writes until not one byte more goes in. */
 function fill(path: string): void {
   const file = openSync(path, 'w');
-  for (let bytes = 2 ** 20; bytes >= 1; )
+  for (let bytes = 2 ** 20; bytes >= 1;)
     try {
       if (writeSync(file, Buffer.alloc(bytes)) < bytes) bytes = Math.floor(bytes / 2);
     } catch {

@@ -77,7 +77,7 @@ export class RealMachine {
     let isClosed = false;
     const tell = (run: () => void): void => void client.after(this.clockLagMs(), () => isClosed || run());
     this.#sockets.add(socket);
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (protocol === 'mqtt' && ACKNOWLEDGEMENTS.includes(bytes[0])) this.#onAcknowledgement();
       tell(() => endpoint.onBytes(bytes));
     });

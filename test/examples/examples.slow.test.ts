@@ -36,6 +36,6 @@ test('examples: the page shows a reading', { skip: NO_BROWSER }, async (t) => {
   t.after(() => browser.close());
   const page = await browser.newPage();
   page.setDefaultTimeout(90_000);
-  await page.goto(line.replace('Open ', ''));
+  await page.goto(String(line).replace('Open ', ''));
   assert.match(String(await page.getByText('°C').textContent()), /^2[01]\.\d °C$/);
 });

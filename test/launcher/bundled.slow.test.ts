@@ -49,7 +49,7 @@ test('bundled: a start with other options of V8 keeps its own code, and reads it
   assert.deepEqual(before, []);
   const wasUsual = readFileSync(join(folder, BUNDLES, usual));
   const runUsual = (): Promise<string> => run('bin/robust-ctl', '--version');
-  const start = (): Promise<string> => run('--max-old-space-size=300', 'bin/robust-ctl', '--version');
+  const start = (): Promise<string> => run('--no-opt', 'bin/robust-ctl', '--version');
   await start();
   const others = kept().filter((file) => file !== usual);
   assert.equal(others.length, 1);
@@ -91,27 +91,6 @@ test('bundled: a thread writes no cache if the flags of V8 have changed since it
   };
   assert.equal(await start(`import('${collector}').then((module) => module.exposeCollector())`), 0);
   assert.equal(await start(''), 1);
-});
-
-test('bundled: the threshold of the compiler changes only when the caches are written, and not against an option', async () => {
-  const threshold = new URL('../../src/runtime/main/compiler-threshold.js', import.meta.url).href;
-  writeFileSync(join(folder, BUNDLES, 'empty.js'), '');
-  const program = `
-    require('./bin/bundled.js').run('empty');
-    import('${threshold}').then(({ CompilerThreshold }) => {
-      const before = v8.cachedDataVersionTag();
-      const threshold = new CompilerThreshold();
-      threshold.onTick(0);
-      console.log(v8.cachedDataVersionTag() === before ? 'same' : 'changed');
-      threshold.onTick(100);
-      threshold.onTick(0);
-      assert.equal(v8.cachedDataVersionTag(), before, 'a node that was busy has the default flags');
-    });`;
-  const twoRuns = async (...flags: string[]): Promise<string> =>
-    (await run(...flags, '-e', program)) + (await run(...flags, '-e', program));
-  const hasFlag = process.versions.node.startsWith('20.');
-  assert.equal(await twoRuns(), hasFlag ? 'same\nchanged\n' : 'same\nsame\n');
-  if (hasFlag) assert.equal(await twoRuns('--interrupt-budget=100000'), 'same\nsame\n');
 });
 
 test('bundled: a stack names the lines of the sources, also where a line of the bundle has several', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -31,7 +31,6 @@ const sbom = z
     dependencies: z.array(z.object({ ref: z.string(), dependsOn: z.array(z.string()) })),
   })
   .parse(JSON.parse(read(BUNDLES, 'sbom.cdx.json')));
-const names = sbom.components.map(({ name }) => name);
 
 test('package: the bill of materials has every package of the bundles and of the dashboard once, with its version', () => {
   const maps = readdirSync(BUNDLES).filter((file) => file.endsWith('.js.map.gz'));
@@ -57,7 +56,6 @@ test('package: every part has the text of each of its licences', () => {
     'BSD-3-Clause': /endorse or promote/,
     Zlib: /must not be misrepresented/,
     'OLDAP-2.8': /The OpenLDAP Public License/,
-    OpenSSL: /Eric Young/,
     'GPL-3.0-or-later WITH GCC-exception-3.1': /GCC RUNTIME LIBRARY EXCEPTION/,
   };
   const sections = read(BUNDLES, 'LICENSES.txt').split(`\n${'-'.repeat(80)}\n\n`);
@@ -70,17 +68,6 @@ test('package: every part has the text of each of its licences', () => {
       assert.match(sections[index].replace(/[\s/*]+/g, ' '), phrases[id], `${name}: ${id}`);
     }
   }
-});
-
-test('package: the libraries in the binary of uWebSockets.js are listed', () => {
-  for (const name of ['uWebSockets.js', 'uWebSockets', 'uSockets']) {
-    assert.deepEqual(sbom.components.find((part) => part.name === name)?.licenses, [{ license: { id: 'Apache-2.0' } }]);
-  }
-  const binary = join(ROOT, `native-bindings/build/uws_linux_${process.arch}_115.node`);
-  const bytes = existsSync(binary) ? readFileSync(binary) : Buffer.alloc(0);
-  const marks = { BoringSSL: 'BoringSSL', lsquic: 'lsquic_', 'ls-qpack': 'lsqpack_', 'ls-hpack': 'lshpack_', xxHash: 'XXH32' };
-  for (const [name, mark] of Object.entries({ ...marks, libdeflate: 'libdeflate_', wolfSSL: 'wolfSSL' }))
-    assert.ok(!bytes.includes(mark) || names.includes(name), name);
 });
 
 test('package: the version is the same everywhere, and both lists are shipped', () => {

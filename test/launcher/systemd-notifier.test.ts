@@ -32,7 +32,7 @@ async function receiveAt(context: TestContext, address: string): Promise<() => P
   const receiver = spawn('perl', ['-e', RECEIVER, address], { stdio: ['ignore', 'pipe', 'inherit'] });
   context.after(() => receiver.kill());
   const lines = createInterface(receiver.stdout)[Symbol.asyncIterator]();
-  const next = async (): Promise<string> => (await lines.next()).value;
+  const next = async (): Promise<string> => (await lines.next()).value ?? assert.fail('the receiver has ended');
   assert.equal(await next(), 'bound');
   return next;
 }

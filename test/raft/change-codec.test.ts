@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CHANGES_MAX, decodeChange, encodeChange, LEAVE_JOINT } from '../../src/raft/change-codec.js';
 import type { ConfigurationChange } from '../../src/raft/messages.js';
 import { WireViolation } from '../../src/wire/violation.js';
@@ -40,15 +40,15 @@ test('change codec: leaving a joint configuration has no bytes', () => {
   assert.deepEqual(decodeChange(new Uint8Array(0)), LEAVE_JOINT);
 });
 
-test(`change codec: what is encoded is decoded (TEST_SEED=${TEST_SEED})`, () => {
-  fc.assert(
+test(`change codec: what is encoded is decoded (TEST_SEED=${TEST_SEED})`, async () => {
+  await fc.assert(
     fc.property(changeArbitrary, (change) => assert.deepEqual(decodeChange(encodeChange(change)), change)),
     { seed: TEST_SEED },
   );
 });
 
-test(`change codec: any bytes are a change or a violation (TEST_SEED=${TEST_SEED})`, () => {
-  fc.assert(
+test(`change codec: any bytes are a change or a violation (TEST_SEED=${TEST_SEED})`, async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (data) => {
       try {
         decodeChange(data);

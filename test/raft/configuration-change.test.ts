@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { changeConfiguration, changeSimply, enterJoint, leaveJoint } from '../../src/raft/configuration-change.js';
 import { type ConfigurationState, EMPTY_CONFIGURATION, type SingleChange } from '../../src/raft/messages.js';
 import { TEST_SEED } from '../seed.js';
@@ -19,8 +19,8 @@ function changed(result: ReturnType<typeof changeSimply>): ConfigurationState {
   return result.kind === 'changed' ? result.configuration : EMPTY_CONFIGURATION;
 }
 
-test(`configuration: changes one by one lead to the same as all at once through a joint configuration (TEST_SEED=${TEST_SEED})`, () => {
-  fc.assert(
+test(`configuration: changes one by one lead to the same as all at once through a joint configuration (TEST_SEED=${TEST_SEED})`, async () => {
+  await fc.assert(
     fc.property(changesArbitrary, changesArbitrary, fc.boolean(), (setup, changes, autoLeave) => {
       // 1 always stays, so that no step is without a voter.
       const others = (list: readonly SingleChange[]): SingleChange[] => list.filter(({ node }) => node !== 1);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeId } from '../../src/raft/messages.js';
 import { committedIndex, EVERYTHING, jointCommittedIndex, jointVoteResult, voteResult } from '../../src/raft/quorum.js';
 import { TEST_SEED } from '../seed.js';
@@ -18,8 +18,8 @@ function acknowledgedBy(indexes: Iterable<readonly [NodeId, number]>): { acknowl
   return { acknowledgedBy: (node) => map.get(node) };
 }
 
-test('quorum: an index is committed when a majority has it, by sorting as by counting', () => {
-  fc.assert(
+test('quorum: an index is committed when a majority has it, by sorting as by counting', async () => {
+  await fc.assert(
     fc.property(votersArbitrary, indexesArbitrary, (voters, indexes) => {
       fc.pre(voters.length > 0);
       const map = new Map(indexes);
@@ -30,8 +30,8 @@ test('quorum: an index is committed when a majority has it, by sorting as by cou
   );
 });
 
-test('quorum: halves of a joint configuration may be swapped, and one with itself or with nobody is that one', () => {
-  fc.assert(
+test('quorum: halves of a joint configuration may be swapped, and one with itself or with nobody is that one', async () => {
+  await fc.assert(
     fc.property(votersArbitrary, votersArbitrary, indexesArbitrary, votesArbitrary, (voters, votersOutgoing, indexes, votes) => {
       const acknowledged = acknowledgedBy(indexes);
       const swapped = { voters: votersOutgoing, votersOutgoing: voters };
@@ -46,8 +46,8 @@ test('quorum: halves of a joint configuration may be swapped, and one with itsel
   );
 });
 
-test('quorum: an index below the result may sink further without changing it', () => {
-  fc.assert(
+test('quorum: an index below the result may sink further without changing it', async () => {
+  await fc.assert(
     fc.property(votersArbitrary, votersArbitrary, indexesArbitrary, fc.nat(), (voters, votersOutgoing, indexes, lower) => {
       const joint = { voters, votersOutgoing };
       const result = jointCommittedIndex(joint, acknowledgedBy(indexes));

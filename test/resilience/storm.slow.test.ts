@@ -42,7 +42,7 @@ function storm(url: string, round: number, connections: number): Promise<Socket[
       });
       const socket = connect(Number(port), hostname, () => socket.write(hello));
       socket.on('error', reject);
-      socket.once('data', (bytes) => {
+      socket.once('data', (bytes: Buffer) => {
         if (!isConnackThatAccepts(bytes)) reject(new Error(`not a CONNACK that accepts: ${bytes.toString('hex')}`));
         left -= 1;
         if (left > 0) return;

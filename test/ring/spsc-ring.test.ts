@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { createRing, payloadBytesMax, RING_HEAD_CELL, RING_TAIL_CELL, recordBytes } from '../../src/ring/layout.js';
 import { RingConsumer } from '../../src/ring/ring-consumer.js';
 import { NO_SPACE, RingProducer } from '../../src/ring/ring-producer.js';
@@ -144,7 +144,7 @@ test('ring: a second end on the same memory goes on where the first one stood', 
   );
 });
 
-test('ring: behaves like a bounded queue under any sequence of operations', () => {
+test('ring: behaves like a bounded queue under any sequence of operations', async () => {
   const operation = fc.oneof(
     {
       weight: 3,
@@ -153,7 +153,7 @@ test('ring: behaves like a bounded queue under any sequence of operations', () =
     { weight: 2, arbitrary: fc.record({ kind: fc.constant('read' as const), length: fc.integer({ min: 1, max: 5 }) }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant('release' as const), length: fc.constant(0) }) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 200 }), fc.integer({ min: -200, max: 200 }), (operations, start) => {
       const ends = ringAt(start * 8);
       const queued: { type: number; bytes: number[] }[] = [];

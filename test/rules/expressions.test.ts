@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { jsonOf } from '../../src/base/exact-json.js';
 import { BadValue } from '../../src/base/values.js';
 import { TEST_SEED } from '../seed.js';
@@ -89,9 +89,9 @@ for (const [subject, lines] of Object.entries(EXAMPLES)) {
   });
 }
 
-test('rules: arithmetic on integers of up to 64 bits equals that of BigInt', () => {
+test('rules: arithmetic on integers of up to 64 bits equals that of BigInt', async () => {
   const integer = fc.constantFrom(8n, 32n, 53n, 64n).chain((bits) => fc.bigInt(-(2n ** bits), 2n ** bits));
-  fc.assert(
+  await fc.assert(
     fc.property(integer, integer, (a, b) => {
       fc.pre(b !== 0n);
       const expressions = ['+', '-', '*', 'div', 'mod', '<'].map((operator) => `payload.a ${operator} ${b}`);

@@ -80,7 +80,7 @@ function readRecords(segments: readonly WalSegment[]): Found[] {
   let badAt = -1;
   for (const { base, bytes } of segments) {
     if (base !== expected && badAt < 0) badAt = expected;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const decoded = decodeRecord(bytes, at);
       if (decoded === null) {
         if (badAt < 0) badAt = base + at;

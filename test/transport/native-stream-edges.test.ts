@@ -44,7 +44,7 @@ function inputOf(probe: Probe, { connection }: WireClient): Buffer {
 /** Returns the payloads of the broker's frames that have this first byte. */
 function payloadsOf(bytes: Buffer, firstByte: number): Buffer[] {
   const payloads: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const short = bytes[at + 1];
     const [header, length] =
       short === 127 ? [10, bytes.readUInt32BE(at + 6)] : short === 126 ? [4, bytes.readUInt16BE(at + 2)] : [2, short];

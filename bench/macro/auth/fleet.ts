@@ -87,7 +87,7 @@ function knock(port: number, version: 4 | 5, username: string, password: string,
       if (code !== 0) socket.end();
       resolve(code);
     });
-    socket.on('data', (bytes) => parser.parse(bytes));
+    socket.on('data', (bytes: Buffer) => parser.parse(bytes));
     socket.on('error', () => {}); // The close follows.
     socket.on('close', () => {
       clearTimeout(timer);

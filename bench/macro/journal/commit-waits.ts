@@ -36,7 +36,7 @@ const REQUESTS: Readonly<Record<string, (ask: Ask, round: number) => Promise<unk
 async function connectTo(port: number): Promise<Ask> {
   const socket = connect({ port, host: '127.0.0.1', noDelay: true }).unref();
   const parser = mqttPacket.parser();
-  socket.on('data', (bytes) => parser.parse(bytes)).on('error', () => socket.destroy());
+  socket.on('data', (bytes: Buffer) => parser.parse(bytes)).on('error', () => socket.destroy());
   const ask: Ask = (packet) => {
     socket.write(mqttPacket.generate(packet));
     return once(parser, 'packet');

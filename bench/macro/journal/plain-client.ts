@@ -153,7 +153,7 @@ function publishFrame(topic: string, packetId: number, payload: Buffer, retain: 
   const topicBytes = Buffer.from(topic);
   const length = 2 + topicBytes.length + 2 + payload.length;
   const head: number[] = [retain ? 0x33 : 0x32];
-  for (let rest = length; ; ) {
+  for (let rest = length; ;) {
     head.push(rest > 127 ? (rest & 127) | 128 : rest);
     rest >>= 7;
     if (rest === 0) break;

@@ -38,7 +38,7 @@ export function ResetOffsets({ group: { group, tenant, members }, topics, onDone
   const onDo = async (fields: FormData): Promise<string> => {
     let partitions = 0;
     try {
-      for (let after: string | null = ''; after !== null; ) {
+      for (let after: string | null = ''; after !== null;) {
         const request: FieldsOf<'group-reset'> = { ...resetOf(fields), group, tenant, after, limit: LIMIT };
         const page: Page<GroupResetRow> = await ask('group-reset', request);
         partitions += page.items.length;

@@ -75,8 +75,6 @@ test('docker run: only the first user gets in, and SIGTERM under load loses noth
   assert.match(await broker.exec('robust-bench', '--help'), /Usage/);
   const loadAll = 'for (const name of process.argv.slice(1)) require("node:module").createRequire("/usr/lib/robustmq/")(name)';
   await broker.exec('node', '-e', loadAll, 'pg', 'mysql2', 'ioredis', 'ldapts', './dist/bundle/mongodb.cjs', '@napi-rs/nice');
-  const modules = (await broker.exec('node', '-p', 'process.versions.modules')).trim();
-  await broker.exec('node', '-e', loadAll, `./native-bindings/build/uws_linux_${process.arch}_${modules}.node`);
   assert.ok(Number(await broker.exec('node', '-p', 'tls.rootCertificates.length')) > 50);
   for (const stream of STREAMS) await broker.exec('robust-ctl', 'stream', 'create', stream, '--partitions', '4');
 

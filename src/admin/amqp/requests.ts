@@ -53,7 +53,7 @@ export async function readAll<A extends PageAsk, Row>(
   fields: Partial<NoInfer<A>>,
 ): Promise<Row[]> {
   const rows: Row[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: Page<Row> = await ask(question, { ...fields, after, limit: PAGE_MAX });
     rows.push(...page.items);
     after = page.next;

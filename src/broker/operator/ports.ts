@@ -8,15 +8,7 @@ export interface PlaceInOrder {
 
 /** Numbers by which clients are listed, the largest first. `name`: by tenant and client identifier. */
 export type ClientSort =
-  | 'name'
-  | 'messagesInRate'
-  | 'messagesOutRate'
-  | 'bytesInRate'
-  | 'bytesOutRate'
-  | 'queued'
-  | 'inFlight'
-  | 'drops'
-  | 'connectedAtMs';
+  'name' | 'messagesInRate' | 'messagesOutRate' | 'bytesInRate' | 'bytesOutRate' | 'queued' | 'inFlight' | 'drops' | 'connectedAtMs';
 
 /** Likewise of sessions. `queued`: what waits for the client, in memory and in the logs. */
 export type SessionSort = 'name' | 'queued' | 'drops' | 'behindMs';
@@ -166,14 +158,7 @@ export interface ConnectionFacts {
 }
 
 export type UseAction =
-  | 'publish'
-  | 'subscribe'
-  | 'write-stream'
-  | 'read-stream'
-  | 'use-group'
-  | 'use-transaction'
-  | 'write-exchange'
-  | 'read-queue';
+  'publish' | 'subscribe' | 'write-stream' | 'read-stream' | 'use-group' | 'use-transaction' | 'write-exchange' | 'read-queue';
 
 /** Something that a client writes, reads or takes part in. */
 export interface ClientUse {

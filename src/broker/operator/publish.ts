@@ -33,16 +33,7 @@ export interface OperatorMessage {
 
 /** unheard: taken, but nobody is subscribed and no stream keeps it. */
 export type OperatorPublished =
-  | 'published'
-  | 'unheard'
-  | 'no-tenant'
-  | 'bad-topic'
-  | 'reserved'
-  | 'not-stored'
-  | 'too-large'
-  | 'invalid'
-  | 'over-rate'
-  | 'storage-quota';
+  'published' | 'unheard' | 'no-tenant' | 'bad-topic' | 'reserved' | 'not-stored' | 'too-large' | 'invalid' | 'over-rate' | 'storage-quota';
 
 /** Answers when it is durable, where it goes to a log, and kept, where it is to be retained. */
 function publishByOperator(context: ShardContext, message: OperatorMessage): Promise<OperatorPublished> {

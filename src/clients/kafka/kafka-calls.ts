@@ -73,7 +73,7 @@ export class KafkaCalls {
     this.#name = name;
     const fail = (reason: string): void => this.#fail(new ConnectionLost('refused', `${name} ${reason}`));
     socket.setTimeout(ANSWER_MS_MAX);
-    socket.on('data', (bytes) => this.#take(bytes));
+    socket.on('data', (bytes: Buffer) => this.#take(bytes));
     socket.on('timeout', () => fail('does not answer'));
     socket.on('error', ({ message }) => fail(message));
     socket.on('close', () => fail('closed the connection: it may require a login or another protocol version'));

@@ -30,7 +30,7 @@ export class RecordWalk {
   visit(bytes: Uint8Array, from: number, onRecord: (record: BatchView) => void): number {
     const view = this.#view;
     let next = from;
-    for (let start = 0; start + BATCH_HEAD_BYTES <= bytes.length; ) {
+    for (let start = 0; start + BATCH_HEAD_BYTES <= bytes.length;) {
       const end = start + LENGTH_EXCLUDES + readI32(bytes, start + AT.batchLength);
       if (end > bytes.length) break;
       view.reset(bytes, start, end);

@@ -31,7 +31,7 @@ export async function askRoute(nameServer: RemotingCalls, topic: string): Promis
 /** The messages in the response to a pull or a pop. */
 export function readMessages(bytes: Buffer): ReadMessage[] {
   const messages: ReadMessage[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const bodyAt = at + 88 + 12 * IPV6_FLAGS.filter((bit) => (bytes[at + 39] & bit) !== 0).length;
     const bodyEnd = bodyAt + bytes.readUInt32BE(bodyAt - 4);
     const end = Math.max(bodyEnd, at + bytes.readUInt32BE(at));

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.js';
 import { BadValue, isFields } from '../../base/values.js';
 import { inColumn, misfit } from '../columns/misfit.js';
 import { type Rounding, withRounding } from '../columns/rounding.js';
@@ -74,7 +73,7 @@ function columnOf({ name, type, default_type: kind }: DescribedColumn, reading: 
 /** The server shows `n Nested(a T, b U)` as the arrays `n.a` and `n.b`. Each result stands for such an `n`. */
 function nestedColumnsOf(described: readonly DescribedColumn[], own: readonly Column<Uint8Array>[]): Column<MemberCells>[] {
   const places = [...described.keys()].filter((place) => described[place].type.startsWith('Array(') && own[place].name.includes('.'));
-  const groups = [...groupBy(places, (place) => own[place].name.split('.')[0])].filter(([name]) =>
+  const groups = [...Map.groupBy(places, (place) => own[place].name.split('.')[0])].filter(([name]) =>
     own.every((column) => column.name !== name),
   );
   return groups.map(([name, members]) => ({

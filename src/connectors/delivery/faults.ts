@@ -24,7 +24,7 @@ export function textOfFault(error: unknown): string {
 
 function causesOf(error: unknown): Error[] {
   const causes: Error[] = [];
-  for (let cause = error; cause instanceof Error && causes.length < CAUSES_MAX; ) {
+  for (let cause = error; cause instanceof Error && causes.length < CAUSES_MAX;) {
     causes.push(cause);
     cause = cause instanceof AggregateError ? cause.errors[0] : cause.cause;
   }

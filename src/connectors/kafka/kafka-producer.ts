@@ -1,10 +1,8 @@
-import { groupBy } from '../../base/group-by.js';
 import { partitionOfKey } from '../../base/murmur2.js';
 import { BadValue } from '../../base/values.js';
 import { type KafkaCluster, NO_TOPIC_ID, type TopicLayout } from '../../clients/kafka/kafka-cluster.js';
 import { KafkaError } from '../../clients/kafka/kafka-error.js';
 import { encodeBatch } from '../../clients/kafka/whole-records.js';
-import { HAS_ZSTD } from '../../journal/batch/deflate.js';
 import { CODEC } from '../../journal/batch/layout.js';
 import { ERROR } from '../../protocols/kafka/error-codes.js';
 import { PRODUCE } from '../../protocols/kafka/messages/records.js';
@@ -35,7 +33,6 @@ export class KafkaProducer implements SinkWriter {
   #batchCount = 0;
 
   static async open(target: Target<KafkaSinkOptions>): Promise<KafkaProducer> {
-    if (target.options.compression === 'zstd' && !HAS_ZSTD) throw new Error('compression with zstd needs Node.js 22.15 or later');
     return new KafkaProducer(await openCluster(target), target.options);
   }
 
@@ -58,7 +55,7 @@ export class KafkaProducer implements SinkWriter {
 
   async write({ rows }: Batch): Promise<readonly Refusal[]> {
     const records = convertRows(rows, (row) => this.#recordOf(row)).map((record, row) => ({ ...record, row }));
-    const byTopic = groupBy(records, ({ topic }) => topic);
+    const byTopic = Map.groupBy(records, ({ topic }) => topic);
     if (performance.now() - this.#layoutsSinceMs > LAYOUT_MS_MAX || this.#layouts.size > LAYOUTS_MAX) this.#forgetLayouts();
     this.#batchCount += 1;
     const queues = await this.#retrying(async (isLastTry) => {
@@ -101,7 +98,7 @@ export class KafkaProducer implements SinkWriter {
 
   #queuesOf(topic: string, records: readonly OutgoingRecord[]): ProduceQueue[] {
     const count = this.#layouts.get(topic)?.partitions.length ?? 1;
-    const byPartition = groupBy(records, ({ key }) => (key === null ? this.#batchCount % count : partitionOfKey(key, count)));
+    const byPartition = Map.groupBy(records, ({ key }) => (key === null ? this.#batchCount % count : partitionOfKey(key, count)));
     return [...byPartition].map(([partition, own]) => new ProduceQueue(topic, partition, own));
   }
 
@@ -109,7 +106,7 @@ export class KafkaProducer implements SinkWriter {
   async #sendRound(queues: readonly ProduceQueue[]): Promise<void> {
     const [fault] = (await this.#learnLayouts([...new Set(queues.map(({ topic }) => topic))])).values();
     if (fault !== undefined) throw fault;
-    const byLeader = groupBy(queues, ({ topic, partition }) => this.#layouts.get(topic)?.partitions[partition]?.leaderId ?? -1);
+    const byLeader = Map.groupBy(queues, ({ topic, partition }) => this.#layouts.get(topic)?.partitions[partition]?.leaderId ?? -1);
     this.#cluster.beginRound();
     const outcomes = await Promise.allSettled([...byLeader].map(([leader, own]) => this.#sendTo(leader, own)));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
@@ -118,7 +115,7 @@ export class KafkaProducer implements SinkWriter {
   async #sendTo(leader: number, queues: readonly ProduceQueue[]): Promise<void> {
     const calls = await this.#cluster.broker(leader);
     const codec = CODEC[this.#options.compression];
-    const topicData = [...groupBy(queues, ({ topic }) => topic)].map(([name, own]) => ({
+    const topicData = [...Map.groupBy(queues, ({ topic }) => topic)].map(([name, own]) => ({
       name,
       topicId: NO_TOPIC_ID,
       partitionData: own.map(({ partition, batches }) => ({ index: partition, records: encodeBatch(batches[0], codec) })),

@@ -1,4 +1,3 @@
-import { groupBy } from '../../base/group-by.js';
 import { type KafkaCluster, NO_TOPIC_ID, type TopicLayout } from '../../clients/kafka/kafka-cluster.js';
 import { KafkaError } from '../../clients/kafka/kafka-error.js';
 import { OFFSET_COMMIT } from '../../protocols/kafka/messages/offsets.js';
@@ -52,7 +51,7 @@ export class RemoteTopic {
   fetch(offsets: readonly number[], maxWaitMs: number, round: number): Promise<PromiseSettledResult<FetchedPartition[]>[]> {
     const { topicId, partitions: all } = this.layout;
     const first = round % all.length;
-    const byLeader = groupBy([...all.slice(first), ...all.slice(0, first)], ({ leaderId }) => leaderId);
+    const byLeader = Map.groupBy([...all.slice(first), ...all.slice(0, first)], ({ leaderId }) => leaderId);
     const limits = { maxWaitMs, minBytes: 1, maxBytes: Math.ceil(FETCH_BYTES_MAX / byLeader.size), isolationLevel: READ_COMMITTED };
     this.#cluster.beginRound();
     const fetches = [...byLeader].map(async ([leader, own]) => {

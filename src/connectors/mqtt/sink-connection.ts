@@ -41,7 +41,7 @@ export class SinkConnection {
     });
     this.#client = client;
     const ticks = setInterval(() => client.onTick(performance.now()), TICK_MS);
-    socket.on('data', (bytes) => this.#take(bytes));
+    socket.on('data', (bytes: Buffer) => this.#take(bytes));
     socket.on('error', ({ message }) => client.onGone(message));
     socket.on('close', () => {
       clearInterval(ticks);

@@ -101,7 +101,7 @@ export class RabbitmqConsumer implements SourceReader {
 
   async #storeSome(channel: Channel, inlet: SourceInlet): Promise<void> {
     const messages: NewMessage[] = [];
-    for (let bytes = 0; bytes < STORE_BYTES && messages.length < this.#waiting.length; ) {
+    for (let bytes = 0; bytes < STORE_BYTES && messages.length < this.#waiting.length;) {
       const message = messageOfDelivery(this.#waiting[messages.length], this.#options);
       messages.push(message);
       this.#waitingBytes -= message.value.length;

@@ -4,22 +4,6 @@ import { deflateLz4 } from './compression/lz4-writer.js';
 import { deflateSnappy } from './compression/snappy-writer.js';
 import { CODEC } from './layout.js';
 
-/** Node has it since 22.15; the types are of the oldest that we run on. */
-const { zstdCompressSync, zstdCompress } = zlib as {
-  readonly zstdCompressSync?: (bytes: Uint8Array, options: ZstdOptions) => Uint8Array;
-  readonly zstdCompress?: (bytes: Uint8Array, options: ZstdOptions, done: (error: Error | null, result: Uint8Array) => void) => void;
-};
-
-interface ZstdOptions {
-  readonly params?: Readonly<Record<number, number>>;
-}
-
-/** Whether this Node can compress with zstd. */
-export const HAS_ZSTD: boolean = zstdCompressSync !== undefined;
-
-/** ZSTD_c_compressionLevel. */
-const ZSTD_LEVEL = 100;
-
 /**
  * Records as the codec keeps them.
  * @param level as Kafka's `compression.gzip.level` and `compression.zstd.level` count it; the others have one. Null: the codec's own.
@@ -35,8 +19,7 @@ export function deflateRecords(codec: number, bytes: Uint8Array, level: number |
     case CODEC.lz4:
       return deflateLz4(bytes);
     case CODEC.zstd:
-      if (zstdCompressSync !== undefined) return zstdCompressSync(bytes, zstdOptionsOf(level));
-      throw new TypeError('this Node cannot compress with zstd: 22.15 or later can');
+      return zlib.zstdCompressSync(bytes, zstdOptionsOf(level));
     default:
       throw new TypeError(`there is no codec ${codec}`);
   }
@@ -45,10 +28,10 @@ export function deflateRecords(codec: number, bytes: Uint8Array, level: number |
 /** Like `deflateRecords`, but gzip and zstd, whose higher levels take a second for a megabyte, run on Node's thread pool. */
 export async function deflateRecordsAsync(codec: number, bytes: Uint8Array, level: number | null): Promise<Uint8Array> {
   if (codec === CODEC.gzip) return await promisify(zlib.gzip)(bytes, level === null ? {} : { level });
-  if (codec === CODEC.zstd && zstdCompress !== undefined) return await promisify(zstdCompress)(bytes, zstdOptionsOf(level));
+  if (codec === CODEC.zstd) return await promisify(zlib.zstdCompress)(bytes, zstdOptionsOf(level));
   return deflateRecords(codec, bytes, level);
 }
 
-function zstdOptionsOf(level: number | null): ZstdOptions {
-  return level === null ? {} : { params: { [ZSTD_LEVEL]: level } };
+function zstdOptionsOf(level: number | null): zlib.ZstdOptions {
+  return level === null ? {} : { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } };
 }

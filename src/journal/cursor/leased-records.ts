@@ -59,7 +59,7 @@ export class LeasedRecords {
   findEnd(): number {
     const { settled, slab } = this.#ledger;
     let end = settled.floor;
-    for (let left = settled.beyond + slab.count; left > 0; ) {
+    for (let left = settled.beyond + slab.count; left > 0;) {
       const settledCount = settled.nextUnsettled(end) - end;
       if (settledCount > 0) left -= settledCount;
       else if (slab.find(end) >= 0) left -= 1;

@@ -155,7 +155,7 @@ export class Selection {
   #findAhead(): TakeStatus {
     const { readAhead } = this;
     const ledger = this.#ledger;
-    for (let entry = readAhead.first(); entry !== NONE; ) {
+    for (let entry = readAhead.first(); entry !== NONE;) {
       const next = readAhead.after(entry);
       const offset = readAhead.offsets[entry];
       const expiresAt = readAhead.expiries[entry];
@@ -212,7 +212,7 @@ export class Selection {
     const { readAhead } = this;
     if (!readAhead.isFull || this.#unreadGoneSeen === this.#ledger.unreadGone) return readAhead.isFull;
     this.#unreadGoneSeen = this.#ledger.unreadGone;
-    for (let entry = readAhead.first(); entry !== NONE; ) {
+    for (let entry = readAhead.first(); entry !== NONE;) {
       const next = readAhead.after(entry);
       if (!this.#ledger.isUnread(readAhead.offsets[entry])) readAhead.remove(entry);
       entry = next;

@@ -113,7 +113,7 @@ export class SettledPages {
   /** The first settled offset in [from, to), or else `to`. */
   nextSettled(from: number, to: number): number {
     if (from < this.#floor) return from;
-    for (let at = from; at < to && this.#beyond > 0; ) {
+    for (let at = from; at < to && this.#beyond > 0;) {
       const index = Math.floor(at / PAGE_OFFSETS);
       const page = this.#pages.get(index);
       if (page === undefined && this.#runs.endOf(index) >= 0) return at;
@@ -127,7 +127,7 @@ export class SettledPages {
   /** Counts the settled offsets in [from, to). */
   countBetween(from: number, to: number): number {
     let count = Math.max(0, Math.min(to, this.#floor) - from);
-    for (let at = Math.max(from, this.#floor); at < to && this.#beyond > 0; ) {
+    for (let at = Math.max(from, this.#floor); at < to && this.#beyond > 0;) {
       const index = Math.floor(at / PAGE_OFFSETS);
       const base = index * PAGE_OFFSETS;
       const runEnd = this.#runs.endOf(index);

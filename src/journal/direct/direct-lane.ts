@@ -79,7 +79,7 @@ export class DirectLane {
     const remote = this.#remote;
     if (folder === null || remote === null) return swept;
     const isBelow = ({ name }: ObjectListing, epoch: number): boolean => (epochOfName(name) ?? epoch) < epoch;
-    for (let next: string | null = null; !this.#tools.isClosed(); ) {
+    for (let next: string | null = null; !this.#tools.isClosed();) {
       const page = await remote.list(folder, next);
       const ripe = page.objects.filter((object) => isBelow(object, this.#ripeFloor));
       swept.expired += ripe.length;

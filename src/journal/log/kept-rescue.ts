@@ -37,7 +37,7 @@ export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, adm
       group.kept.add(sequence, key, batch, (bytes) => admit(streamOf(key), bytes, isSmall));
       return true;
     };
-    for (let at = 0; at < sequences.length; ) {
+    for (let at = 0; at < sequences.length;) {
       const to = Math.min(sequences.length, at + READ_RECORDS);
       at += yield* whenRead(() =>
         cut.isRemote ? group.readRecords(sequences, at, to, READ_BYTES, keep) : group.sampleRecords(sequences, at, to, READ_BYTES, keep),

@@ -183,7 +183,7 @@ async function scanKeys(
   visit: (record: BatchView) => void,
 ): Promise<Offset | null> {
   let end = before;
-  for (let offset = start; offset < end; ) {
+  for (let offset = start; offset < end;) {
     let next = end;
     let inflatedBytes = 0;
     let isWhole = true;

@@ -133,7 +133,7 @@ export function batchFooters(group: GroupId, parts: readonly (readonly [Partitio
     inPage = 0;
   };
   for (const [key, batches] of parts) {
-    for (let row = 0; row < batches.length; ) {
+    for (let row = 0; row < batches.length;) {
       if (inPage === ROWS_PER_PAGE) finish(row > 0 ? batches.baseOffsets.get(row) + 1 : 0);
       if (pageKey === null) pageKey = batchesKey(group, key, batches.baseOffsets.get(row));
       const count = Math.min(ROWS_PER_PAGE - inPage, batches.length - row);
@@ -204,7 +204,7 @@ export function readBatches(
   visit: RowVisitor,
   readPage: typeof readBatchPage = readBatchPage,
 ): boolean {
-  for (let wanted: Offset | null = offset; wanted !== null; ) {
+  for (let wanted: Offset | null = offset; wanted !== null;) {
     const { cells, next }: BatchPage = readPage(footers, group, key, wanted);
     for (let at = 0; at < cells.length; at += CELLS_PER_ROW)
       if (cells[at + 1] > offset && !visit(cells[at], cells[at + 1], cells[at + 2], cells[at + 3])) return false;
@@ -214,7 +214,7 @@ export function readBatches(
 }
 
 export function entryFooters(group: GroupId, entries: EntryRows, rows: FooterRow[]): void {
-  for (let row = 0; row < entries.length; ) {
+  for (let row = 0; row < entries.length;) {
     const key = prefixOf(group, PAGE.entries, PREFIX_BYTES + 6);
     writeU48(key, PREFIX_BYTES, entries.firsts.get(row));
     let [end, index] = [0, 0];

@@ -79,7 +79,7 @@ export function resolveLink(segments: Segments, segment: SegmentId, { group, ind
 }
 
 function findValue(entry: Uint8Array, id: number): Uint8Array | null {
-  for (let at = ENTRY_HEAD_BYTES; at < entry.length; ) {
+  for (let at = ENTRY_HEAD_BYTES; at < entry.length;) {
     const from = at + BLOCK_HEAD_BYTES;
     const to = from + readU32(entry, at + 1);
     if (entry[at] === BLOCK.value && readU32(entry, from) === id) return entry.subarray(from + VALUE_HEAD_BYTES, to);

@@ -72,7 +72,7 @@ export class PartBuilder {
 
   #write(bytes: Uint8Array): void {
     this.#checksum = checksum(bytes, 0, bytes.length, this.#checksum);
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const chunk = this.#chunkWithRoom();
       const length = Math.min(bytes.length - from, chunk.length - this.#filled);
       chunk.set(length === bytes.length ? bytes : bytes.subarray(from, from + length), this.#filled);

@@ -60,7 +60,7 @@ export function hasSequence(page: PageFacts, sequence: Sequence): boolean {
 
 /** Visits the batches of a page until `visit` returns false. @returns false if it did. */
 export function eachBatch(page: Uint8Array, visit: (from: number, to: number, firstSequence: Sequence) => boolean): boolean {
-  for (let at = 0; at < page.length; ) {
+  for (let at = 0; at < page.length;) {
     const from = at + SEQUENCE_BYTES;
     const to = from + LENGTH_EXCLUDES + readI32(page, from + AT.batchLength);
     if (!visit(from, to, ((page[at] << 8) | page[at + 1]) * 2 ** 32 + (readI32(page, at + 2) >>> 0))) return false;

@@ -170,7 +170,7 @@ export class Fill {
   /** Copies the entries of other lanes that have shared values of this one. @returns false if the leader has removed the segment. */
   async #copyLinked(segment: SegmentId, links: ForeignLinks, end: number): Promise<boolean> {
     const wanted = links.sorted().map(({ group, index }) => [group, index] as const);
-    for (let at = 0; at < wanted.length; ) {
+    for (let at = 0; at < wanted.length;) {
       const only = wanted.slice(at, at + LINKS_PER_REQUEST);
       const entries = await this.#askEntries({ kind: 'entries', segment, group: only[0][0], index: only[0][1], only });
       if (entries === null) return false;
@@ -203,7 +203,7 @@ export class Fill {
   }
 
   async #copyTable(): Promise<void> {
-    for (let from: Uint8Array = FIRST_KEY; ; ) {
+    for (let from: Uint8Array = FIRST_KEY; ;) {
       const part = await this.#askPart({ kind: 'rows', from });
       if (part?.kind !== 'table') throw new WireViolation('a part is not what was asked for');
       const last = part.changes.at(-1)?.key ?? null;

@@ -72,7 +72,7 @@ export class LaneSnapshot {
     if (commitsLost !== this.#commitsLost) throw new StoreError('disk-full', 'the disk refused a commit');
     if (store.isReplicated === true) await this.#waitForOwnCopy();
     ensureOpen();
-    for (let from: Uint8Array = FIRST_KEY; ; ) {
+    for (let from: Uint8Array = FIRST_KEY; ;) {
       const changes = readPage(store.table, from);
       if (changes.length === 0) break;
       from = Uint8Array.of(...changes[changes.length - 1].key, 0);
@@ -120,7 +120,7 @@ export class LaneSnapshot {
     const links = new ForeignLinks((group) => this.#lastIndexes.has(group));
     for (const [group, lastIndex] of this.#lastIndexes) {
       const heldIndex = held === null ? 0 : (runOf(held, group)?.last[0] ?? 0);
-      for (let entries = this.#read(segment, group, heldIndex + 1, lastIndex); entries.length > 0; ) {
+      for (let entries = this.#read(segment, group, heldIndex + 1, lastIndex); entries.length > 0;) {
         links.add(entries);
         yield { kind: 'append', segment, entries };
         const next = entries[entries.length - 1].index + 1;

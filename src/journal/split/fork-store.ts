@@ -43,7 +43,7 @@ async function copyUnsealed(source: SegmentStore, target: SegmentStore, id: Segm
   const original = source.reopen(id);
   const copy = target.create(id);
   const links = new ForeignLinks(keeps);
-  for (let entries = readEntries(original, keeps, 0, 0); entries.length > 0; ) {
+  for (let entries = readEntries(original, keeps, 0, 0); entries.length > 0;) {
     links.add(entries);
     await written((done) => copy.append(entries, done));
     const { group, index } = entries[entries.length - 1];
@@ -85,7 +85,7 @@ function readEntries(segment: ReadableSegment, keeps: Keeps, fromGroup: GroupId,
 }
 
 async function copyTable(source: StateTableStore, target: StateTableStore, keeps: Keeps): Promise<void> {
-  for (let rows = readRows(source, keeps, FIRST_KEY); rows.length > 0; ) {
+  for (let rows = readRows(source, keeps, FIRST_KEY); rows.length > 0;) {
     await written((done) => target.apply(rows, done));
     rows = readRows(source, keeps, Uint8Array.of(...rows[rows.length - 1].key, 0));
   }

@@ -143,7 +143,7 @@ export class ValueHeap {
   #moveLiving(number: number): void {
     const chunk = this.#chunkAt(number);
     const used = this.#used[number];
-    for (let head = 0; head < used; ) {
+    for (let head = 0; head < used;) {
       const row = readU32(chunk, head);
       const at = head + HEAD_BYTES;
       const end = at + lengthAt(chunk, head);

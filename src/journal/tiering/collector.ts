@@ -98,7 +98,7 @@ export class Collector {
     const isUnknown = ({ name }: ObjectListing): boolean =>
       !group.manifest.objects.has(name) && !this.#uploading.has(name) && group.table(MANIFEST_TABLE.expired).get(name) === undefined;
     const orphans: ObjectListing[] = [];
-    for (let next: string | null = null; folder !== null && !isClosed() && orphans.length < ORPHANS_MAX; ) {
+    for (let next: string | null = null; folder !== null && !isClosed() && orphans.length < ORPHANS_MAX;) {
       const page = await this.#remote.list(folder, next);
       for (const object of page.objects.filter(isUnknown)) {
         if (clock.nowMs() - object.modifiedMs >= limits().orphanGraceMs) orphans.push(object);

@@ -38,7 +38,7 @@ export async function packParts(
   const open = new Set(all);
   let bytes = 0;
   let mayWait = false;
-  for (let idleTries = 0; open.size > 0 && bytes < bytesMax && idleTries < IDLE_TRIES_MAX && !tools.isClosed(); ) {
+  for (let idleTries = 0; open.size > 0 && bytes < bytesMax && idleTries < IDLE_TRIES_MAX && !tools.isClosed();) {
     const source = [...open].reduce((first, other) => (other.part.endSequence < first.part.endSequence ? other : first));
     const before = source.part.bytes;
     const outcome = readPage(tools, source, mayWait);

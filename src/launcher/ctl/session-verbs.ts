@@ -68,7 +68,7 @@ async function listSessions({ node, form, terminal }: RunCall, { limit, match, t
   const sessions: SessionRow[] = [];
   let silence = joinSilence();
   let total = 0;
-  for (let after: string | null = ''; after !== null && sessions.length < limit && !terminal.signal.aborted; ) {
+  for (let after: string | null = ''; after !== null && sessions.length < limit && !terminal.signal.aborted;) {
     const wanted = Math.min(limit - sessions.length, PAGE_MAX);
     const page: CountedPage<SessionRow> = await node.put(SESSION_LIST, { after, limit: wanted, match, tenant, sort });
     sessions.push(...page.items);

@@ -110,7 +110,7 @@ export function* encodeState({ head, records, requests }: CapturedState): Genera
   yield* parts.end();
   for (const { number, count, bytesMax, write } of records) {
     recordCount += count;
-    for (let index = 0; index < count; ) {
+    for (let index = 0; index < count;) {
       parts.begin(PART.records, 1);
       parts.writer.writeU8(number);
       for (; index < count && !parts.isFull; index += 1) {
@@ -120,7 +120,7 @@ export function* encodeState({ head, records, requests }: CapturedState): Genera
       yield* parts.end();
     }
   }
-  for (let index = 0; index < requests.length; ) {
+  for (let index = 0; index < requests.length;) {
     parts.begin(PART.requests, 0);
     for (; index < requests.length && !parts.isFull; index += 1) {
       parts.reserve(answeredRequest.bytesMax(requests[index]));

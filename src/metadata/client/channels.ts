@@ -5,8 +5,8 @@ import { peerNameCheck } from '../../base/peer-name.js';
 import { channelTargetOf } from './name-resolver.js';
 
 /**
- * gRPC always sends the dialled host as the TLS server name. RFC 6066 forbids an IP address there: Node.js 20 prints a warning, and
- * Node.js 26 refuses to connect. The servers of RobustMQ's nodes ignore this name.
+ * gRPC always sends the dialled host as the TLS server name. RFC 6066 forbids an IP address there, and Node.js refuses to connect.
+ * The servers of RobustMQ's nodes ignore this name.
  */
 const SERVER_NAME_FOR_ADDRESSES = 'robustmq.invalid';
 /** Far more than a cluster has nodes. Only nodes whose addresses keep changing, such as pods, fill the cache. */

@@ -302,7 +302,7 @@ export class AmqpSocket implements Socket, HostedClient, OpenSocket {
     const wire = this.#wire;
     this.#hasBacklog = false;
     try {
-      for (let end = at; wire !== null && at < to && !this.#isClosing; ) {
+      for (let end = at; wire !== null && at < to && !this.#isClosing;) {
         const isHeld = this.#hasYielded || this.#isHeld || !this.model.isReady;
         if (end === to && !isHeld) break;
         if (isHeld || (at > from && this.#shard.host.isTurnSpent)) {

@@ -37,8 +37,7 @@ export interface Refusal {
 
 /** Whom the source let in, and the last word of the method to the client; or why not. */
 export type Outcome =
-  | { readonly identity: Identity; readonly data: Uint8Array | null }
-  | { readonly identity: null; readonly refusal: Refusal };
+  { readonly identity: Identity; readonly data: Uint8Array | null } | { readonly identity: null; readonly refusal: Refusal };
 
 const REASON_BY_REFUSAL = {
   'bad-credentials': REASON.badUserNameOrPassword,

@@ -33,7 +33,7 @@ const QOS_BITS = 0b110;
 export function onRows(context: MqttContext, from: number, to: number): void {
   const { rows, arena } = context.transport;
   const { staging, deliveries, arrivals } = context.shard;
-  for (let row = from; row < to; ) {
+  for (let row = from; row < to;) {
     const end = endOfPublishes(rows, row, to);
     if (end === row + 1) dispatch(context, row, end);
     else {

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import { groupBy } from '../../base/group-by.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from '../../broker/topics/streams/definition.js';
 import { type JournalShape, shapeOfLanes } from '../../journal/placement.js';
 import { lanesAfterSplit } from '../../journal/split/lane-count.js';
@@ -80,7 +79,7 @@ function warningsOfRouting({ streams }: Settings, stored: readonly StreamDefinit
 
 function warningsOfOtherTenants(stored: readonly StreamDefinition[]): Warning[] {
   const filtered = stored.filter(({ tenant, filters }) => tenant !== TENANT_DEFAULT && filters.length > 0);
-  return [...groupBy(filtered, ({ tenant }) => tenant)].flatMap(([tenant, streams]) =>
+  return [...Map.groupBy(filtered, ({ tenant }) => tenant)].flatMap(([tenant, streams]) =>
     hiddenFilters(routedStreams(streams, tenant)).map(({ text }): Warning => ['data_path', `tenant "${tenant}": ${text}`]),
   );
 }

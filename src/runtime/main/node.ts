@@ -21,7 +21,6 @@ import type { ShardFailure } from '../serving/shard/orders.js';
 import { storageConfigOf } from '../serving/storage/config.js';
 import { adminAccess, type NodeFacts } from './admin-access.js';
 import { createBootstrapAccounts } from './bootstrap-accounts.js';
-import { CompilerThreshold } from './compiler-threshold.js';
 import { ConnectorsOfSettings } from './connectors-of-settings.js';
 import { dashboardLink, dashboardUrl } from './dashboard-link.js';
 import { endInHaste } from './haste.js';
@@ -48,8 +47,6 @@ export class RunningNode {
   readonly #onProcessExit = (): void => endInHaste(this.#parts.cells, this.#parts.supervisor, this.shardCount);
   readonly #memory = new MemoryKeeper();
   readonly #connectorsOfSettings: ConnectorsOfSettings;
-  readonly #compilerThreshold = new CompilerThreshold();
-  #hasStarted = false;
   #ticks = 0;
   #stopped: Promise<void> | null = null;
 
@@ -71,7 +68,6 @@ export class RunningNode {
       await node.stop();
       throw error;
     }
-    node.#hasStarted = true;
     return node;
   }
 
@@ -283,8 +279,6 @@ export class RunningNode {
     if (this.#ticks % LOOK_TICKS === 0) listeners.certificates.look(Date.now());
     const messagesPerSecond = watch.numbers.rates.messagesIn + this.connectors.recordsPerSecond + watch.numbers.clusterMessagesPerSecond;
     this.#memory.onTick(messagesPerSecond, memoryMaxBytes(settings.inForce), this.#parts.storage?.status.bytesDown);
-    if (this.#hasStarted) this.#compilerThreshold.onTick(messagesPerSecond + watch.numbers.rates.messagesOut);
-    else if (shards.hasBegun) this.#compilerThreshold.onStartTick(this.shardCount + 1); // The metadata thread is the further one.
     cells.logLevel = levelIndexOf(log);
     this.#watchDescriptors();
     shards.tick();

@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { PasswordFile } from '../../auth/sources/password-file.js';
-import { describeError, systemCodeOf } from '../../base/errors.js';
+import { describeError, ERROR_TABLE, systemCodeOf } from '../../base/errors.js';
 import { RecordingLogger, SILENT_LOGGER } from '../../base/logger.js';
 import { faultOfTemplate } from '../../broker/topics/streams/key-template.js';
 import { httpTlsOf, isTlsKind, listenersOf, managementTlsOf, tableOfListener } from '../../settings/listeners.js';
@@ -11,6 +11,7 @@ import { CLUSTER_TOKEN_STEP } from '../../settings/peers.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfStoreUrl } from '../../storage/objects/store-url.js';
 import { chooseTlsEngine } from '../../transport/tls/choose-engine.js';
+import { loadUws } from '../../transport/websocket/uws-binary.js';
 import { hasJoinToken } from '../core/data-directory/join-token.js';
 import { doubtsOfCertificates, doubtsOfHandshakes, doubtsOfTrustedAuthorities } from '../core/tls/certificate-doubts.js';
 import { readClientFiles, readPeerFiles } from '../core/tls/read-material.js';
@@ -44,6 +45,7 @@ export async function faultsOfWorld(settings: Settings, running: number | null, 
     ...faultsOfStore(settings),
     ...faultsOfSockets(settings, running),
     ...faultsOfTransport(settings),
+    ...(await faultsOfUws(settings)),
   );
   if (needsJoinToken && !hasJoinToken(settings.data_path)) faults.push(['metadata.token', `metadata.token: ${CLUSTER_TOKEN_STEP}`]);
   const missing = new Set(faults.map(([path]) => path));
@@ -85,6 +87,16 @@ function faultsOfTransport(settings: Settings): WorldFault[] {
   } catch (error) {
     return [['runtime.transport', `runtime.transport = "native" is not available: ${detailOf(error)}`]];
   }
+}
+
+async function faultsOfUws(settings: Settings): Promise<WorldFault[]> {
+  const listeners = listenersOf(settings).filter(({ engine }) => engine === 'uws');
+  const finding = listeners.length === 0 ? null : await loadUws();
+  if (finding === null || !('unusable' in finding)) return [];
+  return listeners.map((listener) => {
+    const path = `${tableOfListener(settings.mqtt, listener)}.engine`;
+    return [path, `${path} = "uws" is not available: ${finding.unusable}. ${ERROR_TABLE['RMQ-1017'].cure}`];
+  });
 }
 
 /** While no server runs it is only a warning, because a service manager may create the folder at the start. */

@@ -287,11 +287,6 @@ export class ShardSet {
     } else await this.#beginShards(mode, before === null);
   }
 
-  /** Whether the shards have been told to load their data. In a cluster, the hub has started by then. */
-  get hasBegun(): boolean {
-    return this.#mode !== null && this.#mode.kind !== 'waiting';
-  }
-
   /** @param areLoaded the threads are there, and wait for the catalogue. */
   async #beginShards(mode: NodeMode, areLoaded: boolean): Promise<void> {
     const { supervisor } = this;

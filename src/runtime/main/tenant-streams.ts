@@ -33,7 +33,7 @@ export class TenantStreams {
     if (this.#isAsking) return;
     this.#isAsking = true;
     try {
-      for (let commands = this.#missing(); commands.length > 0; ) {
+      for (let commands = this.#missing(); commands.length > 0;) {
         const outcomes = await this.#propose(commands.slice(0, COMMANDS_MAX));
         const next = this.#missing();
         // What is refused now would be refused again.

@@ -137,7 +137,7 @@ export class EntryFile {
     this.#open(constants.O_RDONLY);
     const cached = mayWait ? 0 : readCached(this.#descriptor, entry, from);
     if (cached === null) throw new StoreError('busy', 'the entry is not in memory');
-    for (let done = cached; done < length; ) {
+    for (let done = cached; done < length;) {
       const count = readSync(this.#descriptor, entry, done, length - done, from + done);
       if (count === 0) throw corrupt(this.#file.path, `ends before ${from + length}`);
       done += count;

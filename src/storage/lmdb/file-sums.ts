@@ -48,7 +48,7 @@ export async function sumFile(
 }
 
 export async function readFully(file: FileHandle, buffer: Buffer, length: number, at: number, path: string): Promise<void> {
-  for (let done = 0; done < length; ) {
+  for (let done = 0; done < length;) {
     const { bytesRead } = await file.read(buffer, done, length - done, at + done);
     if (bytesRead === 0) throw corrupt(path, 'became shorter while it was read');
     done += bytesRead;

@@ -69,7 +69,7 @@ export function readLongCommits(path: string, salt: number, borrowed: BorrowedNa
     const { size } = fstatSync(descriptor);
     const page = Buffer.alloc(PAGE_BYTES);
     const found: PlacedLong[] = [];
-    for (let at = borrowed?.from ?? 0; at < size; ) {
+    for (let at = borrowed?.from ?? 0; at < size;) {
       readSync(descriptor, page, 0, page.length, at);
       const head = page.readUInt32BE(0) === MAGIC && page.readUInt32BE(8) === salt ? wholeHead(descriptor, page, at, size) : null;
       if (head !== null) found.push(placedLong(descriptor, head, at));

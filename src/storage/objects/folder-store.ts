@@ -60,7 +60,7 @@ export class FolderStore implements ObjectStore {
       if (file === null) throw new ObjectError('missing', `The object ${name} does not exist in ${this.#root}.`);
       await closeAfter(file, async () => {
         const end = range === null ? (await file.stat()).size : range.offset + range.length;
-        for (let position = range?.offset ?? 0; position < end; ) {
+        for (let position = range?.offset ?? 0; position < end;) {
           signal.throwIfAborted();
           const piece = Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, end - position));
           const { bytesRead } = await file.read(piece, 0, piece.length, position);

@@ -15,15 +15,7 @@ import type { Socket } from 'node:net';
  * are not those that were written. foreign: the store belongs to another broker. not-configured: this node has no `storage.remote.url`.
  */
 export type ObjectFault =
-  | 'unavailable'
-  | 'timeout'
-  | 'credentials'
-  | 'denied'
-  | 'no-bucket'
-  | 'missing'
-  | 'damaged'
-  | 'foreign'
-  | 'not-configured';
+  'unavailable' | 'timeout' | 'credentials' | 'denied' | 'no-bucket' | 'missing' | 'damaged' | 'foreign' | 'not-configured';
 
 /** Its message is a sentence for operators, and never has a secret. */
 export class ObjectError extends Error {

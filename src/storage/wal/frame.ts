@@ -89,7 +89,7 @@ export function magicFrom(memory: Buffer, from: number, to: number): number {
 }
 
 export function* entriesOf(memory: Buffer, from: number, end: number): Generator<PlacedEntry> {
-  for (let at = from + FRAME_HEAD_BYTES; at < end; ) {
+  for (let at = from + FRAME_HEAD_BYTES; at < end;) {
     const length = memory.readUInt32BE(at + 14);
     yield {
       segment: memory.readUIntBE(at, 6),

@@ -81,7 +81,7 @@ function readHalf(memory: Buffer, from: number, earlier: Earlier | null): Frames
   let last = earlier;
   let [number, settled, answered, end] = [0, 0, 0, from];
   let isDamaged = false;
-  for (let at = from; at >= 0; ) {
+  for (let at = from; at >= 0;) {
     const frame = frameAt(memory, at, to);
     if (frame === null || !follows(frame, last, isDamaged)) {
       at = last === null ? -1 : laterFrame(memory, at + 1, to, last);

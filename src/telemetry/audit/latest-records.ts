@@ -43,7 +43,7 @@ async function* linesBefore(file: FileHandle, number: number, end: number): Asyn
   /** The part of a line that was read, from its end on. Behind the last line feed is a line that is being written. */
   let rest: Buffer = Buffer.alloc(0);
   let isWhole = false;
-  for (let to = end; to > 0; ) {
+  for (let to = end; to > 0;) {
     const at = Math.max(0, to - BLOCK_BYTES);
     const { buffer, bytesRead } = await file.read(Buffer.alloc(to - at), 0, to - at, at);
     const block = Buffer.concat([buffer.subarray(0, bytesRead), rest]);

@@ -214,7 +214,7 @@ class BlockEncoder {
     const fields = this.#fields;
     const end = fields.payloadAt;
     let kept = 0;
-    for (let at = fields.propertiesAt; at < end; ) {
+    for (let at = fields.propertiesAt; at < end;) {
       const next = propertyEnd(this.#source, at, end);
       if (isForReceivers(this.#source[at])) kept += next - at;
       at = next;
@@ -226,7 +226,7 @@ class BlockEncoder {
     const fields = this.#fields;
     const end = fields.payloadAt;
     let position = start;
-    for (let at = fields.propertiesAt; at < end; ) {
+    for (let at = fields.propertiesAt; at < end;) {
       const next = propertyEnd(this.#source, at, end);
       if (isForReceivers(this.#source[at])) {
         target.set(this.#source.subarray(at, next), position);

@@ -20,7 +20,7 @@ export class SocketCarrier implements Carrier {
       if (connection.waitingBytes > 0) reactor.onWaiting(connection);
     };
     let errno = 0;
-    socket.on('data', (bytes) => reactor.onBytes(connection, bytes, true));
+    socket.on('data', (bytes: Buffer) => reactor.onBytes(connection, bytes, true));
     socket.on('end', () => reactor.onEnd(connection, CLOSE.byPeer, 0, false));
     socket.on('error', (error) => {
       errno = errnoOf(error);

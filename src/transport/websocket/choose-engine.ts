@@ -22,7 +22,7 @@ export async function chooseWsEngine(
   if (engine === 'uws') {
     const finding = await loadUws();
     if ('unusable' in finding) throw new BrokerError('RMQ-1017', `(engine = "uws" of ${name}): ${finding.unusable}`);
-    return { kind: 'uws', reason: 'uWebSockets.js (uws-pack 20.0.8), checksum verified' };
+    return { kind: 'uws', reason: 'uWebSockets.js, as set for the listener' };
   }
   if (whyNotNative === null) return { kind: 'native', reason: 'native' };
   if (engine === 'native') throw new BrokerError('RMQ-1017', `(engine = "native" of ${name}): ${whyNotNative}`);

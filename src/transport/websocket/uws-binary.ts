@@ -1,7 +1,5 @@
-import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { systemCodeOf } from '../../base/errors.js';
 import type { PeerFacts } from '../ports.js';
 
 /** The part of uWebSockets.js that we use. */
@@ -63,26 +61,16 @@ export interface UwsBehaviour {
 /** Whether uWebSockets.js can be used here, in one sentence if not. */
 export type UwsFinding = { readonly module: UwsModule } | { readonly unusable: string };
 
-/** The build has checked the binary and put it beside our own addon: see bin/uws.js. */
-export async function loadUws(): Promise<UwsFinding> {
-  const binary = `${process.platform}_${process.arch}_${process.versions.modules}`;
-  const here = fileURLToPath(import.meta.url);
-  const path = findBinary(dirname(here), `uws_${binary}.node`);
-  if (path === null) return { unusable: `there is no verified binary of uWebSockets.js for ${binary}` };
-  try {
-    const module: unknown = createRequire(here)(path);
-    return isUwsModule(module) ? { module } : { unusable: 'uWebSockets.js lacks the expected exports' };
-  } catch (error) {
-    return { unusable: `uWebSockets.js failed to load: ${firstLine(error)}` };
-  }
-}
+/** Its makers publish the package only on GitHub, so it is no dependency. Node finds it beside the broker or through NODE_PATH. */
+const PACKAGE = 'uWebSockets.js';
 
-/** The compiled tree may stand at any depth below the repository. */
-function findBinary(from: string, name: string): string | null {
-  for (let folder = from; ; folder = dirname(folder)) {
-    const path = join(folder, 'native-bindings', 'build', name);
-    if (existsSync(path)) return path;
-    if (folder === dirname(folder)) return null;
+export async function loadUws(): Promise<UwsFinding> {
+  try {
+    const module: unknown = createRequire(import.meta.url)(PACKAGE);
+    return isUwsModule(module) ? { module } : { unusable: `${PACKAGE} lacks the expected exports` };
+  } catch (error) {
+    const isMissing = systemCodeOf(error) === 'MODULE_NOT_FOUND';
+    return { unusable: isMissing ? `${PACKAGE} is not installed` : `${PACKAGE} failed to load: ${firstLine(error)}` };
   }
 }
 

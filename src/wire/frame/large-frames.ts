@@ -8,7 +8,7 @@ const SEARCHED_MEAN_BYTES = 1024;
 /** Returns the offset of the first large frame of a run, or -1. */
 export function findLargeFrame(bytes: Uint8Array, offset: number, length: number, count: number): number {
   if (length < LARGE_BYTES || length < count * SEARCHED_MEAN_BYTES) return -1;
-  for (let at = offset; at < offset + length; ) {
+  for (let at = offset; at < offset + length;) {
     const next = at + frameLength(bytes, at);
     if (next - at >= LARGE_BYTES) return at;
     at = next;

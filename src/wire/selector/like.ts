@@ -98,7 +98,7 @@ function bitSearch(segment: Segment): Search {
   const state = new Int32Array(words);
   return (text, from) => {
     state.fill(0);
-    for (let at = from; at < text.length; ) {
+    for (let at = from; at < text.length;) {
       const codePoint = text.codePointAt(at) ?? 0;
       at += codePoint > 0xffff ? 2 : 1;
       const mask = codePoint < 128 ? asciiMasks[codePoint] : (masks.get(codePoint) ?? wildcards);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AccessToken } from '../../../src/admin/http/access-token.js';
 import { openAdminApp } from '../../../src/admin/http/app.js';
 import { splitBody } from '../../../src/admin/http/ingest-body.js';
@@ -52,10 +52,10 @@ test('ingest: takes one message, an array or lines, and keeps their bytes', asyn
   assert.deepEqual(stored, ['[1, 2]', '{"n": 9007199254740993}', '1.10', '"],\\\\"', '[1e400]', '"ü"']);
 });
 
-test('ingest: any array is cut into its elements', () => {
+test('ingest: any array is cut into its elements', async () => {
   const cutsRight = (elements: string[]): void =>
     assert.deepEqual(splitBody(Buffer.from(`[${elements.join(' ,\n')}]`), 'application/json').values.map(String), elements);
-  fc.assert(fc.property(fc.array(fc.json()), cutsRight), randomRuns());
+  await fc.assert(fc.property(fc.array(fc.json()), cutsRight), randomRuns());
 });
 
 test('ingest: a bad or oversized body stores nothing, and the answer names the cause', async (context) => {

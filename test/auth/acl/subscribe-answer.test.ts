@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RulesBook } from '../../../src/auth/acl/rules-book.js';
 import { matchesTopic, parsePattern } from '../../../src/auth/acl/topic-pattern.js';
 import type { AccessRule, SubscribeAnswer } from '../../../src/auth/ports.js';
@@ -107,8 +107,8 @@ const ruleLists = fc.array(fc.tuple(filters, fc.boolean(), fc.constantFrom<reado
   maxLength: 6,
 });
 
-test('subscribe: random filters match random topics as the specification says', () => {
-  fc.assert(
+test('subscribe: random filters match random topics as the specification says', async () => {
+  await fc.assert(
     fc.property(filters, (filter) => {
       const pattern = parsePattern(filter);
       for (const levels of TOPICS)
@@ -118,9 +118,9 @@ test('subscribe: random filters match random topics as the specification says', 
   );
 });
 
-test('subscribe: yes is every topic allowed, no is none, guarded is some and some, by random rules', () => {
+test('subscribe: yes is every topic allowed, no is none, guarded is some and some, by random rules', async () => {
   const seen = { yes: 0, no: 0, guarded: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(ruleLists, filters, fc.constantFrom(0, 1, 2), (list, filter, qos) => {
       const book = new RulesBook();
       for (const [index, [of, isAllowing, qosList]] of list.entries())

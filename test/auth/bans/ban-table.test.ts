@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Ban, BanTable } from '../../../src/auth/bans/ban-table.js';
 import { matchesGlob } from '../../../src/base/glob.js';
 import { randomRuns } from '../../seed.js';
@@ -87,7 +87,7 @@ test('bans: a batch that adds one is told once; one that only deletes is not', (
   assert.equal(table.banOf('default', 'b', '', '', NOW), null);
 });
 
-test('bans: random bans that come and go keep out whom a look at each of them keeps out', () => {
+test('bans: random bans that come and go keep out whom a look at each of them keeps out', async () => {
   const names = fc.constantFrom('a', 'ab', 'abc', 'b', 'ba', 'xab', '');
   const patterns = fc.constantFrom('*', 'a*', '*a', 'a?', '?b', 'ab*c', '*b*', 'ab', 'a*b', '??');
   const addresses = fc.constantFrom('10.0.0.1', '10.0.1.1', '2001:db8::1', '');
@@ -100,7 +100,7 @@ test('bans: random bans that come and go keep out whom a look at each of them ke
     )
     .chain(([kind, value]) => fc.constantFrom(0, NOW - 1, NOW + 1).map((untilMs) => ban(kind, value, { untilMs })));
   const steps = fc.array(fc.tuple(bans, fc.boolean(), names, names, addresses), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const table = new BanTable();
       const model = new Map<string, Ban>();

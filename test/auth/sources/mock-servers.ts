@@ -34,7 +34,7 @@ export class MockServer {
       let isFirst = true;
       socket.on('error', () => {});
       socket.on('close', () => this.sockets.delete(socket));
-      socket.on('data', (bytes) => {
+      socket.on('data', (bytes: Buffer) => {
         if (this.#isMute || this.#silent.has(socket)) return;
         const words = answer(bytes, isFirst);
         isFirst = false;

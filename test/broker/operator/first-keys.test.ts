@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { matchesFilter } from '../../../src/base/filter-match.js';
 import { FirstKeys, firstRows } from '../../../src/broker/operator/first-keys.js';
 import { randomRuns } from '../../seed.js';
 
-test('first keys: the same as sorting all, from where on and as many as wanted', () => {
-  fc.assert(
+test('first keys: the same as sorting all, from where on and as many as wanted', async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(fc.string({ maxLength: 4 })),
       fc.string({ maxLength: 3 }),
@@ -23,12 +23,12 @@ test('first keys: the same as sorting all, from where on and as many as wanted',
   );
 });
 
-test('first keys: with values the largest come first, equal ones by key, and the next page goes on where this one ended', () => {
+test('first keys: with values the largest come first, equal ones by key, and the next page goes on where this one ended', async () => {
   const rows = fc.uniqueArray(fc.tuple(fc.string({ maxLength: 4 }), fc.integer({ min: 0, max: 3 })), { selector: ([key]) => key });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.integer({ min: 1, max: 6 }), (offered, limit) => {
       const found: string[] = [];
-      for (let [after, afterValue] = ['', Number.POSITIVE_INFINITY]; ; ) {
+      for (let [after, afterValue] = ['', Number.POSITIVE_INFINITY]; ;) {
         const first = new FirstKeys(after, limit, afterValue);
         for (const [key, value] of offered) first.offer(key, value);
         found.push(...first.keys);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SeededRandom } from '../../../src/base/random.js';
 import type { StoredMessage, SubscribeResult } from '../../../src/broker/core/model.js';
 import { ownerOf } from '../../../src/broker/topics/routes/level-hash.js';
@@ -156,7 +156,7 @@ const changeArbitrary: fc.Arbitrary<Change> = fc.oneof(
   { weight: 8, arbitrary: fc.record({ what: fc.constant('deliver' as const), who: fc.nat(10) }) },
 );
 
-test('shard broker: after any changes, deaths and interleavings every shard routes by the truth, and every subscribe was answered', () => {
+test('shard broker: after any changes, deaths and interleavings every shard routes by the truth, and every subscribe was answered', async () => {
   const run = fc.property(
     fc.integer({ min: 1, max: 4 }),
     fc.integer(),
@@ -164,7 +164,7 @@ test('shard broker: after any changes, deaths and interleavings every shard rout
     fc.array(topicArbitrary, { minLength: 3, maxLength: 6 }),
     checkRoutes,
   );
-  fc.assert(run, randomRuns(1000));
+  await fc.assert(run, randomRuns(1000));
 });
 
 function checkRoutes(shardCount: number, seed: number, changes: readonly Change[], topics: readonly string[]): void {
@@ -232,11 +232,11 @@ function checkRoute(node: SimulatedNode, model: SubscriptionModel, shard: number
   }
 }
 
-test('shard broker: a new subscriber learns the last message of every topic, live or retained, however things interleave', () => {
+test('shard broker: a new subscriber learns the last message of every topic, live or retained, however things interleave', async () => {
   const publish = fc.record({ topic: topicArbitrary, writer: fc.nat(3), steps: fc.nat(6) });
   const joining = fc.record({ filter: filterArbitrary, shard: fc.nat(3), steps: fc.nat(6) });
   const events = fc.array(fc.oneof({ weight: 3, arbitrary: publish }, { weight: 1, arbitrary: joining }), { minLength: 1, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 4 }), fc.integer(), events, (shardCount, seed, all) => {
       const node = new SimulatedNode(shardCount, new SeededRandom(seed));
       const writers = new Map<string, number>();

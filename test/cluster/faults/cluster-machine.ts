@@ -39,7 +39,7 @@ export class ClusterMachine {
     client.scheduler.trace?.(`${client.name} dials ${node.name}`);
     this.visits.push({ client: client.name, node: node.name, fromMs: client.nowMs });
     this.#sockets.set(socket, { node, protocol });
-    socket.on('data', (bytes) => {
+    socket.on('data', (bytes: Buffer) => {
       if (protocol === 'mqtt' && ACKNOWLEDGEMENTS.includes(bytes[0])) this.#onAcknowledgement();
       tell(() => endpoint.onBytes(bytes));
     });

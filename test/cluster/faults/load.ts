@@ -172,7 +172,7 @@ export class Load {
       isOver = true;
     };
     play.then(end, end);
-    for (let lastMs = performance.now(); !isOver; ) {
+    for (let lastMs = performance.now(); !isOver;) {
       await pass(1);
       const passedMs = Math.min(performance.now() - lastMs, STRIDE_MS_MAX);
       lastMs = performance.now();

@@ -42,7 +42,7 @@ export class KafkaAdmin {
       const values: string[] = [];
       const { partitions } = await untilNoError(async () => (await client.ask(METADATA, 9, metadataOf([topic]))).topics[0]);
       for (const partition of partitions.keys()) {
-        for (let next = 0, end = 1; next < end; ) {
+        for (let next = 0, end = 1; next < end;) {
           const fetched = await untilNoError(
             async () => (await client.ask(FETCH, 11, fetchOf(topic, partition, next))).responses[0].partitions[0],
           );

@@ -47,7 +47,7 @@ async function grpc(): Promise<Client> {
     async consume(count) {
       const consumer = new SimpleConsumer({ ...options, consumerGroup: name, subscriptions: new Map([[name, '*']]) });
       await consumer.startup();
-      for (let left = count; left > 0; )
+      for (let left = count; left > 0;)
         for (const message of await consumer.receive(left, TIMEOUT_MS)) {
           await consumer.ack(message);
           left -= 1;

@@ -158,7 +158,7 @@ async function readLogs({ kafka, rocketmq }: Clients): Promise<string[]> {
   const bodies: string[] = [];
   for (let queueId = 0; queueId < PARTITIONS; queueId += 1) {
     bodies.push(...(await readPartition(kafka, 'of-kafka', queueId)).values);
-    for (let offset = 0, code = 0; code === 0; ) {
+    for (let offset = 0, code = 0; code === 0;) {
       const frame = await rocketmq.pull('auditors', 'of-rocketmq', offset, { queueId, maxMsgNums: 1000 });
       bodies.push(...messagesOf(frame).map(({ body }) => body));
       [offset, code] = [Number(frame.fields.nextBeginOffset), frame.code];

@@ -77,7 +77,7 @@ export class Round {
     if (this.#playing.size > 0) return [...this.#playing].map(({ name }) => ({ kind: 'stuck', text: `${name} does not end` }));
     const { hasCrashed, hasFaults } = this;
     // The last sessions have just ended, and the broker may still be counting what waited for them.
-    for (const untilMs = this.#actor.nowMs + patienceMs; ; ) {
+    for (const untilMs = this.#actor.nowMs + patienceMs; ;) {
       await this.#actor.sleep(QUIET_MS);
       const drops = new Map([...(await readDrops())].map(([reason, count]) => [reason, count - (this.#dropsBefore.get(reason) ?? 0)]));
       const findings = balance(this.accounts, {

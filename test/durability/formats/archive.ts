@@ -39,7 +39,7 @@ export function packData(dataPath: string, moreFolders: readonly string[] = []):
   const files: [path: string, bytes: Uint8Array][] = [];
   for (const folder of [...FOLDERS, ...moreFolders])
     for (const entry of readdirSync(join(dataPath, folder), { recursive: true, withFileTypes: true })) {
-      const path = join(entry.parentPath ?? entry.path, entry.name); // Node 20.12 and later, and before.
+      const path = join(entry.parentPath, entry.name);
       if (entry.isFile() && !entry.name.endsWith('-lock')) files.push([relative(dataPath, path), readFileSync(path)]);
     }
   return gzipSync(pack(files), { level: 9 });

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { groupBy } from '../../../src/base/group-by.js';
 import type { Random } from '../../../src/base/random.js';
 import type { Dial } from '../../protocols/rocketmq/remoting-client.js';
 import { COMMIT, RemotingClient, ROLLBACK } from '../../protocols/rocketmq/remoting-client.js';
@@ -120,7 +119,7 @@ export class RocketMqLoad {
 
   async #repeat(until: 'draining' | 'over', step: (client: RemotingClient) => Promise<void>): Promise<void> {
     const { random, paceMs } = this.#world;
-    for (const client = this.#newClient(); this.#phase !== until && this.#phase !== 'over'; ) {
+    for (const client = this.#newClient(); this.#phase !== until && this.#phase !== 'over';) {
       await step.call(this, client);
       await this.#world.sleep(client.isConnected ? 1 + random.below(2 * paceMs) : BACK_OFF_MS);
     }
@@ -212,7 +211,7 @@ export class RocketMqLoad {
   async #consume(client: RemotingClient, topic: string): Promise<void> {
     const order = topic === ORDERED;
     const frame = await client.pop(GROUP, topic, { invisibleTime: INVISIBLE_MS, pollTime: 2000, order });
-    const queues = [...groupBy(messagesOf(frame), ({ queue }) => queue).values()];
+    const queues = [...Map.groupBy(messagesOf(frame), ({ queue }) => queue).values()];
     for (const messages of queues)
       for (const [at, message] of messages.entries())
         this.ledger.onPopped(message, this.#world.nowMs(), Number(frame.fields.popTime) + INVISIBLE_MS, order && at === 0);
@@ -247,7 +246,7 @@ export class RocketMqLoad {
   async #read(client: RemotingClient, topic: string, queues: number): Promise<Received[]> {
     const log: Received[] = [];
     for (let queueId = 0; queueId < queues; queueId += 1)
-      for (let offset = 0, code = 0; code !== 19; ) {
+      for (let offset = 0, code = 0; code !== 19;) {
         const frame = await this.#insist(() => client.pull('auditors', topic, offset, { queueId, maxMsgNums: 1000 }), [0, 19, 20, 21]);
         log.push(...messagesOf(frame));
         [offset, code] = [Number(frame.fields.nextBeginOffset), frame.code];

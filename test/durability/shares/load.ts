@@ -72,7 +72,7 @@ export class ShareLoad {
     const { ledger } = this;
     this.stopProducing();
     await sleep(LOCK_MS); // A record whose acceptance was lost may come back only when its lock ends.
-    for (const endMs = nowMs() + DRAIN_MS_MAX; ledger.unsettled.length > 0 && nowMs() < endMs; ) await sleep(BACK_OFF_MS);
+    for (const endMs = nowMs() + DRAIN_MS_MAX; ledger.unsettled.length > 0 && nowMs() < endMs;) await sleep(BACK_OFF_MS);
     this.close();
     return [...ledger.findings, ...ledger.unsettled.map((text) => ({ kind: 'a record was lost', text }))];
   }

@@ -79,7 +79,7 @@ async function finishStep(history: History, patience: Patience, expected: Step |
   const wanted = expected === undefined ? null : essence(expected, history.plan);
   let step = await history.look();
   let changedAt = performance.now();
-  for (let rounds = 0; ; ) {
+  for (let rounds = 0; ;) {
     if (wanted !== null && essence(step, history.plan) === wanted) return step;
     const waitedMs = performance.now() - changedAt;
     if (history.isBusy ? waitedMs > BUSY_MS_MAX : rounds >= patience.quietRounds && waitedMs >= quietMs) return step;

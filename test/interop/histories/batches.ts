@@ -94,7 +94,7 @@ export function encodeBatch({ records: planned, codec, producerId, epoch, sequen
 export function decodeBatches(fetched: Uint8Array): object[] {
   const bytes = Buffer.from(fetched);
   const batches: object[] = [];
-  for (let start = 0; start + BATCH_HEAD_BYTES <= bytes.length; ) {
+  for (let start = 0; start + BATCH_HEAD_BYTES <= bytes.length;) {
     const end = start + LENGTH_EXCLUDES + bytes.readInt32BE(start + AT.batchLength);
     if (end > bytes.length) break;
     const view = new BatchView();

@@ -1,4 +1,3 @@
-import { HAS_ZSTD } from '../../../src/journal/batch/deflate.js';
 import { CODEC } from '../../../src/journal/batch/layout.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { DESCRIBE_PRODUCERS, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
@@ -11,7 +10,7 @@ import type { Partition, Topics } from './topics.js';
 const HOUR_MS = 3_600_000;
 /** Records are two hours old, so that their timestamps are told from those of a broker's clock. */
 export const FIRST_TIMESTAMP: number = (Math.floor(Date.now() / HOUR_MS) - 2) * HOUR_MS;
-const CODECS = [CODEC.gzip, CODEC.snappy, CODEC.lz4, ...(HAS_ZSTD ? [CODEC.zstd] : [])];
+const CODECS = [CODEC.gzip, CODEC.snappy, CODEC.lz4, CODEC.zstd];
 
 /** A producer that numbers its batches. */
 export interface Producer {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../../src/base/random.js';
-import { deflateRecords, HAS_ZSTD } from '../../../src/journal/batch/deflate.js';
+import { deflateRecords } from '../../../src/journal/batch/deflate.js';
 import { inflateRecords } from '../../../src/journal/batch/inflate.js';
 import { CODEC } from '../../../src/journal/batch/layout.js';
 import { TEST_SEED } from '../../seed.js';
@@ -11,7 +11,7 @@ const LINES = Buffer.from(
   Array.from({ length: 5000 }, (_, i) => `{"sensor":${i % 97},"celsius":${(i * 7) % 40}.5,"site":"north"}\n`).join(''),
 );
 const { gzip, snappy, lz4, zstd } = CODEC;
-const CODECS = Object.entries({ gzip, snappy, lz4, ...(HAS_ZSTD ? { zstd } : {}) });
+const CODECS = Object.entries({ gzip, snappy, lz4, zstd });
 
 const random = new SeededRandom(TEST_SEED);
 
@@ -24,7 +24,7 @@ function randomBytes(length: number): Buffer {
 /** Texts whose parts come again near and far, between others that never do. */
 function randomText(length: number): Uint8Array {
   const text = randomBytes(length);
-  for (let at = 8; at < length; ) {
+  for (let at = 8; at < length;) {
     const count = Math.min(length - at, 1 + Math.floor(random.nextFraction() ** 3 * 600));
     if (random.nextFraction() < 0.6) text.copyWithin(at, at - 1 - Math.floor(random.nextFraction() * (at - 1)), at);
     at += count;
@@ -59,5 +59,5 @@ for (const [name, codec] of CODECS) {
 test('deflate: levels of gzip and zstd trade time for length', () => {
   const lengthOf = (codec: number, level: number): number => deflateRecords(codec, LINES, level).length;
   assert.ok(lengthOf(gzip, 9) < lengthOf(gzip, 1));
-  assert.ok(!HAS_ZSTD || lengthOf(zstd, 19) < lengthOf(zstd, -20));
+  assert.ok(lengthOf(zstd, 19) < lengthOf(zstd, -20));
 });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BlockWriter, readBlock } from '../../../src/journal/cursor/cursor-block.js';
 import { ANY_TOKEN, type CursorOptions, RELEASE_COUNTED, type RejectReason } from '../../../src/journal/cursor/cursor-options.js';
 import { restoreCursor } from '../../../src/journal/cursor/cursor-restore.js';
@@ -111,7 +111,7 @@ test('cursor journal: what is said of offsets beyond the log is forgotten, also 
 });
 
 /** Large strides over many pages, with snapshots under way at the crash. */
-test('cursor journal: random rows of many pages restore what was settled', () => {
+test('cursor journal: random rows of many pages restore what was settled', async () => {
   const offsets = 20 * 4096;
   const place = fc.nat({ max: offsets });
   const turn = fc.array(
@@ -131,7 +131,7 @@ test('cursor journal: random rows of many pages restore what was settled', () =>
     { maxLength: 6 },
   );
   const options = fc.record({ deltasMax: fc.constantFrom(1, 3), chunkBytes: fc.constantFrom(1, 40, 1000) });
-  fc.assert(
+  await fc.assert(
     fc.property(options, fc.array(turn, { maxLength: 15 }), fc.nat({ max: 14 }), (given, turns, crashAfter) => {
       const table = new FakeTable();
       let cursor = createCursor(given);
@@ -159,10 +159,10 @@ function same(left: QueueCursor, right: QueueCursor, offsets: number): void {
   for (let offset = 0; offset < offsets; offset += 13) assert.equal(left.isSettled(offset), right.isSettled(offset));
 }
 
-test('cursor journal: any block is read as it was written', () => {
+test('cursor journal: any block is read as it was written', async () => {
   const reason = fc.constantFrom<RejectReason | null>(null, 'rejected', 'limit', 'expired', 'length');
   const large = fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 2 ** 31 - 1 }), fc.maxSafeNat());
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.tuple(fc.boolean(), fc.nat(), large).map(([isReset, floor, mark]) => ({ isReset, floor, mark })),
       fc.array(fc.tuple(fc.nat({ max: 5000 }), fc.integer({ min: 1, max: 5000 }))),
@@ -195,9 +195,9 @@ test('cursor journal: any block is read as it was written', () => {
   );
 });
 
-test('cursor journal: damaged rows are a violation or another cursor, nothing else', () => {
+test('cursor journal: damaged rows are a violation or another cursor, nothing else', async () => {
   const { rows, options } = someRows();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), fc.nat(), fc.integer({ min: 1, max: 255 }), fc.boolean(), (pick, place, flip, isCut) => {
       const damaged = new Map(rows);
       const key = [...rows.keys()][pick % rows.size];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ANY_TOKEN,
   type CursorOptions,
@@ -328,8 +328,8 @@ class History {
   }
 }
 
-test('cursor: random histories with crashes end as those of a naive cursor', () => {
-  fc.assert(
+test('cursor: random histories with crashes end as those of a naive cursor', async () => {
+  await fc.assert(
     fc.property(
       settings,
       fc.boolean(),

@@ -225,7 +225,7 @@ export class NaiveCursor {
       hasLocks && this.readHead < Math.min(this.deliveredBelow, this.tail) && this.#remembered() < this.options.recordsMax;
     const unreadFirst = isRestoredFirst ? this.readHead : Number.POSITIVE_INFINITY;
     const isPicky = hasLocks || waiter.accepts !== null;
-    for (let looks = 0, passed: number[] = []; looks < (isPicky ? scanAhead : 1); ) {
+    for (let looks = 0, passed: number[] = []; looks < (isPicky ? scanAhead : 1);) {
       const offset = this.#inLine('again').find((candidate) => !passed.includes(candidate));
       if (offset === undefined) break;
       looks += 1;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PAGE_OFFSETS, SettledPages } from '../../../src/journal/cursor/settled-pages.js';
 import { randomRuns } from './random-runs.js';
 
@@ -19,8 +19,8 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('page' as const), from: offset, to: offset }) },
 );
 
-test('settled pages: whatever is settled in whatever order, they say what a row of flags says', () => {
-  fc.assert(
+test('settled pages: whatever is settled in whatever order, they say what a row of flags says', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const pages = new SettledPages();
       const flags = new Uint8Array(OFFSETS);

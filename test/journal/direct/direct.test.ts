@@ -113,7 +113,7 @@ class World {
     const sequences = new Float64Array(this.written[1].length);
     assert.equal(group.openIndex('session').read(1, sequences), sequences.length);
     const offsets: number[] = [];
-    for (let at = 0; at < sequences.length; )
+    for (let at = 0; at < sequences.length;)
       at += await this.loaded(() =>
         group.readRecords(sequences, at, sequences.length, 1 << 30, (_, __, { offset }) => offsets.push(offset) > 0),
       );

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CHUNK_ROWS, Column } from '../../../src/journal/log/column.js';
 import { randomRuns } from '../../seed.js';
 
-test('column: it has the rows that an array would have, across the ends of its chunks', () => {
+test('column: it has the rows that an array would have, across the ends of its chunks', async () => {
   const count = fc.oneof(fc.nat(700), fc.constantFrom(1, CHUNK_ROWS - 1, CHUNK_ROWS, CHUNK_ROWS + 1));
   const steps = fc.array(fc.tuple(fc.constantFrom('push', 'push', 'push', 'pop', 'pop', 'drop', 'clear'), count), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const column = new Column();
       const model: number[] = [];

@@ -78,7 +78,7 @@ class Changelog {
   consume(fetchBytes: number): Map<string, string> {
     const { log } = this;
     const state = new Map<string, string>();
-    for (let position = 0; position < log.stableEnd; ) {
+    for (let position = 0; position < log.stableEnd;) {
       const from = position;
       const listed = [...log.transactions.abortedIn(from, log.stableEnd)];
       const aborting = new Set<number>();

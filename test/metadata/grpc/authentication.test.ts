@@ -107,6 +107,11 @@ test('authentication: what else the port offers looks after itself', async (cont
   assert.equal(large.failed?.status, status.RESOURCE_EXHAUSTED, 'the client does not take so much, but the node did');
 });
 
+/** gRPC sends the dialled host as the TLS server name, which cannot be an IP address. */
+function byName(address: string): string {
+  return address.replace('127.0.0.1', 'localhost');
+}
+
 test('authentication: a call needs both the token and a certificate of our authority', async (context) => {
   const certificates = makeCertificates();
   if (certificates === null) {
@@ -116,7 +121,7 @@ test('authentication: a call needs both the token and a certificate of our autho
   const { ca, server, client: own, stranger } = certificates;
   const { address } = await startStub(context, { tls: { ...server, ca }, token: TOKEN });
   const ask = async (channel: ChannelCredentials, token = '') => {
-    const client = new CatalogueClient(address, channel);
+    const client = new CatalogueClient(byName(address), channel);
     context.after(() => client.close());
     return call(client, cluster.status, {}, { deadlineMs: 5000, ...(token === '' ? {} : { token }) });
   };
@@ -138,7 +143,7 @@ test('authentication: with a certificate of the node alone clients show the toke
     return;
   }
   const { address } = await startStub(context, { tls: { ...certificates.server, ca: null }, token: TOKEN });
-  const client = new CatalogueClient(address, credentials.createSsl(certificates.ca));
+  const client = new CatalogueClient(byName(address), credentials.createSsl(certificates.ca));
   context.after(() => client.close());
   assert.equal((await failureOf(client, cluster.status, {})).status, status.UNAUTHENTICATED);
   await answerOf(client, cluster.status, {}, { token: TOKEN });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeChunk,
   decodeChunkAnswer,
@@ -145,7 +145,7 @@ for (const [name, [decode, bytes]] of Object.entries(DECODERS)) {
       assert.throws(() => decode(bytes.subarray(0, length)), WireViolation, `cut at ${length}`);
   });
 
-  test(`peer frames: any bytes are a ${name} or a violation (TEST_SEED=${TEST_SEED})`, () => {
+  test(`peer frames: any bytes are a ${name} or a violation (TEST_SEED=${TEST_SEED})`, async () => {
     const expectValueOrViolation = (changed: Uint8Array): void => {
       try {
         decode(changed);
@@ -153,9 +153,12 @@ for (const [name, [decode, bytes]] of Object.entries(DECODERS)) {
         assert.ok(error instanceof WireViolation, String(error));
       }
     };
-    fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 120 }), expectValueOrViolation), { seed: TEST_SEED, numRuns: 1000 });
+    await fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 120 }), expectValueOrViolation), {
+      seed: TEST_SEED,
+      numRuns: 1000,
+    });
     const edits = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(edits, (changes) => {
         const changed = Uint8Array.from(bytes);
         for (const [at, value] of changes) changed[at % changed.length] = value;

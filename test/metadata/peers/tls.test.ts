@@ -75,11 +75,12 @@ test(
     const { ca, stranger } = certificates;
     const two = await PeerNode.start(context, 2, tlsOf('server'));
     two.admit = () => assert.fail('nobody greets');
+    const address = two.address.replace('127.0.0.1', 'localhost'); // A TLS server name cannot be an IP address.
     for (const how of [credentials.createSsl(ca), credentials.createSsl(ca, stranger.key, stranger.cert)]) {
-      const raw = new RawPeer(context, two.address, how);
+      const raw = new RawPeer(context, address, how);
       await eventually('it is turned away', () => raw.isOver);
       assert.equal(raw.code, status.UNAUTHENTICATED);
-      const client = new Client(two.address, how);
+      const client = new Client(address, how);
       context.after(() => client.close());
       const identity = (bytes: Buffer): Buffer => bytes;
       const error = await new Promise<CallError | null>((resolve) => {

@@ -97,7 +97,7 @@ test('crossing: a session gets every record that a producer was told is stored, 
     const enough = crossing.total + ANSWERS;
     const producing = Promise.allSettled(
       crossing.acknowledged.map(async (_, partition) => {
-        for (const client = await crossing.connect(); ; ) await crossing.send(client, partition);
+        for (const client = await crossing.connect(); ;) await crossing.send(client, partition);
       }),
     );
     await eventually('there is a load', () => crossing.total >= enough);

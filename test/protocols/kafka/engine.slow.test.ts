@@ -38,7 +38,7 @@ async function valuesFrom(client: KafkaClient, partition: number, offset: number
   const records = Buffer.from(responses[0].partitions[0].records ?? []);
   const values: string[] = [];
   const view = new BatchView();
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const end = at + 12 + records.readInt32BE(at + 8);
     view.reset(records, at, end);
     assert.ok(view.isIntact);

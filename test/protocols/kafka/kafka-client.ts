@@ -35,7 +35,7 @@ export class KafkaClient {
     this.#clientId = clientId;
     this.#socket = socket;
     this.closed = new Promise((resolve) => socket.once('close', () => resolve()));
-    socket.on('data', (bytes) => this.#take(bytes));
+    socket.on('data', (bytes: Buffer) => this.#take(bytes));
     socket.on('error', () => {});
     socket.on('close', () => {
       for (const { fail } of this.#waiting.splice(0)) fail(new Error('the connection is closed'));

@@ -19,7 +19,7 @@ export async function readPartition(client: KafkaClient, topic: string, partitio
   const values: string[] = [];
   const passedOver = new Set<number>();
   const view = new BatchView();
-  for (let next = from; ; ) {
+  for (let next = from; ;) {
     const { responses } = await client.ask(FETCH, 11, fetchOf(topic, partition, next, { isolationLevel: COMMITTED }));
     const [{ records, lastStableOffset: stableEnd, highWatermark: end, abortedTransactions }] = responses[0].partitions;
     const aborted = [...(abortedTransactions ?? [])];

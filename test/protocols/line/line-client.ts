@@ -15,7 +15,7 @@ export class LineClient {
 
   private constructor(socket: Socket) {
     this.#socket = socket;
-    socket.on('data', (bytes) => this.#take(bytes));
+    socket.on('data', (bytes: Buffer) => this.#take(bytes));
     socket.on('error', () => {});
     socket.on('close', () => {
       for (const { reject } of this.#waiting.splice(0)) reject(new Error('the connection is gone'));

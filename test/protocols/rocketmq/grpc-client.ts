@@ -67,7 +67,7 @@ export class GrpcClient {
     return stream
       .on('error', () => {})
       .on('data', (bytes: Buffer) => {
-        for (rest = Buffer.concat([rest, bytes]); rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1); ) {
+        for (rest = Buffer.concat([rest, bytes]); rest.length >= 5 && rest.length >= 5 + rest.readUInt32BE(1);) {
           onMessage(rest.subarray(5, 5 + rest.readUInt32BE(1)));
           rest = rest.subarray(5 + rest.readUInt32BE(1));
         }

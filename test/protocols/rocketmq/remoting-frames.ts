@@ -80,7 +80,7 @@ export function decodeFrame(bytes: Buffer): Frame {
   const remark = text(4);
   const fields: Record<string, string> = {};
   assert.equal(at + 4 + bytes.readUInt32BE(at), end);
-  for (at += 4; at < end; ) fields[text(2)] = text(4);
+  for (at += 4; at < end;) fields[text(2)] = text(4);
   return { code: bytes.readInt16BE(8), opaque: bytes.readInt32BE(13), flag: bytes.readInt32BE(17), isBinary: true, remark, fields, body };
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeMessages, encodedLengthOf, encodeMessages } from '../../../src/raft/codec/message-codec.js';
 import { snapshotOf } from '../../../src/raft/driver/snapshot-mark.js';
 import { makeMessage } from '../../../src/raft/make-message.js';
@@ -189,8 +189,8 @@ test('message codec: numbers from 2^53, unknown flags, gaps and things out of pl
   );
 });
 
-test(`message codec: what is encoded is decoded, and as long as was said (TEST_SEED=${TEST_SEED})`, () => {
-  fc.assert(
+test(`message codec: what is encoded is decoded, and as long as was said (TEST_SEED=${TEST_SEED})`, async () => {
+  await fc.assert(
     fc.property(fc.array(messageArbitrary, { maxLength: 6 }), (messages) => {
       const bytes = encodeMessages(messages);
       assert.equal(
@@ -203,9 +203,9 @@ test(`message codec: what is encoded is decoded, and as long as was said (TEST_S
   );
 });
 
-test(`message codec: changed bytes are messages or a violation (TEST_SEED=${TEST_SEED})`, () => {
+test(`message codec: changed bytes are messages or a violation (TEST_SEED=${TEST_SEED})`, async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(messageArbitrary, { minLength: 1, maxLength: 3 }), changes, fc.nat({ max: 30 }), (messages, edits, cut) => {
       const bytes = encodeMessages(messages);
       for (const [at, value] of edits) bytes[at % bytes.length] = value;
@@ -215,8 +215,8 @@ test(`message codec: changed bytes are messages or a violation (TEST_SEED=${TEST
   );
 });
 
-test(`message codec: any bytes are messages or a violation (TEST_SEED=${TEST_SEED})`, () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), expectMessagesOrViolation), { seed: TEST_SEED, numRuns: 5000 });
+test(`message codec: any bytes are messages or a violation (TEST_SEED=${TEST_SEED})`, async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 300 }), expectMessagesOrViolation), { seed: TEST_SEED, numRuns: 5000 });
 });
 
 /** What is taken is written as the same messages again. */

@@ -84,7 +84,7 @@ export class SmallCluster {
 
   /** Lets everything happen that can, without time. */
   async settle(): Promise<void> {
-    for (let quiet = 0; quiet < 5; ) {
+    for (let quiet = 0; quiet < 5;) {
       for (const { driver } of this.nodes.values()) driver.turn();
       const network = this.#network;
       this.#network = [];

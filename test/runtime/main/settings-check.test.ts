@@ -11,6 +11,7 @@ import { doubtsOfCertificates } from '../../../src/runtime/core/tls/certificate-
 import { faultsOfWorld } from '../../../src/runtime/main/settings-check.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 import { withoutOpenssl } from '../../harness/requirements.js';
+import { NO_UWS } from '../../transport/websocket/no-uws.js';
 import { TestAuthority } from '../test-authority.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-check-'));
@@ -26,6 +27,12 @@ async function faultsOf(assignments: readonly string[], running: number | null =
 test('settings check: nothing is wrong with defaults, and nothing is made', async () => {
   assert.deepEqual(await faultsOf([]), {});
   assert.deepEqual(readdirSync(folder), []);
+});
+
+test('settings check: the engine uws needs its package', async () => {
+  const faults = await faultsOf(['mqtt.ws.engine=uws']);
+  if (NO_UWS === false) assert.deepEqual(faults, {});
+  else assert.match(faults['mqtt.ws.engine'], /"uws" is not available: uWebSockets.js is not installed. Set engine = "auto"/);
 });
 
 test('settings check: a port of somebody else is named with its owner, one of the running broker is its own', async () => {
@@ -159,10 +166,7 @@ for (const engine of ['auto', 'node']) {
     for (const tls of usable) assert.equal(await found(tls), '', JSON.stringify(tls));
     const unusable: [object, RegExp][] = [
       [{ version_max: '1.2', ciphers: 'ECDHE-RSA-AES128-GCM-SHA256' }, /^problem: mqtt\.tls\.ciphers: no client can .*no shared cipher/],
-      [
-        { ...server, ...only12, sni: [{ host: '*.example', ...pairOf('rsa') }] },
-        engine === 'node' ? /^$/ : /^problem: .*asks for \*\.example/,
-      ],
+      [{ ...server, ...only12, sni: [{ host: '*.example', ...pairOf('rsa') }] }, /^problem: .*asks for \*\.example/],
       [{ ...keys, ...only12 }, /^problem: .*no client with a pre-shared key can connect with TLS 1\.2/],
       [{ ...keys, ciphers: 'TLS_AES_256_GCM_SHA384:PSK' }, /^warning: .*no client with a pre-shared key can connect with TLS 1\.3/],
       [pairOf('client'), /^problem: mqtt\.tls\.cert: .*serverAuth/],

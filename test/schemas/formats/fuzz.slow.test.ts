@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileSchema, SCHEMA_TASKS } from '../../../src/schemas/formats/all-formats.js';
 import type { SchemaSource } from '../../../src/schemas/formats/codec.js';
 import { seedOf } from '../../metadata/catalogue/samples.js';
@@ -91,7 +91,7 @@ test('fuzz: costly schemas and payloads end in bounded time', (context) => {
   }
 });
 
-test('fuzz: damaged schemas and payloads are handled or refused, and change nothing else', () => {
+test('fuzz: damaged schemas and payloads are handled or refused, and change nothing else', async () => {
   const edits = fc.array(fc.tuple(fc.noBias(fc.nat()), fc.noBias(fc.nat(255))), { minLength: 1, maxLength: 3 });
   const builtIns = Object.getOwnPropertyNames(Object.prototype);
   for (const [original, value] of EXAMPLES) {
@@ -117,7 +117,7 @@ test('fuzz: damaged schemas and payloads are handled or refused, and change noth
       }
       assert.deepEqual(codec.decode(good), value);
     });
-    fc.assert(property, { numRuns: RUNS, seed: seedOf(), endOnFailure: true });
+    await fc.assert(property, { numRuns: RUNS, seed: seedOf(), endOnFailure: true });
     assert.ok(accepted > 0, `some damaged ${original.type} schemas are still valid`);
   }
   assert.deepEqual(Object.getOwnPropertyNames(Object.prototype), builtIns);

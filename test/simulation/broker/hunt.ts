@@ -45,7 +45,7 @@ async function passesWithoutBug(flags: readonly string[], seed: number): Promise
 
 /** A seed counts only if it passes without the bug. */
 async function search(mutant: BrokerMutant, flags: readonly string[], first: number, last: number): Promise<Found | null> {
-  for (let from = first; from <= last; ) {
+  for (let from = first; from <= last;) {
     const found = firstFailure([...process.execArgv, ...flagsFor(mutant)], flags, from, last - from + 1);
     if (found === null || (await passesWithoutBug(flags, found.seed))) return found;
     from = found.seed + 1;

@@ -24,7 +24,7 @@ export async function shrink(plan: Plan, fails: (plan: Plan) => Promise<boolean>
   for (const kind of new Set(steps.map((step) => step.kind))) await tryWithout((step) => step.kind === kind);
   for (const client of new Set(steps.map(clientOf))) if (client !== null) await tryWithout((step) => clientOf(step) === client);
   await tryStretches(() => steps.filter(({ kind }) => isFault(kind)), 1);
-  for (let before = Number.POSITIVE_INFINITY; steps.length < before; ) {
+  for (let before = Number.POSITIVE_INFINITY; steps.length < before;) {
     before = steps.length;
     await tryStretches(() => steps, 1);
   }

@@ -13,15 +13,7 @@ import { setTimeout as delay } from 'node:timers/promises';
  * middle of each successful GET. flipped-put, flipped-get: one bit of an object's body is changed. lost-put: 200, and nothing is stored.
  */
 export type ProxyMode =
-  | 'pass'
-  | 'unavailable'
-  | 'slow'
-  | 'truncated-get'
-  | 'flipped-put'
-  | 'flipped-get'
-  | 'lost-put'
-  | 'expired-token'
-  | 'no-bucket';
+  'pass' | 'unavailable' | 'slow' | 'truncated-get' | 'flipped-put' | 'flipped-get' | 'lost-put' | 'expired-token' | 'no-bucket';
 
 export interface ProxiedRequest {
   readonly method: string;

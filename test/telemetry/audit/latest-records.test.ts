@@ -29,7 +29,7 @@ test('latest audit records: they come from the last to the first over all files,
   appendFileSync(join(directory, files[files.length - 1]), '{"seq":'); // It is being written.
   const seen: number[] = [];
   let place: AuditPlace | null = null;
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     let rest = 1 + (seen.length % 7);
     isOver = true;
     for await (const line of latestRecords(directory, place)) {

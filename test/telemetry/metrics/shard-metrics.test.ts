@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { APIS } from '../../../src/protocols/kafka/messages/all.js';
 import { LEAF_KINDS } from '../../../src/settings/layers.js';
 import { DROP, DROP_REASONS, PROTOCOL_DROPS } from '../../../src/telemetry/metrics/drops.js';
@@ -119,8 +119,8 @@ test('drops: each has a sentence, a label of its own, and settings that there ar
   }
 });
 
-test('histogram: a time is in the first bucket whose bound it does not exceed', () => {
-  fc.assert(
+test('histogram: a time is in the first bucket whose bound it does not exceed', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 1e7, noNaN: true }), (milliseconds) => {
       const cells = new Float64Array(HISTOGRAMS_CELLS);
       observe(cells, HISTOGRAM.walFsync, milliseconds);

@@ -223,7 +223,7 @@ async function recordsOfEcho(gate: EchoGate, bytes: number): Promise<number[]> {
   const tcp = await gate.connect();
   const received: Buffer[] = [];
   const tap = new Duplex({ read() {}, write: (chunk, _, done) => void tcp.write(chunk, done) });
-  tcp.on('data', (chunk) => received.push(chunk) && tap.push(chunk));
+  tcp.on('data', (chunk: Buffer) => received.push(chunk) && tap.push(chunk));
   const { socket } = await gate.visit({}, tap);
   received.length = 0;
   let echoed = 0;

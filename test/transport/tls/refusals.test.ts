@@ -54,7 +54,7 @@ async function stall(gate: EchoGate): Promise<Socket> {
 /** Begins a handshake whose client reads the broker's answer only when the returned function is called. */
 async function beginLateClient(gate: EchoGate): Promise<() => Promise<unknown>> {
   const [tcp, readable] = [await gate.connect(), new PassThrough()];
-  const stream = Duplex.from({ readable, writable: tcp });
+  const stream = Duplex.from({ readable, writable: tcp } as never);
   const client = connect({ socket: stream, ca: [], rejectUnauthorized: false }).on('error', () => {});
   await eventually('the broker has answered', () => tcp.bytesRead > 0);
   return () => {

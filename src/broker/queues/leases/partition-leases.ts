@@ -133,7 +133,7 @@ export class PartitionLeases<Message extends PlacedMessage> {
     const waiter = new Waiter({ consumer: 0, messages: countMax, bytes: TAKE_BYTES_MAX });
     const next = newTaken();
     const taken: (readonly [Message, number])[] = [];
-    for (let passesLeft = TAKE_PASSES_MAX; passesLeft > 0; ) {
+    for (let passesLeft = TAKE_PASSES_MAX; passesLeft > 0;) {
       let status = cursor.take(nowMs, waiter, reader, next);
       // A restored cursor holds its waiting records back until it has looked at the unread ones before them.
       if (status === 'empty' && cursor.stats().ready > 0) status = cursor.take(nowMs, waiter, reader, next);

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.js';
 import type { Front, FrontRequests } from '../../core/peers/ports.js';
 import { FIND_CONSUMERS } from '../requests.js';
 import type { StoredAttachment } from './stored-attachments.js';
@@ -52,7 +51,7 @@ export class AbsentConsumers {
 
   /** A front that has restarted does not know its former consumers, so their messages need not wait. */
   #askFronts(): void {
-    for (const [front, absent] of groupBy([...this.#endTicks.keys()], ({ attachment }) => attachment.front)) {
+    for (const [front, absent] of Map.groupBy([...this.#endTicks.keys()], ({ attachment }) => attachment.front)) {
       if (!this.#unasked.has(front)) continue;
       const ids = absent.map(({ id }) => id);
       // Without an answer the front has no link. Its next link adds the attachments again.

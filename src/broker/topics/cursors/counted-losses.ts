@@ -36,7 +36,7 @@ export function markLosses(taken: TakenSequences, gaps: readonly Gap[], found: F
 /** Marks the last `count` sequences before `end` that have no mark yet, but none below `start`. */
 function addMarks(taken: TakenSequences, count: number, start: Sequence, end: Sequence): void {
   let first = end;
-  for (let left = count; left > 0 && first > start; ) {
+  for (let left = count; left > 0 && first > start;) {
     const below = Math.max(start, first - left);
     left = taken.countMarks(below, first);
     first = below;

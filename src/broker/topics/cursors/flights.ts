@@ -1,5 +1,4 @@
 import { askAll } from '../../../base/ask-all.js';
-import { groupBy } from '../../../base/group-by.js';
 import { routingName } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
@@ -46,7 +45,7 @@ export function fetchFlights(context: ShardContext, session: Session, done: () =
   const misses: Misses = { expired: 0 };
   const unreceived = restored.flights.filter(({ state }) => state !== AWAITS_PUBCOMP);
   askAll(
-    [...groupBy(unreceived, ({ group }) => group)],
+    [...Map.groupBy(unreceived, ({ group }) => group)],
     ([group, flights], settle) => {
       if (group === NOT_LOGGED) askAll(flights, (flight, next) => fetchUnlogged(context, session, flight, found, next), settle);
       else fetchLogged(context, session, flights, found, misses, settle);
@@ -82,7 +81,7 @@ function fetchLogged(
   misses: Misses,
   done: () => void,
 ): void {
-  const bySequence = groupBy(flights, ({ sequence }) => sequence);
+  const bySequence = Map.groupBy(flights, ({ sequence }) => sequence);
   const sequences = [...bySequence.keys()].sort((a, b) => a - b);
   const load = (record: LargeRecord, settle: () => void): void =>
     loadRecord(context, record, true, (message) => {

@@ -117,7 +117,7 @@ class Weighing {
       if (isMatch(batch)) own.push(sequence);
       return true;
     };
-    for (let at = 0; at < count; ) at += this.#log.readRecords(sequences, at, count, STRETCH_BYTES, visit);
+    for (let at = 0; at < count;) at += this.#log.readRecords(sequences, at, count, STRETCH_BYTES, visit);
     return own;
   }
 

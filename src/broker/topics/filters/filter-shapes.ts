@@ -49,7 +49,7 @@ export function filterOfShape(shape: string, routing: string): string {
   let filter = '';
   let copied = 0;
   let topicStart = 0;
-  for (let start = 0; start < shape.length; ) {
+  for (let start = 0; start < shape.length;) {
     const end = levelEnd(shape, start);
     const topicEnd = levelEnd(routing, topicStart);
     if (shape.startsWith(VARYING, start)) {

@@ -11,7 +11,7 @@ import { pauseByMeter } from './throttle.js';
 /** Batches one behind the other. Nobody has checked them yet: whatever they say, there are no more records than bytes. */
 export function countRecords(batches: Uint8Array): number {
   let count = 0;
-  for (let at = 0; at + BATCH_HEAD_BYTES <= batches.length; ) {
+  for (let at = 0; at + BATCH_HEAD_BYTES <= batches.length;) {
     count += Math.max(0, readI32(batches, at + AT.recordCount));
     at += LENGTH_EXCLUDES + Math.max(BATCH_HEAD_BYTES - LENGTH_EXCLUDES, readI32(batches, at + AT.batchLength));
   }

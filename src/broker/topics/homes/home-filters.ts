@@ -1,5 +1,4 @@
 import { assert } from '../../../base/assert.js';
-import { groupBy } from '../../../base/group-by.js';
 import { eachInSteps, type Steps } from '../../../base/steps.js';
 import { isMemoryGroup } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
@@ -74,7 +73,7 @@ export class HomeFilters {
       const filters = [...all].filter(([filter]) => isMeant(filter));
       if (filters.length > 0) this.#place(key, filters);
     });
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = placing.next().done === true;
       watches.whenPlaced(() => this.#tellHolders());
       if (!isDone) yield;
@@ -315,7 +314,7 @@ export class HomeFilters {
   #tellHolders(): void {
     const { fronts, frontOf } = this.#parts;
     // A session without a holder gets its starts when its next holder follows its filters.
-    const byFront = groupBy(this.#untold, frontOf);
+    const byFront = Map.groupBy(this.#untold, frontOf);
     this.#untold.clear();
     for (const [front, keys] of byFront) {
       if (front === undefined) continue;

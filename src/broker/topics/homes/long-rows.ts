@@ -43,7 +43,7 @@ export function deleteRow(log: GroupLog, table: string, key: string): void {
 function writeParts(log: GroupLog, table: string, key: string, value: Uint8Array): number[] {
   const parts = log.table(`${table}.parts`);
   const ids: number[] = [];
-  for (let start = 0; start < value.length; ) {
+  for (let start = 0; start < value.length;) {
     const part = value.subarray(start, endOfPart(value, start));
     let id = murmur2(part) >>> 0;
     let known = parts.get(partKey(id, key));

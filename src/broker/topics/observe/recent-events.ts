@@ -6,13 +6,7 @@ import { cut, shortKey } from './short-text.js';
 const EVENTS_MAX = 4096;
 
 export type RecentKind =
-  | 'connected'
-  | 'disconnected'
-  | 'subscribed'
-  | 'unsubscribed'
-  | 'subscription-refused'
-  | 'publish-refused'
-  | 'session-ended';
+  'connected' | 'disconnected' | 'subscribed' | 'unsubscribed' | 'subscription-refused' | 'publish-refused' | 'session-ended';
 
 export interface RecentEvent {
   readonly atMs: number;

@@ -124,7 +124,7 @@ export class BatchedDeliveries implements Deliveries {
   eachPublisher(visit: (messages: number) => void): void {
     const { rows, to } = this;
     const { words } = rows;
-    for (let at = this.from; at < to; ) {
+    for (let at = this.from; at < to;) {
       const publisher = words[at + RUN_PUBLISHER];
       const front = words[at + PUSH_FRONT];
       let messages = 0;

@@ -1,6 +1,6 @@
 import { BatchError, type BatchFault } from '../../../journal/batch/batch-error.js';
 import { BatchView, INFLATED_BYTES_MAX } from '../../../journal/batch/batch-view.js';
-import { deflateRecords, HAS_ZSTD } from '../../../journal/batch/deflate.js';
+import { deflateRecords } from '../../../journal/batch/deflate.js';
 import { AT, ATTRIBUTE, BATCH_HEAD_BYTES, CODEC, readI16, readI32, readI64 } from '../../../journal/batch/layout.js';
 import { clearAppendTime, recodeBatchAsync, setAppendTime, withRecords } from '../../../journal/batch/recode.js';
 import { BATCH_LIMITS, type BatchLimits, validateBatch } from '../../../journal/batch/validate.js';
@@ -48,13 +48,13 @@ export interface RefusedBatch {
 
 export type CheckedBatch = AcceptedBatch | RefusedBatch;
 
-/** By the names that Kafka has for them. Not every Node can compress with zstd. */
+/** By the names that Kafka has for them. */
 export const COMPRESSIONS: Readonly<Record<string, number>> = {
   uncompressed: CODEC.none,
   gzip: CODEC.gzip,
   snappy: CODEC.snappy,
   lz4: CODEC.lz4,
-  ...(HAS_ZSTD ? { zstd: CODEC.zstd } : {}),
+  zstd: CODEC.zstd,
 };
 
 /** The longest that is taken where nothing else is said. */

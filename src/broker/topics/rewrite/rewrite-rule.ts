@@ -19,9 +19,7 @@ const NAME_LENGTH_MAX = 2048;
 
 /** `unchanged`: the rule is not about this name. `refused`: it is, but what it makes of it is not told, for it is no name or not this client's to say. */
 export type Rewritten =
-  | { readonly kind: 'unchanged' }
-  | { readonly kind: 'refused' }
-  | { readonly kind: 'target'; readonly parts: TargetParts };
+  { readonly kind: 'unchanged' } | { readonly kind: 'refused' } | { readonly kind: 'target'; readonly parts: TargetParts };
 
 /** Texts, and what is another one for each client. */
 export type TargetParts = readonly (string | { readonly of: Placeholder })[];

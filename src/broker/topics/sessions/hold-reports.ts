@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.js';
 import { runInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { Session } from '../clients/session.js';
@@ -64,7 +63,7 @@ export class HoldReports {
   }
 
   #send(candidates: readonly Holding<Session>[]): void {
-    for (const [home, holdings] of groupBy(new Set(candidates), ({ home }) => home)) {
+    for (const [home, holdings] of Map.groupBy(new Set(candidates), ({ home }) => home)) {
       const report = this.#open.get(home);
       if (report === undefined) continue;
       const due = holdings.filter(({ reportNumber }) => reportNumber < report.number);

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength, topicHashOf } from '../../../wire/frame/frame.js';
@@ -51,7 +50,7 @@ class LogOverflow implements Overflow {
     if (page === undefined) return;
     this.#isReading = true;
     const { peers, features } = this.#context;
-    const groups = groupBy(page.forms.keys(), (at) => page.groupAt(at));
+    const groups = Map.groupBy(page.forms.keys(), (at) => page.groupAt(at));
     const found = new Map<GroupId, Map<Sequence, Uint8Array>>();
     let expired = 0;
     for (const [group, places] of groups) {

@@ -25,7 +25,7 @@ export function findMatches(bytes: Uint8Array, from: number, to: number, sink: M
   const matchesTo = to - LITERALS_LAST;
   let literals = from;
   let misses = 0;
-  for (let at = from + 1; at <= startsTo; ) {
+  for (let at = from + 1; at <= startsTo;) {
     const four = readFour(bytes, at);
     const slot = Math.imul(four, HASH_FACTOR) >>> (32 - HASH_BITS);
     const before = from + places[slot];

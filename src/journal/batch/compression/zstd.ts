@@ -2,8 +2,8 @@ import { ZSTDDecoder } from 'zstddec';
 import { broken, tooLarge } from './faults.js';
 
 /*
-  Zstandard (RFC 8878). The decoder is zstd's own, as WebAssembly: Node has none before 22.15. It takes a promised length at its word and
-  does not tell why it failed, so the frames are walked over first: that gives the length, or a bound for it. Its memory grows with the
+  Zstandard (RFC 8878). The decoder is zstd's own, as WebAssembly. It takes a promised length at its word and does not tell why it
+  failed, so the frames are walked over first: that gives the length, or a bound for it. Its memory grows with the
   longest records of its thread and stays.
 
     frame    magic 0xfd2fb528 | descriptor u8 | window u8 unless single segment | dictionary id 0, 1, 2, 4 | content size 0, 1, 2, 4, 8
@@ -119,7 +119,7 @@ class LengthWalk {
   #walkBlocks(): Bound {
     let length = 0;
     let isExact = true;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       const head = this.#readLittle(3);
       const type = (head >> 1) & 3;
       const size = head >> 3;

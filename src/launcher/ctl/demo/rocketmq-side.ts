@@ -28,7 +28,7 @@ export class RocketMqSide {
 
   /** Waits for the message with this key. @returns the text of the step. */
   async describeMessage(key: string): Promise<string> {
-    for (const endMs = performance.now() + SEARCH_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + SEARCH_MS; performance.now() < endMs;) {
       const pulled = await this.#unlessRefused(() => Promise.all(this.#pullers.map((puller) => puller.pull(PULL_MS))));
       if (pulled === null) return `is left out, because ${this.#failure?.message}`;
       const found = pulled.flat().find(({ tail }) => tail.includes(key));

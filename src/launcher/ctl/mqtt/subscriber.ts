@@ -1,6 +1,6 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import mqttPacket from 'mqtt-packet';
+import mqttPacket, { type Packet } from 'mqtt-packet';
 import { authorityOf } from '../../../base/authority.js';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
 import { printable } from '../columns.js';
@@ -64,10 +64,10 @@ export async function subscribe(options: SubscriberOptions): Promise<void> {
 async function converse(socket: Socket, options: SubscriberOptions, onConnected: () => void): Promise<void> {
   const { clientId, userName, password, filters, qos } = options;
   const parser = mqttPacket.parser({ protocolVersion: 5 });
-  const packets: mqttPacket.Packet[] = [];
+  const packets: Packet[] = [];
   parser.on('packet', (packet) => packets.push(packet));
   parser.on('error', (error) => socket.destroy(error));
-  const say = (packet: mqttPacket.Packet): void => void socket.write(mqttPacket.generate(packet, { protocolVersion: 5 }));
+  const say = (packet: Packet): void => void socket.write(mqttPacket.generate(packet, { protocolVersion: 5 }));
   say({
     ...{ cmd: 'connect', protocolId: 'MQTT', protocolVersion: 5, clean: true, clientId, keepalive: KEEP_ALIVE_SECONDS },
     ...(userName === null ? {} : { username: userName }),

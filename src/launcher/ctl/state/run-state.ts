@@ -38,7 +38,7 @@ async function readEntries(call: RunCall, tenant: string): Promise<readonly Stat
   const first = await call.node.putOrElse(STATE_READ, { tenant, page: '' }, { tenant });
   const entries = [...first.entries];
   try {
-    for (let page = first.nextPage; page !== undefined; ) {
+    for (let page = first.nextPage; page !== undefined;) {
       stopIfInterrupted(call);
       const read = await call.node.put(STATE_READ, { tenant, page });
       if (entries.push(...read.entries) > STATE_ENTRIES_MAX) throw tooManyEntries();

@@ -57,7 +57,7 @@ export async function resolveSecrets(
   }
   await checkSecretOptions(call, file, all);
   file.source.stopIfInvalid();
-  for (let at = 0; at < comparisons.length; ) {
+  for (let at = 0; at < comparisons.length;) {
     stopIfInterrupted(call);
     const batch = batchFrom(comparisons, at, SECRETS_PER_REQUEST_MAX);
     const answer = await call.node.put(STATE_COMPARE_SECRETS, { secrets: batch.map(({ fields }) => fields) });

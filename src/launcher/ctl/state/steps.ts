@@ -75,7 +75,7 @@ export async function rehearse(call: RunCall, file: StateFile, all: readonly Ste
   for (const step of all)
     if (bytesOf(step) <= BATCH_BYTES_MAX) steps.push(step);
     else file.report(step.change.entry, [], `it is larger than ${BATCH_BYTES_MAX} bytes`);
-  for (let at = 0, id = ''; at < steps.length; ) {
+  for (let at = 0, id = ''; at < steps.length;) {
     stopIfInterrupted(call);
     const batch = batchFrom(steps, at, STEPS_PER_REQUEST_MAX);
     const sent = batch.map(({ question, fields }) => ({ operation: question.name, fields }));

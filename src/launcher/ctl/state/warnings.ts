@@ -1,6 +1,5 @@
 import type { StateEntry, StateValues } from '../../../admin/questions/state-forms.js';
 import { type AccessThing, thingOf } from '../../../base/access-actions.js';
-import { groupBy } from '../../../base/group-by.js';
 import { type RoutedStream, routingWarnings } from '../../../settings/stream-routing.js';
 import { counted } from '../columns.js';
 import type { Change, Entries } from './changes.js';
@@ -46,7 +45,7 @@ export function warningsOf(changes: readonly Change[], current: Entries): string
 /** Finds the filters that the changes hide, and the topics that they move to weaker storage. */
 export function routingWarningsOf(changes: readonly Change[], current: Entries): string[] {
   const after = entriesAfter(changes, current);
-  const [oldByTenant, newByTenant] = [current, after].map((entries) => groupBy(entries.values(), ({ tenant }) => tenant));
+  const [oldByTenant, newByTenant] = [current, after].map((entries) => Map.groupBy(entries.values(), ({ tenant }) => tenant));
   const streamsOf = (entries: readonly StateEntry[] = []): RoutedStream[] =>
     entries.flatMap((entry) => (entry.kind === 'streams' ? [{ ...entry.value, name: entry.name }] : []));
   const tenants = new Set(changes.filter(({ entry }) => entry.kind === 'streams').map(({ entry }) => entry.tenant));

@@ -24,7 +24,7 @@ export function readPlain(message: Uint8Array): Credentials | null {
 export function readAmqplain(message: Uint8Array): Credentials | null {
   const bytes = Buffer.from(message);
   const fields = new Map<string, Buffer>();
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const typeAt = at + 1 + bytes[at];
     const type = bytes[typeAt];
     const lengthBytes = type === LONG_STRING ? 4 : 1;

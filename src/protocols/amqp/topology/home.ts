@@ -250,7 +250,7 @@ export class TopologyHome implements GroupRole {
     const ids = reader?.after === after ? reader.ids : state.items.keys();
     const rows: RowChange[] = [];
     this.#readers.delete(front);
-    for (let bytes = 0; rows.length < MESSAGE_ROWS_MAX && bytes < MESSAGE_BYTES_MAX; ) {
+    for (let bytes = 0; rows.length < MESSAGE_ROWS_MAX && bytes < MESSAGE_BYTES_MAX;) {
       const { done, value: id } = ids.next();
       if (done) return { revision, rows, isLast: true };
       if (id <= after) continue;

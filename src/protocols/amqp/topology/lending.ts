@@ -127,7 +127,7 @@ export class Lender {
     const items = this.#readers.get(key) ?? state.items.entries();
     this.#readers.delete(key);
     const rows: RowChange[] = [];
-    for (let bytes = 0; rows.length < MESSAGE_ROWS_MAX && bytes < MESSAGE_BYTES_MAX; ) {
+    for (let bytes = 0; rows.length < MESSAGE_ROWS_MAX && bytes < MESSAGE_BYTES_MAX;) {
       const { done, value } = items.next();
       if (done) return { revision, rows, isLast: true };
       const [id, item] = value;

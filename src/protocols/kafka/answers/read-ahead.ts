@@ -35,7 +35,7 @@ export class ReadAhead {
     const nowMs = broker.clock.monotonicMs();
     topics.lend((loan) => {
       const wantsMore = (): boolean => !loan.isSpent;
-      for (let bytes = 0; bytes < TURN_BYTES && wantsMore() && this.#waiting.length > 0; ) {
+      for (let bytes = 0; bytes < TURN_BYTES && wantsMore() && this.#waiting.length > 0;) {
         const [{ range, untilMs }] = this.#waiting.splice(0, 1);
         const log = range.findLog();
         if (nowMs > untilMs || typeof log === 'number') continue;

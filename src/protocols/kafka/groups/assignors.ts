@@ -49,7 +49,7 @@ function uniform<Member extends Candidate>(audiences: readonly Audience<Member>[
     return [...parts.values()];
   });
   for (const [at, among] of divided.entries()) for (const partition of open[at]) take(leastOf(among), partition);
-  for (let isLevel = false; !isLevel; ) {
+  for (let isLevel = false; !isLevel;) {
     isLevel = true;
     for (const among of divided) if (level(among)) isLevel = false;
   }

@@ -1,5 +1,4 @@
 import { askAll } from '../../../base/ask-all.js';
-import { groupBy } from '../../../base/group-by.js';
 import { ACKNOWLEDGE, type AcknowledgementBatch, type ShareFault, type ShareName } from '../../../broker/queues/shares/ports.js';
 import { mayRead } from '../../../broker/topics/streams/rights.js';
 import { DONE, type Outcome, refusal } from '../answers/topic-changes.js';
@@ -112,7 +111,7 @@ export function shareNameOf(
 }
 
 export function inTopics<Partition extends PartitionId>(all: Iterable<Partition>): { topicId: string; partitions: Partition[] }[] {
-  const byTopic = groupBy(all, ({ topicId }) => topicId);
+  const byTopic = Map.groupBy(all, ({ topicId }) => topicId);
   return Array.from(byTopic, ([topicId, partitions]) => ({ topicId, partitions }));
 }
 

@@ -1,5 +1,4 @@
 import { assert } from '../../../base/assert.js';
-import { groupBy } from '../../../base/group-by.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import { answerWhenCommitted } from '../../../broker/core/leadership/ports.js';
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
@@ -85,7 +84,7 @@ export class GroupHomes implements GuestGroups {
   view(id: string): GroupView {
     const members = this.#members.of(id);
     const listed = (): GroupMember[] => {
-      const pulled = groupBy([...(this.#members.groups.get(id)?.pullers ?? [])], ([, clientId]) => clientId);
+      const pulled = Map.groupBy([...(this.#members.groups.get(id)?.pullers ?? [])], ([, clientId]) => clientId);
       return members.map(({ clientId, address }) => ({
         memberId: clientId,
         instanceId: '',

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { Front, FrontKind, FrontRequests } from '../../../broker/core/peers/ports.js';
 
@@ -127,7 +126,7 @@ export class Members {
   #notify(key: string): void {
     this.#changed.delete(key);
     const presences = [...(this.groups.get(key)?.presences.values() ?? [])];
-    for (const [front, its] of groupBy(presences, (presence) => presence.front))
+    for (const [front, its] of Map.groupBy(presences, (presence) => presence.front))
       this.#peers.askFront(GROUP_CHANGED, front, [splitSessionKey(key).clientId, its.map(({ member }) => member.number)]);
   }
 }

@@ -56,7 +56,7 @@ function* search({ fields, model, source }: RemotingRequest, topic: Topic): Task
   let bytes = 0;
   for (const { queue, start, end } of spans) {
     const from = Math.max(start, end - WINDOW_OFFSETS);
-    for (let next = from; next < end && !source.cancellation.isCancelled; ) {
+    for (let next = from; next < end && !source.cancellation.isCancelled;) {
       yield* wait((resume) => host.later(resume));
       if (host.clock.monotonicMs() > endMs && found.length > 0) return found;
       if (host.clock.monotonicMs() > endMs)

@@ -85,7 +85,7 @@ export function* decodeBatch(batch: Uint8Array): Generator<Pick<NewMessage, 'fla
   const bytes = Buffer.from(batch.buffer, batch.byteOffset, batch.length);
   let count = 0;
   let propertiesCount = 0;
-  for (let at = 0; at < bytes.length || count === 0; ) {
+  for (let at = 0; at < bytes.length || count === 0;) {
     const bodyEnd = at + BATCH_ITEM_BYTES > bytes.length ? bytes.length : at + 20 + bytes.readUInt32BE(at + 16);
     const end = bodyEnd + 2 + (bodyEnd + 2 > bytes.length ? 0 : bytes.readUInt16BE(bodyEnd));
     if (end > bytes.length) throw new Refusal('bad-message', 'a message of the batch ends after the batch');

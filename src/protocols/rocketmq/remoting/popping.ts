@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.js';
 import type { LeaseChange, LeaseReceipt, Polled } from '../../../broker/queues/leases/ports.js';
 import type { StoredMessage } from '../model/message.js';
 import type { PopRequest } from '../model/pops.js';
@@ -34,7 +33,7 @@ export function* onPop(request: RemotingRequest): Task<Content> {
     message: { ...message, retries: attempt - 1 },
     added: propertyText(PROPERTY.receipt, formatHandle(session, { queue, offset: message.offset, attempt: 0, untilMs }, invisibleTime)),
   }));
-  const queues = [...groupBy(delivered, ({ queue }) => queue)].map(([queue, its]) => ({
+  const queues = [...Map.groupBy(delivered, ({ queue }) => queue)].map(([queue, its]) => ({
     queue,
     offsets: its.map(({ message }) => message.offset),
   }));

@@ -39,7 +39,7 @@ type FrameVisitor = (head: number, original: number, length: number) => void;
 function forEachFrame(bytes: Uint8Array, view: DataView, visit: FrameVisitor): void {
   let original = -1;
   let originalLength = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = bytes.length - at < FRAME_HEAD_BYTES ? 0 : view.getUint32(at + AT.length, true);
     if (length < FRAME_HEAD_BYTES || paddedLength(length) > bytes.length - at) throw new WireViolation('a frame does not fit its packet');
     if (bytes[at + AT.kind] !== REPEAT) {

@@ -205,7 +205,7 @@ export class ClusterLinks implements ShardLinks {
   forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
     const peer = this.#open(to);
     if (peer === undefined) return true;
-    for (let at = first; at < end; ) {
+    for (let at = first; at < end;) {
       const next = this.#sendRows(to, peer, this.#runs, rows, at, end);
       if (next === at) {
         const isLogged = rows.words[at + PUSH_LOG_GROUP] !== NOT_LOGGED;

@@ -123,7 +123,7 @@ export class NodeSession {
   read(bytes: Uint8Array, isFromHub: boolean): void {
     const words = new Int32Array(bytes.buffer, bytes.byteOffset, bytes.length >> 2);
     try {
-      for (let at = 0; at < bytes.length && !this.#isClosed; ) {
+      for (let at = 0; at < bytes.length && !this.#isClosed;) {
         const length = words[(at + AT.length) >> 2];
         if (!(length >= FRAME_HEAD_BYTES && length <= bytes.length - at)) throw new WireViolation('a frame does not fit its packet');
         const frame: Frame = {

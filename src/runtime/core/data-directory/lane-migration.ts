@@ -108,7 +108,7 @@ export async function commit(journal: ShardJournal): Promise<void> {
 
 /** Nothing reads these rows any more, so a failure only leaves them behind. */
 async function deleteCheckpoint({ table }: SegmentStore, lane: number): Promise<void> {
-  for (let isDeleted = true; isDeleted; ) {
+  for (let isDeleted = true; isDeleted;) {
     const changes: TableChange[] = [];
     table.scan(
       footerPrefix(BLOCK.table, formerGroupOfLane(lane)),

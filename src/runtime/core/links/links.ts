@@ -143,7 +143,7 @@ export class Links implements ShardLinks {
   forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
     const link = this.#use(to);
     const dropped = link.droppedMessages;
-    for (let at = first; at < end; ) {
+    for (let at = first; at < end;) {
       const next = this.#sendRows(link, link.runs, rows, at, end);
       if (next === at) this.#onRunDropped(to, rows.words[at + RUN_COUNT], rows.words[at + PUSH_LOG_GROUP]);
       at = Math.max(next, at + RUN_WORDS);

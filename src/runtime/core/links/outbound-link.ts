@@ -186,12 +186,12 @@ export class OutboundLink {
     assert(total <= ENVELOPE_BYTES_MAX, 'an envelope is within its limit');
     let piece = 0;
     let from = 0;
-    for (let sent = 0; sent < total; ) {
+    for (let sent = 0; sent < total;) {
       const length = Math.min(this.#ring.payloadBytesMax - PART_HEAD_BYTES, total - sent);
       const at = this.#claim(ENVELOPE.part, PART_HEAD_BYTES + length);
       this.#words[(at >> 2) + PART_TYPE] = type;
       this.#words[(at >> 2) + PART_TOTAL] = total;
-      for (let filled = 0; filled < length; ) {
+      for (let filled = 0; filled < length;) {
         const bytes = pieces[piece].subarray(from, from + length - filled);
         this.#bytes.set(bytes, at + PART_HEAD_BYTES + filled);
         filled += bytes.length;

@@ -3,27 +3,16 @@ import { getEnvironmentData } from 'node:worker_threads';
 
 /* The cells through which the server talks to `bin/bundled.js`, which reads and writes V8's code cache on each thread. */
 
-const UNWRITTEN_CACHES = 0;
-const HAS_CHANGED_FLAGS = 1;
-const IS_STARTING = 2;
-const LOADED_THREADS = 3;
+const HAS_CHANGED_FLAGS = 0;
+const IS_STARTING = 1;
 
 const shared = getEnvironmentData('robustmq.code-caches');
 /** A process that runs without bundles has no caches. */
-const cells = shared instanceof Int32Array ? shared : new Int32Array(4);
+const cells = shared instanceof Int32Array ? shared : new Int32Array(2);
 
 /** Lets the threads write their caches, which now contain the code of a whole start. */
 export function allowCodeCaches(): void {
   Atomics.store(cells, IS_STARTING, 0);
-}
-
-/** The number of worker threads that have loaded their code, from a cache or not. */
-export function loadedThreads(): number {
-  return Atomics.load(cells, LOADED_THREADS);
-}
-
-export function hasUnwrittenCodeCaches(): boolean {
-  return Atomics.load(cells, UNWRITTEN_CACHES) > 0;
 }
 
 /** V8 refuses code that was written with other flags, so threads that start after this call use separate caches. */

@@ -8,8 +8,7 @@ export type Collect = (type: 'major' | 'minor') => void;
 export function exposeCollector(): Collect {
   setV8Flag('--expose-gc');
   const collect: unknown = runInNewContext('gc');
-  // Node 20 takes any options for a minor collection, so a major one gets none.
-  return (type) => typeof collect === 'function' && (type === 'major' ? collect() : collect({ type }));
+  return (type) => typeof collect === 'function' && collect({ type });
 }
 
 /** Long enough for the messages that refer to the memory to have been handled. */

@@ -77,7 +77,7 @@ export class BrokerSnapshot {
 
   /** Reads the shards in turn, so that each can soon write checkpoints and remove its oldest segments again. */
   async *items(): AsyncGenerator<SnapshotItem> {
-    for (const unread = new Set(this.#shards); unread.size > 0; )
+    for (const unread = new Set(this.#shards); unread.size > 0;)
       for (const shard of unread) {
         const item = await this.#ask(shard, 'read');
         if (item === null) unread.delete(shard);

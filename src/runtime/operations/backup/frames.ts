@@ -80,7 +80,7 @@ export async function* readFrames(source: AsyncIterable<Uint8Array>): AsyncGener
   const input = new ByteInput(source);
   try {
     checkSignature(await input.take(SIGNATURE.length));
-    for (let chain = 0, subject = 'the signature'; ; ) {
+    for (let chain = 0, subject = 'the signature'; ;) {
       const at = input.position;
       const head = await input.take(HEAD_BYTES);
       if (head.length < HEAD_BYTES) throw damaged(`it is cut off at byte ${input.position}, after ${subject}`);
@@ -152,7 +152,7 @@ class ByteInput {
   /** The result is shorter only at the end of the stream. */
   async take(length: number): Promise<Buffer> {
     const pieces: Uint8Array[] = [];
-    for (const end = this.position + length; this.position < end; ) {
+    for (const end = this.position + length; this.position < end;) {
       if (this.#rest.length === 0) {
         const next = await this.#chunks.next();
         if (next.done === true) break;

@@ -1,4 +1,4 @@
-import nativePaths, { type PlatformPath, posix } from 'node:path';
+import nativePaths, { posix } from 'node:path';
 import { BrokerError, ERROR_TABLE } from '../../../base/errors.js';
 import type { Settings } from '../../../settings/schema.js';
 import { WireViolation } from '../../../wire/violation.js';
@@ -55,12 +55,12 @@ export function shownName(name: string): string {
   return name.replace(/^(\w+:\/\/)(?:.*@)?([^?]*).*$/s, '$1$2');
 }
 
-export function absoluteName(name: string, paths: PlatformPath = nativePaths): string {
+export function absoluteName(name: string, paths: typeof posix = nativePaths): string {
   return name === '-' ? name : partsOf(shownName(name), paths).join('');
 }
 
 /** The name that an increment stores for its base. It is relative where possible, so that a chain can be moved as a whole. */
-export function referenceTo(base: string, increment: string, paths: PlatformPath = nativePaths): string {
+export function referenceTo(base: string, increment: string, paths: typeof posix = nativePaths): string {
   const [[baseStore, basePath], [store, path]] = [partsOf(base, paths), partsOf(increment, paths)];
   return base === '-' || increment === '-' || baseStore !== store
     ? absoluteName(base, paths)
@@ -68,7 +68,7 @@ export function referenceTo(base: string, increment: string, paths: PlatformPath
 }
 
 /** Where the base of an increment may be. The content of a backup never makes a restore contact another store. */
-export function placesOf(reference: string, increment: string, paths: PlatformPath = nativePaths): string[] {
+export function placesOf(reference: string, increment: string, paths: typeof posix = nativePaths): string[] {
   if (reference === '-') return [];
   const [store, path] = partsOf(increment, paths);
   const names = URL_PARTS.test(reference) ? [posix.basename(reference)] : [reference, posix.basename(reference)];
@@ -76,7 +76,7 @@ export function placesOf(reference: string, increment: string, paths: PlatformPa
 }
 
 /** The store of a file is empty, or on Windows its drive or share. Paths have forward slashes, because Linux restores the backup. */
-function partsOf(name: string, paths: PlatformPath): [store: string, path: string] {
+function partsOf(name: string, paths: typeof posix): [store: string, path: string] {
   const url = URL_PARTS.exec(name);
   if (url !== null) return [url[1], posix.resolve('/', url[2])];
   const absolute = paths.resolve(name);

@@ -1,4 +1,3 @@
-import { groupBy } from '../../../base/group-by.js';
 import type { Logger } from '../../../base/logger.js';
 import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import { hiddenFilters, type RoutedStream, routingWarnings } from '../../../settings/stream-routing.js';
@@ -32,7 +31,7 @@ export function warningsOfStream(streams: Streams, { tenant, name, filters }: St
 /** Logs all hidden filters, and the topics that the settings have moved to weaker storage. */
 export function logRouting(log: Logger, before: Streams, after: Streams): void {
   const tenants = new Set([...before, ...after].filter(({ filters }) => filters.length > 0).map(({ tenant }) => tenant));
-  const [oldByTenant, newByTenant] = [before, after].map((streams) => groupBy(streams, ({ tenant }) => tenant));
+  const [oldByTenant, newByTenant] = [before, after].map((streams) => Map.groupBy(streams, ({ tenant }) => tenant));
   for (const tenant of tenants) {
     const [old, now] = [oldByTenant.get(tenant) ?? [], newByTenant.get(tenant) ?? []];
     for (const text of new Set([...warningsOfChange([], now, tenant), ...warningsOfChange(old, now, tenant)]))

@@ -33,7 +33,7 @@ export function openSocket(settings: BridgeSettings, client: WireClient, clock: 
     return NOWHERE;
   }
   socket.setNoDelay(true);
-  socket.on('data', (bytes) => client.take(bytes, clock.monotonicMs()));
+  socket.on('data', (bytes: Buffer) => client.take(bytes, clock.monotonicMs()));
   socket.on('drain', () => client.onDrained());
   socket.on('error', (error) => client.onGone(describe(error), BY_PEER.has(systemCodeOf(error) ?? '')));
   socket.on('close', () => client.onGone('the connection is closed', true));

@@ -213,6 +213,6 @@ export class StorageHost {
   }
 }
 
-function respond(port: MessagePort, response: StorageResponse, transfer: readonly ArrayBuffer[] = []): void {
+function respond(port: MessagePort, response: StorageResponse, transfer: ArrayBuffer[] = []): void {
   port.postMessage(response, transfer);
 }

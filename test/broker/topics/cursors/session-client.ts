@@ -19,7 +19,7 @@ export class SessionClient {
     this.#held = held;
     const parser = mqttPacket.parser({ protocolVersion: 5 });
     parser.on('packet', (packet: Packet) => this.#take(packet));
-    socket.on('data', (bytes) => parser.parse(bytes));
+    socket.on('data', (bytes: Buffer) => parser.parse(bytes));
     socket.on('error', () => {});
   }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { IPublishPacket } from 'mqtt-packet';
+import type { IPublishPacket, Packet } from 'mqtt-packet';
 import type { Random } from '../../../../src/base/random.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { type Message, type Qos, QueueModel } from './queue-model.js';
@@ -129,9 +129,9 @@ export class SessionLife {
     await this.#openOthers();
     await this.#sendOther(LAST, last, 1);
     this.#model.publish(this.#under(LAST), last, 1, false, this.#burstOf(false));
-    for (let isLast = false; !isLast || this.#model.pending.length > 0; ) {
+    for (let isLast = false; !isLast || this.#model.pending.length > 0;) {
       await client.until(1);
-      const packet = client.inbox.shift();
+      const packet: Packet | undefined = client.inbox.shift();
       assert(packet !== undefined);
       isLast ||= packet.payload.toString() === last;
       if (this.#isExpected(packet, 0)) this.#forgetFirst(packet);
@@ -164,7 +164,7 @@ export class SessionLife {
     this.#note(`takes ${done} of ${pending.length}, and leaves others in its hand`);
     for (let i = 0; i < done; i += 1) {
       await client.until(1);
-      const packet = client.inbox.shift();
+      const packet: Packet | undefined = client.inbox.shift();
       assert(packet !== undefined);
       if (this.#isExpected(packet, 0)) this.#forgetFirst(packet);
       client.acknowledge(packet);

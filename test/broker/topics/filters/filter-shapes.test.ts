@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { matchesFilter } from '../../../../src/base/filter-match.js';
 import { filterOfShape, patternOf, shapesOf } from '../../../../src/broker/topics/filters/filter-shapes.js';
 import { TEST_SEED } from '../../../seed.js';
@@ -19,7 +19,7 @@ test('filter shapes: levels with a digit vary first, and wildcards, tenants and 
   for (const [filter, numbered, loose] of cases) assert.deepEqual(shapesOf(filter), { numbered, loose }, filter);
 });
 
-test('filter shapes: a shape indexes a topic under a filter exactly if the topic matches that filter', () => {
+test('filter shapes: a shape indexes a topic under a filter exactly if the topic matches that filter', async () => {
   const levels = (...more: string[]) => fc.array(fc.constantFrom('a', 'b1', '2', '', '$c', ...more), { minLength: 1, maxLength: 4 });
   const property = fc.property(levels('+'), fc.boolean(), levels(), (filterLevels, isOpen, topicLevels) => {
     const filter = [...filterLevels, ...(isOpen ? ['#'] : [])].join('/');
@@ -29,5 +29,5 @@ test('filter shapes: a shape indexes a topic under a filter exactly if the topic
       assert.equal(matchesFilter(patternOf(shape), topic) && filterOfShape(shape, topic) === filter, matchesFilter(filter, topic));
     }
   });
-  fc.assert(property, { seed: TEST_SEED, numRuns: 5000 });
+  await fc.assert(property, { seed: TEST_SEED, numRuns: 5000 });
 });

@@ -141,7 +141,7 @@ test('events: those of one client keep their order when it reconnects or is take
   }
   let events: { clientid: string; event: string }[] = [];
   // The clients of earlier tests may add events.
-  for (let count = 0; events.length < 5 * ids.length; ) {
+  for (let count = 0; events.length < 5 * ids.length;) {
     const records = await stage.records('presence', count + 5 * ids.length - events.length);
     count = records.length;
     events = records.map(({ text }) => JSON.parse(text)).filter(({ clientid }) => ids.includes(clientid));

@@ -40,7 +40,7 @@ export async function registerReading(node: { readonly dataPath: string }): Prom
 export async function recordsOf(kafka: KafkaClient, stream: string, partitions = 1): Promise<SeenRecord[]> {
   const records: SeenRecord[] = [];
   const view = new BatchView();
-  for (let partition = 0, next = 0; partition < partitions; ) {
+  for (let partition = 0, next = 0; partition < partitions;) {
     const [fetched] = (await kafka.ask(FETCH, 11, fetchOf(stream, partition, next))).responses[0].partitions;
     assert.equal(fetched.errorCode, 0);
     const bytes = Buffer.from(fetched.records ?? []);

@@ -14,7 +14,7 @@ function changeOf(key: string, topic: string, payload: string): ChangeView {
 /** Applies a batch to an empty store that refuses frames above a length. */
 function storeOf(batch: Uint8Array, lengthMax: number): Map<string, string> {
   const store = new Map<string, string>();
-  for (const change = new ChangeBatchReader(batch); change.next(); ) {
+  for (const change = new ChangeBatchReader(batch); change.next();) {
     const frame = Buffer.from(change.bytes.subarray(change.offset, change.offset + change.length)).toString();
     if (change.isDeletion) store.delete(change.readTopic());
     else if (change.length <= lengthMax) store.set(change.readTopic(), frame);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { StoredMessage } from '../../../../src/broker/core/model.js';
 import { type RetainedLimits, RetainedStore } from '../../../../src/broker/topics/retained/retained.js';
@@ -24,9 +24,9 @@ function topicsOf(store: RetainedStore, filter: string, nowMs = NOW_MS): string[
 }
 
 for (const levelsMax of [2, 3, 256])
-  test(`retained: any filter finds what a naive matcher finds, through any puts and removals, in a tree of ${levelsMax} levels`, () => {
+  test(`retained: any filter finds what a naive matcher finds, through any puts and removals, in a tree of ${levelsMax} levels`, async () => {
     const change = fc.record({ topic: topicArbitrary, isRemoval: fc.boolean() });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 50 }), fc.array(filterArbitrary, { maxLength: 10 }), (changes, filters) => {
         const store = new RetainedStore(limitsOf(1000), 3, undefined, levelsMax);
         const model = new Set<string>();
@@ -118,8 +118,8 @@ function pagesOf(store: RetainedStore, filter: string, between: () => void = () 
   return topics;
 }
 
-test('retained: pages together have what one search has, each topic once', () => {
-  fc.assert(
+test('retained: pages together have what one search has, each topic once', async () => {
+  await fc.assert(
     fc.property(fc.array(topicArbitrary, { maxLength: 60 }), filterArbitrary, (topics, filter) => {
       const store = new RetainedStore(limitsOf(1000), 3);
       for (const topic of topics) store.put(messageOf(topic), NOW_MS);
@@ -135,19 +135,23 @@ test('retained: no page is longer than allowed, with the parent level neither', 
   assert.deepEqual(pagesOf(store, 'a/#').sort(), ['a', 'a/1', 'a/2', 'a/3']);
 });
 
-test('retained: what stays while others come and go is in one of the pages', () => {
-  fc.assert(
-    fc.property(fc.array(topicArbitrary, { minLength: 10, maxLength: 60 }), fc.infiniteStream(topicArbitrary), (stays, others) => {
-      const store = new RetainedStore(limitsOf(1000), 3);
-      for (const topic of stays) store.put(messageOf(topic), NOW_MS);
-      const kept = new Set(stays);
-      const seen = pagesOf(store, '#', () => {
-        const topic = others.next().value;
-        if (kept.has(topic)) return;
-        if (!store.remove(topic)) store.put(messageOf(topic), NOW_MS);
-      });
-      for (const topic of kept) if (!topic.startsWith('$')) assert.equal(seen.filter((it) => it === topic).length, 1, topic);
-    }),
+test('retained: what stays while others come and go is in one of the pages', async () => {
+  await fc.assert(
+    fc.property(
+      fc.array(topicArbitrary, { minLength: 10, maxLength: 60 }),
+      fc.iterator(topicArbitrary, { minLength: Infinity }),
+      (stays, others) => {
+        const store = new RetainedStore(limitsOf(1000), 3);
+        for (const topic of stays) store.put(messageOf(topic), NOW_MS);
+        const kept = new Set(stays);
+        const seen = pagesOf(store, '#', () => {
+          const topic = others.next().value ?? assert.fail();
+          if (kept.has(topic)) return;
+          if (!store.remove(topic)) store.put(messageOf(topic), NOW_MS);
+        });
+        for (const topic of kept) if (!topic.startsWith('$')) assert.equal(seen.filter((it) => it === topic).length, 1, topic);
+      },
+    ),
     randomRuns(300),
   );
 });
@@ -221,10 +225,10 @@ test('retained: reused memory never changes a message that a reader or a writer 
   for (const [message, copy] of held) assert.deepEqual(structuredClone(message), copy);
 });
 
-test('retained: messages of all lengths keep their bytes, version and times while others are replaced and removed', () => {
+test('retained: messages of all lengths keep their bytes, version and times while others are replaced and removed', async () => {
   const length = fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 8100, max: 8200 }), fc.constantFrom(1, 3000, 70_000));
   const change = fc.record({ number: fc.nat(40), length: fc.option(length, { freq: 3 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 300, size: 'max' }), (changes) => {
       const store = new RetainedStore(limitsOf(1000), 3);
       const model = new Map<string, StoredMessage>();

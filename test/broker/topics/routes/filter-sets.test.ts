@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeLevels, matchesBytes, parsePattern } from '../../../../src/auth/acl/topic-pattern.js';
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { Audience } from '../../../../src/broker/topics/ports.js';
@@ -46,7 +46,7 @@ test('filter sets: at the limit the oldest value is dropped', () => {
   assert.deepEqual(dropped, ['a', 'b', 'c']);
 });
 
-test('filter sets: under random changes on three shards, routing equals that of a plain matcher', () => {
+test('filter sets: under random changes on three shards, routing equals that of a plain matcher', async () => {
   const step = fc.record({ kind: fc.nat(19), who: fc.nat(5), filter: fc.nat(7), isShared: fc.boolean() });
   const filterLists = fc.array(filterArbitrary, { minLength: 8, maxLength: 8 });
   const topicLists = fc.array(topicArbitrary, { minLength: 12, maxLength: 12 });
@@ -93,14 +93,14 @@ test('filter sets: under random changes on three shards, routing equals that of 
       }
     },
   );
-  fc.assert(property, randomRuns(200));
+  await fc.assert(property, randomRuns(200));
 });
 
-test('access rules: a pattern matches the bytes of a topic as the plain matcher does', () => {
+test('access rules: a pattern matches the bytes of a topic as the plain matcher does', async () => {
   const property = fc.property(filterArbitrary, topicArbitrary, (filter, topic) => {
     const pattern = parsePattern(filter);
     const bytes = Buffer.from(`$${topic}/a`);
     assert.equal(matchesBytes(encodeLevels(pattern), pattern.isOpen, bytes, 1, bytes.length - 2), matches(filter, topic));
   });
-  fc.assert(property, randomRuns(20_000));
+  await fc.assert(property, randomRuns(20_000));
 });

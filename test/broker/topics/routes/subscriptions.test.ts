@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SubscriptionOptions } from '../../../../src/broker/core/model.js';
 import { SharedGroups } from '../../../../src/broker/topics/routes/shared-groups.js';
 import { Subscriptions } from '../../../../src/broker/topics/routes/subscriptions.js';
@@ -69,7 +69,7 @@ test('subscriptions: options come back as they were given', () => {
   assert.deepEqual(subscriptions.find('s', 'a')?.options, optionsOf({ retainHandling: 1 }));
 });
 
-test('subscriptions: receivers equal a naive evaluation through any adds, replacements and removals', () => {
+test('subscriptions: receivers equal a naive evaluation through any adds, replacements and removals', async () => {
   const change = fc.record({
     subscriber: fc.constantFrom('s', 't', 'u'),
     filter: filterArbitrary,
@@ -79,7 +79,7 @@ test('subscriptions: receivers equal a naive evaluation through any adds, replac
     retainAsPublished: fc.boolean(),
     identifier: fc.nat(4),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 40 }), fc.array(topicArbitrary, { maxLength: 8 }), (changes, topics) => {
       const subscriptions = newSubscriptions();
       const model = new Map<string, { subscriber: string; filter: string; options: SubscriptionOptions }>();

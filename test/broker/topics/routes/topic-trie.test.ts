@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { routingName } from '../../../../src/base/tenant-names.js';
 import { TopicTrie } from '../../../../src/broker/topics/routes/topic-trie.js';
 import { randomRuns } from '../../../seed.js';
@@ -66,9 +66,9 @@ test('topic trie: a name of 65,535 bytes has room for its tenant, and levels tha
   assert.equal(trie.nodeCount, 1);
 });
 
-test('topic trie: agrees with a naive matcher through any adds, replacements and removals, and keeps no empty branch', () => {
+test('topic trie: agrees with a naive matcher through any adds, replacements and removals, and keeps no empty branch', async () => {
   const change = fc.record({ filter: filterArbitrary, isRemoval: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), fc.array(topicArbitrary, { maxLength: 12 }), fc.integer(), (changes, topics, seed) => {
       const trie = new TopicTrie<string>(seed);
       const model = new Set<string>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Delivery } from '../../../../src/broker/topics/messages/stored-run.js';
 import {
   AWAITS_PUBACK,
@@ -58,7 +58,7 @@ test('outbound: whatever is not acknowledged, others follow up to the window, an
       const done = outbound.open(1, 1); // Those that are left stand apart.
       outbound.finish(done, 1, AWAITS_PUBACK);
     }
-    for (let opened = 0; opened < 200_000; ) {
+    for (let opened = 0; opened < 200_000;) {
       const ids: number[] = [];
       for (let room = outbound.room(100); room > 0; room = outbound.room(100)) {
         let packetId = outbound.open(room, 1);
@@ -135,8 +135,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 120 },
 );
 
-test('outbound: behaves as a plain list of ids in flight, whatever comes in whatever order', () => {
-  fc.assert(
+test('outbound: behaves as a plain list of ids in flight, whatever comes in whatever order', async () => {
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 65535 }), (list, firstId) => {
       let outbound = new Outbound(64, true);
       outbound.restore(firstId, []);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { murmur2, partitionOfKey } from '../../../../src/base/murmur2.js';
 import { routingName } from '../../../../src/base/tenant-names.js';
 import type { LogTarget } from '../../../../src/broker/core/model.js';
@@ -120,7 +120,7 @@ test('streams: dotted names are legal and of one topic only', () => {
   assert.ok(!isStreamName('..') && !isStreamName('') && !isStreamName('a/b') && isStreamName('a.b'));
 });
 
-test('streams: the bytes of a topic give the same stream, key and partition as its text', () => {
+test('streams: the bytes of a topic give the same stream, key and partition as its text', async () => {
   const bound = stream(3, 'bound', { filters: ['b/#', '+/ü'], key: 'ü{level:3}-{topic}{level:1}' });
   const resolver = new StreamResolver(PLACEMENT, [...SYSTEM, bound, stream(4, 'a.b'), stream(5, 'ab'), stream(6, '_C3_BC.a')]);
   const property = fc.property(topicArbitrary, (topic) => {
@@ -129,5 +129,5 @@ test('streams: the bytes of a topic give the same stream, key and partition as i
     const log = resolve(resolver, topic);
     assert.deepEqual([log.stream, log.key, log.partition], [expected?.id, key, partitionOfKey(key, 4)]);
   });
-  fc.assert(property, randomRuns(2000));
+  await fc.assert(property, randomRuns(2000));
 });

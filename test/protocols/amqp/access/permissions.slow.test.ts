@@ -270,7 +270,7 @@ test('permissions: pages of any size list each permission once', async (context)
   await rig.addUser('paged', { '/': ALL, paged: ALL });
   const whole = (await rig.ask(PERMISSION_LIST, { limit: 1000 })).items;
   const paged: unknown[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: { readonly items: readonly unknown[]; readonly next: string | null } = await rig.ask(PERMISSION_LIST, { after, limit: 1 });
     paged.push(...page.items);
     after = page.next;

@@ -127,7 +127,7 @@ export class RawClient {
     const header = await this.frame();
     assert.equal(header.type, FRAME.header);
     const parts: Buffer[] = [];
-    for (let left = u64At(header.payload, 4); left > 0; ) {
+    for (let left = u64At(header.payload, 4); left > 0;) {
       const { type, channel, payload } = await this.frame();
       assert.deepEqual([type, channel], [FRAME.body, header.channel]);
       parts.push(payload);

@@ -87,7 +87,7 @@ test('amqp 1.0 codec: rhea reads what it has written after a pass through the co
   const body = { text: 'é'.repeat(300), numbers: [1, -1, 2 ** 40, 0.5], nested: { at: new Date(5), bytes: Buffer.of(1), no: null } };
   const original = rhea.message.encode({ durable: true, subject: 's', application_properties: { a: 1 }, body });
   const encoder = new Encoder();
-  for (const decoder = new Decoder(original); decoder.remaining > 0; ) encoder.value(decoder.readValue());
+  for (const decoder = new Decoder(original); decoder.remaining > 0;) encoder.value(decoder.readValue());
   assert.deepEqual(rhea.message.decode(encoder.view()), rhea.message.decode(original));
   assert.ok(encoder.length < original.length);
 });

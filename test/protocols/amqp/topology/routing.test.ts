@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SeededRandom } from '../../../../src/base/random.js';
 import type { Change, RoutedMessage, Routing } from '../../../../src/protocols/amqp/topology/ports.js';
 import { bindingRow, exchangeRow, packRow, queueRow, readApplied } from '../../../../src/protocols/amqp/topology/rows.js';
@@ -61,7 +61,7 @@ function matchesPlainly(type: string, key: string, fields: Fields, keys: readonl
   return String(mode).startsWith('any') ? results.includes(true) : !results.includes(false);
 }
 
-test('amqp routing: any exchanges, bindings and removals route as a plain model does', () => {
+test('amqp routing: any exchanges, bindings and removals route as a plain model does', async () => {
   const keyOf = (...words: string[]): fc.Arbitrary<string> =>
     fc.array(fc.constantFrom(...words), { maxLength: 4 }).map((all) => all.join('.'));
   const names = fc.constantFrom('a', 'b', 'x-a');
@@ -120,7 +120,7 @@ test('amqp routing: any exchanges, bindings and removals route as a plain model 
       }
     },
   );
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
 test('amqp routing: a binding key with sixty # does not take exponential time', () => {

@@ -45,7 +45,7 @@ function encodeAgain(bytes: Buffer): Buffer {
   const { type, channel, performative, payload } = decodeFrame(bytes, 0, bytes.length);
   const sections = new Encoder();
   try {
-    for (const decoder = new Decoder(payload); decoder.remaining > 0; ) sections.value(decoder.readValue());
+    for (const decoder = new Decoder(payload); decoder.remaining > 0;) sections.value(decoder.readValue());
   } catch {
     // The frame has a part of a message, which is passed on as it is.
     sections.reset().raw(payload);
@@ -57,7 +57,7 @@ function encodeAgain(bytes: Buffer): Buffer {
 
 function describeSections(payload: Uint8Array): unknown[] {
   const sections: unknown[] = [];
-  for (const decoder = new Decoder(payload); decoder.remaining > 0; ) {
+  for (const decoder = new Decoder(payload); decoder.remaining > 0;) {
     const from = decoder.position;
     const code = readSectionCode(decoder);
     const value = decoder.readValue();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { connect, type Socket } from 'node:net';
-import mqttPacket, { type IPublishPacket, type Packet } from 'mqtt-packet';
+import mqttPacket, { type IConnackPacket, type IPublishPacket, type Packet } from 'mqtt-packet';
 import { join } from './frame.js';
 
 const DEADLINE_MS = 20_000;
@@ -36,7 +36,7 @@ export interface Line {
 export class Peer {
   readonly version: 4 | 5;
   /** The CONNACK that accepted it. */
-  connack: mqttPacket.IConnackPacket | null = null;
+  connack: IConnackPacket | null = null;
   clientId = '';
   isClosed = false;
   readonly #line: Line;

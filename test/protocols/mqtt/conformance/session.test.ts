@@ -196,7 +196,7 @@ prove(
     const peer = await stage.keep('sleeper', stage.version === 5 ? { properties: { receiveMaximum: 20 } } : {});
     peer.say({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: stage.name('a/+'), qos: 0 }] });
     const next = [0, 1, 2];
-    for (let heard = 0; heard < all; ) {
+    for (let heard = 0; heard < all;) {
       const packet = await peer.hearAny();
       if (packet.cmd === 'suback') publish(waited, all);
       if (packet.cmd !== 'publish') continue;

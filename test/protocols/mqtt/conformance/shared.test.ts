@@ -39,7 +39,7 @@ prove('5.0 MQTT-4.8.2-3 | 3.1.1: each message goes to one member of a group, wit
   const publisher = await stage.connect();
   for (let i = 0; i < 10; i += 1) await publisher.publish(stage.name('a'), String(i), { qos: 2 });
   // A member on another shard than the log hears of it later.
-  for (let count = 0; count < 10; )
+  for (let count = 0; count < 10;)
     for (const [i, member] of members.entries())
       while (await member.hasMore()) {
         assert.equal((await member.message()).qos, i);

@@ -64,7 +64,7 @@ test('hub: the dialler refuses a server that answers with the proof that it was 
     const write = (bytes: Uint8Array): void => void socket.write(bytes);
     const handshake = new Handshake({ plan: () => SECOND_OF_TWO, token: 'unknown', dialled: null, binding: Buffer.alloc(0), write });
     socket.on('error', () => socket.destroy());
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       heard += chunk.toString('latin1');
       if (chunk[4] === 1) handshake.read(chunk);
       else socket.write(chunk);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PushRows } from '../../../../src/broker/topics/messages/push-rows.js';
 import { PUSH_SHARED_GROUP, RUN_PUBLISHER, RUN_TENANT, RUN_WORDS } from '../../../../src/broker/topics/messages/run-rows.js';
 import { RunView } from '../../../../src/broker/topics/messages/run-view.js';
@@ -145,8 +145,8 @@ test('links: control messages keep their binary fields', () => {
   assert.deepEqual(second, { kind: 'response', ticket: 8, body: { key: 'é', state: null } });
 });
 
-test('links: a response that is sent in pieces arrives as one array of bytes, however long they are', () => {
-  fc.assert(
+test('links: a response that is sent in pieces arrives as one array of bytes, however long they are', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 1500, size: 'max' }), { maxLength: 8 }), (pieces) => {
       const { a, b } = openPair();
       a.links.send(1, { kind: 'response', ticket: 70_000, pieces });
@@ -247,14 +247,14 @@ test('links: a replaced peer is told of once, its last words come first, and the
   assert.equal(a.got.length, 2);
 });
 
-test('links: everything arrives once and in order, however the two sides take turns', () => {
+test('links: everything arrives once and in order, however the two sides take turns', async () => {
   const step = fc.oneof(
     fc.record({ kind: fc.constant('run' as const), size: fc.integer({ min: 2, max: 3000 }) }),
     fc.record({ kind: fc.constant('control' as const), size: fc.integer({ min: 0, max: 3000 }) }),
     fc.record({ kind: fc.constant('flush' as const), size: fc.constant(0) }),
     fc.record({ kind: fc.constant('receive' as const), size: fc.constant(0) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const { a, b } = openPair();
       let sent = 0;

@@ -44,7 +44,7 @@ async function askOnce(port: number, requests: readonly RawRequest[]): Promise<R
   const socket = connect(port, '127.0.0.1');
   const chunks: Buffer[] = [];
   socket.setTimeout(SILENCE_MS_MAX, () => socket.destroy());
-  socket.on('data', (chunk) => chunks.push(chunk)).on('error', () => socket.destroy()); // Ended by the server: that is an answer too.
+  socket.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', () => socket.destroy()); // Ended by the server: that is an answer too.
   for (const { method, target, headers } of [...requests, LAST]) {
     socket.write(`${[`${method} ${target} HTTP/1.1`, 'host: localhost', 'content-length: 0', ...headers].join('\r\n')}\r\n\r\n`, 'latin1');
   }

@@ -84,7 +84,7 @@ export class Crowd {
     const { history } = this.#stage;
     const director = this.#director;
     const untilMs = director.nowMs + SETTLE_MS_MAX;
-    for (let busyMs = director.nowMs; director.nowMs < Math.max(busyMs, history.lastDeliveryMs) + QUIET_MS; ) {
+    for (let busyMs = director.nowMs; director.nowMs < Math.max(busyMs, history.lastDeliveryMs) + QUIET_MS;) {
       const unfinished = this.#unfinished();
       if (unfinished.length > 0) busyMs = director.nowMs;
       if (director.nowMs >= untilMs) {

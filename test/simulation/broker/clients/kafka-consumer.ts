@@ -68,7 +68,7 @@ export class KafkaConsumer {
   /** Reads everything. It does not end while a transaction is open. */
   async readToEnd(): Promise<Fetched[]> {
     const records: Fetched[] = [];
-    for (let waitMs = 0; !(await this.#fetch(waitMs, records)); ) waitMs = WAIT_MS;
+    for (let waitMs = 0; !(await this.#fetch(waitMs, records));) waitMs = WAIT_MS;
     return records;
   }
 

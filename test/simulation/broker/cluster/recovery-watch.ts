@@ -40,7 +40,7 @@ export async function awaitRest(cluster: Watched, actor: Actor, restMs: number =
 
 export async function checkRecovery(cluster: Watched, plan: () => ClusterPlan, actor: Actor, history: History): Promise<void> {
   const awaitNone = async (look: () => string | null, msMax: number): Promise<string[]> => {
-    for (const untilMs = actor.nowMs + msMax; actor.nowMs < untilMs && look() !== null; ) await actor.sleep(LOOK_MS);
+    for (const untilMs = actor.nowMs + msMax; actor.nowMs < untilMs && look() !== null;) await actor.sleep(LOOK_MS);
     return [look()].flatMap((text) => text ?? []);
   };
   const restlessness = await awaitRest(cluster, actor);

@@ -52,7 +52,7 @@ export class BulkClient {
   /** @returns the number of acknowledged records that could not be read at their offsets in this time. */
   async countUnread(msMax: number): Promise<number> {
     let unread = this.#stored;
-    for (const untilMs = this.#actor.nowMs + msMax; unread.length > 0 && this.#actor.nowMs < untilMs; ) {
+    for (const untilMs = this.#actor.nowMs + msMax; unread.length > 0 && this.#actor.nowMs < untilMs;) {
       const [{ partition, offset }] = unread;
       const found = await this.#read(partition, offset);
       const rest = unread.filter((record) => record.partition !== partition || found.get(record.offset) !== record.number);

@@ -39,7 +39,7 @@ function unzipped(path: string): Buffer {
 /** Reads the regular files of a POSIX ustar archive, which ends with a block of zeros. */
 function readTar(bytes: Buffer, path: string): Map<string, Buffer> {
   const files = new Map<string, Buffer>();
-  for (let at = 0; bytes[at] !== 0; ) {
+  for (let at = 0; bytes[at] !== 0;) {
     const field = (offset: number, length: number): string => bytes.toString('utf8', at + offset, at + offset + length).split('\0')[0];
     const size = Number.parseInt(field(124, 12), 8);
     const start = at + BLOCK_BYTES;

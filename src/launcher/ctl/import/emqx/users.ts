@@ -1,5 +1,4 @@
 import { saslprep } from '@mongodb-js/saslprep';
-import { groupBy } from '../../../../base/group-by.js';
 import { counted } from '../../columns.js';
 import type { ImportPlan } from '../plan.js';
 import { enabledAt, type Hocon, textAt } from './hocon.js';
@@ -34,7 +33,7 @@ export function planUsers(plan: ImportPlan, config: Hocon, rowsOf: (table: strin
   const tables = { emqx_authn_mnesia: 'password_based', emqx_authn_scram_mnesia: 'scram', emqx_enhanced_authn_scram_mnesia: 'scram' };
   for (const [table, mechanism] of Object.entries(tables)) {
     const authenticator = chain.find((entry) => isBuiltIn(entry) && textAt(entry, 'mechanism') === mechanism);
-    for (const [group, rows] of groupBy(rowsOf(table), ([key]) => textOfTerm(fieldsOf(key)[0]))) {
+    for (const [group, rows] of Map.groupBy(rowsOf(table), ([key]) => textOfTerm(fieldsOf(key)[0]))) {
       const users = counted(rows.length, 'user');
       if (group !== GLOBAL_GROUP) plan.note('lost', table, `${users} of the listener or gateway "${group}"`);
       else if (authenticator === undefined)

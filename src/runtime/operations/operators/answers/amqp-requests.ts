@@ -64,7 +64,7 @@ export function pageOfKeyed<Row>(pages: readonly KeyedRows<Row>[], limit: number
 /** Reads queues in the order of their names, until there are no more or `countMax` have come. */
 export async function readQueues(node: AskedNode, tenant: string, match: string, countMax: number): Promise<readonly QueueRow[]> {
   const queues: QueueRow[] = [];
-  for (let after = ''; queues.length < countMax; ) {
+  for (let after = ''; queues.length < countMax;) {
     const { rows, isCut } = await askAmqp(node, 'queues', { tenant, match, hasCounts: true, after, limit: PAGE_MAX });
     queues.push(...rows.map(([, row]) => row));
     if (!isCut || rows.length === 0) break;

@@ -79,7 +79,7 @@ async function listGroupsByLag(node: AskedNode, ask: GroupListAsk): Promise<Page
   const { items, next } = rankedPage(ranked, ask);
   const keys = items.map(({ key }) => key);
   const rows = new Map<string, GroupRow>();
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: Page<GroupRow> = await listGroups(node, { after, limit: ask.limit, match: '', tenant: '', state: '' }, keys);
     for (const row of page.items) rows.set(sessionKey(row.tenant, row.group), row);
     after = page.next;

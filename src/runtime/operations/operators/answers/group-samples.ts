@@ -21,7 +21,7 @@ export async function readGroupSamples(node: AskedNode): Promise<readonly NodeSa
   const lags: NodeSample['samples'][number][] = [];
   const acquired: NodeSample['samples'][number][] = [];
   let isCut = false;
-  for (let after: string | null = all === 0 ? null : ''; after !== null; ) {
+  for (let after: string | null = all === 0 ? null : ''; after !== null;) {
     const { groups, next } = await readGroups(node, { after, limit: GROUPS_MAX - members.length, match: '', tenant: '', state: '' });
     const spans = await PartitionSpans.ask(
       node,

@@ -28,7 +28,7 @@ export async function findDeadLetter(
   if (counts.deadLetters === 0) return { kind: 'none' };
   let stream = '';
   let end = 0;
-  for (let from: number | null = 0; from !== null; ) {
+  for (let from: number | null = 0; from !== null;) {
     const page = await connectors.deadLetters({ tenant, name }, from, PAGE_LENGTH);
     const found = page.letters.findLast((letter) => isSame(letter, record));
     if (found !== undefined) return { kind: 'waiting', number: found.number, reason: found.reason, refusedAtMs: found.refusedAtMs };
@@ -37,7 +37,7 @@ export async function findDeadLetter(
   }
   // Dead letters that were retried or discarded stay in the stream until its retention deletes them.
   let seen = 0;
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page = await askIfThere(node, STREAM_RECORDS, { tenant, name: stream, from: 'earliest', after, limit: PAGE_LENGTH, isRaw: true });
     if (page === null) return { kind: 'unsure' };
     const letters = page.items.filter(({ offset }) => offset < end).flatMap(factsOf);

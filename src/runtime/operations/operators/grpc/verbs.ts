@@ -55,7 +55,7 @@ function verb<Q extends object, W, A extends object, R extends object>(
     question,
     askOf,
     answer: async (node, request) => {
-      for (let ask = askOf(request); ; ) {
+      for (let ask = askOf(request); ;) {
         const answer = (await node(question, ask)) as R; // The node answers a question with what the question says.
         const bytes = method.responseSerialize(toWire(answer));
         const count = rowsOfPage(answer);

@@ -27,7 +27,7 @@ export interface TopologyRows {
 export async function readTopology(node: AskedNode, tenant: string): Promise<TopologyRows> {
   const readAll = async <Row extends InVhost>(readPage: (ask: ListAsk) => Promise<KeyedRows<Row>>): Promise<Row[]> => {
     const all: Row[] = [];
-    for (let after = ''; ; ) {
+    for (let after = ''; ;) {
       const { rows, isCut } = await readPage({ tenant, after, limit: PAGE_MAX });
       // The shard reads the tenant as a pattern.
       for (const [, row] of rows) if (tenant === '' || row.tenant === tenant) all.push(row);

@@ -53,7 +53,7 @@ test('about the node: settings are listed with value, default, source and restar
     waiting: [{ path: 'runtime.shards', after: 9 }],
   }));
   const rows: SettingRow[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: Page<SettingRow> = await ask(node, SETTING_LIST, { after, limit: 100 });
     rows.push(...page.items);
     after = page.next;

@@ -21,7 +21,7 @@ const TOPIC_AUTHORIZATION_FAILED = 29;
 
 async function allClients(node: RunningNode, ask: Partial<ClientsAsk>): Promise<ConnectedClient[]> {
   const rows: ConnectedClient[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: { readonly items: readonly ConnectedClient[]; readonly next: string | null } = await askOf(node, CLIENTS, {
       ...ask,
       after,
@@ -170,7 +170,7 @@ test('topics: the tree has MQTT levels and Kafka topics by rate, and a Kafka top
   const branch = top.find(({ topic }) => topic === 'tree');
   assert.deepEqual([branch?.isTopic, branch?.hasChildren, (branch?.messagesRate ?? 0) > 0], [false, true, true]);
   const names: string[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: Awaited<ReturnType<typeof TOPIC_TREE.answers.parse>> = await askOf(node, TOPIC_TREE, {
       prefix: 'tree/',
       sort: 'name',

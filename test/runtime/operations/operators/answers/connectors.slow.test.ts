@@ -85,7 +85,7 @@ test('connectors: the audit log is read from its end, in pages, and by what is i
   const read = (given: object): Promise<AuditPage> => ask(node, AUDIT_LIST, given);
   await eventually('all are written', async () => (await read({ match: 'AUDITED-', event: 'ban.written' })).items.length === 3);
   const values: string[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: AuditPage = await read({ match: 'audited-', event: 'ban.*', limit: 1, after });
     values.push(...page.items.map(({ fields }) => /audited-(\w+)/.exec(JSON.stringify(fields))?.[1] ?? ''));
     after = page.next;

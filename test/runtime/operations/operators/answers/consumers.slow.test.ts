@@ -42,7 +42,7 @@ async function leaveSubscribed(context: TestContext, clientId: string, filters: 
 
 async function allConsumers(given: object): Promise<ConsumerRow[]> {
   const rows: ConsumerRow[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: Awaited<ReturnType<typeof CONSUMER_LIST.answers.parse>> = await askOf(node, CONSUMER_LIST, { ...given, after });
     rows.push(...page.items);
     after = page.next;

@@ -48,7 +48,7 @@ async function ask<A extends object, R extends object>(question: Question<A, R>,
 async function allOf<A extends PageAsk, Row>(question: Question<A, Page<Row>>, given: Partial<A>): Promise<Row[]> {
   const rows: Row[] = [];
   const rest: Partial<A> = { ...given };
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page: Page<Row> = await ask(question, { ...rest, after });
     assert.deepEqual(page.silent, []);
     rows.push(...page.items);

@@ -26,7 +26,7 @@ async function ask<A extends object, R extends object>(node: RunningNode, questi
 async function allOf<A extends PageAsk, Row>(node: RunningNode, question: Question<A, Page<Row>>, given: Partial<A>): Promise<Row[]> {
   const rows: Row[] = [];
   const rest: Partial<A> = { ...given };
-  for (let after = ''; ; ) {
+  for (let after = ''; ;) {
     const page: Page<Row> = await ask(node, question, { ...rest, after });
     assert.deepEqual(page.silent, []);
     rows.push(...page.items);

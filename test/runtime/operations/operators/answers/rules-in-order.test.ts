@@ -16,7 +16,7 @@ function catalogueOf(rules: readonly Pick<AclRule, 'tenant' | 'order' | 'name'>[
 
 async function namesOf(catalogue: ResourceTables, limit: number, tenant = '', prefix = ''): Promise<string[]> {
   const names: string[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const { items, next } = await listRules({ catalogue }, { after, limit, tenant, prefix });
     assert.ok(items.length === limit || next === null, 'only the last page is short');
     names.push(...items.map((rule) => `${rule.tenant}/${rule.name}`));

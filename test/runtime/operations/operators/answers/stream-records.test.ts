@@ -35,7 +35,7 @@ const texts = ({ items }: RecordPage): string => items.map(textOf).join(' ');
 async function publish(topic: string, ...payloads: readonly string[]): Promise<void> {
   for (const payload of payloads) {
     await ask(PUBLISH, { topic, payload });
-    for (const now = Date.now(); Date.now() === now; ) await new Promise((resolve) => setImmediate(resolve));
+    for (const now = Date.now(); Date.now() === now;) await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
@@ -70,7 +70,7 @@ test('streams over the API: one is made, listed, changed and deleted', async () 
 test('streams over the API: a list has pages, and streams of every tenant', async () => {
   for (const at of [1, 2, 3]) await ask(STREAM_CREATE, { name: `paged-${at}`, partitions: 1 });
   const names: string[] = [];
-  for (let after: string | null = ''; after !== null; ) {
+  for (let after: string | null = ''; after !== null;) {
     const page: { readonly items: readonly { readonly name: string }[]; readonly next: string | null } = await ask(STREAM_LIST, {
       ...{ match: 'paged-*', limit: 2, after },
     });
@@ -97,7 +97,7 @@ test('records over the API: the last ones come first, older ones behind them, an
   assert.equal(texts(await read({ name: 'ticks', before: newer.previous ?? '', limit: 2 })), '28 29');
 
   const backwards: string[] = [];
-  for (let before = last.previous; before !== null; ) {
+  for (let before = last.previous; before !== null;) {
     const page = await read({ name: 'ticks', before, limit: 7 });
     backwards.unshift(...page.items.map(textOf));
     before = page.previous;
