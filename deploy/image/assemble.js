@@ -9,6 +9,7 @@
 
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
+import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import build from '../../bin/build.js';
@@ -55,7 +56,8 @@ function addNode(root) {
 
 /** @param {string} root @param {string[]} binaries */
 function addLibraries(root, binaries) {
-  const listing = run('ldd', ...binaries);
+  // A compiler from elsewhere may have registered its own libstdc++, which no Debian package describes.
+  const listing = run('env', `LD_LIBRARY_PATH=/lib/${os.machine()}-linux-gnu`, 'ldd', ...binaries);
   if (listing.includes('not found')) throw new Error(`this system lacks a library:\n${listing}`);
   const libraries = new Set([...listing.matchAll(/(\/\S+) \(0x/g)].map((match) => match[1]));
   for (const library of libraries) copy(root, library);
