@@ -42,7 +42,7 @@ export class HttpSource implements Source {
     this.#clock = clock;
     this.#body = new TemplateTable(body);
     this.#agent = new Agent({
-      ...{ connections, headersTimeout: timeout, bodyTimeout: timeout, maxResponseSize: ANSWER_BYTES_MAX },
+      ...{ connections, headersTimeout: timeout, bodyTimeout: timeout, maxResponseSize: ANSWER_BYTES_MAX, allowH2: false },
       connect: connectorOf(new TlsOfSource(tls), timeout),
     });
     this.recheck =
@@ -146,13 +146,17 @@ export class HttpSource implements Source {
   }
 }
 
-/** Connects as the authority is at that time. */
+/**
+ * Connects as the authority is at that time. With HTTP/2 a timeout would end only its request, and all later logins would wait on the same
+ * dead connection.
+ */
 function connectorOf(tls: TlsOfSource, timeout: number): buildConnector.connector {
   let known: SourceTls | null = null;
-  let connect = buildConnector({ timeout, lookup: sharedLookup });
+  const fixed = { timeout, lookup: sharedLookup, allowH2: false };
+  let connect = buildConnector(fixed);
   return (options, callback) => {
     const { now } = tls;
-    if (now !== known) connect = buildConnector({ ...now, timeout, lookup: sharedLookup });
+    if (now !== known) connect = buildConnector({ ...now, ...fixed });
     known = now;
     connect(options, callback);
   };

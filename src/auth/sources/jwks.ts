@@ -46,7 +46,8 @@ export class RemoteKeys {
     this.#settings = settings;
     this.#clock = clock;
     this.#log = log;
-    this.#agent = new Agent({ connect: { lookup: sharedLookup }, connections: 1, maxResponseSize: ANSWER_BYTES_MAX });
+    // With HTTP/2 a timeout would leave a dead connection open.
+    this.#agent = new Agent({ connect: { lookup: sharedLookup }, allowH2: false, connections: 1, maxResponseSize: ANSWER_BYTES_MAX });
   }
 
   /** Rejects with an error of jose if there is no such key, with SourceFault if perhaps there is by now, and with SourceOutage if no keys are known. */

@@ -1,9 +1,15 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createSecureServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { HttpSource } from '../../../src/auth/sources/http.js';
 import { ManualClock } from '../../../src/base/clock.js';
 import { AUTH_SOURCE_SCHEMA } from '../../../src/settings/auth-source-schema.js';
+import { withoutOpenssl } from '../../harness/requirements.js';
+import { TestAuthority } from '../../runtime/test-authority.js';
 import { factsOf, identityOf } from './real-server.js';
 
 interface Asked {
@@ -145,6 +151,25 @@ test('http: a connection that the server ends in the moment of a question costs 
   const source = await openAt(context, server, '/', {});
   for (const user of ['first', 'second']) assert.equal((await source.judge(factsOf(user, 'p'))).kind, 'allowed');
   assert.equal(asked, 3);
+});
+
+test('http: a server that offers HTTP/2 is asked with HTTP/1.1', { skip: withoutOpenssl() }, async (context) => {
+  const authority = new TestAuthority('plant');
+  authority.issue('server', '/CN=server', 'IP:127.0.0.1');
+  const [cert, key] = ['server.pem', 'server.key'].map((name) => readFileSync(authority.path(name)));
+  const versions: string[] = [];
+  const server = createSecureServer({ cert, key, allowHTTP1: true }, (request, response) => {
+    versions.push(request.httpVersion);
+    response.writeHead(204).end();
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}/auth`;
+  const settings = AUTH_SOURCE_SCHEMA.parse({ name: 'h', type: 'http', url, tls: { ca: authority.path('ca.pem') } });
+  assert.ok(settings.type === 'http');
+  const source = new HttpSource(settings, new ManualClock());
+  context.after(() => source.close().then(() => server.close()));
+  await source.judge(factsOf('u', 'p'));
+  assert.deepEqual(versions, ['1.1']);
 });
 
 test('http: a server that trickles is left when its time is over', async (context) => {
