@@ -36,6 +36,9 @@ const cells = getEnvironmentData(CELLS_KEY) ?? new Int32Array(new SharedArrayBuf
 setEnvironmentData(CELLS_KEY, cells);
 if (isServing) Atomics.store(cells, IS_STARTING, 1);
 
+// A small buffer that a session keeps holds its whole pool in memory. Node's default is eight times as large.
+Buffer.poolSize = 8 * 1024;
+
 /** @param {string} name of a file in dist/bundle. @returns what its entry exports. */
 exports.run = function run(name) {
   const file = path.join(BUNDLES, `${name}.js`);

@@ -8,8 +8,8 @@ const HEAP_BYTES_MAX = 64 * 2 ** 20;
 
 /**
  * Shrinks the main thread's young generation if it has grown. Unlike a worker's, its size cannot be limited once the process runs. V8
- * doubles it whenever the survivors since it last grew add up to its capacity, so a steady trickle of connections takes it to 32 MiB
- * within an hour. An ordinary full collection does not undo that, but the one that the inspector offers does.
+ * doubles it whenever the survivors since it last grew add up to its capacity, so a steady trickle of connections takes it to its
+ * maximum. An ordinary full collection does not undo that, but the one that the inspector offers does.
  */
 export function shrinkYoungGeneration(): void {
   const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');

@@ -2,7 +2,7 @@ import type { ThreadKind } from './hand-over.js';
 
 /* The threads of a node beside main. */
 
-/** With V8's default of 48, a burst of large gRPC requests would add more than 20 MiB to the process. */
+/** With 48, a burst of large gRPC requests would add more than 20 MiB to the process. */
 const METADATA_YOUNG_GENERATION_MB = 12;
 
 export const METADATA_THREAD: ThreadKind = {
@@ -11,11 +11,26 @@ export const METADATA_THREAD: ThreadKind = {
   resourceLimits: { maxYoungGenerationSizeMb: METADATA_YOUNG_GENERATION_MB },
 };
 
-export const AUTH_THREAD: ThreadKind = { entry: new URL('../../../../workers/auth.js', import.meta.url), name: 'auth' };
+/** Half of V8's default, which a thread would keep after a burst. */
+const USUAL_LIMITS = { maxYoungGenerationSizeMb: 48 };
 
-export const HUB_THREAD: ThreadKind = { entry: new URL('../../../../workers/hub.js', import.meta.url), name: 'hub' };
+export const AUTH_THREAD: ThreadKind = {
+  entry: new URL('../../../../workers/auth.js', import.meta.url),
+  name: 'auth',
+  resourceLimits: USUAL_LIMITS,
+};
 
-export const STORAGE_THREAD: ThreadKind = { entry: new URL('../../../../workers/storage.js', import.meta.url), name: 'storage' };
+export const HUB_THREAD: ThreadKind = {
+  entry: new URL('../../../../workers/hub.js', import.meta.url),
+  name: 'hub',
+  resourceLimits: USUAL_LIMITS,
+};
+
+export const STORAGE_THREAD: ThreadKind = {
+  entry: new URL('../../../../workers/storage.js', import.meta.url),
+  name: 'storage',
+  resourceLimits: USUAL_LIMITS,
+};
 
 /** Each minor collection copies the batches in flight, so a smaller size costs CPU. V8 uses this much only while the thread is busy. */
 const CONNECTOR_YOUNG_GENERATION_MB = 48;
@@ -27,7 +42,7 @@ export const CONNECTOR_THREAD: ThreadKind = {
 };
 
 /**
- * Three semi-spaces of 4 MiB: a shard makes little garbage, and with V8's own 16 MiB a storm of connections leaves memory behind that counts as
+ * Three semi-spaces of 4 MiB: a shard makes little garbage, and with 16 MiB each a storm of connections leaves memory behind that counts as
  * a kilobyte for each of 10,000 of them. This bounds no heap, so it cannot end a thread.
  */
 const YOUNG_GENERATION_MB = 12;
