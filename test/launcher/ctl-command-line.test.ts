@@ -191,6 +191,7 @@ test('ctl command line: what a verb that is one piece cannot do is a usage error
     [/must be yes or no/, 'user', 'superuser', 'alice', 'perhaps'],
     [/a size such as 4MiB/, 'tenant', 'set', 'acme', '--storage', 'big'],
     [/missing required argument 'client-id'/, 'client', 'show'],
+    [/too many arguments for 'add'.* but got 2\.\n/, 'user', 'add', 'alice', 'a-password'],
   ];
   for (const [message, ...args] of wrong) {
     const { exitCode, err } = refused('mqtt', ...args);

@@ -67,6 +67,8 @@ export function parseCtlLine(
       writeErr: (text) => {
         end.err += text;
       },
+      // A surplus word may be a password, so the error does not repeat it.
+      outputError: (text, write) => write(text.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n')),
     })
     .addHelpText('after', SELECTING_HELP)
     .addHelpText('after', examplesText(FIRST_EXAMPLES));
