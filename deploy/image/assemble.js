@@ -15,6 +15,7 @@ import { fileURLToPath } from 'node:url';
 import build from '../../bin/build.js';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
+const LIBRARIES = `/lib/${os.machine()}-linux-gnu`;
 const PROGRAMS = ['robust-server', 'robust-ctl', 'robust-bench'];
 const TEXT_FILES = {
   'etc/passwd': 'root:x:0:0:root:/:/sbin/nologin\nrobustmq:x:10001:10001:RobustMQ:/data:/sbin/nologin\n',
@@ -56,12 +57,15 @@ function addNode(root) {
 
 /** @param {string} root @param {string[]} binaries */
 function addLibraries(root, binaries) {
-  // A compiler from elsewhere may have registered its own libstdc++, which no Debian package describes.
-  const listing = run('env', `LD_LIBRARY_PATH=/lib/${os.machine()}-linux-gnu`, 'ldd', ...binaries);
+  const listing = run('env', `LD_LIBRARY_PATH=${LIBRARIES}`, 'ldd', ...binaries);
   if (listing.includes('not found')) throw new Error(`this system lacks a library:\n${listing}`);
-  const libraries = new Set([...listing.matchAll(/(\/\S+) \(0x/g)].map((match) => match[1]));
-  for (const library of libraries) copy(root, library);
-  for (const name of new Set([...libraries].map(packageOf))) {
+  const packages = new Set();
+  for (const library of new Set([...listing.matchAll(/(\/\S+) \(0x/g)].map((match) => match[1]))) {
+    const { name, file } = packagedFileOf(library);
+    copy(root, file, library);
+    packages.add(name);
+  }
+  for (const name of packages) {
     const copyright = `/usr/share/doc/${name}/copyright`;
     copy(root, copyright);
     const named = fs.readFileSync(copyright, 'utf8').match(/\/usr\/share\/common-licenses\/[\w.-]*\w/g) ?? [];
@@ -72,9 +76,18 @@ function addLibraries(root, binaries) {
   for (const file of ['/etc/os-release', '/etc/debian_version']) copy(root, file);
 }
 
-/** dpkg may know the file below /lib or below /usr/lib. @param {string} library @returns {string} */
-function packageOf(library) {
-  return run('dpkg-query', '--search', `*${fs.realpathSync(library).replace(/^\/usr/, '')}`).split(':')[0];
+/**
+ * Finds the file that Debian installed for a library. The library's link may lead elsewhere, as after the installation of a newer GCC.
+ * @param {string} library @returns {{ name: string, file: string }} the package and its file.
+ */
+function packagedFileOf(library) {
+  const lines = run('dpkg-query', '--search', `*${LIBRARIES}/${path.basename(library)}*`)
+    .trim()
+    .split('\n');
+  const owned = lines.map((line) => ({ name: line.split(':')[0], file: line.split(': ')[1] }));
+  const found = owned.find(({ file }) => fs.lstatSync(file).isFile());
+  if (found === undefined) throw new Error(`no Debian package has the library ${library}.`);
+  return found;
 }
 
 /** Makes modes and times independent of the umask and the clock. @param {string} root */
