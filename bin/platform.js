@@ -3,7 +3,8 @@
 /* Refuses what cannot work. Written so that an old Node can still read it and say what is wrong. */
 
 function isNodeKnown() {
-  return Number(process.versions.node.split('.')[0]) >= 26;
+  var numbers = process.versions.node.split('.').map(Number);
+  return numbers[0] > 26 || (numbers[0] === 26 && numbers[1] >= 1); // 26.0 lacks `frsize` in the result of statfs.
 }
 
 function canRunBroker() {
@@ -21,12 +22,12 @@ exports.canRunBroker = canRunBroker;
 
 /** Guards the programs that run a broker or load its addons. */
 exports.refuseUnknown = function refuseUnknown() {
-  var cure = 'Use Linux on x64 or arm64 with Node.js 26 or later.';
+  var cure = 'Use Linux on x64 or arm64 with Node.js 26.1 or later.';
   if (!canRunBroker()) refuse(cure.concat(' This machine can manage a remote broker with `robust-ctl --server URL`.'));
   if (!isNodeKnown()) refuse(cure);
 };
 
 /** Guards robust-ctl, whose remote commands need only Node. */
 exports.refuseOldNode = function refuseOldNode() {
-  if (!isNodeKnown()) refuse('Use Node.js 26 or later.');
+  if (!isNodeKnown()) refuse('Use Node.js 26.1 or later.');
 };

@@ -48,8 +48,8 @@ export const ERROR_TABLE = {
   'RMQ-1006': {
     title: 'this platform is not supported',
     cause:
-      'Node.js is older than 26, or the system is not Linux on x64 or arm64. Other systems run only the remote commands of robust-ctl.',
-    cure: 'Use Linux on x64 or arm64 with Node.js 26 or later',
+      'Node.js is older than 26.1, or the system is not Linux on x64 or arm64. Other systems run only the remote commands of robust-ctl.',
+    cure: 'Use Linux on x64 or arm64 with Node.js 26.1 or later',
   },
   'RMQ-1007': {
     title: 'build failed',

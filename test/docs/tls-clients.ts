@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
-import { connect } from 'node:tls';
+import { type ConnectionOptions, connect } from 'node:tls';
 import mqtt from 'mqtt';
 import { ok, RemotingClient } from '../protocols/rocketmq/remoting-client.js';
 
@@ -44,6 +44,8 @@ broker.credentials = [username, password];
 await ok(broker.send('orders', 'hello'));
 assert.ok(String((await nameServer.ask(105, { topic: 'orders' })).body).includes(at('rocketmq.broker')));
 
+// grpc-js sends the dialled IP address as the server name, which Node.js refuses. The certificate is still compared with the address.
+require('node:tls').connect = (options: ConnectionOptions, onSecure: () => void) => connect({ ...options, servername: '' }, onSecure);
 const { Producer } = require('rocketmq-client-nodejs');
 const sessionCredentials = { accessKey: username, accessSecret: password };
 const producer = new Producer({

@@ -23,7 +23,7 @@ import type {
 
     a repeated property hides its first value  refused as a repetition
     0 and 1 become booleans, 2 becomes true   refused as out of range
-    properties may run into the payload       refused, and so are bytes behind the last field
+    bytes may follow the last field           refused
     bad UTF-8 becomes U+FFFD                  refused
     binary fields are views of its input      copied
 

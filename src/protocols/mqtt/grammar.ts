@@ -9,7 +9,7 @@ import { REASON } from './constants.js';
 /*
   The strict grammar of everything a client may send but CONNECT and PUBLISH. Each function walks the body of one packet from the
   reader's position to its end and throws ProtocolViolation (or the reader's WireViolation) at the first fault. What passes here,
-  mqtt-packet may turn into values: it checks neither lengths of properties nor UTF-8, duplicates, ranges or what follows the last field.
+  mqtt-packet may turn into values: it does not check UTF-8, duplicates, ranges or what follows the last field.
 
   string => length:u16 utf8{length}     binary => length:u16 byte{length}     properties: see properties.ts
 */

@@ -70,7 +70,7 @@ export async function loadUws(): Promise<UwsFinding> {
     return isUwsModule(module) ? { module } : { unusable: `${PACKAGE} lacks the expected exports` };
   } catch (error) {
     const isMissing = systemCodeOf(error) === 'MODULE_NOT_FOUND';
-    return { unusable: isMissing ? `${PACKAGE} is not installed` : `${PACKAGE} failed to load: ${firstLine(error)}` };
+    return { unusable: isMissing ? `${PACKAGE} is not installed` : `${PACKAGE} failed to load: ${oneLine(error)}` };
   }
 }
 
@@ -79,7 +79,7 @@ function isUwsModule(value: unknown): value is UwsModule {
   return ['App', 'us_socket_local_port', 'us_listen_socket_close'].every((name) => typeof Reflect.get(value, name) === 'function');
 }
 
-function firstLine(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error);
-  return text.split('\n')[0];
+/** The package puts the cause, such as a glibc that is too old, below a general first line. */
+function oneLine(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ');
 }
