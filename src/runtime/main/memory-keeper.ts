@@ -10,6 +10,10 @@ const RELEASE_TICKS = 150;
 const LOOK_TICKS = 10;
 /** Ticks between two attempts to shrink this thread's young generation. LOOK_TICKS must divide it. */
 const SHRINK_TICKS = 3000;
+/** A shard's `new_space` reaches this size: two semi-spaces of 4 MiB. */
+const YOUNG_BYTES_MAX = 8 * 2 ** 20;
+/** A process that is short of memory does not wait for that attempt beyond this size. V8 would go on to 64 MiB. */
+const TIGHT_YOUNG_BYTES_MAX = 24 * 2 ** 20;
 /** A heap is collected when it has grown by so much of what was alive. By itself V8 waits for up to 300 %, on every thread. */
 const HEAP_GROWTH_PERCENT = 50;
 /** Under load a small heap grows by half every few seconds. Full collections at that rate would raise the p99 latency. */
@@ -42,8 +46,9 @@ export class MemoryKeeper {
     this.#storeBytes = storeBytes;
     if (messagesPerSecond >= BUSY_MESSAGES_PER_SECOND || readsStore) this.#busyUntilTick = this.#ticks + RELEASE_TICKS;
     if (this.#ticks % LOOK_TICKS !== 0) return;
-    if (this.#ticks % SHRINK_TICKS === 0 && this.#ticks >= this.#busyUntilTick) shrinkYoungGeneration();
+    if (this.#ticks % SHRINK_TICKS === 0 && this.#ticks >= this.#busyUntilTick) shrinkYoungGeneration(YOUNG_BYTES_MAX);
     const usedShare = residentBytes() / memoryMaxBytes;
+    if (usedShare >= TIGHT_SHARE) shrinkYoungGeneration(TIGHT_YOUNG_BYTES_MAX);
     const isStarting = this.#ticks < RELEASE_TICKS;
     // Once a flag is set, V8 discards its cached code, and a thread needs twice the time to start. So the keeper waits, if there is room.
     if (isStarting && usedShare < TIGHT_SHARE) return;

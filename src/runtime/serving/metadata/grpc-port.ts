@@ -9,9 +9,13 @@ import type { PeerTls } from '../../../metadata/peers/peer-transport.js';
 import type { Settings } from '../../../settings/schema.js';
 import { grpcTokenOf } from '../../core/data-directory/grpc-token.js';
 import { BufferGarbage } from '../../core/threads/buffer-garbage.js';
+import { bufferAndHeapBytes, GarbageWatch } from '../../core/threads/garbage-watch.js';
+import { memoryMaxBytes } from '../shard/memory-budgets.js';
 import type { MetadataHandOver } from './orders.js';
 
 const DRAIN_MS_MAX = 1000;
+/** A shorter request leaves too little garbage to be worth measuring the heap. */
+const LONG_REQUEST_BYTES = 16 * 1024;
 
 /** The node's gRPC port: peers come in from the start, and the public API says that it serves when the catalogue is there. */
 export interface GrpcPort {
@@ -45,6 +49,7 @@ export async function openGrpcPort(
   const { grpc } = settings;
   if (!grpc.enabled) return CLOSED;
   const garbage = new BufferGarbage(2); // A request arrives in chunks, which are then joined.
+  const watch = new GarbageWatch(1, bufferAndHeapBytes);
   const server = await GrpcServer.start({
     host: grpc.host,
     port: grpc.port,
@@ -54,7 +59,10 @@ export async function openGrpcPort(
     mqtt,
     streamDefaults,
     offers: [{ ...peerExchange, messageBytesMax: FRAME_BYTES_MAX }],
-    onRequest: (bytes) => garbage.onReceived(bytes),
+    onRequest: (bytes) => {
+      garbage.onReceived(bytes);
+      if (bytes >= LONG_REQUEST_BYTES) watch.look(memoryMaxBytes(settings));
+    },
     clock,
     log,
   });
