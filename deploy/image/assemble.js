@@ -85,7 +85,7 @@ function packagedFileOf(library) {
     .trim()
     .split('\n');
   const owned = lines.map((line) => ({ name: line.split(':')[0], file: line.split(': ')[1] }));
-  const found = owned.find(({ file }) => fs.lstatSync(file).isFile());
+  const found = owned.find(({ file }) => file.replace(/^\/usr/, '').startsWith(LIBRARIES) && fs.lstatSync(file).isFile());
   if (found === undefined) throw new Error(`no Debian package has the library ${library}.`);
   return found;
 }

@@ -42,7 +42,11 @@ export class HttpSource implements Source {
     this.#clock = clock;
     this.#body = new TemplateTable(body);
     this.#agent = new Agent({
-      ...{ connections, headersTimeout: timeout, bodyTimeout: timeout, maxResponseSize: ANSWER_BYTES_MAX, allowH2: false },
+      connections,
+      headersTimeout: timeout,
+      bodyTimeout: timeout,
+      maxResponseSize: ANSWER_BYTES_MAX,
+      allowH2: false,
       connect: connectorOf(new TlsOfSource(tls), timeout),
     });
     this.recheck =

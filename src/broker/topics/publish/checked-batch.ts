@@ -48,7 +48,7 @@ export interface RefusedBatch {
 
 export type CheckedBatch = AcceptedBatch | RefusedBatch;
 
-/** By the names that Kafka has for them. */
+/** The codecs, by their names in Kafka. */
 export const COMPRESSIONS: Readonly<Record<string, number>> = {
   uncompressed: CODEC.none,
   gzip: CODEC.gzip,
