@@ -39,6 +39,7 @@ function dataPlaneRecipe({ out, arch, sanitize }) {
     arch,
     inputs: sources.sort().map((file) => join(here, 'src', file)),
     includes: [],
+    standard: 'c++23',
     flags: [
       ...(sanitize ? ['-O1', '-g', '-fsanitize=address,undefined', '-fno-omit-frame-pointer'] : ['-O3', '-DNDEBUG']),
       '-fPIC',

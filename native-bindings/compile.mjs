@@ -18,6 +18,7 @@ const JOBS = 3;
  * @property {string} arch as in `process.arch`.
  * @property {string[]} inputs paths of all files whose change needs a new build; the C and C++ sources among them are compiled.
  * @property {string[]} includes folders with headers, beside those of N-API.
+ * @property {string} standard of the C++ sources, as for `-std`.
  * @property {string[]} flags for C and C++.
  * @property {string[]} linkFlags
  */
@@ -52,8 +53,8 @@ export function packageFolder(name) {
 }
 
 /** @param {Recipe} recipe */
-function hashOf({ arch, inputs, flags, linkFlags }) {
-  const hash = createHash('sha256').update([arch, ...flags, ...linkFlags].join(' '));
+function hashOf({ arch, inputs, standard, flags, linkFlags }) {
+  const hash = createHash('sha256').update([arch, standard, ...flags, ...linkFlags].join(' '));
   for (const file of inputs) hash.update(basename(file)).update(readFileSync(file));
   return hash.digest('hex');
 }
@@ -69,7 +70,7 @@ function findCompiler(arch) {
 }
 
 /** @param {string} compiler @param {Recipe} recipe @param {string} folder for intermediate files. @returns {Promise<string>} the addon. */
-async function compile(compiler, { inputs, includes, flags, linkFlags }, folder) {
+async function compile(compiler, { inputs, includes, standard, flags, linkFlags }, folder) {
   const headers = [...includes, join(packageFolder('node-api-headers'), 'include')].map((include) => `-I${include}`);
   const objectOf = (source) => join(folder, `${basename(source)}.o`);
   const waiting = inputs.filter((file) => /\.(c|cc|cpp)$/.test(file));
@@ -77,7 +78,7 @@ async function compile(compiler, { inputs, includes, flags, linkFlags }, folder)
   let isGood = true;
   const job = async () => {
     for (let source = waiting.shift(); source !== undefined && isGood; source = waiting.shift()) {
-      const language = source.endsWith('.c') ? ['-x', 'c'] : ['-std=c++23', '-fno-exceptions', '-fno-rtti'];
+      const language = source.endsWith('.c') ? ['-x', 'c'] : [`-std=${standard}`, '-fno-exceptions', '-fno-rtti'];
       if (!(await run(compiler, [...language, ...flags, ...headers, '-c', source, '-o', objectOf(source)]))) isGood = false;
     }
   };

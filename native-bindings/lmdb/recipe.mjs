@@ -28,6 +28,7 @@ export function lmdbRecipe({ out, arch }) {
       ...filesIn(here).sort(),
     ],
     includes: [here, engine, lz4, packageFolder('node-addon-api')],
+    standard: 'c++17', // With a later one, strings need a newer libstdc++ than those systems have.
     flags: [
       '-O2',
       '-fno-strict-aliasing', // The sources read the same memory through pointers of several types.

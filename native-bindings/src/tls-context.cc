@@ -110,7 +110,7 @@ int TlsContext::onServerName(SSL* ssl, int*, void* self) {
   }
   auto found = byHost.find(name);
   size_t dot = name.find('.');
-  if (found == byHost.end() && dot != std::string::npos) found = byHost.find("*" + name.substr(dot));
+  if (found == byHost.end() && dot != std::string::npos) found = byHost.find('*' + name.substr(dot));
   return found == byHost.end() || SSL_set_SSL_CTX(ssl, found->second) != nullptr ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
 }
 
