@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <cerrno>
-#include <climits>
 
 #include "acceptor-binding.h"
 #include "arguments.h"

@@ -12,7 +12,7 @@ const LOOK_TICKS = 10;
 const SHRINK_TICKS = 3000;
 /** A shard's `new_space` reaches this size: two semi-spaces of 4 MiB. */
 const YOUNG_BYTES_MAX = 8 * 2 ** 20;
-/** A process that is short of memory does not wait for that attempt beyond this size. V8 would go on to 64 MiB. */
+/** A process that is short of memory shrinks its young generation as soon as that exceeds this size. V8 would go on to 64 MiB. */
 const TIGHT_YOUNG_BYTES_MAX = 24 * 2 ** 20;
 /** A heap is collected when it has grown by so much of what was alive. By itself V8 waits for up to 300 %, on every thread. */
 const HEAP_GROWTH_PERCENT = 50;
@@ -46,9 +46,11 @@ export class MemoryKeeper {
     this.#storeBytes = storeBytes;
     if (messagesPerSecond >= BUSY_MESSAGES_PER_SECOND || readsStore) this.#busyUntilTick = this.#ticks + RELEASE_TICKS;
     if (this.#ticks % LOOK_TICKS !== 0) return;
-    if (this.#ticks % SHRINK_TICKS === 0 && this.#ticks >= this.#busyUntilTick) shrinkYoungGeneration(YOUNG_BYTES_MAX);
     const usedShare = residentBytes() / memoryMaxBytes;
-    if (usedShare >= TIGHT_SHARE) shrinkYoungGeneration(TIGHT_YOUNG_BYTES_MAX);
+    if (this.#ticks >= this.#busyUntilTick) {
+      if (this.#ticks % SHRINK_TICKS === 0) shrinkYoungGeneration(YOUNG_BYTES_MAX);
+      else if (usedShare >= TIGHT_SHARE) shrinkYoungGeneration(TIGHT_YOUNG_BYTES_MAX);
+    }
     const isStarting = this.#ticks < RELEASE_TICKS;
     // Once a flag is set, V8 discards its cached code, and a thread needs twice the time to start. So the keeper waits, if there is room.
     if (isStarting && usedShare < TIGHT_SHARE) return;

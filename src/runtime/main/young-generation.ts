@@ -5,9 +5,9 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 const HEAP_BYTES_MAX = 64 * 2 ** 20;
 
 /**
- * Shrinks the main thread's young generation if it has grown beyond this size. Unlike a worker's, its size cannot be limited once the process runs. V8
- * doubles it whenever the survivors since it last grew add up to its capacity, so a steady trickle of connections takes it to its
- * maximum. An ordinary full collection does not undo that, but the one that the inspector offers does.
+ * Shrinks the main thread's young generation if it has grown beyond this size. Unlike a worker's, its size cannot be limited once the
+ * process runs. V8 doubles it whenever the survivors since it last grew add up to its capacity, so a steady trickle of connections takes it
+ * to its maximum. An ordinary full collection does not undo that, but the one that the inspector offers does.
  */
 export function shrinkYoungGeneration(bytesMax: number): void {
   const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');

@@ -1,5 +1,5 @@
 import { createRequire } from 'node:module';
-import { systemCodeOf } from '../../base/errors.js';
+import { describeError, systemCodeOf } from '../../base/errors.js';
 import type { PeerFacts } from '../ports.js';
 
 /** The part of uWebSockets.js that we use. */
@@ -69,17 +69,13 @@ export async function loadUws(): Promise<UwsFinding> {
     const module: unknown = createRequire(import.meta.url)(PACKAGE);
     return isUwsModule(module) ? { module } : { unusable: `${PACKAGE} lacks the expected exports` };
   } catch (error) {
-    const isMissing = systemCodeOf(error) === 'MODULE_NOT_FOUND';
-    return { unusable: isMissing ? `${PACKAGE} is not installed` : `${PACKAGE} failed to load: ${oneLine(error)}` };
+    if (systemCodeOf(error) === 'MODULE_NOT_FOUND') return { unusable: `${PACKAGE} is not installed` };
+    // The package puts the cause, such as a glibc that is too old, below a general first line.
+    return { unusable: `${PACKAGE} failed to load: ${describeError(error).replaceAll('\n\n', ' ')}` };
   }
 }
 
 function isUwsModule(value: unknown): value is UwsModule {
   if (typeof value !== 'object' || value === null) return false;
   return ['App', 'us_socket_local_port', 'us_listen_socket_close'].every((name) => typeof Reflect.get(value, name) === 'function');
-}
-
-/** The package puts the cause, such as a glibc that is too old, below a general first line. */
-function oneLine(error: unknown): string {
-  return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ');
 }
