@@ -156,6 +156,10 @@ const RULES = {
   'name-owners': { level: 13 },
   /** The catalogue has an encryption key for the brokers whose settings have none. */
   'generated-key': { level: 13 },
+  /** A sink may have the option `qos0`. */
+  'sink-qos0': { level: 13 },
+  /** Parcels and batches say that their records are still to reach the queues that are bound to `amq.topic`. */
+  'fed-queues': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

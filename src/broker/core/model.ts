@@ -39,7 +39,7 @@ export interface LogTarget {
   readonly partition: number;
   readonly group: GroupId;
   readonly settings: PartitionSettings;
-  /** Whether QoS 0 goes to the log too: it does where a stream was bound by name, not in the catch-all. */
+  /** Whether QoS 0 goes to the log too: it does if the stream takes it, or a sink reads the topic. */
   readonly takesQos0: boolean;
   /** UTF-8. It is empty in a target that many topics share: there the key follows from the topic of each message. */
   readonly key: Uint8Array;

@@ -2,8 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { EntryName, GateRefusal } from '../../base/entries.js';
 import type { OutgoingRecord, SaveOutcome } from '../../broker/queues/connectors/ports.js';
 import { CONNECTOR_HEADER } from '../../broker/queues/connectors/ports.js';
-import type { Header } from '../../broker/streams/records/ports.js';
+import type { Header, NewRecord } from '../../broker/streams/records/ports.js';
 import type { Caller } from '../../broker/topics/gate/ports.js';
+import { REPUBLISHERS_HEADER } from '../../broker/topics/messages/ports.js';
 import type { ConnectorName } from '../control/ports.js';
 import { type NewMessage, Unavailable } from '../ports.js';
 import { answersOfAll, cursorOf, placeOfCursor } from './log-reader.js';
@@ -11,8 +12,6 @@ import type { ConnectorSite } from './ports.js';
 
 /* The records that connectors store in this broker: republished rows, the messages of sources, and dead letters. */
 
-/** The names of the sinks that have republished a record, separated by spaces. */
-const REPUBLISHERS_HEADER = 'mq:republishers';
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 const NOBODY: readonly string[] = [];
 const RETRY_MS = 20;
@@ -33,9 +32,14 @@ export function headersOfConnector(connector: string, republishers: readonly str
   return headers;
 }
 
-export function republishersIn(ownHeaders: readonly Header[]): readonly string[] {
-  for (const [name, value] of ownHeaders) if (name === REPUBLISHERS_HEADER) return Buffer.from(value).toString().split(' ');
-  return NOBODY;
+/** A record that a binding of `amq.topic` has brought to its stream has the list among the headers of its sender. */
+export function republishersOf({ ownHeaders, userHeaders }: Pick<NewRecord, 'ownHeaders' | 'userHeaders'>): readonly string[] {
+  const header = ownHeaders.find(isRepublishersHeader) ?? userHeaders.find(isRepublishersHeader);
+  return header === undefined ? NOBODY : Buffer.from(header[1]).toString().split(' ');
+}
+
+export function isRepublishersHeader([name]: Header): boolean {
+  return name === REPUBLISHERS_HEADER;
 }
 
 export function faultOfMessage(site: ConnectorSite, { destination, value }: NewMessage): string | null {

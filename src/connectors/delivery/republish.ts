@@ -4,7 +4,7 @@ import type { OutgoingRecord } from '../../broker/queues/connectors/ports.js';
 import type { NewMessage, Row, SinkType, SinkWriter } from '../ports.js';
 import { bodyOfRow, convertRows } from '../rows/row.js';
 import { compileTemplate, pathReader } from '../rows/template.js';
-import { faultOfMessage, headersOfConnector, outgoingOf } from './outgoing.js';
+import { faultOfMessage, headersOfConnector, isRepublishersHeader, outgoingOf } from './outgoing.js';
 import type { ConnectorSite } from './ports.js';
 
 /** A record passes so many republishing sinks at most. */
@@ -52,7 +52,8 @@ export function republisherOf(
   const keyOf = options.key === undefined ? ({ record }: Row) => record.key : bytesTemplate(options.key);
   const payloadOf = options.payload === undefined ? bodyOfRow : bytesTemplate(options.payload);
   const convert = (row: Row): OutgoingRecord => {
-    const { republishers, userHeaders } = row.record;
+    const { republishers } = row.record;
+    const userHeaders = row.record.userHeaders.filter((header) => !isRepublishersHeader(header));
     if (republishers.includes(sink) || republishers.length >= HOPS_MAX)
       throw new BadValue(`the message is in a loop: it has passed the sinks ${republishers.join(', ')}`);
     const contentType = options.payload !== undefined ? null : row.isPlain ? row.record.contentType : JSON_TYPE;

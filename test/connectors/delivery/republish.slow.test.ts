@@ -46,3 +46,42 @@ test('republish: a visible loop is refused, and a hidden one ends in a dead lett
   await eventually('the subscriber has the message', () => received.length > 0);
   assert.deepEqual(received, ['{"n":5,"reply":"a/again"}']);
 });
+
+test('sinks: their topics are stored with QoS 0 by filter, rule and stream, and no other topics are', async (context) => {
+  const sinks = await SinkNode.start(context);
+  const { node } = sinks;
+  const client = await node.connect({ protocolVersion: 4 });
+  const topics = ['filter/1', 'rule/1', 'ruled-later/1', 'quiet/1', 'frugal/1', 'other/1'];
+  let round = 0;
+  /** Returns the topics that stored a QoS 0 message. The QoS 1 message after it is acknowledged when both are stored. */
+  const stored = async (): Promise<string[]> => {
+    round += 1;
+    for (const topic of topics) {
+      await client.publishAsync(topic, `zero-${round}`, { qos: 0 });
+      await client.publishAsync(topic, 'one', { qos: 1 });
+    }
+    const exported = await Promise.all(['mqtt', 'without'].map((stream) => node.ctl('stream', 'export', stream)));
+    const lines = exported.flatMap((text) => text.split('\n')).filter((line) => line.includes(`zero-${round}`));
+    return topics.filter((topic) => lines.some((line) => line.includes(`"${topic}"`)));
+  };
+  await node.ctl('stream', 'create', 'without', '--filters', 'quiet/#', '--qos0', 'false');
+  assert.deepEqual(await stored(), []);
+
+  await node.ctl('rule', 'create', 'some', '--sql', 'SELECT payload FROM "rule/#"');
+  await node.ctl('sink', 'create', 'by-filter', '--to', 'stream:out', '--filter', 'filter/+');
+  await node.ctl('sink', 'create', 'by-rule', '--to', 'stream:out', '--rule', 'some');
+  await node.ctl('sink', 'create', 'by-stream', '--to', 'stream:out', '--stream', 'without');
+  await node.ctl('sink', 'create', 'frugal', '--to', 'stream:out', '--filter', 'frugal/#', '--qos0', 'false');
+  assert.deepEqual(await stored(), ['filter/1', 'rule/1', 'quiet/1']);
+  for (const name of ['by-filter', 'by-rule', 'by-stream']) await sinks.until(name, ({ counts, lag }) => counts.rows === 2 && lag === 0);
+
+  await node.ctl('sink', 'delete', 'by-stream', '--yes');
+  await node.ctl('rule', 'update', 'some', '--sql', 'SELECT payload FROM "ruled-later/#"');
+  await node.ctl('sink', 'pause', 'by-filter');
+  assert.deepEqual(await stored(), ['filter/1', 'ruled-later/1']);
+
+  await sinks.crash();
+  await node.ctl('mqtt', 'publish', 'filter/1', 'after the start', '--qos', '0');
+  await node.ctl('sink', 'resume', 'by-filter');
+  await sinks.until('by-filter', ({ counts, lag }) => counts.rows === 5 && lag === 0);
+});

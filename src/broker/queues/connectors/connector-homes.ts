@@ -5,6 +5,7 @@ import { answerWhenCommitted } from '../../core/leadership/ports.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
 import type { ShardCore } from '../../core/shard-core.js';
 import type { RecordPlaces } from '../../streams/records/open-batches.js';
+import type { Records } from '../../streams/records/ports.js';
 import type { ShardRelays } from '../relays/shard-relays.js';
 import type { TopicsPort } from '../topics-port.js';
 import type { ConnectorOwner, ConnectorRequests, IsConnectorDeleted, Push, Save, SaveOutcome, StoredState } from './ports.js';
@@ -40,7 +41,7 @@ interface StateRow extends StoredState {
 export interface HomeParts {
   readonly context: ShardCore;
   readonly topics: TopicsPort;
-  readonly records: RecordPlaces;
+  readonly records: RecordPlaces & Pick<Records, 'withQueues'>;
   readonly relays: Pick<ShardRelays, 'forwarderIn' | 'hasRoomIn'>;
 }
 
@@ -96,11 +97,13 @@ function save(parts: HomeParts, request: Save, call: Call<SaveOutcome>): void {
 /** Puts the records into the outbox of the open entry. @returns false if it has refused the call instead. */
 function forward(parts: HomeParts, request: Push, call: Call<SaveOutcome>): boolean {
   const refusal = request.records.length === 0 ? null : refusalOf(parts, request, call.log);
-  if (refusal !== null) call.answer(refusal);
-  else
-    for (const [destination, record] of request.records)
-      parts.relays.forwarderIn(call.log).toRecords(request.owner.tenant, destination, record);
-  return refusal === null;
+  if (refusal !== null) {
+    call.answer(refusal);
+    return false;
+  }
+  for (const [destination, record] of request.records)
+    parts.relays.forwarderIn(call.log).toRecords(request.owner.tenant, parts.records.withQueues(destination), record);
+  return true;
 }
 
 function refusalOf({ context, topics, records, relays }: HomeParts, request: Push, log: GroupLog): SaveOutcome | null {

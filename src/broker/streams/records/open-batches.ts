@@ -15,7 +15,7 @@ const BYTES_MAX = 512 * 1024;
 const SPARE_BYTES_MAX = 4 * 2 ** 20;
 
 /** Where one record goes. */
-export interface Place {
+export interface Place extends Pick<Destination, 'feedsQueues'> {
   readonly tenant: string;
   readonly kind: Destination['kind'] | 'partition';
   readonly target: LogTarget;
@@ -71,7 +71,8 @@ export class OpenBatches<Receipt> {
   #batchFor(place: Place, valueLength: number, nowMs: number): OpenBatch<Receipt> {
     const key = partitionKeyOf(place.target.stream, place.target.partition);
     let batch = this.#open.get(key);
-    if (batch !== undefined && (batch.place.kind !== place.kind || batch.writer.length + valueLength > BYTES_MAX)) {
+    const isAlike = batch?.place.kind === place.kind && batch.place.feedsQueues === place.feedsQueues;
+    if (batch !== undefined && (!isAlike || batch.writer.length + valueLength > BYTES_MAX)) {
       this.#close(batch);
       batch = this.#open.get(key);
     }
@@ -86,15 +87,13 @@ export class OpenBatches<Receipt> {
     return batch;
   }
 
-  #close({ place: { tenant, target, topics, kind }, writer, receipts, nowMs }: OpenBatch<Receipt>): void {
+  #close({ place: { tenant, target, topics, kind, feedsQueues }, writer, receipts, nowMs }: OpenBatch<Receipt>): void {
     this.#open.delete(partitionKeyOf(target.stream, target.partition));
     writer.finish();
     const bytes = writer.bytes.subarray(0, writer.length);
     markAsTrusted(bytes);
-    this.#send(
-      { tenant, target, bytes, recordCount: receipts.length, maxTimestampMs: nowMs, topics, mayRetain: false, madeFor: kind },
-      receipts,
-    );
+    const request = { tenant, target, bytes, recordCount: receipts.length, maxTimestampMs: nowMs, topics, mayRetain: false, madeFor: kind };
+    this.#send(feedsQueues === undefined ? request : { ...request, feedsQueues }, receipts);
     if (writer.bytes.length > Math.min(2 * BYTES_MAX, SPARE_BYTES_MAX - this.#spareBytes)) return;
     this.#spare.push(writer);
     this.#spareBytes += writer.bytes.length;

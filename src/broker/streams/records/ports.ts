@@ -11,10 +11,12 @@ import type { Header, NewRecord, ReadRecord, SharedFields } from '../../topics/m
 
 export type { Header, NewRecord, ReadRecord, SharedFields };
 
-/** MQTT subscribers get the records of a `stream` as they get those of Kafka producers, and nothing of a `log`. None reaches a relay. */
+/** MQTT subscribers get the records of a `stream` as they get those of Kafka producers, and nothing of a `log`. Outboxes store it. */
 export interface Destination {
   readonly kind: 'stream' | 'log' | 'topic';
   readonly name: string;
+  /** The message has not passed `amq.topic`, so the queues that are bound to its topic are still to get it (format 22). */
+  readonly feedsQueues?: true | undefined;
 }
 
 /** `failed`: the record was not stored, or may not have been. `invalid`: the stream's schema refuses it. A diverted one is `stored`. */
@@ -72,6 +74,8 @@ export interface Records {
   findHeard(tenant: string, topic: string, done: (isHeard: boolean) => void): void;
   /** The name of the stream that stores the topic. */
   streamOfTopic(tenant: string, topic: string): string | null;
+  /** Marks the destination of a message that has not passed `amq.topic`. A `log` has no subscribers, and stays as it is. */
+  withQueues(destination: Destination): Destination;
   grantsOf(identity: Identity): Grants;
   /**
    * Copies the record. Those of one partition keep their order, and leave as one batch with `flush` or at the end of the turn. They wait

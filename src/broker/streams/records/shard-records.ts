@@ -96,6 +96,11 @@ export class ShardRecords implements Records, RecordPlaces {
     return this.#resolver.streamOf(tenant, topic)?.name ?? null;
   }
 
+  withQueues(destination: Destination): Destination {
+    const { kind, name } = destination;
+    return kind === 'log' || !this.#context.features.has('fed-queues') ? destination : { kind, name, feedsQueues: true };
+  }
+
   grantsOf(identity: Identity): Grants {
     const known = this.#grants.get(identity);
     if (known !== undefined) return known;
@@ -186,16 +191,16 @@ export class ShardRecords implements Records, RecordPlaces {
     this.#context.later(run);
   }
 
-  placeOf(tenant: string, { kind, name }: Destination, key: Uint8Array | null): Place | null {
+  placeOf(tenant: string, { kind, name, feedsQueues }: Destination, key: Uint8Array | null): Place | null {
     if (kind === 'topic') {
       const topic = Buffer.from(name);
       const target = this.#context.transport.internTopic(topic) < 0 ? null : this.#resolver.resolve(routingName(tenant, name));
-      return target === null ? null : { tenant, kind, target, topics: OF_TOPICS, topic };
+      return target === null ? null : { tenant, kind, target, topics: OF_TOPICS, topic, feedsQueues };
     }
     const stream = this.#streams.find(tenant, name);
     if (stream === null || stream.isInternal) return null;
     const target = this.#streams.logOf(tenant, stream, key === null ? 0 : partitionOfKey(key, stream.partitionCount));
-    return target === null ? null : { tenant, kind, target, topics: stream.records, topic: null };
+    return target === null ? null : { tenant, kind, target, topics: stream.records, topic: null, feedsQueues };
   }
 
   #routeOf(tenant: string, topicBytes: Uint8Array): Route<Session> | null {

@@ -66,3 +66,6 @@ export interface TopicMessage extends SharedFields {
   readonly topic: string;
   readonly payload: Uint8Array;
 }
+
+/** The names of the sinks that have republished a record, separated by spaces. */
+export const REPUBLISHERS_HEADER = 'mq:republishers';

@@ -12,6 +12,7 @@ import type { ShardContext } from '../context.js';
 import { openIndexes } from '../filters/filter-indexes.js';
 import { HEADER } from '../messages/header-names.js';
 import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messages/record.js';
+import { republishersProperty } from '../messages/republishers.js';
 import type { Route } from '../ports.js';
 import { retainedOf, retainFrom } from '../retained/retain.js';
 import { routeOf } from '../routes/route.js';
@@ -51,16 +52,16 @@ export function mayConcern(context: ShardContext, request: BatchRequest, batch: 
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).includes(RETAIN);
 }
 
-/** Records that come from AMQP have been routed to its queues already. */
-function feedsRelays(madeFor: RecordSource['madeFor']): boolean {
-  return madeFor === undefined || madeFor === 'partition';
+/** Only records that have passed `amq.topic` are left out, because they have been routed to its queues already. */
+function feedsRelays({ madeFor, feedsQueues }: RecordSource): boolean {
+  return madeFor === undefined || madeFor === 'partition' || feedsQueues === true;
 }
 
 /** Whether there may be subscribers to the records of a stream. */
 export function mayBeHeard(context: ShardContext, source: RecordSource): boolean {
   const { tenant, topics, madeFor } = source;
   if (madeFor === 'log') return false;
-  if (feedsRelays(madeFor) && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
+  if (feedsRelays(source) && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
   const knowsAll = knowsAllTopics(context, source);
   const isAnyHeard = !knowsAll || context.broker.hasSubscribers || context.live?.hasTaps === true;
   if (!isAnyHeard || topics.own === null || topics.hasOthers) return isAnyHeard;
@@ -170,9 +171,17 @@ export class HandOut {
     takeOwnFrame(context, this.#tenant, message.frame);
     const route = routeOf(context, this.#tenant, topicBytes);
     if (message.retain === 1) this.#retain(route.routing, retainedOf(route.routing, context.run, context.nowMs));
-    if (feedsRelays(madeFor)) context.feed?.takeLogged(this.#log, route, { bytes: message.frame, offset: 0, count: 1, version: 5 });
+    if (feedsRelays(this.#source)) this.#feed(view, route, topicBytes, message.frame);
     // Headers of No Local that a processor has passed on are not about its record: a copy is without them.
     return { route, frame: message.frame, isNamed: isNamed && message.notFor + message.own === 0 };
+  }
+
+  #feed(view: RecordBatch, route: Route<Session>, topicBytes: Uint8Array, frame: Uint8Array): void {
+    const { feed, nowMs } = this.#context;
+    if (feed === null) return;
+    const property = this.#source.feedsQueues === true && feed.wants(route.tenant, route.topic) ? republishersProperty(view) : null;
+    const bytes = property === null ? frame : (messageOf(view, nowMs, property, topicBytes)?.frame ?? frame);
+    feed.takeLogged(this.#log, route, { bytes, offset: 0, count: 1, version: 5 });
   }
 
   #retain(topic: string, message: StoredMessage | null): void {

@@ -38,6 +38,8 @@ export interface BatchRequest {
   readonly mayRetain?: boolean | undefined;
   /** The broker has made the batch of single messages for a destination of this kind (../records/ports.ts, ../partitions/ports.ts). */
   readonly madeFor?: 'stream' | 'log' | 'topic' | 'partition';
+  /** See `Destination.feedsQueues`. */
+  readonly feedsQueues?: true;
   readonly sifted?: Sifted;
 }
 
@@ -50,7 +52,7 @@ export interface StreamTopics {
 }
 
 /** The stream and partition that records lie in, and the topics that they may be of. */
-export interface RecordSource extends Pick<BatchRequest, 'madeFor'> {
+export interface RecordSource extends Pick<BatchRequest, 'madeFor' | 'feedsQueues'> {
   readonly tenant: string;
   readonly target: Pick<LogTarget, 'stream' | 'partition'>;
   readonly topics: StreamTopics;

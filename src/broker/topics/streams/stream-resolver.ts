@@ -3,10 +3,12 @@ import { partitionOfKey } from '../../../base/murmur2.js';
 import { byPriority } from '../../../base/stream-priority.js';
 import { DEFAULT_TENANT, plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
+import type { RuleInput } from '../../../rules/ports.js';
 import type { LogTarget } from '../../core/model.js';
 import { TopicTrie } from '../routes/topic-trie.js';
 import { CATCH_ALL, RETAINED, type StreamDefinition } from './definition.js';
 import { KeyBuilder, keyOf, WHOLE_TOPIC } from './key-template.js';
+import { SinkTopics } from './sink-topics.js';
 import { TopicLogs } from './topic-logs.js';
 import { dottedName } from './topic-name.js';
 
@@ -24,8 +26,9 @@ interface Binding {
 /*
   Which log a topic goes to. The first that applies, among the streams of the topic's tenant:
 
-    a filter of a stream | a stream of the topic's name | a stream of its dotted name | `mqtt`, for QoS 1 and 2
+    a filter of a stream | a stream of the topic's name | a stream of its dotted name | `mqtt`
 
+  QoS 0 is stored there if the stream takes it, or a sink reads the topic.
   Among several streams with a matching filter, the highest priority wins, and then the first name.
   Names are routing names (tenant-names.ts). Retained messages of all tenants are in one stream, whose keys are routing names.
 */
@@ -34,11 +37,21 @@ export class StreamResolver {
   #streams: readonly StreamDefinition[] = [];
   #tenants: ReadonlyMap<string, TenantStreams> = new Map();
   #hasMemoryStreams = false;
-  /** The tenant that `logOf` was last asked about, and its streams. */
+  readonly #sinkInputsOf: (tenant: string) => readonly RuleInput[];
+  /** By tenant, and filled on demand. Null for a tenant without sinks. */
+  readonly #sinks = new Map<string, SinkTopics | null>();
+  /** The tenant that `logOf` was last asked about, with its streams and sinks. */
   #lastTenant: string | null = null;
   #lastStreams: TenantStreams | undefined;
+  #lastSinks: SinkTopics | null = null;
 
-  constructor(placement: Placement, streams: readonly StreamDefinition[]) {
+  /** @param sinkInputsOf returns what the sinks of a tenant read. The result is kept until `onSinksChanged`. */
+  constructor(
+    placement: Placement,
+    streams: readonly StreamDefinition[],
+    sinkInputsOf: (tenant: string) => readonly RuleInput[] = () => [],
+  ) {
+    this.#sinkInputsOf = sinkInputsOf;
     this.#placement = placement;
     this.update(streams);
   }
@@ -55,9 +68,17 @@ export class StreamResolver {
     this.#lastTenant = null;
     this.#tenants = new Map([...byTenant].map(([tenant, its]) => [tenant, new TenantStreams(its.sort(byPriority))]));
     this.#hasMemoryStreams = streams.some(({ storage }) => storage === 'memory');
+    for (const tenant of this.#sinks.keys()) if (!byTenant.has(tenant)) this.#sinks.delete(tenant);
   }
 
-  /** As it is now: no update reaches it. */
+  /** @param tenant null for all tenants. */
+  onSinksChanged(tenant: string | null): void {
+    if (tenant === null) this.#sinks.clear();
+    else this.#sinks.delete(tenant);
+    this.#lastTenant = null;
+  }
+
+  /** The streams as they are now: no update reaches the copy. It only places topics, so it knows no sinks. */
   snapshot(): StreamResolver {
     const copy = new StreamResolver(this.#placement, []);
     copy.#streams = this.#streams;
@@ -100,11 +121,12 @@ export class StreamResolver {
     if (tenant !== this.#lastTenant) {
       this.#lastTenant = tenant;
       this.#lastStreams = this.#tenants.get(tenant);
+      this.#lastSinks = this.#sinksOf(tenant);
     }
     const streams = this.#lastStreams;
     if (streams === undefined) return null;
     streams.logs ??= this.#openLogs(streams);
-    return streams.logs.find(topic, from, to);
+    return streams.logs.find(topic, from, to, this.#lastSinks);
   }
 
   /** The log of a topic in a given partition, where earlier streams put it. Null if the stream no longer exists. */
@@ -113,7 +135,9 @@ export class StreamResolver {
     if (stream === undefined) return null;
     const topic = plainName(routing);
     const template = this.#tenants.get(stream.tenant)?.boundTo(topic) === stream ? stream.key : WHOLE_TOPIC;
-    return this.#targetAt(stream, partition, new TextEncoder().encode(keyOf(template, topic)), template === WHOLE_TOPIC, stream.takesQos0);
+    const bytes = Buffer.from(topic);
+    const takesQos0 = stream.takesQos0 || this.#sinksOf(stream.tenant)?.has(stream.name, bytes, 0, bytes.length) === true;
+    return this.#targetAt(stream, partition, new TextEncoder().encode(keyOf(template, topic)), template === WHOLE_TOPIC, takesQos0);
   }
 
   /** The stream of the log that `resolve` gives. @param topic as the tenant's clients name it. */
@@ -155,9 +179,18 @@ export class StreamResolver {
     return stream;
   }
 
+  #sinksOf(tenant: string): SinkTopics | null {
+    const known = this.#sinks.get(tenant);
+    if (known !== undefined) return known;
+    const inputs = this.#sinkInputsOf(tenant);
+    const sinks = inputs.length === 0 ? null : new SinkTopics(inputs);
+    this.#sinks.set(tenant, sinks);
+    return sinks;
+  }
+
   #openLogs({ byName }: TenantStreams): TopicLogs {
-    return new TopicLogs([...byName.values()], (stream, partition, keyTemplate) => {
-      const target = this.#targetAt(stream, partition, NO_KEY, keyTemplate === undefined, stream.takesQos0);
+    return new TopicLogs([...byName.values()], (stream, partition, keyTemplate, takesQos0) => {
+      const target = this.#targetAt(stream, partition, NO_KEY, keyTemplate === undefined, takesQos0);
       return keyTemplate === undefined ? target : { ...target, keyTemplate };
     });
   }

@@ -5,6 +5,7 @@ import type { StreamDefinition } from './definition.js';
 import { CATCH_ALL } from './definition.js';
 import { EDGE_NODE_KEY, isOfEdgeNode } from './edge-node.js';
 import { KeyBuilder, parseTemplate, WHOLE_TOPIC } from './key-template.js';
+import type { SinkTopics } from './sink-topics.js';
 import { topicOfDottedName } from './topic-name.js';
 
 /** A stream as one of its filters or names selects it. Among several that match a topic, the lowest `order` wins. */
@@ -12,15 +13,15 @@ interface Choice {
   readonly order: number;
   readonly stream: StreamDefinition;
   readonly template: KeyTemplate | undefined;
-  /** Indexed by partition, and filled on demand. */
+  /** Two for each partition, filled on demand. The second one takes QoS 0. */
   readonly targets: (LogTarget | undefined)[];
 }
 
-type MakeTarget = (stream: StreamDefinition, partition: number, template: KeyTemplate | undefined) => LogTarget;
+type MakeTarget = (stream: StreamDefinition, partition: number, template: KeyTemplate | undefined, takesQos0: boolean) => LogTarget;
 
 const key = new KeyBuilder();
 
-/** Finds the partition of a topic from its bytes, among the streams of one tenant. All topics of a partition share one target. */
+/** Finds the partition of a topic from its bytes, among the streams of one tenant. The topics of a partition share their targets. */
 export class TopicLogs {
   readonly #choices = new ByteTrie<Choice>(0);
   readonly #catchAll: Choice | null;
@@ -42,7 +43,7 @@ export class TopicLogs {
     }
   }
 
-  find(topic: Uint8Array, from: number, to: number): LogTarget | null {
+  find(topic: Uint8Array, from: number, to: number, sinks: SinkTopics | null = null): LogTarget | null {
     const choices = this.#choices;
     let choice = this.#catchAll;
     for (let at = this.#orderLast === 0 ? -1 : choices.match(topic, from, to) - 1; at >= 0; at -= 1)
@@ -50,8 +51,10 @@ export class TopicLogs {
     if (choice === null) return null;
     const { stream, template, targets } = choice;
     const partition = partitionOfTopic(stream, template, topic, from, to);
-    targets[partition] ??= this.#makeTarget(stream, partition, template);
-    return targets[partition];
+    const takesQos0 = stream.takesQos0 || sinks?.has(stream.name, topic, from, to) === true;
+    const slot = 2 * partition + (takesQos0 ? 1 : 0);
+    targets[slot] ??= this.#makeTarget(stream, partition, template, takesQos0);
+    return targets[slot];
   }
 
   #add(filter: string, stream: StreamDefinition, template: string): void {

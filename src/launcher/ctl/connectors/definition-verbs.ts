@@ -21,6 +21,7 @@ interface DefinitionFlags extends TenantFlag, SqlFlags {
   readonly stream?: readonly string[];
   readonly rule?: string;
   readonly table?: string;
+  readonly qos0?: string;
   readonly option?: readonly string[];
   readonly optionFile?: readonly string[];
   readonly secret?: readonly string[];
@@ -31,6 +32,8 @@ interface DefinitionFlags extends TenantFlag, SqlFlags {
   readonly test?: boolean;
 }
 
+/** The options that have a flag of their own. */
+const SHORTHANDS = ['table', 'qos0'] as const;
 /** How the four databases and their writers say that a table is missing. */
 const MISSING_TABLE = /\btable .* does(?: not|n't) exist|UNKNOWN_TABLE/i;
 
@@ -165,6 +168,10 @@ function sinkOptions(action: Action): Option[] {
     ...sqlOptions(),
     new Option('--rule <name>', 'name of a rule, instead of SQL'),
     new Option('--table <name>', 'same as --option table=NAME'),
+    new Option('--qos0 <boolean>', 'store the QoS 0 messages of its topics (default: true); same as --option qos0=BOOLEAN').choices([
+      'true',
+      'false',
+    ]),
     ...(action === 'update' ? [] : [from]),
     new Option('--until <time>', 'leave out records from this time on: now, an age, a time, or never'),
   ];
@@ -189,7 +196,7 @@ function faultOfFlags(kind: Kind, action: Action, flags: DefinitionFlags): strin
   const { option = [], optionFile = [], secret = [], unset = [] } = flags;
   const pairs = [...option, ...optionFile, ...secret];
   if (!pairs.every((pair) => /^[\w.-]+=/.test(pair))) return '--option, --option-file and --secret take the form name=value';
-  const shorthands = [...(flags.table === undefined ? [] : ['table']), ...(flags.passwordFile === undefined ? [] : ['password'])];
+  const shorthands = [...SHORTHANDS.filter((name) => flags[name] !== undefined), ...(flags.passwordFile === undefined ? [] : ['password'])];
   const names = [...pairs.map((pair) => split(pair)[0]), ...unset, ...shorthands];
   const twice = names.find((name, index) => names.indexOf(name) < index);
   if (twice !== undefined) return `${twice} is given twice`;
@@ -201,11 +208,11 @@ function faultOfFlags(kind: Kind, action: Action, flags: DefinitionFlags): strin
 }
 
 function askOf(kind: Kind, name: string, flags: DefinitionFlags): ConnectorAsk {
-  const { option = [], optionFile = [], secret = [], unset = [], table, passwordFile, from, until, rule } = flags;
+  const { option = [], optionFile = [], secret = [], unset = [], passwordFile, from, until, rule } = flags;
   const options = new Map<string, string | null>(option.map(split));
   for (const [key, path] of optionFile.map(split)) options.set(key, textIn(path));
   for (const key of unset) options.set(key, null);
-  if (table !== undefined) options.set('table', table);
+  for (const shorthand of SHORTHANDS) if (flags[shorthand] !== undefined) options.set(shorthand, flags[shorthand]);
   if (passwordFile !== undefined) options.set('password', newPasswordIn(passwordFile));
   return {
     ...{ tenant: flags.tenant, name, isConfined: false, isUrlSecret: flags.secretUrl },

@@ -16,8 +16,17 @@ export interface TopicPart {
   readonly grants: Pick<Grants, 'mayStore'> | null;
 }
 
-/** The streams and the topic that get a record of a message. No stream and no MQTT subscriber gets it twice. */
-export function recordDestinations({ records }: CrossingParts, { tenant }: Vhost, routing: Routing, part: TopicPart | null): Destination[] {
+/**
+ * The streams and the topic that get a record of a message. No stream and no MQTT subscriber gets it twice.
+ * @param hasPassedTopics `amq.topic` has routed the message before, so it could circle if the bindings of a stream's topic got it.
+ */
+export function recordDestinations(
+  { records }: CrossingParts,
+  { tenant }: Vhost,
+  routing: Routing,
+  part: TopicPart | null,
+  hasPassedTopics = false,
+): Destination[] {
   const destinations: Destination[] = [];
   const isHeard =
     part !== null &&
@@ -26,7 +35,9 @@ export function recordDestinations({ records }: CrossingParts, { tenant }: Vhost
   for (const queue of routing.queues) {
     if (queue.type !== 'stream') continue;
     const name = streamNameOf(records, queue.name);
-    if (!isHeard || records.streamOfTopic(tenant, part.topic) !== name) destinations.push({ kind: isHeard ? 'log' : 'stream', name });
+    if (!isHeard)
+      destinations.push(hasPassedTopics || routing.reachesTopics ? { kind: 'stream', name } : records.withQueues({ kind: 'stream', name }));
+    else if (records.streamOfTopic(tenant, part.topic) !== name) destinations.push({ kind: 'log', name });
   }
   return destinations;
 }

@@ -2,7 +2,7 @@ import type { Forwarder, RelayRouter } from '../../../broker/queues/relays/ports
 import type { TopicMessage } from '../../../broker/topics/messages/ports.js';
 import type { QueueSubscription } from '../../../broker/topics/publish/ports.js';
 import type { Vhost } from '../access/ports.js';
-import { openKeysOf } from '../message/dead-letter.js';
+import { openKeysOf, originsOf } from '../message/dead-letter.js';
 import type { Message } from '../message/ports.js';
 import { priorityIn, toQueueMessage } from '../message/record.js';
 import { countInAll } from '../topology/exchange-meter.js';
@@ -168,7 +168,10 @@ export class AmqpRelayRouter implements RelayRouter {
     const mayPublish = records.isPlainTopic(named) && isAllowed(grants?.mayPublish(named, converter.of(message).qos), named);
     const topic = known ?? (mayPublish ? named : null);
     const part = topic === null ? null : { topic, isPublished: known !== null, grants };
-    for (const destination of recordDestinations(this.#parts, vhost, { ...routing, queues }, part))
+    const hasPassedTopics =
+      message.isDeadLetter === true &&
+      originsOf(message, converter.of(message).properties.headers).some(({ exchange }) => exchange === TOPIC_EXCHANGE);
+    for (const destination of recordDestinations(this.#parts, vhost, { ...routing, queues }, part, hasPassedTopics))
       if (isDue === true || relays.passesQuota(vhost.tenant))
         to.toRecords(vhost.tenant, destination, converter.recordFor(destination, message, clock.nowMs()));
     for (const { name } of routing.delayedBy) {

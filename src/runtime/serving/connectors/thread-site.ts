@@ -10,7 +10,7 @@ import { heldTopics, ownTopicOf } from '../../../broker/topics/streams/held-topi
 import { clusterHashOf, topicIdOf } from '../../../broker/topics/streams/topic-id.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import { DEAD_LETTERS_PREFIX } from '../../../connectors/delivery/dead-letters.js';
-import { republishersIn } from '../../../connectors/delivery/outgoing.js';
+import { republishersOf } from '../../../connectors/delivery/outgoing.js';
 import type { AskBroker, ConnectorSite, InputStream, RecordDecoder } from '../../../connectors/delivery/ports.js';
 import type { NewMessage } from '../../../connectors/ports.js';
 import { storesOrigin } from '../../../metadata/catalogue/stream-intake.js';
@@ -91,7 +91,7 @@ export class ThreadSite implements ConnectorSite {
         ownHeaders: record.ownHeaders,
         origin: record.origin ?? (stream.storesOrigin ? UNKNOWN_ORIGIN : null),
         isEvent: record.isEvent,
-        republishers: republishersIn(record.ownHeaders),
+        republishers: republishersOf(record),
       };
     };
   }

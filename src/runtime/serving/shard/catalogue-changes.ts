@@ -30,6 +30,9 @@ export function followCatalogue(
   const stopPermissions = catalogue.follow('permission', (change) => {
     hasNewAnonymousPermission ||= change === 'reset' || change.key.user === ANONYMOUS;
   });
+  const stopSinks = (['connector', 'rule'] as const).map((kind) =>
+    catalogue.follow(kind, (change) => resolver.onSinksChanged(change === 'reset' ? null : change.key.tenant)),
+  );
   const takeAccess = (): void => {
     access.commit();
     if (auth.takeCatalogue() || hasNewAnonymousPermission) engine.onLoginRulesChanged();
@@ -70,6 +73,7 @@ export function followCatalogue(
   });
   return () => {
     stopPermissions();
+    for (const stop of stopSinks) stop();
     stopFollowing();
   };
 }

@@ -31,6 +31,7 @@ import { ListenerCells } from '../../core/threads/listener-cells.js';
 import { PortLogger } from '../../core/threads/port-logger.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import { ThreadCells } from '../../core/threads/thread-cells.js';
+import { sinkInputsOf } from '../connectors/sink-inputs.js';
 import { AccessBooks } from './access-books.js';
 import { AmqpParts } from './amqp-parts.js';
 import { AuthLink } from './auth-link.js';
@@ -128,7 +129,7 @@ export function buildShard(
   const log = new PortLogger(post, cells);
   const { clock } = platform;
   const transport = openTransport(handOver, platform, front === undefined);
-  const resolver = new StreamResolver(journal, catalogue.streams);
+  const resolver = new StreamResolver(journal, catalogue.streams, (tenant) => sinkInputsOf(catalogue.reader, tenant, clock.nowMs()));
   applySettings(journal, catalogue.streams);
   const rings = front === undefined ? openRings(handOver, platform, cells, transport, site === null) : null;
   const links = site?.links ?? (rings as Links);

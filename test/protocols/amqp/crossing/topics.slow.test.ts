@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { SINKS } from '../../../../src/admin/questions/connectors.js';
 import { STREAM_CREATE } from '../../../../src/admin/questions/streams.js';
 import { batchOfRecords } from '../../../../src/broker/topics/streams/record-batch.js';
 import { Operator } from '../../../auth/operator.js';
@@ -174,4 +175,51 @@ test('amq.topic: a full queue loses messages, which are counted, and holds no ot
   assert.deepEqual(await roomy.until(20), numbers(0, 20));
   await eventually('the drops are counted', async () => (await notRelayed(broker.node)) === before + 18);
   assert.equal((await channel.checkQueue('tiny')).messageCount, 2);
+});
+
+test('amq.topic: a message for a stream queue reaches the queues of its topic, and a dead letter does not circle', async (context) => {
+  const { channel } = await stage(context);
+  await channel.assertQueue('ledger', { arguments: STREAM });
+  const audit = await Received.from(channel, await boundQueue(channel, 'ledger-audit', 'ledger'));
+  const toLedger = { 'x-message-ttl': 0, 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'ledger' };
+  await boundQueue(channel, 'ledger-echo', 'ledger', toLedger);
+  await channel.assertQueue('ledger-late', { arguments: toLedger });
+  const records = await Received.from(channel, 'ledger', { 'x-stream-offset': 'first' });
+
+  await publishAll(channel, '', 'ledger', ['direct']);
+  await records.until(2);
+  await publishAll(channel, '', 'ledger-late', ['dead']);
+  await records.until(4);
+  await publishAll(channel, '', 'ledger', ['last']);
+  assert.deepEqual(await audit.upTo('last'), ['direct', 'dead', 'last']);
+  await records.until(6);
+  assert.deepEqual(
+    records.messages.map(({ content }) => String(content)),
+    ['direct', 'direct', 'dead', 'dead', 'last', 'last'],
+  );
+});
+
+test('amq.topic: sinks get its messages, queues get those of sinks, and a sink does not feed itself', async (context) => {
+  const { broker, channel, client } = await stage(context);
+  const operator = new Operator(broker.node);
+  const received = await Received.from(channel, await boundQueue(channel, 'hot-ovens', 'hot.#'));
+  await operator.ask(SINKS.create, { name: 'hot', url: 'topic:hot/oven', filters: ['ovens/#'] });
+  await operator.ask(SINKS.create, { name: 'warm', url: 'stream:hot.stove', filters: ['stoves/#'] });
+  await client.publishAsync('ovens/1', 'mqtt', { qos: 0 });
+  await received.until(1);
+  await publishAll(channel, 'amq.topic', 'ovens.2', ['amqp']);
+  await received.until(2);
+  await client.publishAsync('stoves/1', 'stream', { qos: 1 });
+  assert.deepEqual(await received.upTo('stream'), ['mqtt', 'amqp', 'stream']);
+  assert.deepEqual(
+    received.messages.map(({ fields }) => fields.routingKey),
+    ['hot.oven', 'hot.oven', 'hot.stove'],
+  );
+
+  await boundQueue(channel, 'echoes', 'echo.#', STREAM);
+  await operator.ask(SINKS.create, { name: 'echo', url: 'topic:echo/again', streams: ['echoes'] });
+  await client.publishAsync('echo/first', 'once', { qos: 1 });
+  const report = () => operator.ask(SINKS.show, { name: 'echo' });
+  await eventually('the loop ends in a dead letter', async () => (await report()).deadLettersWaiting === 1);
+  assert.equal((await report()).counts.rows, 1);
 });

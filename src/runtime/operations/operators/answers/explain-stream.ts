@@ -38,7 +38,7 @@ export async function explainStreamClient(
     const missing: Findings = { verdict: 'no', sentences: [connected, `The topic "${topic}" does not exist.`] };
     return { reading: missing, writing: { verdict: 'no', sentences: missing.sentences.slice(1) } };
   }
-  const qos = stream.takesQos0 ? '' : ' MQTT messages with QoS 0 are not stored there.';
+  const qos = stream.takesQos0 ? '' : ' MQTT messages with QoS 0 are stored there only if a sink reads their topic.';
   const storage =
     stream.name === (protocol === 'rocketmq' ? (findStreamName(topic) ?? topic) : topic)
       ? []

@@ -12,10 +12,10 @@ import type { CatalogueReader } from '../../../../metadata/ports.js';
 import { STREAM_SCHEMA } from '../../../../settings/journal-schema.js';
 import { type ConnectorGround, recordsOf } from './ground.js';
 
-/* A sink reads only what streams store. This finds what they leave out, and the commands that change that. */
+/* A sink reads only what streams store. This finds the origins and events that they leave out, and the commands that add them. */
 
 const EVENTS_STREAM = 'client-events';
-const ORIGIN_FLAG: readonly string[] = ['--store-origin'];
+const ORIGIN_FLAG = '--store-origin';
 const EVENTS_FILTER = '$events/#';
 
 /** @param name of the sink or rule, after which a suggested stream is named. It may be empty. */
@@ -25,26 +25,20 @@ export function adviceFor(reader: CatalogueReader, { tenant, name }: ConnectorNa
   const read = all.filter((stream) => findings.streams.includes(stream.name) && !holdsOnlyEvents(stream));
   const advice: Advice[] = [];
   const unbound = findings.filters.filter((filter) => !filter.startsWith('$') && !all.some((stream) => takesAllOf(stream, filter)));
+  // The default stream may be read only for its history.
+  const isHistory = (stream: StreamValue): boolean => stream.name === CATCH_ALL && findings.filters.length > 0 && unbound.length === 0;
+  const withoutOrigin = findings.usesOrigin ? read.filter((stream) => !storesOrigin(stream) && !isHistory(stream)) : [];
   // A new stream must take no topics from another one, and the command line separates its filters with commas.
   const canCreate =
     name !== '' &&
     unbound.length > 0 &&
-    read.every((stream) => stream.name === CATCH_ALL && !stream.takesQos0) &&
+    read.every((stream) => stream.name === CATCH_ALL) &&
     !all.some((stream) => stream.name === name) &&
     !unbound.join('').includes(',');
-  if (canCreate) {
-    const missing = findings.usesOrigin && !read.every(storesOrigin) ? ', and it cannot tell who published' : '';
-    advice.push({
-      text: `No stream stores QoS 0 messages of ${unbound.join(', ')}, so a sink misses them${missing}.`,
-      command: commandLine(tenant, ['stream', 'create', name, '--filters', unbound.join(','), ...(findings.usesOrigin ? ORIGIN_FLAG : [])]),
-    });
-  }
-  for (const stream of canCreate ? [] : read) {
-    // The default stream may be read only for its history.
-    if (stream.name === CATCH_ALL && findings.filters.length > 0 && unbound.length === 0) continue;
-    if (!stream.takesQos0) advice.push(streamAdvice(stream, 'QoS 0 messages', ['--qos0', 'true'], 'qos0'));
-    if (findings.usesOrigin && !storesOrigin(stream)) advice.push(streamAdvice(stream, 'who published', ORIGIN_FLAG, 'store_origin'));
-  }
+  if (canCreate && withoutOrigin.length > 0) {
+    const command = commandLine(tenant, ['stream', 'create', name, '--filters', unbound.join(','), ORIGIN_FLAG]);
+    advice.push({ text: `No stream stores who published to ${unbound.join(', ')}.`, command });
+  } else advice.push(...withoutOrigin.map(originAdvice));
   if (lacksEvents(all, findings)) {
     const command = commandLine(tenant, ['stream', 'create', EVENTS_STREAM, '--filters', EVENTS_FILTER]);
     advice.push({ text: 'No stream stores these client events yet.', command });
@@ -72,10 +66,10 @@ export function commandLine(tenant: string, words: readonly string[]): string {
   return all.map((word) => (/^[\w.:/=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)).join(' ');
 }
 
-function streamAdvice({ tenant, name, origin }: StreamValue, what: string, flags: readonly string[], setting: string): Advice {
-  const text = `The stream ${name} does not store ${what}.`;
-  if (origin === 'settings') return { text: `${text} Set ${setting} = true for it in the settings file.`, command: '' };
-  return { text, command: commandLine(tenant, ['stream', 'change', name, ...flags]) };
+function originAdvice({ tenant, name, origin }: StreamValue): Advice {
+  const text = `The stream ${name} does not store who published.`;
+  if (origin === 'settings') return { text: `${text} Set store_origin = true for it in the settings file.`, command: '' };
+  return { text, command: commandLine(tenant, ['stream', 'change', name, ORIGIN_FLAG]) };
 }
 
 function takesAllOf({ name, filters }: StreamValue, filter: string): boolean {

@@ -45,6 +45,8 @@ export async function defineConnector(ground: ConnectorGround, draft: Draft, wis
   };
   const levelFault = definition.options.compatibility === undefined ? null : faultOfFeature(ground.catalogue, 'compatibility');
   if (levelFault !== null) throw refused(levelFault, 'Set the option compatibility when all nodes run version 0.11 or later');
+  const qos0Fault = kind === 'sink' && definition.options.qos0 !== undefined ? faultOfFeature(ground.catalogue, 'sink-qos0') : null;
+  if (qos0Fault !== null) throw refused(qos0Fault, 'Set the option qos0 when all nodes run version 0.12 or later');
   const isEnabled = wish.isPaused === undefined ? (stored?.isEnabled ?? true) : !wish.isPaused;
   const record = { tenant, name, type: kind, settings: JSON.stringify(definition), isEnabled };
   if (record.settings.length > DEFINITION_LENGTH_MAX) throw invalid(`it has more than ${DEFINITION_LENGTH_MAX} characters`);

@@ -15,15 +15,14 @@ async function follow(text: string): Promise<void> {
   await broker.ctl(command[1].replaceAll("'", ''));
 }
 
-test('sink commands: one command gives rows on a fresh broker, and its advice adds QoS 0', async (context) => {
+test('sink commands: one command gives rows on a fresh broker, with any QoS', async (context) => {
   const receiver = await Receiver.start(context);
   const client = await connectClient(context, broker.process.url);
   await client.publishAsync('fleet/1', '{"n":0}', { qos: 1 });
   const created = await broker.ctl(`sink create fleet --to ${receiver.url} --filter fleet/# --option envelope=false`);
-  assert.match(created, /It reads the stream mqtt\..*QoS 0/s);
+  assert.match(created, /It reads the stream mqtt\./);
   await client.publishAsync('fleet/1', '{"n":1}', { qos: 1 });
   await receiver.until(1);
-  await follow(created);
   await client.publishAsync('fleet/1', '{"n":2}', { qos: 0 });
   assert.deepEqual(await receiver.until(2), [{ n: 1 }, { n: 2 }]);
   assert.deepEqual((await broker.read('sink test fleet')).advice, []);
