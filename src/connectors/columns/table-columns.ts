@@ -1,7 +1,7 @@
 import { BadValue, type Value } from '../../base/values.js';
 import type { Row } from '../ports.js';
 import { PLAIN_FIELD } from '../rows/plain-payload.js';
-import { isOriginName, type RecordField, recordFieldOf } from '../rows/row.js';
+import { isLogName, isOriginName, isVouched, type RecordField, recordFieldOf } from '../rows/row.js';
 import { FieldMatcher, selectsAll } from './field-matcher.js';
 import { inColumn } from './misfit.js';
 import { readingCheck } from './readings.js';
@@ -37,9 +37,6 @@ type ColumnShape = Omit<Column<unknown>, 'convert'>;
 
 const SHOWN_FIELDS_MAX = 8;
 
-/** These say where a record is stored, but they are also ordinary words in a table of devices. */
-const LOG_NAMES = new Set(['stream', 'partition', 'offset', 'key']);
-
 const UPDATE_WORDS = 'updated?|modified|changed|seen|received|recorded|measured|reported|observed|sampled|ingested|event|reading|message';
 /** Names of a column for the time of a row's latest message, unlike `installed` or `created_at`. */
 const UPDATE_TIME_NAME = new RegExp(`^(?:ts|at|date_?time|(?:last_?)?(?:${UPDATE_WORDS})(?:_?(?:at|on|ts|time|timestamp))?)$`, 'i');
@@ -50,7 +47,9 @@ class ColumnFiller {
   readonly #standIns: readonly (RecordField | undefined)[];
   /** The facts of the record that a column of their name does not mean. */
   readonly #unwanted: readonly (RecordField | undefined)[];
-  readonly #isOrigin: readonly boolean[];
+  /** The name of the record's fact that each column means, or the empty text. */
+  readonly #factNames: readonly string[];
+  readonly #meansLog: readonly boolean[];
   readonly #takesRecordTime: readonly boolean[];
 
   constructor(columns: readonly ColumnShape[], keyPlaces: readonly number[], isOf09: boolean) {
@@ -58,28 +57,26 @@ class ColumnFiller {
     const folded = names.map((name) => name.toLowerCase());
     const tracksLog = folded.includes('partition') && folded.includes('offset');
     this.matcher = new FieldMatcher(names, isOf09);
-    this.#isOrigin = folded.map(isOriginName);
     this.#unwanted = folded.map((name, place) =>
-      !isOf09 && LOG_NAMES.has(name) && !tracksLog && (isUpdated(place, keyPlaces) || columns[place].isFloat)
-        ? recordFieldOf(name)
-        : undefined,
+      isLogName(name) && !tracksLog && (isUpdated(place, keyPlaces) || columns[place].isFloat) ? recordFieldOf(name) : undefined,
     );
     this.#standIns = folded.map((name, place) => {
       if (this.#unwanted[place] !== undefined) return undefined;
       return recordFieldOf(names.includes(name) ? names[place] : name);
     });
+    this.#factNames = folded.map((name, place) => (this.#standIns[place] !== undefined || isOriginName(name) ? name : ''));
+    this.#meansLog = folded.map((_, place) => tracksLog || keyPlaces.includes(place));
     this.#takesRecordTime = columns.map(
       ({ name, isRequired, isTime }, place) =>
         isRequired && isTime && (isOf09 || !isUpdated(place, keyPlaces) || UPDATE_TIME_NAME.test(name)),
     );
   }
 
-  /** A payload must not fill the origin by any spelling, because the broker vouches for it. */
+  /** A payload must not fill a column by any spelling if the broker vouches for its value. */
   usesField(place: number, row: Row): boolean {
-    const { isPlain, record } = row;
     const unwanted = this.#unwanted[place];
-    if (unwanted !== undefined && selectsAll(row) && this.matcher.values[place] === unwanted(record)) return false;
-    return this.matcher.paths[place] !== null && !(this.#isOrigin[place] && isPlain && record.origin !== null && !record.isEvent);
+    if (unwanted !== undefined && selectsAll(row) && this.matcher.values[place] === unwanted(row.record)) return false;
+    return this.matcher.paths[place] !== null && !isVouched(this.#factNames[place], row, this.#meansLog[place]);
   }
 
   /** @param row the one that the matcher saw last. */
@@ -89,7 +86,7 @@ class ColumnFiller {
   }
 }
 
-/** With the compatibility 0.9, only top-level fields fill columns, and an upsert takes the record's time and facts as an insert does. */
+/** With the compatibility 0.9, only top-level fields fill columns, and an upsert takes the record's time as an insert does. */
 function fillerChooser(columns: readonly ColumnShape[], keyPlaces: readonly number[]): (row: Row) => ColumnFiller {
   const current = new ColumnFiller(columns, keyPlaces, false);
   let former: ColumnFiller | undefined;

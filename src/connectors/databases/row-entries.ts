@@ -1,10 +1,8 @@
 import type { Value } from '../../base/values.js';
 import type { Row } from '../ports.js';
-import { fieldReader } from '../rows/row.js';
+import { vouchedFields } from '../rows/row.js';
 
-/** The fields of a row for a target without columns. Missing ones are left out, and a payload never overrides a stored origin. */
+/** The fields of a row for a target without columns. Missing ones are left out. */
 export function entriesOfRow(row: Row): [name: string, value: Value][] {
-  const entries = Object.entries(row.fields);
-  if (row.isPlain && row.record.origin !== null) for (const entry of entries) entry[1] = fieldReader(entry[0])(row);
-  return entries.filter(([, value]) => value !== undefined);
+  return Object.entries(vouchedFields(row)).filter(([, value]) => value !== undefined);
 }

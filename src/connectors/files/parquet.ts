@@ -8,11 +8,11 @@ import { withRounding } from '../columns/rounding.js';
 import { toBoolean, toBytes, toJson, toText } from '../columns/scalars.js';
 import { type Column, cellsReader } from '../columns/table-columns.js';
 import { toInstantOfRow } from '../columns/times.js';
-import { encodePayload, factsOf, vouchedFields } from '../http/envelope.js';
+import { encodePayload, factsOf } from '../http/envelope.js';
 import { Refused, type Row, type RowMapping } from '../ports.js';
 import { shownTime, shownValue } from '../preview/shown-text.js';
 import { faultOf, tableMapping } from '../preview/table-mapping.js';
-import { convertRows } from '../rows/row.js';
+import { convertRows, vouchedFields } from '../rows/row.js';
 import type { FileOptions, ParquetType } from './file-types.js';
 
 /** `mixed` is only inferred. Unlike `json`, it keeps a text that looks like a document apart from that document. */

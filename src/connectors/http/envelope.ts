@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { checkJsonSyntax } from '../../base/bounded-json.js';
 import { jsonOf } from '../../base/exact-json.js';
-import { BadValue, type Fields } from '../../base/values.js';
+import { BadValue } from '../../base/values.js';
 import type { Row } from '../ports.js';
-import { fieldReader, keyOfRow } from '../rows/row.js';
+import { keyOfRow } from '../rows/row.js';
 
 /* Without a rule, webhooks and files get each message in an envelope that has its topic, time and place. */
 
@@ -11,8 +11,6 @@ export interface EncodedPayload {
   readonly encoding: 'json' | 'text' | 'base64' | 'none';
   readonly text: string | null;
 }
-
-const ORIGIN_READERS = ['clientid', 'username', 'peerhost'].map((name) => [name, fieldReader(name)] as const);
 
 /** The row as JSON without a line break. A payload is embedded as it was written, so its numbers keep every digit. @throws BadValue. */
 export function jsonLineOf(row: Row, hasEnvelope: boolean): string {
@@ -60,11 +58,4 @@ export function factsOf(row: Row): Record<string, string | number | null | undef
 function bytesField(name: string, bytes: Uint8Array | null): Record<string, string> {
   if (bytes === null) return {};
   return isUtf8(bytes) ? { [name]: Buffer.from(bytes).toString() } : { [`${name}_base64`]: Buffer.from(bytes).toString('base64') };
-}
-
-/** All fields of a row, for targets without fixed columns. The stored origin replaces what a payload claims about its publisher. */
-export function vouchedFields(row: Row): Fields {
-  let { fields } = row;
-  for (const [name, read] of ORIGIN_READERS) if (Object.hasOwn(fields, name)) fields = { ...fields, [name]: read(row) };
-  return fields;
 }

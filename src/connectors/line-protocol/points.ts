@@ -5,10 +5,9 @@ import { isReadingName } from '../columns/readings.js';
 import { toText } from '../columns/scalars.js';
 import { isLocalTime } from '../columns/time-texts.js';
 import { type Instant, TIME_FORMS, type TimeOptions, toInstantOfRow } from '../columns/times.js';
-import { vouchedFields } from '../http/envelope.js';
 import { listOption, type OptionForms, textOption } from '../options/forms.js';
 import type { Row } from '../ports.js';
-import { fieldReader } from '../rows/row.js';
+import { fieldReader, isVouched, vouchedFields } from '../rows/row.js';
 
 /* How a row becomes a point of a time series, for the line protocol and for OpenTSDB. */
 
@@ -62,8 +61,9 @@ const GUESSED_SECONDS_AHEAD_MAX = 366 * 86_400;
 
 /** The result throws BadValue. */
 export function pointReader(options: PointOptions, { places, holdsTexts, takesEmptyPoints }: PointTarget): (row: Row) => Point {
-  const readersOf = (names: readonly string[]) => [...new Set(names)].map((name) => ({ name, standIn: fieldReader(name) }));
-  const tagReaders = readersOf(options.tags.toSorted());
+  const readersOf = (names: readonly string[], meansLog = false) =>
+    [...new Set(names)].map((name) => ({ name, standIn: fieldReader(name, meansLog) }));
+  const tagReaders = readersOf(options.tags.toSorted(), true);
   const fieldReaders = readersOf(options.fields);
   const timeOf = timeReader(options, places);
   const taken = new Set([...options.tags, options.time_field]);
@@ -71,7 +71,10 @@ export function pointReader(options: PointOptions, { places, holdsTexts, takesEm
   return (row) => {
     const leaves = new Map<string, Value>();
     flatten(vouchedFields(row), '', leaves);
-    const tags = tagReaders.map(({ name, standIn }) => [name, toText(leaves.get(name) ?? standIn(row) ?? '')] as const);
+    const tags = tagReaders.map(({ name, standIn }) => {
+      const leaf = isVouched(name, row, true) ? undefined : leaves.get(name);
+      return [name, toText(leaf ?? standIn(row) ?? '')] as const;
+    });
     const { name: timeName, time, ownTime } = timeOf(row, leaves);
     if (!holdsTexts && typeof ownTime === 'string' && !isNumeral(ownTime)) leaves.delete(timeName);
     const chosen =

@@ -33,6 +33,14 @@ const RECORD_FIELDS = new Map<string, RecordField>([
   ['offset', ({ offset }) => offset],
 ]);
 
+/** These say where a record is stored, but they are also ordinary words in the payloads of devices. */
+const LOG_NAMES: ReadonlySet<string> = new Set(['stream', 'partition', 'offset', 'key']);
+const VOUCHED_NAMES: readonly string[] = ['topic', 'qos', ...ORIGIN_FIELDS.keys()];
+
+export function isLogName(name: string): boolean {
+  return LOG_NAMES.has(name);
+}
+
 export function isOriginName(name: string): boolean {
   return ORIGIN_FIELDS.has(name);
 }
@@ -45,15 +53,30 @@ export function recordFieldOf(name: string): RecordField | undefined {
   return RECORD_FIELDS.get(name);
 }
 
-/** Reads a field. If the row lacks it, the record's own fact of that name stands in. A payload never overrides a stored origin. */
-export function fieldReader(name: string): (row: Row) => Value {
+/**
+ * Whether the field with this name is the record's fact, whatever the payload says. Otherwise a device could pose as another one, and
+ * overwrite its row. A rule chooses its fields itself, and the broker has written the fields of an event. A time is left to the payload,
+ * because the broker knows only when a message arrived.
+ * @param meansLog the names of `isLogName` mean the record's place here, as they do where they identify a row.
+ */
+export function isVouched(name: string, { isPlain, record }: Row, meansLog = false): boolean {
+  if (!isPlain || record.isEvent) return false;
+  return name === 'topic' || name === 'qos' || (meansLog && LOG_NAMES.has(name)) || (record.origin !== null && ORIGIN_FIELDS.has(name));
+}
+
+/** Reads a field. If the row lacks it, the record's own fact of that name stands in. @param meansLog see `isVouched`. */
+export function fieldReader(name: string, meansLog = false): (row: Row) => Value {
   const ofRecord = RECORD_FIELDS.get(name);
   if (ofRecord === undefined) return (row) => ownField(row.fields, name);
-  const isOrigin = ORIGIN_FIELDS.has(name);
-  return ({ fields, record, isPlain }) => {
-    if (isOrigin && isPlain && record.origin !== null && !record.isEvent) return ofRecord(record);
-    return Object.hasOwn(fields, name) ? fields[name] : ofRecord(record);
-  };
+  return (row) => (Object.hasOwn(row.fields, name) && !isVouched(name, row, meansLog) ? row.fields[name] : ofRecord(row.record));
+}
+
+/** All fields of a row, for targets without fixed columns. The record's facts replace what a payload claims about them. */
+export function vouchedFields(row: Row): Fields {
+  let { fields } = row;
+  for (const name of VOUCHED_NAMES)
+    if (Object.hasOwn(fields, name) && isVouched(name, row)) fields = { ...fields, [name]: RECORD_FIELDS.get(name)?.(row.record) };
+  return fields;
 }
 
 /** Names a row for good. The timestamp tells it from a later record that gets the same offset after a restore. */

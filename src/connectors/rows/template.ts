@@ -1,7 +1,7 @@
 import { jsonOf, parseJson } from '../../base/exact-json.js';
 import { BadValue, isFields, ownField, type Value } from '../../base/values.js';
 import type { Row } from '../ports.js';
-import { fieldReader, UNPARSED } from './row.js';
+import { fieldReader, isVouched, UNPARSED } from './row.js';
 
 const PLACEHOLDER = /\$\{([^{}]*)\}/;
 const JSON_OBJECT = /^\s*\{/;
@@ -27,10 +27,10 @@ export function pathReader(path: string): (row: Row) => Value {
 
 /** A raw payload is parsed only if the record itself has no such field. */
 function firstStepReader(name: string): (row: Row) => Value {
-  const readField = fieldReader(name);
+  const readField = fieldReader(name, true);
   return (row) => {
     const value = readField(row);
-    if (value !== undefined || row.fields !== UNPARSED || row.record.value === null) return value;
+    if (value !== undefined || row.fields !== UNPARSED || row.record.value === null || isVouched(name, row, true)) return value;
     const fields = parseJson(row.record.value);
     return isFields(fields) ? readField({ ...row, fields }) : undefined;
   };

@@ -27,9 +27,10 @@ function cellsOf(names: readonly string[], row: Row): unknown[] {
   return cellsReader(columns, [0])(row);
 }
 
-test("compatibility: an upsert of 0.9 goes on writing the record's time and key", () => {
+test("compatibility: an upsert of 0.9 goes on writing the record's time, but leaves its key and a calibration offset alone", () => {
   const names = ['device', 'last_heartbeat', 'key'];
-  assert.deepEqual(cellsOf(names, rowOf('0.9', '{"device":"a"}')), ['a', 1234, 'shop-7']);
+  assert.deepEqual(cellsOf(names, rowOf('0.9', '{"device":"a"}')), ['a', 1234, undefined]);
+  assert.deepEqual(cellsOf(['device', 'offset'], rowOf('0.9', '{"device":"a"}')), ['a', undefined]);
   assert.deepEqual(cellsOf(names, rowOf('0.10', '{"device":"a"}')), ['a', undefined, undefined]);
 });
 

@@ -68,3 +68,14 @@ test("fields: MongoDB's time_fields reach into objects", () => {
   const noon = new Date('2026-03-01T12:00Z');
   assert.deepEqual([Time, { ...(params as object) }, no], [noon, { ts: noon }, undefined]);
 });
+
+test('fields: a payload replaces no fact of the record by any spelling, unless a rule selects its field', () => {
+  const payload = '{"Topic":"freezer","qos":0,"stream":"s","partition":9,"offset":9,"temp":220}';
+  const read = cellsReader(columnsOf('topic qos stream partition offset temp'));
+  for (const fields of ['', '*', 'payload']) assert.deepEqual(read(select(payload, fields)), ['plant/1', '1', 'plant', '0', '7', '220']);
+  assert.equal(read(select(payload, 'payload.Topic AS topic'))[0], 'freezer');
+  assert.equal(sourcesReader(columnsOf('topic'))(select(payload))[0].kind, 'record');
+  assert.deepEqual(cellsReader(columnsOf('stream offset'), [0])(select(payload)), ['plant', '9'], 'a lone offset is a reading');
+  const document = documentConversion('sink', MONGODB_SINK.options.parse({ table: 't' }), null)(select('{"topic":"freezer","offset":9}'));
+  assert.deepEqual([document.topic, document.offset], ['plant/1', 9]);
+});

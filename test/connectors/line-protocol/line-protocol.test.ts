@@ -11,7 +11,8 @@ test('line protocol: values are typed and escaped, and what would be lost is ref
   const receiver = await receiverFor(context);
   const options = { table: 'a b', tags: 'topic,at.site', integers: 'n', same_time: 'refuse', time_unit: 's' };
   const writer = await openWriter(context, LINE_PROTOCOL_SINK, `influxdb://db.test:${receiver.port}/fleet`, options);
-  const payload = '{"time":1.5,"t":1,"n":9007199254740993,"at":{"site":"x=1, y","up":true},"s":"\\"\\\\","clientid":"forged","z":null}';
+  const payload =
+    '{"time":1.5,"t":1,"n":9007199254740993,"at":{"site":"x=1, y","up":true},"s":"\\"\\\\","clientid":"forged","topic":"forged","z":null}';
   await writer.write(batchOf([rowOf(payload, { origin: { clientId: 'real', userName: '', address: '' } })]));
   const line = String.raw`a\ b,at.site=x\=1\,\ y,topic=plant/1 t=1,n=9007199254740993i,at.up=true,s="\"\\",clientid="real" 1500000000`;
   assert.equal(receiver.last.body.toString(), `${line}\n`);
@@ -23,7 +24,7 @@ test('line protocol: values are typed and escaped, and what would be lost is ref
     [{ t: 2 }, /would overwrite/],
     [{ n: 21.5 }, /not an integer/],
     ['{"t":9007199254740993}', /option integers/],
-    [{ t: 1, topic: 'a\nb' }, /control character/],
+    [{ t: 1, at: { site: 'a\nb' } }, /control character/],
     [{ t: 1, time: 1e10 }, /outside the years/],
     [{ 'a.b': 1, a: { b: 2 } }, /two fields/],
     [{ t: null }, /needs a value/],
@@ -175,7 +176,10 @@ test('line protocol, on a real InfluxDB', { skip: LINE_PROTOCOL_RIG.missing() ??
     const shapes = { text: (s: string) => ({ s }), tags: (topic: string) => ({ topic }), names: (name: string) => ({ [name]: '\n' }) };
     for (const [table, shape] of Object.entries(shapes)) {
       const payloads = texts.map((text, at) => ({ topic: 't', ...shape(text), tail: '\nx y=1', at }));
-      const letters = await deliver(await open(table), rowsOf(payloads));
+      const letters = await deliver(
+        await open(table),
+        rowsOf(payloads).map((row) => ({ ...row, isPlain: false })),
+      );
       assert.deepEqual(
         Object.entries(letters)
           .filter(([, reason]) => table === 'text' || !/cannot hold/.test(reason))

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPENSEARCH_SINK } from '../../../src/connectors/opensearch/opensearch-type.js';
+import { rowOf } from '../databases/driven-writer.js';
 import { askServer } from '../http/receiver.js';
 import { batchOf, deliver, openWriter, outcomeOf, receiverFor, rowsOf } from '../http/web-writer.js';
 import { IS_ELASTICSEARCH, OPENSEARCH_RIG, startOpenSearch } from '../suite/rigs/opensearch.js';
@@ -50,7 +51,7 @@ test('OpenSearch: only dates that the server would misread are rewritten', async
   const others = { own: 1_600_000_000, text: local, topic: 't' };
   await writer.write(batchOf(rowsOf([{ '@timestamp': 1_600_000_000, at: [1.6e15, local, ...right], fresh: { Time: local }, ...others }])));
   const sent = JSON.parse(String(receiver.last.body).split('\n')[1]);
-  assert.deepEqual(sent, { '@timestamp': utc, at: [utc, utc, ...right], fresh: { Time: utc }, ...others });
+  assert.deepEqual(sent, { '@timestamp': utc, at: [utc, utc, ...right], fresh: { Time: utc }, ...others, topic: 'plant/1' });
   assert.match((await deliver(writer, rowsOf([{ at: 12_345 }])))[0], /not a plausible time/);
 });
 
@@ -81,7 +82,7 @@ test('OpenSearch, on a real server', { skip: OPENSEARCH_RIG.missing() ?? false, 
       const settings = { mode: 'time_series', routing_path: ['topic'], time_series: { start_time: '2023-01-01T00:00:00Z' } };
       const properties = { '@timestamp': { type: 'date' }, topic: { type: 'keyword', time_series_dimension: true } };
       await askServer(port, 'PUT', '/series', { settings, mappings: { properties } });
-      const batch = batchOf(rowsOf([{ t: 1 }, { t: 2, topic: 'other' }]));
+      const batch = batchOf([rowOf({ t: 1 }), rowOf({ t: 2 }, { topic: 'other', offset: 1 })]);
       for (const isRepeat of [false, true]) assert.deepEqual(await (await open('series')).write({ ...batch, isRepeat }), []);
       assert.match((await deliver(await open('series'), rowsOf([{ t: 4 }], 2)))[2], /same dimensions/);
       assert.equal(await sum('series', 't'), 3);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OPENTSDB_SINK } from '../../../src/connectors/opentsdb/opentsdb-type.js';
+import { rowOf } from '../databases/driven-writer.js';
 import { batchOf, deliver, openWriter, outcomeOf, receiverFor, rowsOf } from '../http/web-writer.js';
 
 test('OpenTSDB: each field is a metric, and what the server would change or overwrite is refused', async (context) => {
@@ -18,11 +19,11 @@ test('OpenTSDB: each field is a metric, and what the server would change or over
     [{ t: 2 }, /would overwrite/],
     [{ s: 'warm' }, /not a number/],
     [{ 'a"': 1 }, /does not allow/],
-    [{ t: 1, topic: 'a b' }, /does not allow/],
-    [{ t: 1, topic: 'a'.repeat(40_000) }, /longer than/],
     [{ t: 1, time: 12_345 }, /not a plausible time/],
   ] as const;
   for (const [bad, reason] of cases) assert.match((await deliver(writer, rowsOf([bad])))[0], reason);
+  assert.match((await deliver(writer, [rowOf({ t: 1 }, { topic: 'a b' })]))[0], /does not allow/);
+  assert.match((await deliver(writer, [rowOf({ t: 1 }, { topic: 'a'.repeat(40_000) })]))[0], /longer than/);
   const twice = rowsOf([{ t: 1 }, { t: 1 }]);
   assert.deepEqual(Object.keys(await deliver(await open(), twice)), ['1']);
   assert.deepEqual(await deliver(await open({ same_time: 'merge-equal' }), twice), {});
@@ -35,7 +36,7 @@ test('OpenTSDB: each field is a metric, and what the server would change or over
     { metric: 'm.value', timestamp: 1_600_000_000_000, tags: { topic: 'plant/1' }, value: 1 },
     { metric: 'm.value', timestamp: 1_600_000_001_001, tags: { topic: 'plant/1' }, value: 2 },
   ]);
-  await (await open({ tag_characters: 'escape' })).write(batchOf(rowsOf([{ t: 1, topic: 'a_"é' }])));
+  await (await open({ tag_characters: 'escape' })).write(batchOf([rowOf({ t: 1 }, { topic: 'a_"é' })]));
   assert.equal(JSON.parse(String(receiver.last.body))[0].tags.topic, 'a_5f_22_c3_a9');
 });
 

@@ -28,3 +28,12 @@ test('templates: a path leads into the payload, with or without a rule and a lea
 test('templates: a single dot is the whole row', () => {
   assert.deepEqual([fill('.', PARSED), fill('.', RAW), fill('.', SELECTED)], [PAYLOAD, PAYLOAD, '{"qos":1}']);
 });
+
+test("templates: a payload does not replace the record's facts, even those that the record lacks", () => {
+  const parsed = rowOf({ topic: 'freezer', offset: 9, key: 'k' });
+  for (const row of [parsed, { ...parsed, fields: UNPARSED }]) {
+    assert.deepEqual([fill('topic', row), fill('offset', row), fill('payload.topic', row)], ['plant/1', '0', 'freezer']);
+    assert.throws(() => fill('key', row), /"key" is missing/);
+  }
+  assert.equal(fill('topic', { ...parsed, isPlain: false }), 'freezer');
+});

@@ -6,7 +6,7 @@ import { schemeOf } from './given-url.js';
 /* Version 0.10 changed the rows of sinks that 0.9 had made, and left no trace of which those were. So every sink that may be one says so. */
 
 const COLUMNS = 'it fills columns from nested and unselected fields, and reads times differently';
-const UPSERT = `${COLUMNS}; an upsert no longer sets the key, stream, partition, offset and most times of the record`;
+const UPSERT = `${COLUMNS}; an upsert no longer sets most columns of time to the record's time`;
 const POINTS = "a payload's timestamp is the time of its point, and equal messages with the same time become one point";
 const TIMES = 'it reads times differently, and refuses numbers near 1970';
 const DOTTED_KEYS = 'map_get and map_put read a key with dots as a path';
