@@ -11,6 +11,7 @@ export const ERROR = {
   offsetMetadataTooLarge: 12,
   coordinatorNotAvailable: 15,
   invalidTopic: 17,
+  notEnoughReplicas: 19,
   invalidRequiredAcks: 21,
   illegalGeneration: 22,
   inconsistentGroupProtocol: 23,

@@ -45,7 +45,7 @@ export interface KafkaCluster {
   readonly nodes: readonly number[];
   /** The number of copies of every partition. */
   readonly replicationFactor: number;
-  /** So many copies have a record before it is acknowledged, whatever a topic's `min.insync.replicas` says. Null outside a cluster. */
+  /** So many copies have a record before it is acknowledged. No topic may ask for more. Null outside a cluster. */
   readonly inSyncMin: number | null;
   /** Outside a cluster all groups have this placement, which saves finding the group. */
   readonly placementOfAll: Placement | null;
@@ -89,6 +89,8 @@ export interface KafkaNode {
   readonly isLeaving: boolean;
   /** The cluster as it is now. @param listener the tag of the one by which the client came: it can reach those of that name. */
   clusterFor(listener: number): KafkaCluster;
+  /** Whether the log group now waits for this many copies, or for all if the cluster keeps fewer. Always true outside a cluster. */
+  waitsForCopies(group: GroupId, count: number): boolean;
   /** The security protocol of a listener, as Kafka's `advertised.listeners` has it. */
   protocolOf(listener: number): 'PLAINTEXT' | 'SSL';
 }

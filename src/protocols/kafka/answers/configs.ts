@@ -23,7 +23,7 @@ import {
 } from './topic-changes.js';
 import { MESSAGE_BYTES_MAX } from './topic-rules.js';
 import { CONFIG_TYPE, defaultOf, TOPIC_SETTINGS } from './topic-setting-table.js';
-import { applyConfigChanges, type ShownSetting, showSettings, withInSyncMin } from './topic-settings.js';
+import { applyConfigChanges, faultOfInSyncMin, type ShownSetting, showSettings, withInSyncMin } from './topic-settings.js';
 
 /*
   DescribeConfigs shows the settings of topics and share groups, and the few of the broker that tools ask for. AlterConfigs replaces all
@@ -175,6 +175,7 @@ function* alterConfigs(
   { kafka, client, version }: Exchange<AlterResponse>,
 ): Sliced<AlterResponse> {
   const replacesAll = api === ALTER_CONFIGS;
+  const cluster = kafka.node.clusterFor(client.listener);
   const entries = yield* distinct(resources, resourceKeyOf);
   const planOf = ({ entry, isRepeated }: (typeof entries)[number]): Plan => {
     const { resourceType, resourceName: name } = entry;
@@ -190,6 +191,8 @@ function* alterConfigs(
     const configuration = applyConfigChanges(replacesAll || isMissing ? null : topic, configs);
     if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
     if (isMissing) return topic;
+    const copiesFault = faultOfInSyncMin(configs, cluster);
+    if (copiesFault !== null) return refusal(ERROR.invalidConfig, copiesFault);
     return { kind: 'configure', name, topicId: topic.topicId, configs, replacesAll, isDryRun: validateOnly };
   };
   const outcomes = yield* changeTopics(kafka, client, entries, planOf, ERROR.invalidConfig);

@@ -28,6 +28,7 @@ const KNOWS_ABORTABLE = 11;
 const NONE = -1;
 const NO_BYTES = new Uint8Array(0);
 const ACKS = [-1, 0, 1];
+const ACKS_ALL = -1;
 /** Refused records that get a reason, in each batch, and that are listed at all, in each request. */
 const REASONS_MAX = 100;
 const RECORD_ERRORS_MAX = 2 ** 16;
@@ -234,9 +235,15 @@ class Produce {
     if (this.#connection.refusedSequences?.overtakes(name, answer.index, bytes, broker.nowMs)) return ERROR.unknownTopicOrPartition;
     if (!ACKS.includes(this.#acks)) return ERROR.invalidRequiredAcks;
     if (producerFault !== ERROR.none) return producerFault;
+    const rules = rulesOf(topic);
+    if (this.#acks === ACKS_ALL && rules.copiesMin > 1 && !kafka.node.waitsForCopies(target.group, rules.copiesMin)) {
+      this.#connection.refusedSequences ??= new RefusedSequences();
+      this.#connection.refusedSequences.note(name, answer.index, bytes, broker.nowMs);
+      answer.errorMessage = `the partition waits for fewer copies than min.insync.replicas=${rules.copiesMin}`;
+      return ERROR.notEnoughReplicas;
+    }
     this.#inflatedBytesLeft += INFLATION_MAX * bytes.length;
     if (this.#inflatedBytesLeft <= 0) return ERROR.requestTimedOut;
-    const rules = rulesOf(topic);
     const checked = checkBatch(bytes, version < ZSTD_SINCE ? { ...rules, allowsZstd: false } : rules, broker.nowMs);
     if (checked instanceof Promise || target.intake !== undefined)
       return this.#storeWhenReady(checked, target, topic, rules.hasAppendTime, answer);

@@ -5,11 +5,16 @@ import { defaultOf } from './topic-setting-table.js';
 /** The longest batch that is stored, even if `max.message.bytes` allows more. */
 export const MESSAGE_BYTES_MAX: number = 15 * 2 ** 20;
 
+export interface TopicRules extends BatchRules {
+  /** `min.insync.replicas`. */
+  readonly copiesMin: number;
+}
+
 /** Read once for each definition of a topic. */
-const known = new WeakMap<StreamTopic, BatchRules>();
+const known = new WeakMap<StreamTopic, TopicRules>();
 
 /** What a topic's settings say of batches that come. */
-export function rulesOf(topic: StreamTopic): BatchRules {
+export function rulesOf(topic: StreamTopic): TopicRules {
   let rules = known.get(topic);
   if (rules === undefined) {
     const setOf = (name: string): string | undefined => topic.topicConfigs.find((config) => config.name === name)?.value;
@@ -26,6 +31,7 @@ export function rulesOf(topic: StreamTopic): BatchRules {
       compression: codec === undefined ? null : { codec, level: defaultOf(level) === configOf(level) ? null : Number(configOf(level)) },
       needsKeys: topic.settings.isCompacted,
       allowsZstd: true,
+      copiesMin: Number(configOf('min.insync.replicas')),
     };
     known.set(topic, rules);
   }

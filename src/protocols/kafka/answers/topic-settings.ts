@@ -14,6 +14,7 @@ const RETENTION_BYTES_MAX = 2 ** 50;
 const VALUE_LENGTH_MAX = 4096;
 /** Characters of a client's text that an error message repeats. */
 const QUOTED_LENGTH_MAX = 100;
+const IN_SYNC_MIN = 'min.insync.replicas';
 
 type ConfiguredTopic = Pick<StreamTopic, 'settings' | 'topicConfigs'>;
 type Values = ReadonlyMap<string, string>;
@@ -88,10 +89,23 @@ export function showConfiguration({ topicConfigs }: TopicConfiguration): readonl
   return show(new Map(topicConfigs.map(({ name, value }) => [name, value])));
 }
 
-/** A cluster accepts any `min.insync.replicas`, and reports the number that it waits for. */
+/**
+ * Refuses a `min.insync.replicas` that the cluster would not wait for. As in Kafka, a value above the number of copies means all of them.
+ * @param changes valid ones.
+ */
+export function faultOfInSyncMin(changes: readonly ConfigChange[], { inSyncMin, replicationFactor }: KafkaCluster): string | null {
+  const asked = Number(changes.find(({ name, operation }) => name === IN_SYNC_MIN && operation === 'set')?.value ?? 1);
+  if (inSyncMin === null || Math.min(asked, replicationFactor) <= inSyncMin) return null;
+  const cure = replicationFactor === 2 ? 'add a third journal node, or lower it' : 'lower it';
+  return `${IN_SYNC_MIN} is ${asked}, but the cluster waits for only ${inSyncMin} of its ${replicationFactor} copies; ${cure}`;
+}
+
+/** A cluster reports the number of copies that it waits for, unless the topic asks for more. */
 export function withInSyncMin(settings: readonly ShownSetting[], { inSyncMin }: KafkaCluster): readonly ShownSetting[] {
   if (inSyncMin === null) return settings;
-  return settings.map((setting) => (setting.name === 'min.insync.replicas' ? { ...setting, value: String(inSyncMin) } : setting));
+  return settings.map((setting) =>
+    setting.name === IN_SYNC_MIN && Number(setting.value) < inSyncMin ? { ...setting, value: String(inSyncMin) } : setting,
+  );
 }
 
 function show(values: Values): readonly ShownSetting[] {

@@ -22,7 +22,7 @@ import {
   visibleTopic,
 } from './topic-changes.js';
 import { TOPIC_SETTINGS } from './topic-setting-table.js';
-import { applyConfigChanges, showConfiguration, withInSyncMin } from './topic-settings.js';
+import { applyConfigChanges, faultOfInSyncMin, showConfiguration, withInSyncMin } from './topic-settings.js';
 
 /* CreateTopics, CreatePartitions and DeleteTopics. The checks are in Kafka's order, so an entry with several faults gets the same error. */
 
@@ -72,6 +72,8 @@ function planTopic(exchange: Exchange<Response>, cluster: KafkaCluster, topic: N
   const configs = configsOf(topic);
   const configuration = applyConfigChanges(null, configs);
   if (typeof configuration === 'string') return refusal(ERROR.invalidConfig, configuration);
+  const copiesFault = faultOfInSyncMin(configs, cluster);
+  if (copiesFault !== null) return refusal(ERROR.invalidConfig, copiesFault);
   if (assignments.length > 0) {
     if (numPartitions !== DEFAULT || replicationFactor !== DEFAULT)
       return refusal(ERROR.invalidRequest, 'with a replica assignment, the number of partitions and the replication factor must be -1');

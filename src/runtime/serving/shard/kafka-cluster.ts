@@ -1,4 +1,4 @@
-import { durableSiblingOf, laneOfGroup, shapeOfPlan } from '../../../journal/placement.js';
+import { durableSiblingOf, isMemoryGroup, laneOfGroup, shapeOfPlan } from '../../../journal/placement.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { KafkaAddress, KafkaBroker, KafkaCluster, Placement } from '../../../protocols/kafka/ports.js';
 import type { BrokerAddresses, ClusterDirectory } from '../../cluster/member/directory-port.js';
@@ -65,10 +65,28 @@ export function clusterOfNodes(directory: ClusterDirectory, listener: string, ow
     departed,
     nodes: nodes.map(({ id }) => id),
     replicationFactor: copies,
-    inSyncMin: copies === 2 ? 1 : Math.floor(copies / 2) + 1, // The second of two copies does not vote.
+    inSyncMin: awaitedOf(copies),
     placementOfAll: null,
     placementOf,
   };
+}
+
+/** See `KafkaNode.waitsForCopies`. Copies that are still being filled do not vote, so the voters count as well as the plan. */
+export function waitsForCopies(directory: ClusterDirectory, group: GroupId, count: number): boolean {
+  const lane = laneOfGroup(durableSiblingOf(group), shapeOfPlan(directory.plan));
+  const planned = directory.plan.lanes[lane].replicas.length;
+  const voters = directory.laneOf(lane)?.replicas.length ?? planned;
+  const awaited = isMemoryGroup(group) ? 1 : Math.min(awaitedOf(planned), majorityOf(voters));
+  return awaited >= Math.min(count, planned);
+}
+
+/** The number of copies that a commit waits for. The second of two copies does not vote. */
+function awaitedOf(copies: number): number {
+  return copies === 2 ? 1 : majorityOf(copies);
+}
+
+function majorityOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
 }
 
 /** The addresses of one listener, by node. */

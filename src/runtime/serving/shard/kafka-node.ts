@@ -1,11 +1,12 @@
 import { hostname, networkInterfaces } from 'node:os';
 import { levelHas } from '../../../base/features.js';
+import type { GroupId } from '../../../journal/ports.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { KafkaAddress, KafkaCluster, KafkaNode, KafkaNodeSettings, ZoneReads } from '../../../protocols/kafka/ports.js';
 import type { KafkaSettings } from '../../../settings/kafka-schema.js';
 import type { ClusterDirectory, ListenerAddress } from '../../cluster/member/directory-port.js';
 import { defaultPartitionsOf } from '../metadata/default-partitions.js';
-import { clusterOfNodes, clusterOfOne } from './kafka-cluster.js';
+import { clusterOfNodes, clusterOfOne, waitsForCopies } from './kafka-cluster.js';
 import { zoneReadsOf } from './kafka-zones.js';
 import type { ListenerHandOver } from './orders.js';
 
@@ -77,6 +78,10 @@ export class AdvertisedNode implements KafkaNode {
   clusterFor(listener: number): KafkaCluster {
     const own = this.#addressOf(listener);
     return this.#directory === null ? clusterOfOne(own) : clusterOfNodes(this.#directory, this.#names.get(listener) ?? '', own);
+  }
+
+  waitsForCopies(group: GroupId, count: number): boolean {
+    return this.#directory === null || waitsForCopies(this.#directory, group, count);
   }
 
   protocolOf(listener: number): 'PLAINTEXT' | 'SSL' {
