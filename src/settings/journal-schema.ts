@@ -72,7 +72,7 @@ const stream = z.strictObject({
     0,
     -STREAM_PRIORITY_MAX,
     STREAM_PRIORITY_MAX,
-    'If the filters of several streams match a topic, the highest priority gets the message, and then the first name',
+    'If the filters of several streams match a topic, the highest priority gets the message; their priorities must differ',
   ),
   key: z
     .string()

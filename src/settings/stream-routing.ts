@@ -4,7 +4,7 @@ import type { StreamSettings } from './journal-schema.js';
 import { formatDuration } from './units.js';
 
 /*
-  Warns where messages are stored in another stream than their operator probably expects. It follows the rules of
+  Refuses or warns where messages would be stored in another stream than their operator probably expects. It follows the rules of
   broker/topics/streams/stream-resolver.ts for the streams of one tenant, but compares filters instead of resolving topics.
 */
 
@@ -14,7 +14,8 @@ const WARNINGS_MAX = 20;
 /** Limits the work for an answer, which the main thread does. Every filter can overlap every other, so warnings beyond it are left out. */
 const STEPS_MAX = 200_000;
 
-export type RoutedStream = Pick<StreamSettings, 'name' | 'filters' | 'priority' | 'storage' | 'flush' | 'retention_time'>;
+export type FilteredStream = Pick<StreamSettings, 'name' | 'filters' | 'priority'>;
+export type RoutedStream = FilteredStream & Pick<StreamSettings, 'storage' | 'flush' | 'retention_time'>;
 
 export interface RoutingWarning {
   /** The stream that does not get the topics. */
@@ -97,6 +98,36 @@ export function hiddenFilters(
   return warnings;
 }
 
+/**
+ * Refuses a change after which only the names of two streams would decide which of them gets a topic. The overlaps that `before` has stay
+ * allowed, also with narrower filters, so that stored streams can still be opened and changed.
+ */
+export function faultOfOverlap(before: readonly FilteredStream[], after: readonly FilteredStream[]): RoutingWarning | null {
+  const stored = new Map(before.map((stream) => [stream.name, stream]));
+  const hadFilter = ({ name }: FilteredStream, levels: readonly string[]): boolean =>
+    stored.get(name)?.filters.some((filter) => covers(filter.split('/'), levels)) === true;
+  const trees = new Map<number, FilterTree<readonly [FilteredStream, readonly string[]]>>();
+  const changed = new Set(namesOfChanged(after, before));
+  // Each changed stream is compared with all that were added before it, so the unchanged ones come first.
+  for (const stream of after.toSorted((left, right) => Number(changed.has(left.name)) - Number(changed.has(right.name)))) {
+    const tree = trees.get(stream.priority) ?? new FilterTree();
+    trees.set(stream.priority, tree);
+    const filters = stream.filters.map((filter) => filter.split('/'));
+    for (const levels of changed.has(stream.name) ? filters : [])
+      for (const [other, otherLevels] of tree.overlapping(levels)) {
+        const shared = intersection(levels, otherLevels);
+        const wasTie = stored.get(stream.name)?.priority === stored.get(other.name)?.priority;
+        if (wasTie && hadFilter(stream, shared) && hadFilter(other, shared)) continue;
+        const text =
+          `the filter ${shown(levels)} overlaps ${shown(otherLevels)} of stream "${other.name}", and both streams have the priority ` +
+          `${stream.priority}; only one stream stores a topic, so give a higher priority to the one that is to get ${shown(shared)}`;
+        return { stream: stream.name, text };
+      }
+    for (const levels of filters) tree.add(levels, [stream, levels]);
+  }
+  return null;
+}
+
 /** Reports the hidden filters in which a changed stream has a part, and the topics that the change moves to weaker storage. */
 export function routingWarnings(before: readonly RoutedStream[], after: readonly RoutedStream[]): RoutingWarning[] {
   const changed = new Set([...namesOfChanged(before, after), ...namesOfChanged(after, before)]);
@@ -108,8 +139,8 @@ export function routingWarnings(before: readonly RoutedStream[], after: readonly
 }
 
 /** Names the streams with filters that are missing or different among the others. */
-function namesOfChanged(streams: readonly RoutedStream[], others: readonly RoutedStream[]): string[] {
-  const textOf = ({ name, filters, priority }: RoutedStream): string => JSON.stringify([name, filters, priority]);
+function namesOfChanged(streams: readonly FilteredStream[], others: readonly FilteredStream[]): string[] {
+  const textOf = ({ name, filters, priority }: FilteredStream): string => JSON.stringify([name, filters, priority]);
   const known = new Set(others.filter(({ filters }) => filters.length > 0).map(textOf));
   return streams.filter((stream) => stream.filters.length > 0 && !known.has(textOf(stream))).map(({ name }) => name);
 }
@@ -140,11 +171,11 @@ function weaknessesOf(target: RoutedStream, source: RoutedStream): string[] {
   return weaknesses;
 }
 
-/** Whether `outer` matches every topic of `inner`. The filters must overlap. */
+/** Whether `outer` matches every topic of `inner`. It does not tell `$` from other first levels. */
 function covers(outer: readonly string[], inner: readonly string[]): boolean {
   for (const [at, level] of outer.entries()) {
     if (level === '#') return true;
-    if (inner[at] === '#' || (level !== '+' && level !== inner[at])) return false;
+    if (at === inner.length || inner[at] === '#' || (level !== '+' && level !== inner[at])) return false;
   }
   return outer.length === inner.length;
 }

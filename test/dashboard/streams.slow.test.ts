@@ -160,7 +160,7 @@ test('dashboard: a stream is made to store who published', IN_BROWSER, async (co
 
 test('dashboard: a hidden filter is shown until its stream gets a higher priority', IN_BROWSER, async (context) => {
   await askOf(broker, STREAM_CREATE, { name: 'readings', partitions: 1, filters: ['plant/#'] });
-  await askOf(broker, STREAM_CREATE, { name: 'safety', partitions: 1, filters: ['plant/+/alarm'] });
+  await askOf(broker, STREAM_CREATE, { name: 'safety', partitions: 1, filters: ['plant/+/alarm'], priority: -1 });
   const { page } = await openDashboard(context, broker);
   await page.evaluate('location.hash = "#/streams/default/safety?tab=settings"');
   const warning = page.getByText('of stream "safety" is hidden by "plant/#" of stream "readings"');

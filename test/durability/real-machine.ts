@@ -6,7 +6,7 @@ import { BrokerProcess } from '../harness/broker-process.js';
 import type { Protocol } from '../simulation/broker/machine/broker-process.js';
 import type { Endpoint, Link } from '../simulation/broker/machine/network.js';
 import { ORDERS } from '../simulation/broker/machine/settings.js';
-import type { Step } from '../simulation/broker/plan.js';
+import { priorityOfDrawn, type Step } from '../simulation/broker/plan.js';
 import type { Disk } from './mounts.js';
 
 const ASK_MS_MAX = 60_000;
@@ -100,7 +100,8 @@ export class RealMachine {
     const partitions = (this.#partitions.get(name) ?? 1) + addedPartitions;
     this.#partitions.set(name, partitions);
     const change = (): Promise<void> => this.#ask({ verb: 'stream-change', name, changes: { partitions, filters: filters ?? undefined } });
-    const create = (): Promise<void> => this.#ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse({ name, filters, partitions }) });
+    const create = (): Promise<void> =>
+      this.#ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse({ name, filters, partitions, priority: priorityOfDrawn(name) }) });
     const [{ status }] = await Promise.allSettled([change().catch(create)]);
     if (status === 'fulfilled') this.streamChanges += 1;
   }

@@ -89,7 +89,7 @@ export const STREAMS = {
     partitionsHint: 'The number can only grow. Keys may then map to other partitions.',
     filters: 'MQTT topic filters',
     priority: 'Priority',
-    priorityHint: 'If the filters of several streams match a topic, the highest priority gets the message, and then the first name.',
+    priorityHint: 'If the filters of several streams match a topic, the highest priority gets the message. Their priorities must differ.',
     filtersHint: 'One per line, such as sensors/#. Messages of matching topics are stored in this stream.',
     key: 'Record key for MQTT messages',
     keyHint: 'Text with {topic} and {level:N}. Records with the same key stay in order.',

@@ -199,7 +199,10 @@ function settingOptions(isNew: boolean): Option[] {
   return [
     new Option('--partitions <count>', `number of partitions; can grow, not shrink${usual('16')}`).argParser(wholeNumber),
     new Option('--filters <a/#,b/+>', 'MQTT topic filters whose messages the stream stores; may be repeated').argParser(appendList),
-    new Option('--priority <number>', `among streams whose filters match a topic, the highest gets it${usual('0')}`).argParser(Number),
+    new Option(
+      '--priority <number>',
+      `among streams whose filters match a topic, the highest gets it; they must differ${usual('0')}`,
+    ).argParser(Number),
     new Option('--key <template>', `record key, made of text, {topic} and {level:N}${usual('{topic}')}`),
     new Option('--flush <when>', `when a publish is acknowledged${usual('commit')}`).choices(['commit', 'interval', 'none']),
     new Option('--retention-time <duration>', `age at which records are deleted; 0: never${usual('7d')}`),

@@ -7,7 +7,7 @@ import { type ResourceRecord, TENANT_DEFAULT } from '../../metadata/catalogue/re
 import { tierOf } from '../../metadata/catalogue/stream-tier.js';
 import { readStoredCatalogue } from '../../metadata/store/stored-catalogue.js';
 import type { Settings } from '../../settings/schema.js';
-import { hiddenFilters, routingWarnings } from '../../settings/stream-routing.js';
+import { faultOfOverlap, hiddenFilters, type RoutedStream, routingWarnings } from '../../settings/stream-routing.js';
 import { formatSize } from '../../settings/units.js';
 import { diskOf, mibText } from '../core/data-directory/free-space.js';
 import { lanesOnDisk } from '../core/data-directory/journal-check.js';
@@ -65,13 +65,27 @@ export function warningsOfStreams(settings: Settings): Warning[] {
   return [...warnings, ...warningsOfDisk(settings, stored, writers.shape)];
 }
 
+/** The overlap of filters for which a start would refuse the streams of the settings. */
+export function faultsOfStreams(settings: Settings): Warning[] {
+  const stored = readDirectory(settings.data_path)?.streams ?? [];
+  const overlap = faultOfOverlap(routedStreams(stored, TENANT_DEFAULT), streamsAfterStart(settings, stored));
+  if (overlap === null) return [];
+  const path = `streams.${settings.streams.findIndex(({ name }) => name === overlap.stream)}.filters`;
+  return [[path, `${path}: ${overlap.text}`]];
+}
+
 /** Predicts the streams as `StreamCatalogue.takeSettings` leaves them: one that the settings no longer name loses its filters. */
-function warningsOfRouting({ streams }: Settings, stored: readonly StreamDefinition[]): Warning[] {
-  const indexes = new Map(streams.map(({ name }, index) => [name, index]));
+function streamsAfterStart({ streams }: Settings, stored: readonly StreamDefinition[]): RoutedStream[] {
+  const names = new Set(streams.map(({ name }) => name));
   const others = stored
-    .filter(({ name }) => !indexes.has(name))
+    .filter(({ name }) => !names.has(name))
     .map((stream) => (stream.origin === 'settings' ? { ...stream, filters: [] } : stream));
-  const after = [...routedStreams(others, TENANT_DEFAULT), ...streams];
+  return [...routedStreams(others, TENANT_DEFAULT), ...streams];
+}
+
+function warningsOfRouting(settings: Settings, stored: readonly StreamDefinition[]): Warning[] {
+  const indexes = new Map(settings.streams.map(({ name }, index) => [name, index]));
+  const after = streamsAfterStart(settings, stored);
   const warnings = [...hiddenFilters(after), ...routingWarnings(routedStreams(stored, TENANT_DEFAULT), after)];
   const streamByText = new Map(warnings.map(({ stream, text }) => [text, stream]));
   return [...streamByText].map(([text, stream]) => [indexes.has(stream) ? `streams.${indexes.get(stream)}.filters` : 'streams', text]);

@@ -20,7 +20,7 @@ import { storeOptionsOf } from '../serving/storage/config.js';
 import { refusalOfAuthSource } from './check-auth-sources.js';
 import { findingsOfEncryption } from './check-encryption.js';
 import { faultsOfPorts } from './check-ports.js';
-import { warningsOfStreams } from './check-streams.js';
+import { faultsOfStreams, warningsOfStreams } from './check-streams.js';
 import { chooseTransport } from './transport-choice.js';
 
 /*
@@ -57,6 +57,7 @@ export async function faultsOfWorld(settings: Settings, running: number | null, 
     ...(await doubtsOfHandshakes(settings)),
     ...doubtsOfTrustedAuthorities(settings),
   );
+  faults.push(...faultsOfStreams(settings));
   for (const [path, what] of warningsOfStreams(settings)) faults.push([path, what, 'warning']);
   if (!missing.has('data_path')) faults.push(...(await findingsOfEncryption(settings, running !== null)));
   return faults;

@@ -65,7 +65,7 @@ export class SettingsInForce {
         listeners.http = await HttpPort.replace(listeners.http, settings.http, { access, dataPath: settings.data_path, log });
       } catch (error) {
         if (threads.has('authentication')) await auth.takeSettings(before);
-        await catalogue.takeSettings(before.streams);
+        await catalogue.takeSettings(before.streams, true);
         throw error;
       }
     } catch (error) {

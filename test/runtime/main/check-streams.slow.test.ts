@@ -7,6 +7,7 @@ import { warningsOfStreams } from '../../../src/runtime/main/check-streams.js';
 import { loadSettings } from '../../../src/settings/parse.js';
 import { RawClient } from '../../clients/raw-client.js';
 import { mountSmall } from '../../durability/mounts.js';
+import { runServer } from '../../durability/restore-runs.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { withoutMounts } from '../../harness/requirements.js';
 
@@ -74,11 +75,13 @@ test('stream routing: check and the start warn of a hidden filter, and of topics
   assert.deepEqual(warningsOf(broker, 'runtime.shards=3', withPriority(1)), []);
   await broker.stop();
   assert.deepEqual(logged(), []);
-  const [hidden, moved, ...others] = warningsOf(broker, 'runtime.shards=3', withPriority(0));
+  const tie = await runServer([`data_path=${broker.dataPath}`, withPriority(0)], 'check');
+  assert.deepEqual([tie.code, /streams\.0\.filters: the filter .* overlaps/.test(tie.out + tie.err)], [1, true]);
+  const [hidden, moved, ...others] = warningsOf(broker, 'runtime.shards=3', withPriority(-1));
   assert.match(hidden, /of stream "safety" is hidden by "plant\/#" of stream "readings"/);
   assert.match(moved, /move from stream "safety" to stream "readings", which keeps records for 1h instead of 7d/);
   assert.deepEqual(others, []);
-  broker.set(withPriority(0));
+  broker.set(withPriority(-1));
   await broker.start();
   await broker.stop();
   assert.match(logged().join('\n'), /^.*safety.* is hidden by .*readings.*\n.*move from stream .*safety.*readings.*$/);

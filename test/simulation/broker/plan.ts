@@ -285,3 +285,8 @@ function describeFields(fields: object): string {
     .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`)
     .join(' ');
 }
+
+/** The filters of the streams `s0`, `s1` and so on overlap, so each has a priority of its own. */
+export function priorityOfDrawn(stream: string): number {
+  return 0 - Number(/^s(\d+)$/.exec(stream)?.[1] ?? 0);
+}

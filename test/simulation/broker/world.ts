@@ -10,7 +10,7 @@ import { CRASHES } from './ledger/draw-ledger.js';
 import { beginLedger } from './ledger/ledger-clients.js';
 import { Machine } from './machine/machine.js';
 import { ORDERS } from './machine/settings.js';
-import { describeStep, isFault, type Plan, type Step } from './plan.js';
+import { describeStep, isFault, type Plan, priorityOfDrawn, type Step } from './plan.js';
 import { QueueCrowd } from './queues/queue-clients.js';
 import { simulatedLoad } from './rocketmq/rocketmq-clients.js';
 import { RoomScene } from './room/room-scenes.js';
@@ -142,6 +142,8 @@ export class World implements Stage {
 function changeStream(streams: StreamCatalogue, step: Extract<Step, { kind: 'change-stream' }>, tier: StreamChanges): Promise<unknown> {
   const { stream: name, filters, addedPartitions } = step;
   const known = streams.find(name);
-  if (known === undefined) return streams.create(STREAM_SCHEMA.parse({ name, filters, partitions: 1 + addedPartitions, ...tier }));
+  const priority = priorityOfDrawn(name);
+  if (known === undefined)
+    return streams.create(STREAM_SCHEMA.parse({ name, filters, priority, partitions: 1 + addedPartitions, ...tier }));
   return streams.alter(name, { filters: filters ?? undefined, partitions: known.partitions + addedPartitions });
 }

@@ -34,8 +34,9 @@ export function stepsOf(changes: readonly Change[], current: Entries): Step[] {
   ].sort((left, right) => PHASES.indexOf(left.phase) - PHASES.indexOf(right.phase) || rankOf(left) - rankOf(right));
 }
 
-/** If the access rules need several requests, the ones that restrict go first. */
+/** If the access rules need several requests, the ones that restrict go first. A new stream waits for the filters that others give up. */
 function rankOf({ change: { action, entry } }: Step): number {
+  if (entry.kind === 'streams') return Number(action === 'create' && entry.value.filters.length > 0);
   return Number(entry.kind === 'access_rules' && (entry.value.permission === 'allow') !== (action === 'delete'));
 }
 

@@ -27,6 +27,7 @@ import {
 } from '../../../settings/journal-schema.js';
 import type { Propose } from '../../cluster/formation/ports.js';
 import { StreamAllowance } from '../../core/threads/stream-allowance.js';
+import { overlapOfCommands } from '../../core/threads/stream-overlaps.js';
 import { definitionOf, type ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 
 const LEVELS_MAX = 65_535;
@@ -86,9 +87,11 @@ export class StreamCatalogue {
     const exceeded = this.allowance().take(tenant, 0, wanted.partitions);
     if (exceeded !== null) throw refusal(wanted.name, exceeded);
     const wish = this.#withOptions(wishOf(wanted, 'command', tenant), wanted);
+    const command: Command = { kind: 'create-stream', stream: wish };
+    this.#checkOverlaps([command]);
     this.#checkSubject(wish);
     await this.#createInvalidStream(wish);
-    await this.#change({ kind: 'create-stream', stream: wish }, wanted.name);
+    await this.#change(command, wanted.name);
     const stream = this.find(wanted.name, tenant);
     if (stream === undefined) throw new BrokerError('RMQ-1023', `(stream "${wanted.name}", which was deleted at the same time)`);
     return stream;
@@ -139,6 +142,12 @@ export class StreamCatalogue {
     return wish;
   }
 
+  /** @throws BrokerError RMQ-1022. */
+  #checkOverlaps(commands: readonly Command[]): void {
+    const overlap = overlapOfCommands(this.#catalogue.reader, commands);
+    if (overlap !== null) throw refusal(overlap.stream, overlap.text);
+  }
+
   /** The settings file is exempt, because subjects can be registered only after the first start. @throws BrokerError RMQ-1022. */
   #checkSubject(stream: StreamWish): void {
     const binding = bindingOf(stream);
@@ -168,6 +177,7 @@ export class StreamCatalogue {
     if (fault !== null) throw refusal(name, fault);
     checkBindings(wanted);
     const wish = this.#withOptions({ ...wishOf(wanted, stream.origin, tenant), topicConfigs: stream.topicConfigs }, wanted, changes);
+    this.#checkOverlaps([{ kind: 'change-stream', stream: wish, expected: null }]);
     if (changes.schema_subject !== undefined || changes.schema_message !== undefined) this.#checkSubject(wish);
     await this.#createInvalidStream(wish);
     const named = { hasTime: changes.retention_time !== undefined, hasSize: changes.retention_bytes !== undefined };
@@ -175,8 +185,11 @@ export class StreamCatalogue {
     return this.find(name, tenant) ?? stream;
   }
 
-  /** Streams of the settings become as they say; those that they named once stay, with no topics bound to them. @throws BrokerError RMQ-1022, RMQ-1029. */
-  async takeSettings(wanted: readonly StreamSettings[]): Promise<void> {
+  /**
+   * Streams of the settings become as they say; those that they named once stay, with no topics bound to them.
+   * @param isUndo the settings were in force a moment ago, so their overlaps are not new. @throws BrokerError RMQ-1022, RMQ-1029.
+   */
+  async takeSettings(wanted: readonly StreamSettings[], isUndo = false): Promise<void> {
     const names = new Set(wanted.map(({ name }) => name));
     const commands: Command[] = [];
     for (const stream of this.streams) {
@@ -184,12 +197,11 @@ export class StreamCatalogue {
       const { id: _, ...wish } = stream;
       commands.push({ kind: 'change-stream', stream: { ...wish, filters: [], origin: 'command' }, expected: null });
     }
-    for (const stream of wanted) {
-      const command = this.#commandOf(stream);
-      if (command !== null) commands.push(command);
-      if (command !== null && 'stream' in command && !names.has(INVALID_PREFIX + stream.name))
-        await this.#createInvalidStream(command.stream);
-    }
+    const defined = wanted.flatMap((stream) => this.#commandOf(stream) ?? []);
+    commands.push(...defined);
+    if (!isUndo) this.#checkOverlaps(commands);
+    for (const command of defined)
+      if ('stream' in command && !names.has(INVALID_PREFIX + command.stream.name)) await this.#createInvalidStream(command.stream);
     if (commands.length === 0) return;
     const outcomes = await this.#propose(commands);
     for (const [at, outcome] of outcomes.entries()) {

@@ -9,6 +9,7 @@ import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { ProposeAnswer, ReadAnswer } from '../../../metadata/requests.js';
 import { faultOfTier } from '../../../metadata/tier-rules.js';
 import { changedByCommand, type WitnessedChange } from '../../core/audit/audited-changes.js';
+import { overlapOfCommands } from '../../core/threads/stream-overlaps.js';
 import { faultOfCommand } from './command-faults.js';
 
 /** On the metadata thread: what the gRPC API stands on. Each change is looked at first, and told to `note` when it is known what became of it. */
@@ -57,7 +58,12 @@ export class WitnessedAccess implements MetadataAccess {
       tell({ kind: 'invalid', why });
       return;
     }
-    this.#proposer.propose(envelopes, deadlineMs, tell, by);
+    const overlap = overlapOfCommands(
+      this.reader,
+      envelopes.map(({ command }) => command),
+    );
+    if (overlap === null) this.#proposer.propose(envelopes, deadlineMs, tell, by);
+    else tell({ kind: 'invalid', why: `stream "${overlap.stream}": ${overlap.text}` });
   }
 
   read(deadlineMs: number, done: (answer: ReadAnswer) => void): void {

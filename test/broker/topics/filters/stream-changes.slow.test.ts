@@ -153,7 +153,9 @@ test('stream changes: a priority moves topics with a warning, and sessions that 
   const topics = topicsBelow('plant/alarm');
   const ask = (...words: string[]): Promise<Ended> => run(broker, 'stream', ...words);
   await ask('create', 'readings', '--filters', 'plant/#', '--partitions', '1', '--retention-time', '30d');
-  const created = await ask('create', 'safety', '--filters', 'plant/alarm/+', '--retention-time', '365d');
+  const safety = ['create', 'safety', '--filters', 'plant/alarm/+', '--retention-time', '365d'];
+  assert.match((await ask(...safety)).err, /RMQ-1022.*overlaps "plant\/#" of stream "readings"/);
+  const created = await ask(...safety, '--priority', '-1');
   assert.match(created.err, /^Warning: the filter "plant\/alarm\/\+" of stream "safety" is hidden by "plant\/#" of stream "readings"/);
   for (const [clientId, filters] of [
     ['exact', topics],

@@ -14,7 +14,7 @@ import { fileWith } from '../../../harness/remote-ctl.js';
 
 const store = mkdtempSync(join(tmpdir(), 'robustmq-state-'));
 const STREAMS = [
-  { name: 'safety', filters: ['plant/+/alarm'] },
+  { name: 'safety', filters: ['plant/+/alarm'], priority: -1 },
   { name: 'readings', filters: ['plant/#'] },
 ];
 const [original, copy] = [0, 1].map(
@@ -158,8 +158,8 @@ test('state: a new policy that takes queues away from a limiting one needs a con
 });
 
 test('state: check warns of the hidden filters of any tenant', async () => {
-  const streams = Object.fromEntries(STREAMS.map(({ name, filters }) => [name, { filters }]));
-  assert.equal((await apply(copy, { plant: { streams } })).code, 0);
+  const streams = Object.fromEntries(STREAMS.map(({ name, ...fields }) => [name, fields]));
+  assert.equal((await apply(copy, { plant: { streams } }, '--yes')).code, 0);
   const { out } = await runServer([`data_path=${copy.dataPath}`], 'check');
   assert.match(out, /tenant "plant": the filter "plant\/\+\/alarm" of stream "safety" is hidden/);
 });

@@ -258,17 +258,16 @@ test('state: awkward names and long lists survive the round trip', async () => {
   assert.equal(await apply(second, await exported(second), '--prune'), 'No changes.\n');
 });
 
-test('state: a hidden filter is warned of without a question, a priority is exported, and lowering it needs a confirmation', async (context) => {
+test('state: an overlap without a priority changes nothing, a priority is exported, and lowering it needs a confirmation', async (context) => {
   const broker = await BrokerProcess.start(context);
   const withPriority = (field: string): string =>
     `version: 1\ntenants:\n  default:\n    streams:\n      safety: { filters: [plant/+/alarm], retention_time: 365d${field} }\n      readings: { filters: [plant/#] }\n`;
-  assert.match(
-    await apply(broker, withPriority('')),
-    /Warning: tenant "default": .* of stream "safety" is hidden by .* of stream "readings"/,
-  );
+  assert.match((await run(broker, 'state', 'apply', fileWith(withPriority('')), '--yes')).err, /overlaps .* give a higher priority/);
+  assert.doesNotMatch(await exported(broker), /safety|readings/);
   assert.doesNotMatch(await apply(broker, withPriority(', priority: 2')), /Warning/);
   assert.match(await exported(broker), /priority: 2/);
-  const refused = await run(broker, 'state', 'apply', fileWith(withPriority('')));
+  const refused = await run(broker, 'state', 'apply', fileWith(withPriority(', priority: -1')));
+  assert.match(refused.out, /Warning: tenant "default": .* of stream "safety" is hidden by .* of stream "readings"/);
   assert.match(refused.out, /move from stream "safety" to stream "readings"/);
   assert.match(refused.err, /--yes/);
   assert.match(await exported(broker), /priority: 2/);

@@ -23,16 +23,53 @@ function homeOf({ all }: StreamCatalogue, topic: string): string | undefined {
   return stream?.name;
 }
 
-test('stream priority: the highest wins, equal ones go by name, and other changes keep it', async () => {
+/** Streams that overlap without a priority, as earlier versions have stored them. */
+async function storedOverlap(): Promise<StreamCatalogue> {
   const { streams } = new OneCatalogue();
-  await streams.create(SAFETY);
+  await streams.takeSettings([SAFETY, READINGS], true);
+  return streams;
+}
+
+test('stream priority: a new overlap without one is refused, however it comes about', async () => {
+  const { streams } = new OneCatalogue();
+  await assert.rejects(
+    streams.takeSettings([SAFETY, READINGS]),
+    /"readings": the filter "plant\/#" overlaps "plant\/\+\/alarm" of stream "safety"/,
+  );
+  await streams.create(READINGS);
+  for (const name of ['alarms', 'safety']) await assert.rejects(streams.create({ ...SAFETY, name }), /give a higher priority/);
+  await assert.rejects(streams.takeSettings([SAFETY]), /overlaps/);
+  await streams.create({ ...SAFETY, filters: ['alarms/#', 'alarms/fire'] });
+  await assert.rejects(streams.alter('safety', { filters: ['+/1'] }), /overlaps/);
+  await streams.alter('safety', { filters: ['+/1'], priority: 1 });
+  await assert.rejects(streams.alter('readings', { priority: 1 }), /overlaps/);
+  await assert.rejects(streams.alter('safety', { priority: 0 }), /overlaps/);
+  assert.deepEqual(streams.streams.map(({ name }) => name).sort(), ['mqtt', 'mqtt.retained', 'readings', 'safety']);
+});
+
+test('stream priority: a stored overlap goes by name, and may stay or shrink but not grow', async () => {
+  const streams = await storedOverlap();
+  await streams.takeSettings([SAFETY, { ...READINGS, retention_records: 20 }]);
+  assert.equal(homeOf(streams, 'plant/1/alarm'), 'readings');
+  await assert.rejects(streams.takeSettings([{ ...SAFETY, filters: ['plant/+/+'] }, READINGS]), /overlaps/);
+  await streams.takeSettings([{ ...SAFETY, filters: ['plant/1/alarm', 'other/#'] }, READINGS]);
+  await streams.takeSettings([
+    { ...SAFETY, filters: READINGS.filters },
+    { ...READINGS, filters: ['other/#'] },
+  ]);
+  assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
+});
+
+test('stream priority: the highest wins, and other changes keep it', async () => {
+  const { streams } = new OneCatalogue();
+  await streams.create({ ...SAFETY, priority: -2 });
   await streams.create(READINGS);
   assert.equal(homeOf(streams, 'plant/1/alarm'), 'readings');
   await streams.alter('safety', { priority: 1 });
   await streams.alter('safety', { partitions: 20 });
   assert.deepEqual([homeOf(streams, 'plant/1/alarm'), homeOf(streams, 'plant/1/heat')], ['safety', 'readings']);
-  assert.deepEqual((await streams.alter('safety', { priority: 0 })).topicConfigs, []);
   await streams.alter('readings', { priority: -1 });
+  assert.deepEqual((await streams.alter('safety', { priority: 0 })).topicConfigs, []);
   assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
 });
 
@@ -46,15 +83,13 @@ test('stream priority: it stays when a Kafka client replaces all configs of the 
 });
 
 test('stream priority: a reload that changes only the priority takes effect', async () => {
-  const { streams } = new OneCatalogue();
-  await streams.takeSettings([SAFETY, READINGS]);
+  const streams = await storedOverlap();
   await streams.takeSettings([{ ...SAFETY, priority: 1 }, READINGS]);
   assert.equal(homeOf(streams, 'plant/1/alarm'), 'safety');
 });
 
 test('stream priority: a change holds the topics that it moves, also on a shard that adopts the active version', async () => {
-  const { streams } = new OneCatalogue();
-  await streams.takeSettings([SAFETY, READINGS]);
+  const streams = await storedOverlap();
   const resolver = new StreamResolver(PLACEMENT, streams.all);
   const versions = new StreamVersions(resolver, 1, { onDisk: [], all: [] });
   versions.activate(1);

@@ -6,6 +6,7 @@ import { CatalogueService, SessionRequest } from '../../../../src/metadata/grpc/
 import { ClusterService } from '../../../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import type { WitnessedChange } from '../../../../src/runtime/core/audit/audited-changes.js';
 import { WitnessedAccess } from '../../../../src/runtime/serving/metadata/witnessed-access.js';
+import { streamWish } from '../../../metadata/catalogue/samples.js';
 import { NO_ID, openClient, userOf } from '../../../metadata/grpc/public-client.js';
 import { answerOf, endOf, failureOf } from '../../../metadata/grpc/raw-calls.js';
 import { StubAccess, startStub } from '../../../metadata/grpc/stub-access.js';
@@ -110,4 +111,16 @@ test('witnessed access: a rewrite whose expression is none is refused before it 
   new WitnessedAccess(access, new ManualClock(NOW_MS), null).propose([{ command, requestId: null }], 1000, done, 'grpc 127.0.0.1:1');
   assert.match(JSON.stringify(answer), /"kind":"invalid"/, 'also where nobody writes it down');
   assert.notEqual(changes[0].error, null);
+});
+
+test('witnessed access: streams whose filters overlap without a priority are refused, also within one proposal', async () => {
+  const { witnessed } = witness();
+  const create = (...names: string[]): Promise<string> => {
+    const envelopes = names.map((name) => {
+      const command: Command = { kind: 'create-stream', stream: streamWish(name, { filters: ['plant/#'] }) };
+      return { command, requestId: null };
+    });
+    return new Promise((resolve) => witnessed.propose(envelopes, NOW_MS + 1000, ({ kind }) => resolve(kind), 'test'));
+  };
+  assert.deepEqual([await create('a', 'b'), await create('a'), await create('b')], ['invalid', 'applied', 'invalid']);
 });

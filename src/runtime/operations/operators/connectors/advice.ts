@@ -1,6 +1,7 @@
 import type { Advice } from '../../../../admin/questions/connector-forms.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { isEventTopic } from '../../../../base/stream-intake.js';
+import { STREAM_PRIORITY_MAX } from '../../../../base/stream-priority.js';
 import { DEFAULT_TENANT } from '../../../../base/tenant-names.js';
 import { CATCH_ALL } from '../../../../broker/topics/streams/definition.js';
 import { dottedName } from '../../../../broker/topics/streams/topic-name.js';
@@ -8,6 +9,7 @@ import type { ConnectorName, InputFindings } from '../../../../connectors/contro
 import { filterCovers, filtersOverlap } from '../../../../connectors/delivery/filters.js';
 import type { StreamValue } from '../../../../metadata/catalogue/resources.js';
 import { storesOrigin } from '../../../../metadata/catalogue/stream-intake.js';
+import { priorityOf } from '../../../../metadata/catalogue/stream-priority.js';
 import type { CatalogueReader } from '../../../../metadata/ports.js';
 import { STREAM_SCHEMA } from '../../../../settings/journal-schema.js';
 import { type ConnectorGround, recordsOf } from './ground.js';
@@ -40,7 +42,9 @@ export function adviceFor(reader: CatalogueReader, { tenant, name }: ConnectorNa
     advice.push({ text: `No stream stores who published to ${unbound.join(', ')}.`, command });
   } else advice.push(...withoutOrigin.map(originAdvice));
   if (lacksEvents(all, findings)) {
-    const command = commandLine(tenant, ['stream', 'create', EVENTS_STREAM, '--filters', EVENTS_FILTER]);
+    const priority = eventsPriority(all);
+    const flags = priority === 0 ? [] : [`--priority=${priority}`];
+    const command = commandLine(tenant, ['stream', 'create', EVENTS_STREAM, '--filters', EVENTS_FILTER, ...flags]);
     advice.push({ text: 'No stream stores these client events yet.', command });
   }
   return advice;
@@ -48,8 +52,9 @@ export function adviceFor(reader: CatalogueReader, { tenant, name }: ConnectorNa
 
 /** Creates a stream for client events if a sink selects some that no stream stores. @returns the findings as they are afterwards. */
 export async function withEventsStream<F extends InputFindings>(ground: ConnectorGround, tenant: string, findings: F): Promise<F> {
-  if (!lacksEvents(recordsOf(ground.catalogue, 'stream', tenant), findings)) return findings;
-  const stream = STREAM_SCHEMA.parse({ name: EVENTS_STREAM, filters: [EVENTS_FILTER] });
+  const all = recordsOf(ground.catalogue, 'stream', tenant);
+  if (!lacksEvents(all, findings)) return findings;
+  const stream = STREAM_SCHEMA.parse({ name: EVENTS_STREAM, filters: [EVENTS_FILTER], priority: eventsPriority(all) });
   try {
     await ground.streams.create(stream, tenant);
   } catch (error) {
@@ -78,6 +83,12 @@ function takesAllOf({ name, filters }: StreamValue, filter: string): boolean {
 
 function holdsOnlyEvents({ filters }: StreamValue): boolean {
   return filters.length > 0 && filters.every(isEventTopic);
+}
+
+/** The stream for all events ranks below the streams that have some of them, so that it takes none of theirs. */
+function eventsPriority(streams: readonly StreamValue[]): number {
+  const below = streams.filter(({ filters }) => filters.some(isEventTopic)).map((stream) => priorityOf(stream) - 1);
+  return Math.max(-STREAM_PRIORITY_MAX, Math.min(0, ...below));
 }
 
 function lacksEvents(streams: readonly StreamValue[], { filters }: InputFindings): boolean {
