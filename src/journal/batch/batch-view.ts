@@ -185,8 +185,9 @@ export class BatchView {
     return true;
   }
 
-  /** The headers of the record, walked over. @throws BatchError. */
-  checkHeaders(): void {
+  /** The headers of the record, walked over. @throws BatchError. @returns whether one has this name. */
+  checkHeaders(name: Uint8Array | null = null): boolean {
+    let hasName = false;
     const saved = this.#next;
     const end = this.#next;
     this.#next = this.headersOffset;
@@ -194,6 +195,7 @@ export class BatchView {
       this.hasSeenHeaders = true;
       const nameLength = this.#readInteger();
       if (nameLength < 0) throw new BatchError('bad-record', 'a header has no name');
+      if (nameLength === name?.length) hasName ||= this.#isAt(name);
       this.#next += nameLength;
       this.#checkWithin(end);
       const valueLength = this.#readInteger();
@@ -203,6 +205,12 @@ export class BatchView {
     }
     if (this.#next !== end) throw new BatchError('bad-record', 'a record is longer than its headers');
     this.#next = saved;
+    return hasName;
+  }
+
+  #isAt(name: Uint8Array): boolean {
+    for (let at = 0; at < name.length; at += 1) if (this.recordsBytes[this.#next + at] !== name[at]) return false;
+    return true;
   }
 
   /** All records were read and nothing is left. */

@@ -15,6 +15,8 @@ export interface BatchLimits {
   readonly needsKeys: boolean;
   /** The peer's version of the protocol knows zstd (Kafka: Produce 7). */
   readonly allowsZstd: boolean;
+  /** The name of a header that only the broker may write. */
+  readonly reservedHeader?: Buffer;
 }
 
 /** Kafka's own defaults. */
@@ -99,9 +101,11 @@ function walkRecords(view: BatchView, limits: BatchLimits): number {
   // Producers send the other records again: they are told all that have this fault.
   let refusal: { readonly why: string; readonly records: number[] } | null = null;
   while (view.next()) {
-    view.checkHeaders();
+    const hasReserved = view.checkHeaders(limits.reservedHeader);
     const { index, timestamp } = view;
     if (view.offsetDelta !== index) throw new BatchError('bad-record', 'a record is not at its offset', { records: [index] });
+    if (hasReserved)
+      throw new BatchError('bad-record', `only the broker may write the header ${limits.reservedHeader}`, { records: [index] });
     const why = limits.needsKeys && view.keyLength < 0 ? NO_KEY : faultOfTime(timestamp, limits);
     if (why !== null) {
       refusal ??= { why, records: [] };

@@ -70,8 +70,11 @@ const RECODED_IN_TURN_BYTES_MAX = 64 * 1024;
 const RETAIN: Buffer = Buffer.from(HEADER.retain);
 
 const view = new BatchView();
-/** Of the batch that is looked at. */
-const limits: { -readonly [Name in keyof BatchLimits]: BatchLimits[Name] } = { ...BATCH_LIMITS };
+/** Of the batch that is looked at. Kafka's consumers get batches as they are stored, so they could not tell a forged origin from a real one. */
+const limits: { -readonly [Name in keyof BatchLimits]: BatchLimits[Name] } = {
+  ...BATCH_LIMITS,
+  reservedHeader: Buffer.from(HEADER.origin),
+};
 /** The thread compresses one batch at a time, which bounds the memory and leaves the thread pool to the disk. */
 const recoding: { last: Promise<unknown> } = { last: Promise.resolve() };
 

@@ -1,15 +1,22 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { batchOfRecords } from '../../../../src/broker/topics/streams/record-batch.js';
+import { ERROR } from '../../../../src/protocols/kafka/error-codes.js';
+import { PRODUCE } from '../../../../src/protocols/kafka/messages/records.js';
 import { RawClient } from '../../../clients/raw-client.js';
 import { connectClient, connectInbox } from '../../../clients/running-broker.js';
 import { firstBatch, produce, publishAll, Received } from '../../../protocols/amqp/crossing/clients.js';
+import { produceOf } from '../../../protocols/kafka/requests.js';
 import { PASSWORD, Stage, stopBroker } from './stage.js';
 
 const FORGED = '["boss","root","192.0.2.1"]';
 const V5 = { protocolVersion: 5 } as const;
 
 after(stopBroker);
+
+async function errorOf({ kafka }: Stage, stream: string, batch: Uint8Array): Promise<number> {
+  return (await kafka.ask(PRODUCE, 9, produceOf(stream, 0, batch))).responses[0].partitionResponses[0].errorCode;
+}
 
 test('origins: every QoS, wills and delayed messages have theirs on every shard, and subscribers are not sent it', async (context) => {
   const stage = await Stage.open(context);
@@ -46,7 +53,9 @@ test('origins: no header of any protocol becomes one, before or after the option
     await publishAll(channel, 'amq.topic', 'claims.a', ['amqp'], { headers: { 'mq:origin': FORGED } });
     assert.equal((await stage.remoting().send('claims', 'rocketmq', { 'mq:origin': FORGED })).code, 0);
     const headers = [[Buffer.from('mq:origin'), Buffer.from(FORGED)] as const];
-    await produce(stage.kafka, 'claims', 0, batchOfRecords([{ key: null, value: Buffer.from('kafka'), headers }], Date.now()));
+    const honest = { key: null, value: Buffer.from('mq:origin'), headers: [[Buffer.from('mq:origix'), Buffer.from('mq:origin')] as const] };
+    assert.equal(await errorOf(stage, 'claims', batchOfRecords([honest, { ...honest, headers }], Date.now())), ERROR.invalidRecord);
+    await produce(stage.kafka, 'claims', 0, batchOfRecords([honest], Date.now()));
   };
   await sendAll();
   await stage.ctl('stream', 'change', 'claims', '--store-origin');
@@ -64,15 +73,15 @@ test('origins: no header of any protocol becomes one, before or after the option
   assert.deepEqual([records[4].origin?.clientId, records[4].headers], ['honest', { 'mq:origin': FORGED }]);
 });
 
-test('origins: a batch that a Kafka producer replays has none, and an overlong name is not shortened', async (context) => {
+test('origins: a batch that a Kafka producer replays is refused, and an overlong name is not shortened', async (context) => {
   const stage = await Stage.open(context);
   await stage.create('replayed', '--store-origin');
   await (await connectClient(context, stage.url, { clientId: 'real' })).publishAsync('replayed/a', 'x', { qos: 1 });
-  await produce(stage.kafka, 'replayed', 0, (await firstBatch(stage.kafka, 'replayed')).stored);
+  assert.equal(await errorOf(stage, 'replayed', (await firstBatch(stage.kafka, 'replayed')).stored), ERROR.invalidRecord);
   await (await connectClient(context, stage.url, { clientId: 'x'.repeat(257) })).publishAsync('replayed/a', 'x', { qos: 1 });
   assert.deepEqual(
     (await stage.records('replayed')).map(({ origin }) => origin?.clientId),
-    ['real', undefined, ''],
+    ['real', ''],
   );
 });
 
