@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ConnectorOwner } from '../../broker/queues/connectors/ports.js';
+import type { ConnectorOwner, ReadPlace } from '../../broker/queues/connectors/ports.js';
 import type { ConnectorPlan, ConnectorReport, ConnectorState, TimedSentence } from '../control/ports.js';
 import { Unavailable } from '../ports.js';
 import { deadLetterCursor, followDeadLetters } from './cursors.js';
 import { isOutage, redactorOf, textOfFault, within } from './faults.js';
-import { placeOfCursor } from './log-reader.js';
+import { type Cursor, placeOfCursor } from './log-reader.js';
 import type { ConnectorSite } from './ports.js';
 import { Progress, parseState } from './progress.js';
 import { typeNameOf } from './targets.js';
@@ -13,6 +13,7 @@ const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 5000;
 const RETRY_AFTER_MS_MAX = 300_000;
 const SURVEY_MS = 500;
+const HOLD_MS = 3000;
 /** The time that a stop leaves for the write that is under way. */
 const STOP_MS = 3000;
 
@@ -39,6 +40,7 @@ export abstract class ConnectorRun {
   #before: ConnectorReport | null = null;
   #failures = 0;
   #deadLettersWaiting = 0;
+  #heldAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(site: ConnectorSite, plan: ConnectorPlan) {
     this.site = site;
@@ -53,6 +55,9 @@ export abstract class ConnectorRun {
 
   /** Measures the lag, whatever an attempt is doing. */
   protected abstract survey(progress: Progress): Promise<void>;
+
+  /** The first records that it still has to read, by its stored offsets. */
+  protected abstract unreadPlaces(progress: Progress): ReadPlace[];
 
   /** No new work should begin. */
   protected get stopping(): AbortSignal {
@@ -98,6 +103,7 @@ export abstract class ConnectorRun {
   protected async begin(progress: Progress): Promise<void> {
     await followDeadLetters(this.site, this.plan, progress);
     await progress.save();
+    this.#heldAtMs = Number.NEGATIVE_INFINITY;
     await this.#surveyAll(progress);
     this.progress = progress;
   }
@@ -138,10 +144,21 @@ export abstract class ConnectorRun {
   }
 
   async #surveyAll(progress: Progress): Promise<void> {
-    await this.survey(progress);
     const cursor = deadLetterCursor(this.site, this.plan, progress.state);
+    await this.#maybeHold(progress, cursor);
+    await this.survey(progress);
     const [extent] = cursor === null ? [] : await this.site.ask('measure', { tenant: this.plan.tenant, places: [placeOfCursor(cursor)] });
     this.#deadLettersWaiting = cursor && extent ? Math.max(0, extent.end - Math.max(extent.start, cursor.next)) : 0;
+    if (cursor && extent) progress.noteGap(cursor, extent.start);
+  }
+
+  /** Makes retention wait for the unread records, and for the dead letters that an operator has neither retried nor discarded. */
+  async #maybeHold(progress: Progress, deadLetters: Cursor | null): Promise<void> {
+    const { site, plan, owner } = this;
+    if (performance.now() - this.#heldAtMs < HOLD_MS || (plan.kind === 'source' && deadLetters === null)) return;
+    this.#heldAtMs = performance.now();
+    const letters = deadLetters === null ? [] : [placeOfCursor({ ...deadLetters, next: progress.savedOffsets[deadLetters.key] ?? 0 })];
+    await site.ask('hold', { owner, places: [...this.unreadPlaces(progress), ...letters], bytesMax: site.holdBytesMax });
   }
 
   #noteFailure(error: unknown): void {

@@ -75,10 +75,12 @@ export function followSkips({ definition: { skips = 0 } }: ConnectorPlan, { stat
 }
 
 /** Takes over an operator's order to retry or discard. A new connector leaves out the dead letters of an earlier one with its name. */
-export async function followDeadLetters(site: ConnectorSite, plan: ConnectorPlan, { state, isNew }: Progress): Promise<void> {
+export async function followDeadLetters(site: ConnectorSite, plan: ConnectorPlan, progress: Progress): Promise<void> {
+  const { state, isNew } = progress;
   const cursor = deadLetterCursor(site, plan, state);
   if (cursor === null) return;
   const [{ start, end }] = await answersOfAll(() => site.ask('measure', { tenant: plan.tenant, places: [placeOfCursor(cursor)] }));
+  if (!isNew) progress.noteGap(cursor, start);
   const next = isNew ? end : Math.max(start, Math.min(cursor.next, end));
   const before = state.offsets[cursor.key];
   if (before === undefined) state.discarded = [];

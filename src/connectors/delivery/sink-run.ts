@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ReadPlace } from '../../broker/queues/connectors/ports.js';
 import type { SinkPartition } from '../control/ports.js';
 import { type BatchLimits, Refused, type SinkWriter } from '../ports.js';
 import { BatchDelivery, type FailedBatch, takeTargetPosition } from './batch-delivery.js';
@@ -20,7 +21,6 @@ import { RefusalStreak } from './refusal-streak.js';
 import { Selection } from './selection.js';
 import { sinkOf } from './targets.js';
 
-const HOLD_MS = 3000;
 /** A written batch is normally noted together with the next one. If that takes longer than this, it is noted by itself. */
 const SAVE_MS = 200;
 const FOLLOW_MS = 250;
@@ -35,7 +35,6 @@ export class SinkRun extends ConnectorRun {
   #failed: FailedBatch | null = null;
   /** The partitions that it reads. Their offsets are in the state. */
   #partitions: readonly Cursor[] = [];
-  #heldAtMs = Number.NEGATIVE_INFINITY;
 
   protected async attempt(progress: Progress): Promise<void> {
     const { site, plan } = this;
@@ -47,7 +46,6 @@ export class SinkRun extends ConnectorRun {
     this.#lagMeter ??= new LagMeter(site, plan, selection);
     followSkips(plan, progress);
     this.#partitions = await followStreams(site, plan, selection, progress);
-    this.#heldAtMs = Number.NEGATIVE_INFINITY;
     await this.begin(progress);
     await progress.save(); // The survey may have found a gap.
     await recallBirthsOfSink({ site, tenant: plan.tenant, selection, cursors: this.#partitions }, progress, this.stopping);
@@ -69,18 +67,19 @@ export class SinkRun extends ConnectorRun {
     }
   }
 
+  protected unreadPlaces(progress: Progress): ReadPlace[] {
+    const { savedOffsets } = progress;
+    const cursors = this.#isFinished(progress) ? [] : this.#partitions.filter(({ key }) => key in savedOffsets);
+    return cursors.map((cursor) => placeOfCursor({ ...cursor, next: savedOffsets[cursor.key] }));
+  }
+
   protected async survey(progress: Progress): Promise<void> {
-    const { site, plan, owner } = this;
+    const { site, plan } = this;
     const { state, savedOffsets } = progress;
     const isFinished = this.#isFinished(progress);
     const cursors = this.#partitions.flatMap((cursor) =>
       cursor.key in savedOffsets ? [{ ...cursor, next: state.offsets[cursor.key] }] : [],
     );
-    if (performance.now() - this.#heldAtMs >= HOLD_MS) {
-      this.#heldAtMs = performance.now();
-      const places = isFinished ? [] : cursors.map((cursor) => placeOfCursor({ ...cursor, next: savedOffsets[cursor.key] }));
-      await site.ask('hold', { owner, places, bytesMax: site.holdBytesMax });
-    }
     const extents = await site.ask('measure', { tenant: plan.tenant, places: cursors.map(placeOfCursor) });
     const backlogs: Backlog[] = [];
     const partitions = cursors.map((cursor, at): SinkPartition => {

@@ -43,6 +43,10 @@ export class SourceRun extends ConnectorRun {
     });
   }
 
+  protected unreadPlaces(): [] {
+    return [];
+  }
+
   protected async survey(): Promise<void> {
     this.#pushed = (await this.site.ask('peek', this.owner)).pushed;
   }

@@ -122,6 +122,32 @@ test('sinks: retention waits across a crash, up to its limit, and a gap is count
   await eventually('the hold ends with its sink', async () => (await startOf('held')) > 300, 60_000);
 });
 
+test('sinks: dead letters outlast their retention until they are discarded, and are counted beyond the limit', async (context) => {
+  const sinks = await SinkNode.start(context, 'journal.segment_bytes=1MiB', 'connectors.hold_bytes_max=8MiB');
+  const fill = async (name: string, from: number, to: number): Promise<void> => {
+    for (let at = from; at < to; at += 10) await sinks.publish(name, numbers(at, at + 10), { padding: 'x'.repeat(50_000) });
+  };
+  const startOf = async (name: string): Promise<number> =>
+    (await sinks.ask<{ partitionRows: { start: number }[] }>('stream-show', { name })).partitionRows[0].start;
+  await sinks.ask('sink-create', { name: 'bad', url: `topic:out/\${missing}`, filters: ['bad/#'] });
+  await fill('bad', 0, 80);
+  await sinks.until('bad', ({ deadLettersWaiting }) => deadLettersWaiting === 80);
+  // The next attempt of the sink begins with its holds.
+  await sinks.ask('sink-pause', { name: 'bad' });
+  await sinks.until('bad', ({ state }) => state === 'paused');
+  await sinks.node.ctl('stream', 'change', 'dead-letters.bad', '--retention-time', '1s');
+  await sinks.node.ctl('stream', 'create', 'free', '--filters', 'free/#', '--partitions', '1', '--retention-time', '1s');
+  await fill('free', 0, 80);
+  await eventually('retention has run', async () => (await startOf('free')) > 0, 60_000);
+  assert.equal(await startOf('dead-letters.bad'), 0);
+
+  await sinks.ask('sink-resume', { name: 'bad' });
+  await fill('bad', 80, 300);
+  await sinks.until('bad', ({ counts: { missed }, deadLettersWaiting }) => missed > 0 && missed + deadLettersWaiting === 300);
+  await sinks.node.ctl('sink', 'discard', 'bad', '--yes');
+  await eventually('discarded letters expire', async () => (await startOf('dead-letters.bad')) > 250, 60_000);
+});
+
 test('sinks: the past comes from the remote store when it has left the disk', async (context) => {
   const store = mkdtempSync(join(tmpdir(), 'robustmq-store-'));
   const sinks = await SinkNode.start(context, 'journal.segment_bytes=1MiB', `storage.remote.url=file://${store}`);
