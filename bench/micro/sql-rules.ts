@@ -22,6 +22,7 @@ const RECORD: StoredRecord = {
   value: BYTES,
   qos: 1,
   isRetained: false,
+  expiresAtMs: 0,
   contentType: null,
   responseTopic: null,
   correlationData: null,

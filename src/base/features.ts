@@ -160,6 +160,8 @@ const RULES = {
   'sink-qos0': { level: 13 },
   /** Parcels and batches say that their records are still to reach the queues that are bound to `amq.topic`. */
   'fed-queues': { level: 13 },
+  /** The records in parcels may be tombstones, and have a timestamp of their own. */
+  'copied-records': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

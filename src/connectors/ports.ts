@@ -1,6 +1,7 @@
 import type { ZodType } from 'zod';
 import type { Compatibility } from '../base/compatibility.js';
 import type { Fields } from '../base/values.js';
+import type { NewRecord } from '../broker/streams/records/ports.js';
 import type { StoredRecord } from '../rules/ports.js';
 
 /*
@@ -106,6 +107,8 @@ export interface RowMapping {
 export interface SinkWriter extends Connection {
   /** Without a rule it passes payloads on as they are, so they need not be JSON. */
   readonly takesRawPayloads?: boolean;
+  /** The target delivers messages instead of keeping a history, so a record whose expiry has passed is left out, and counted. */
+  readonly dropsExpired?: boolean;
   /** Only for targets that overwrite by key. A retried dead letter is then followed by the newer rows of its key. */
   readonly readKeys?: (() => Promise<KeyReader>) | undefined;
   /** Only for targets with columns or points. It writes nothing, and gives null if the options choose a format without columns. */
@@ -171,12 +174,13 @@ export interface SinkType<Options = unknown> extends ConnectorType<Options> {
 }
 
 /** A message for a topic or stream of this broker. */
-export interface NewMessage {
+export interface NewMessage extends Pick<NewRecord, 'timestampMs' | 'isTombstone'> {
   readonly destination: { readonly kind: 'topic' | 'stream'; readonly name: string };
   readonly key: Uint8Array | null;
   readonly value: Uint8Array;
   readonly contentType: Uint8Array | null;
   readonly userHeaders: StoredRecord['userHeaders'];
+  readonly expiresAtMs?: number;
 }
 
 /** Where a source puts its messages. One that the broker cannot take, for example for its topic name, becomes a dead letter. */

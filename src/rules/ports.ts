@@ -24,6 +24,8 @@ export interface StoredRecord {
   readonly value: Uint8Array | null;
   readonly qos: 0 | 1 | 2;
   readonly isRetained: boolean;
+  /** Milliseconds since the epoch; 0: never. */
+  readonly expiresAtMs: number;
   readonly contentType: Uint8Array | null;
   readonly responseTopic: Uint8Array | null;
   readonly correlationData: Uint8Array | null;

@@ -21,6 +21,7 @@ export function recordOf(payload: string | Uint8Array, changes: Partial<StoredRe
     userHeaders: [],
     origin: null,
     isEvent: false,
+    expiresAtMs: 0,
     republishers: [],
     ...changes,
   };

@@ -34,9 +34,18 @@ export interface RecentRecord {
   readonly fault: string | null;
 }
 
-export function shownRecord({ stream, partition, offset, topic, timestampMs, value }: StoredRecord): ShownRecord {
+export function shownRecord({ stream, partition, offset, topic, timestampMs, expiresAtMs, value }: StoredRecord): ShownRecord {
   const payload = new Uint8Array(value?.subarray(0, SHOWN_BYTES) ?? []);
-  return { stream, partition, offset, topic, timestampMs, payload, payloadBytes: value?.length ?? 0 };
+  return {
+    stream,
+    partition,
+    offset,
+    topic,
+    timestampMs,
+    payload,
+    payloadBytes: value?.length ?? 0,
+    ...(expiresAtMs > 0 && { expiresAtMs }),
+  };
 }
 
 /** Reads up to the stops of the cursors, or until the time is over. */

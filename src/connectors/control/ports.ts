@@ -72,6 +72,8 @@ export interface ConnectorCounts {
   readonly deadLetters: number;
   /** Records that retention deleted before they were read. */
   readonly missed: number;
+  /** Records that were not passed on, because their expiry had passed. Absent if there were none. */
+  readonly expired?: number | undefined;
 }
 
 export interface SinkPartition {
@@ -179,6 +181,8 @@ export interface RecordPlace {
 export interface ShownRecord extends RecordPlace {
   readonly topic: string | null;
   readonly timestampMs: number;
+  /** Absent if it never expires. */
+  readonly expiresAtMs?: number;
   /** The first 4 KiB. */
   readonly payload: Uint8Array;
   readonly payloadBytes: number;

@@ -24,6 +24,8 @@ export interface FailedBatch {
 export interface DeliveryParts {
   readonly progress: Progress;
   readonly write: SinkWriter['write'];
+  /** See `SinkWriter.dropsExpired`. */
+  readonly dropsExpired?: boolean | undefined;
   readonly streak: RefusalStreak;
   readonly refusalsMax: number;
   /** The batch that ended the previous attempt. */
@@ -97,15 +99,16 @@ export class BatchDelivery {
 
   /** @returns null if the position has moved behind the items. */
   async #write(items: readonly Item[], ends: Offsets, name: string): Promise<Refused | null> {
-    const { progress, write, streak } = this.#parts;
+    const { progress, write, streak, dropsExpired } = this.#parts;
     const { state } = progress;
+    const expired = dropsExpired === true ? dropExpired(items) : 0;
     const rows: Row[] = [];
     const memory: MemoryChange[] = [];
     for (const item of items) {
       for (const row of item.rows) rows.push(row);
       for (const change of item.memory) memory.push(change);
     }
-    const pending: PendingBatch = { name, ends, records: items.length, rows: rows.length, memory };
+    const pending: PendingBatch = { name, ends, records: items.length, rows: rows.length, memory, ...(expired > 0 && { expired }) };
     let leftOut: readonly Refusal[] = [];
     if (rows.length > 0) {
       const isRepeat = state.pending?.name === name;
@@ -155,6 +158,21 @@ export class BatchDelivery {
 /** The offsets after the items. */
 export function endsOf(items: readonly Item[]): Offsets {
   return Object.fromEntries(items.map(({ cursor, offset }) => [cursor.key, offset + 1]));
+}
+
+/** Takes the rows of expired records away. @returns the number of such records, including those that an earlier call has found. */
+function dropExpired(items: readonly Item[]): number {
+  const nowMs = Date.now();
+  let count = 0;
+  for (const item of items) {
+    const { expiresAtMs } = item.record;
+    if (expiresAtMs > 0 && expiresAtMs <= nowMs && hasRows(item)) {
+      item.rows = [];
+      item.isExpired = true;
+    }
+    if (item.isExpired === true) count += 1;
+  }
+  return count;
 }
 
 function hasRows({ rows }: Item): boolean {

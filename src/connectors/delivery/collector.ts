@@ -35,6 +35,8 @@ export interface Item {
   readonly orderMs: number;
   readonly memory: readonly MemoryChange[];
   rows: readonly Row[];
+  /** Its rows were left out, because the record has expired. */
+  isExpired?: true;
   /** Why it needs a dead letter. */
   fault: string | null;
 }

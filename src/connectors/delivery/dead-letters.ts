@@ -18,6 +18,8 @@ type Facts = Pick<
 > & {
   readonly reason: string;
   readonly isTombstone: boolean;
+  /** The expiry of the record, since format 22. The dead letter itself has none. */
+  readonly expiresAtMs?: number;
 };
 
 export function deadLetterStreamOf(site: ConnectorSite, { tenant, name }: ConnectorName): InputStream | undefined {
@@ -30,6 +32,7 @@ export function deadLetterOf(connector: string, record: StoredRecord, reason: st
     reason: reason.slice(0, REASON_LENGTH_MAX),
     ...{ stream, topicId, partition, offset, timestampMs, topic, isRetained, origin, isEvent },
     isTombstone: value === null,
+    ...(record.expiresAtMs > 0 && { expiresAtMs: record.expiresAtMs }),
   };
   const header: Header = [FACTS_HEADER, Buffer.from(JSON.stringify(facts))];
   const { key, qos, contentType, responseTopic, correlationData, userHeaders } = record;

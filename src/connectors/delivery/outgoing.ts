@@ -47,12 +47,25 @@ export function faultOfMessage(site: ConnectorSite, { destination, value }: NewM
 }
 
 export function outgoingOf(
-  { destination, key, value, contentType, userHeaders }: NewMessage,
+  { destination, key, value, contentType, userHeaders, expiresAtMs = 0, timestampMs, isTombstone }: NewMessage,
   ownHeaders: readonly Header[],
 ): OutgoingRecord {
   return [
     destination,
-    { key, value, contentType, userHeaders, ownHeaders, qos: 1, expiresAtMs: 0, responseTopic: null, correlationData: null },
+    {
+      key,
+      value,
+      contentType,
+      userHeaders,
+      ownHeaders,
+      qos: 1,
+      expiresAtMs,
+      responseTopic: null,
+      correlationData: null,
+      timestampMs,
+      // MQTT has no tombstones, so the subscribers of a topic get an empty message.
+      isTombstone: destination.kind === 'stream' ? isTombstone : undefined,
+    },
   ];
 }
 

@@ -16,6 +16,7 @@ export interface PendingBatch {
   readonly ends: Offsets;
   readonly records: number;
   readonly rows: number;
+  readonly expired?: number;
   readonly memory: readonly MemoryChange[];
 }
 
@@ -50,7 +51,7 @@ export interface ProgressState {
   /** The values of `resets` and `input` for which Sparkplug's earlier births have been searched. */
   recalled?: { readonly resets: number; readonly input: string | null };
   sourcePosition: string | null;
-  counts: { -readonly [K in keyof ConnectorCounts]: number };
+  counts: { -readonly [K in keyof ConnectorCounts]: ConnectorCounts[K] };
   lastGap: TimedSentence | null;
   withoutReading?: MissingReadings;
 }
@@ -109,12 +110,13 @@ export class Progress {
   }
 
   /** Moves the position behind a batch that has been written. */
-  complete({ ends, records, rows, memory }: PendingBatch): void {
+  complete({ ends, records, rows, expired = 0, memory }: PendingBatch): void {
     const { state } = this;
     for (const [key, end] of Object.entries(ends)) if (key in state.offsets) state.offsets[key] = end;
     state.refused = state.refused.filter(([key, offset]) => offset >= state.offsets[key]);
     state.counts.records += records;
     state.counts.rows += rows;
+    if (expired > 0) state.counts.expired = (state.counts.expired ?? 0) + expired;
     state.pending = null;
     this.remember(memory);
   }

@@ -52,18 +52,28 @@ export function republisherOf(
   const keyOf = options.key === undefined ? ({ record }: Row) => record.key : bytesTemplate(options.key);
   const payloadOf = options.payload === undefined ? bodyOfRow : bytesTemplate(options.payload);
   const convert = (row: Row): OutgoingRecord => {
-    const { republishers } = row.record;
+    const { republishers, expiresAtMs, value } = row.record;
     const userHeaders = row.record.userHeaders.filter((header) => !isRepublishersHeader(header));
     if (republishers.includes(sink) || republishers.length >= HOPS_MAX)
       throw new BadValue(`the message is in a loop: it has passed the sinks ${republishers.join(', ')}`);
     const contentType = options.payload !== undefined ? null : row.isPlain ? row.record.contentType : JSON_TYPE;
-    const message = { destination: { kind, name: nameOf(row) }, key: keyOf(row), value: payloadOf(row), contentType, userHeaders };
+    const isTombstone = (row.isPlain && options.payload === undefined && value === null) || undefined;
+    const message = {
+      destination: { kind, name: nameOf(row) },
+      key: keyOf(row),
+      value: payloadOf(row),
+      contentType,
+      userHeaders,
+      expiresAtMs,
+      isTombstone,
+    };
     const refusal = faultOfMessage(site, message);
     if (refusal !== null) throw new BadValue(refusal);
     return outgoingOf(message, headersOfConnector(sink, [...republishers, sink]));
   };
   return {
     takesRawPayloads: true,
+    dropsExpired: kind === 'topic',
     check: async () => [],
     close: async () => {},
     write: async ({ rows }) => {

@@ -148,6 +148,7 @@ export class SinkRun extends ConnectorRun {
       const batches = new BatchDelivery({
         progress,
         write,
+        dropsExpired: writer.dropsExpired,
         streak: this.#streak,
         failed: this.#failed,
         refusalsMax: delivery.refusalsMax,

@@ -72,7 +72,11 @@ export class SourceRun extends ConnectorRun {
         for (const message of messages) {
           const fault = faultOfMessage(this.site, message);
           if (fault === null) progress.addRecord(outgoingOf(message, headers));
-          else progress.addDeadLetter(unstoredRecord(message.destination.name, message), fault);
+          else
+            progress.addDeadLetter(
+              unstoredRecord(message.destination.name, { ...message, timestampMs: message.timestampMs ?? Date.now() }),
+              fault,
+            );
           state.counts.rows += fault === null ? 1 : 0;
         }
         state.counts.records += messages.length;
@@ -101,6 +105,7 @@ export function unstoredRecord(topic: string, fields: Partial<StoredRecord>): St
       value: null,
       qos: 1,
       isRetained: false,
+      expiresAtMs: 0,
     },
     ...{ contentType: null, responseTopic: null, correlationData: null, userHeaders: [], origin: null, isEvent: false, republishers: [] },
     ...fields,

@@ -11,6 +11,8 @@ import type { FetchedPartition, RemoteTopic } from './remote-topic.js';
 /** The stored position, which is part of the data format. `offsets` has the next offset of each partition. */
 const POSITION = z.object({ topic: z.string(), topicId: z.string(), offsets: z.array(z.number()) });
 const EMPTY = new Uint8Array(0);
+/** Kafka's default limit. A record from further in the future would hold up retention, so it gets the time of its arrival. */
+const AHEAD_MS_MAX = 3_600_000;
 const TRUE = Buffer.from('true');
 
 /** Turns fetched records into messages, and stores them with the offsets that follow them. */
@@ -114,6 +116,8 @@ export class TopicCopy {
       value: value ?? EMPTY,
       contentType: contentType?.[1] ?? null,
       userHeaders,
+      timestampMs: timestampMs >= 0 && timestampMs <= Date.now() + AHEAD_MS_MAX ? timestampMs : undefined,
+      isTombstone: value === null || undefined,
     };
   }
 }

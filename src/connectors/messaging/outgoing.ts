@@ -20,6 +20,11 @@ export function headersOfRow({ isPlain, record }: Row): Row['record']['userHeade
   return isPlain ? record.userHeaders.filter(([name]) => name !== ID_HEADER) : [];
 }
 
+/** The time until the row's record expires, at least 1; null if it never does. */
+export function lifetimeMsOf({ record: { expiresAtMs } }: Row): number | null {
+  return expiresAtMs === 0 ? null : Math.max(1, expiresAtMs - Date.now());
+}
+
 /** Makes a table of headers, in which a repeated name has a list. */
 export function headerTable<T>(headers: readonly (readonly [name: string, value: T])[]): Record<string, T | T[]> {
   const table: Record<string, T | T[]> = Object.create(null);

@@ -1,7 +1,7 @@
 import { BadValue } from '../../base/values.js';
 import { isDeliverableText } from '../../wire/utf8.js';
 import { dial, endpointOf, refusePath, usesTls } from '../messaging/endpoint.js';
-import { bufferOf, contentTypeOfRow, hasPlaceholders, headersOfRow, headerTable, ID_HEADER } from '../messaging/outgoing.js';
+import { bufferOf, contentTypeOfRow, hasPlaceholders, headersOfRow, headerTable, ID_HEADER, lifetimeMsOf } from '../messaging/outgoing.js';
 import { type Batch, type Refusal, Refused, type Row, type SinkWriter, type Target, Unavailable } from '../ports.js';
 import { bodyOfRow, convertRows, keyOfRow } from '../rows/row.js';
 import { compileTemplate } from '../rows/template.js';
@@ -10,6 +10,7 @@ import type { MqttSinkOptions } from './sink-type.js';
 import type { OutgoingMessage } from './wire-client.js';
 
 const FIELD_BYTES_MAX = 65_535;
+const EXPIRY_SECONDS_MAX = 2 ** 32 - 1;
 const FAILED_FROM = 0x80;
 /** The reason codes of PUBACK that a retry would meet again. */
 const TOPIC_FAULTS: ReadonlyMap<number, string> = new Map([
@@ -23,6 +24,7 @@ const MESSAGE_FAULTS: ReadonlyMap<number, string> = new Map([
 
 export class MqttSinkWriter implements SinkWriter {
   readonly takesRawPayloads = true;
+  readonly dropsExpired = true;
   readonly #target: Target<MqttSinkOptions>;
   readonly #topicOf: (row: Row) => string;
   #connection: SinkConnection | null = null;
@@ -107,7 +109,9 @@ function propertiesOf(row: Row): OutgoingMessage['properties'] {
   if ((correlationData?.length ?? 0) > FIELD_BYTES_MAX) throw new BadValue(`the correlation data has more than ${FIELD_BYTES_MAX} bytes`);
   const contentType = contentTypeOfRow(row);
   const headers = headersOfRow(row).map(([name, value]) => [textOf(Buffer.from(name), 'a header'), textOf(value, 'a header')] as const);
+  const lifetimeMs = lifetimeMsOf(row);
   return {
+    ...(lifetimeMs !== null && { messageExpiryInterval: Math.min(Math.ceil(lifetimeMs / 1000), EXPIRY_SECONDS_MAX) }),
     userProperties: headerTable([...headers, [ID_HEADER, keyOfRow(row)]]),
     ...(contentType !== null && { contentType: textOf(contentType, 'the content type') }),
     ...(responseTopic !== null && { responseTopic: topicOf(responseTopic, 'the response topic') }),

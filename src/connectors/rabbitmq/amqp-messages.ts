@@ -3,7 +3,7 @@ import type { Message, Options } from 'amqplib';
 import { jsonOf } from '../../base/exact-json.js';
 import { BadValue, type Value } from '../../base/values.js';
 import { type DestinationOptions, destinationOf } from '../messaging/destination.js';
-import { bufferOf, contentTypeOfRow, headersOfRow, headerTable } from '../messaging/outgoing.js';
+import { bufferOf, contentTypeOfRow, headersOfRow, headerTable, lifetimeMsOf } from '../messaging/outgoing.js';
 import type { NewMessage, Row } from '../ports.js';
 import { keyOfRow } from '../rows/row.js';
 import { isShortString } from './rabbitmq-options.js';
@@ -11,6 +11,8 @@ import { isShortString } from './rabbitmq-options.js';
 /** amqplib encodes a table in a buffer of 64 KiB. */
 const HEADERS_BYTES_MAX = 60_000;
 const HEADER_OVERHEAD_BYTES = 11;
+/** RabbitMQ refuses more than ten years. */
+const EXPIRATION_MS_MAX = 315_360_000_000;
 const HEADER_DEPTH_MAX = 32;
 /** RabbitMQ routes by these, so a publisher could reach other queues with them. */
 const ROUTING_HEADERS: ReadonlySet<string> = new Set(['CC', 'BCC']);
@@ -39,7 +41,9 @@ export function propertiesOfRow(row: Row): Options.Publish {
   const contentType = contentTypeOfRow(row);
   const typeText = contentType === null ? '' : bufferOf(contentType).toString();
   if (!isShortString(typeText)) throw new BadValue('the content type has more than 255 bytes');
+  const lifetimeMs = lifetimeMsOf(row);
   return {
+    ...(lifetimeMs !== null && { expiration: String(Math.min(lifetimeMs, EXPIRATION_MS_MAX)) }),
     persistent: true,
     mandatory: true,
     messageId: keyOfRow(row),
@@ -64,7 +68,10 @@ export function messageOfDelivery({ fields, properties, content }: Message, opti
   if (fields.redelivered) userHeaders.push(['amqp-redelivered', Buffer.from('true')]);
   const key = fields.routingKey === '' ? null : Buffer.from(fields.routingKey);
   const contentType = typeof properties.contentType === 'string' ? Buffer.from(properties.contentType) : null;
-  return { destination: destinationOf(options, key), key, value: content, contentType, userHeaders };
+  // RabbitMQ does not say how long the message has waited, so its lifetime begins again.
+  const lifetimeMs = /^\d{1,12}$/.test(properties.expiration ?? '') ? Number(properties.expiration) : null;
+  const expiresAtMs = lifetimeMs === null ? 0 : Date.now() + lifetimeMs;
+  return { destination: destinationOf(options, key), key, value: content, contentType, userHeaders, expiresAtMs };
 }
 
 /** amqplib has already rounded integers beyond 2^53, and has replaced the bytes of a string that are not UTF-8. */

@@ -25,6 +25,7 @@ interface Publish {
 /** The writer of a RabbitMQ sink. */
 export class RabbitmqPublisher implements SinkWriter {
   readonly takesRawPayloads = true;
+  readonly dropsExpired = true;
   readonly #target: Target<RabbitmqSinkOptions>;
   readonly #options: RabbitmqSinkOptions;
   readonly #routingKeyOf: (row: Row) => string;

@@ -31,6 +31,7 @@ export function rowOf(payload: string | object, facts: Partial<StoredRecord> = {
     userHeaders: [],
     origin: null,
     isEvent: false,
+    expiresAtMs: 0,
     republishers: [],
     ...facts,
   };

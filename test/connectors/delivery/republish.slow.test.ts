@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { IPublishPacket } from 'mqtt';
+import { batchOfRecords } from '../../../src/broker/topics/streams/record-batch.js';
+import { firstBatch, produce } from '../../protocols/amqp/crossing/clients.js';
+import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { numbers, Receiver, SinkNode } from './sink-node.js';
 
@@ -84,4 +88,80 @@ test('sinks: their topics are stored with QoS 0 by filter, rule and stream, and 
   await node.ctl('mqtt', 'publish', 'filter/1', 'after the start', '--qos', '0');
   await node.ctl('sink', 'resume', 'by-filter');
   await sinks.until('by-filter', ({ counts, lag }) => counts.rows === 5 && lag === 0);
+});
+
+test('sinks: a topic and another broker get the rest of an expiry, and an expired message is only counted', async (context) => {
+  const [sinks, remote] = await Promise.all([SinkNode.start(context), SinkNode.start(context)]);
+  const inboxOf = async ({ node }: SinkNode, filter: string): Promise<IPublishPacket[]> => {
+    const packets: IPublishPacket[] = [];
+    const client = await node.connect({ protocolVersion: 5 });
+    client.on('message', (_topic, _payload, packet) => packets.push(packet));
+    await client.subscribeAsync(filter, { qos: 1 });
+    return packets;
+  };
+  const inboxes = [await inboxOf(sinks, 'copy'), await inboxOf(remote, 'valve')];
+  const url = (await remote.node.status()).listeners.find(({ name }) => name === 'mqtt.tcp')?.url;
+  await sinks.ask('sink-create', { name: 'near', url: 'topic:copy', filters: ['valve'], isPaused: true });
+  await sinks.ask('sink-create', { name: 'far', url, filters: ['valve'], isPaused: true });
+  const client = await sinks.node.connect({ protocolVersion: 5 });
+  await client.publishAsync('valve', 'stale', { qos: 1, properties: { messageExpiryInterval: 1 } });
+  await pass(1100);
+  await client.publishAsync('valve', 'fresh', { qos: 1, properties: { messageExpiryInterval: 600 } });
+  for (const name of ['near', 'far']) {
+    await sinks.ask('sink-resume', { name });
+    const { counts } = await sinks.until(name, (report) => report.counts.records === 2);
+    assert.deepEqual([counts.rows, counts.expired, counts.deadLetters], [1, 1, 0]);
+  }
+  await eventually('both subscribers have a message', () => inboxes.every(({ length }) => length > 0));
+  for (const [{ payload, properties }] of inboxes) {
+    const seconds = properties?.messageExpiryInterval ?? 0;
+    assert.deepEqual([String(payload), seconds > 500 && seconds <= 600], ['fresh', true]);
+  }
+  const explained = await sinks.node.ctl('explain', '--topic', 'valve', '-o', 'json');
+  const { partition, offset } = JSON.parse(explained).record;
+  assert.match(
+    await sinks.node.ctl('explain', '--stream=mqtt', `--partition=${partition}`, `--offset=${offset - 1}`),
+    /far: unknown.*expired/s,
+  );
+});
+
+test('kafka source: a stream gets the timestamps and tombstones of the original, and so does its republished copy', async (context) => {
+  const [sinks, remote] = await Promise.all([SinkNode.start(context), SinkNode.start(context)]);
+  const portOf = async ({ node }: SinkNode): Promise<number> =>
+    (await node.status()).listeners.find(({ name }) => name === 'kafka.tcp')?.port ?? assert.fail('it has a Kafka listener');
+  const [here, there] = [await KafkaClient.connect(await portOf(sinks)), await KafkaClient.connect(await portOf(remote))];
+  context.after(() => [here, there].map((client) => client.close()));
+  await remote.node.ctl('stream', 'create', 'users', '--partitions', '1', '--retention-time', '0s');
+  const [key, thenMs] = [Buffer.from('ann'), Date.parse('2020-02-02T02:02:02Z')];
+  await produce(
+    there,
+    'users',
+    0,
+    batchOfRecords(
+      [Buffer.from('here'), null].map((value) => ({ key, value, headers: [] })),
+      thenMs,
+    ),
+  );
+  await sinks.ask('source-create', {
+    name: 'in',
+    url: `kafka://127.0.0.1:${await portOf(remote)}`,
+    options: { topic: 'users', to_stream: 'users' },
+  });
+  await sinks.ask('sink-create', { name: 'again', url: 'stream:copy', streams: ['users'], from: 'earliest' });
+  await sinks.until('again', ({ counts }) => counts.rows === 2);
+  const recordsOf = async (stream: string): Promise<{ timestampMs: number; value: string | null }[]> =>
+    (await sinks.ask<{ items: [] }>('stream-records', { name: stream, from: 'earliest' })).items;
+  assert.deepEqual(
+    (await recordsOf('users')).map(({ timestampMs, value }) => [timestampMs, value]),
+    [
+      [thenMs, 'here'],
+      [thenMs, null],
+    ],
+  );
+  assert.ok((await firstBatch(here, 'users')).maxTimestamp > thenMs, 'retention counts from the arrival');
+  await eventually('the copy has both records', async () => (await recordsOf('copy')).length === 2);
+  assert.deepEqual(
+    (await recordsOf('copy')).map(({ value }) => value),
+    ['here', null],
+  );
 });

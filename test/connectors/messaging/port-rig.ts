@@ -41,6 +41,7 @@ export function plainBatch(records: readonly Partial<StoredRecord>[]): Batch {
       qos: 1,
       origin: null,
       isEvent: false,
+      expiresAtMs: 0,
       republishers: [],
       ...changes,
     };

@@ -101,8 +101,11 @@ function forward(parts: HomeParts, request: Push, call: Call<SaveOutcome>): bool
     call.answer(refusal);
     return false;
   }
-  for (const [destination, record] of request.records)
+  const mayCopy = parts.context.features.has('copied-records');
+  for (const [destination, given] of request.records) {
+    const record = mayCopy ? given : { ...given, timestampMs: undefined, isTombstone: undefined };
     parts.relays.forwarderIn(call.log).toRecords(request.owner.tenant, parts.records.withQueues(destination), record);
+  }
   return true;
 }
 

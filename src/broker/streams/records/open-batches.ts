@@ -33,6 +33,7 @@ interface OpenBatch<Receipt> {
   readonly place: Place;
   readonly writer: BatchWriter;
   readonly receipts: Receipt[];
+  /** The latest arrival or timestamp of its records. */
   nowMs: number;
 }
 
@@ -54,6 +55,7 @@ export class OpenBatches<Receipt> {
 
   add(place: Place, record: NewRecord, nowMs: number, receipt: Receipt): void {
     const batch = this.#batchFor(place, record.value.length, nowMs);
+    batch.nowMs = Math.max(batch.nowMs, record.timestampMs ?? 0);
     writeRecord(batch.writer, place.target, place.topic, record, nowMs);
     if (batch.receipts.push(receipt) >= RECORDS_MAX) this.#close(batch);
   }

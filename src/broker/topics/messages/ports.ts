@@ -22,6 +22,10 @@ export interface NewRecord extends SharedFields {
   readonly value: Uint8Array;
   /** The protocol's own headers. Their names have its reserved prefix, such as `amqp:`. */
   readonly ownHeaders: readonly Header[];
+  /** The time that it had in another system (format 22). Retention counts from its arrival all the same. */
+  readonly timestampMs?: number | undefined;
+  /** It is stored without its empty value, and so deletes its key (format 22). */
+  readonly isTombstone?: true | undefined;
 }
 
 /** Takes the headers of one record as ranges of bytes. */

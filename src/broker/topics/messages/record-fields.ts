@@ -44,7 +44,19 @@ export function writeRecord(
       messageChecksum(addressChecksum(topic ?? key ?? NO_KEY, key ?? NO_KEY), value, 0, value.length),
     );
   headers.finish();
-  writer.append(nowMs, key, 0, key?.length ?? 0, value, 0, value.length, headers.bytes, headers.start, headers.end - headers.start);
+  const stored = record.isTombstone === true ? null : value;
+  writer.append(
+    record.timestampMs ?? nowMs,
+    key,
+    0,
+    key?.length ?? 0,
+    stored,
+    0,
+    value.length,
+    headers.bytes,
+    headers.start,
+    headers.end - headers.start,
+  );
 }
 
 /** Writes the same bytes as `writeRecord` does for a record without an MQTT topic. */
@@ -104,5 +116,7 @@ export function copyOfRecord(record: NewRecord): NewRecord {
     correlationData: copy(record.correlationData),
     userHeaders: record.userHeaders.map(([name, value]) => [name, Buffer.from(value)]),
     ownHeaders: record.ownHeaders.map(([name, value]) => [name, Buffer.from(value)]),
+    ...(record.timestampMs !== undefined && { timestampMs: record.timestampMs }),
+    ...(record.isTombstone === true && { isTombstone: true }),
   };
 }

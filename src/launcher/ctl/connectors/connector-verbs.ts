@@ -40,6 +40,7 @@ function detailsText(details: ConnectorDetails): string {
     ['done', `${counted(counts.records, 'record')}${isSink ? `, ${counted(counts.rows, 'row')}` : ''}`],
     ['dead letters', `${numberText(details.deadLettersWaiting)} waiting, ${numberText(counts.deadLetters)} in all`],
     ['missed', counted(counts.missed, 'record')],
+    ['expired', counts.expired === undefined ? '' : counted(counts.expired, 'record')],
     ['no reading', withoutReading ? `${counted(withoutReading.rows, 'row')}, last at ${timed(withoutReading)}` : ''],
     ['last error', timed(details.lastError)],
     ['last gap', timed(details.lastGap)],

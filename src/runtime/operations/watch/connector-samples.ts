@@ -31,6 +31,7 @@ export function connectorSamples(reports: readonly ConnectorReport[]): NodeSampl
     family('dead_letters_total', 'Records that became dead letters', ({ counts }) => counts.deadLetters),
     family('dead_letters_waiting', 'Dead letters that were neither retried nor discarded', ({ deadLettersWaiting }) => deadLettersWaiting),
     family('missed_total', 'Records that were deleted before the connector read them', ({ counts }) => counts.missed),
+    family('expired_total', 'Records that the sink did not pass on because they had expired', ({ counts }) => counts.expired ?? 0, sinks),
     one('robustmq_connectors_left_out', 'gauge', 'Connectors without series, because there are too many', reports.length - shown.length),
   ];
 }

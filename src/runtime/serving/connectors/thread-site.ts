@@ -84,6 +84,7 @@ export class ThreadSite implements ConnectorSite {
         value: record.value,
         qos: record.qos,
         isRetained: record.isRetained,
+        expiresAtMs: record.expiresAtMs,
         contentType: record.contentType,
         responseTopic: record.responseTopic,
         correlationData: record.correlationData,

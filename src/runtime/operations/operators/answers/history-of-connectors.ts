@@ -12,7 +12,7 @@ export function connectorHistory(kind: ConnectorRow['kind']): HistorySource {
       return rows
         .filter((row) => row.kind === kind && !unreported.has(row))
         .sort((left, right) => right.lag - left.lag)
-        .map(({ tenant, name, lag, lagMs, counts }) => ({ tenant, name, values: { lag, lagMs, ...counts } }));
+        .map(({ tenant, name, lag, lagMs, counts: { expired: _, ...counts } }) => ({ tenant, name, values: { lag, lagMs, ...counts } }));
     },
   };
 }

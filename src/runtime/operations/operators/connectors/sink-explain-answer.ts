@@ -35,7 +35,9 @@ async function explain(node: AskedNode, ask: SinkExplainAsk): Promise<SinkExplan
     const { tenant, filters, streams, sql } = sink;
     const compatibility = COMPATIBILITIES.find((one) => one === sink.compatibility);
     const run = await connectors.dryRun({ tenant, filters, streams, sql, compatibility, on: { place: record } });
-    return await verdictOf({ sink, record, run, findLetter: () => findDeadLetter(node, connectors, sink, record, endMs) });
+    const { expiresAtMs = Number.POSITIVE_INFINITY } = run.results.at(0) ?? {};
+    const mayHaveExpired = sink.counts.expired !== undefined && expiresAtMs <= node.clock.nowMs();
+    return await verdictOf({ sink, record, run, mayHaveExpired, findLetter: () => findDeadLetter(node, connectors, sink, record, endMs) });
   };
   const sinks: SinkExplanation['sinks'][number][] = [];
   for (const sink of all.slice(0, SINKS_MAX)) sinks.push({ name: sink.name, ...(await judge(sink).catch(verdictOfError)) });

@@ -14,6 +14,8 @@ export type LetterSearch =
 
 export interface SinkEvidence {
   readonly sink: Pick<ConnectorDetails, 'state' | 'partitions' | 'lastError' | 'untilMs' | 'sql'>;
+  /** The record's expiry has passed, and the sink has left out such records. */
+  readonly mayHaveExpired?: boolean;
   readonly record: ExplainedRecord;
   readonly run: Pick<DryRun, 'mistake'> & { readonly results: readonly Pick<DryRun['results'][number], 'rows' | 'fault'>[] };
   readonly findLetter: () => Promise<LetterSearch>;
@@ -57,6 +59,7 @@ export async function verdictOf(evidence: SinkEvidence): Promise<SinkVerdict> {
     return say('unknown', 'The sink has passed the record, but not all of its dead letters could be searched. Look in the target.');
   const passed = 'The sink has passed the record, and made no dead letter of it.';
   if (faults.length > 0) return say('unknown', passed, ...faults);
+  if (evidence.mayHaveExpired === true) return say('unknown', passed, 'It was left out if it had expired by then. Look in the target.');
   if (isEmpty) return say('unknown', passed, 'The record has no payload, so only a sink that passes payloads on has written it.');
   return say('written', passed, ...(hasRule ? [`Rows that its rule gives: ${result.rows.length}.`] : []), IF_UNCHANGED);
 }
