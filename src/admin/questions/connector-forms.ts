@@ -67,6 +67,7 @@ const PARTITIONS = z.array(
     stream: z.string(),
     partition: z.int(),
     first: z.number().describe('Offset at which the sink began'),
+    unchangedFrom: z.number().optional().describe('Offset from which the sink has had its current filters, rule and end'),
     next: z.number().describe('The sink has processed all records before this offset'),
     end: z.number(),
   }),
@@ -74,6 +75,7 @@ const PARTITIONS = z.array(
 
 export const CONNECTOR_REPORT = CONNECTOR_ROW.omit({ url: true, origin: true, compatibility: true, upgradeAdvice: true }).extend({
   epoch: z.number().describe('Rises each time the connector starts; if two nodes report a connector, the higher epoch counts'),
+  selectionDigest: z.string().optional().describe('Identifies the filters, rule and end that the reporting run has'),
   partitions: PARTITIONS,
 });
 

@@ -81,6 +81,8 @@ export interface SinkPartition {
   readonly partition: number;
   /** The sink began here. */
   readonly first: number;
+  /** It has read the records from here on with its current filters, rule and end. Nodes before 0.12 do not report it. */
+  readonly unchangedFrom?: number | undefined;
   /** The sink is done with the records before this offset. */
   readonly next: number;
   readonly end: number;
@@ -108,6 +110,8 @@ export interface ConnectorReport extends ConnectorName {
   /** Unwritten records that match its filters, and the age of the oldest. */
   readonly lag: number;
   readonly lagMs: number;
+  /** The `digestOfSelection` of the definition that `unchangedFrom` refers to. */
+  readonly selectionDigest?: string | undefined;
   /** Dead letters that were neither retried nor discarded. */
   readonly deadLettersWaiting: number;
   readonly lastError: TimedSentence | null;

@@ -29,7 +29,7 @@ export abstract class ConnectorRun {
   protected readonly redact: (text: string) => string;
   /** Null until the first attempt has stored its start. */
   protected progress: Progress | null = null;
-  protected lag: Pick<ConnectorReport, 'lag' | 'lagMs' | 'partitions'> = { lag: 0, lagMs: 0, partitions: [] };
+  protected lag: Pick<ConnectorReport, 'lag' | 'lagMs' | 'partitions' | 'selectionDigest'> = { lag: 0, lagMs: 0, partitions: [] };
   readonly #stopping = new AbortController();
   readonly #abandoning = new AbortController();
   readonly #type: string;

@@ -4,6 +4,7 @@ import { answersOfAll, type Cursor, cursorOf, placeOfCursor } from './log-reader
 import type { ConnectorSite, InputStream } from './ports.js';
 import type { Progress, ProgressState } from './progress.js';
 import type { Selection } from './selection.js';
+import { digestOfSelection } from './selection-digest.js';
 
 /* Keeps the offsets of a connector in step with its definition and with the streams that exist. */
 
@@ -39,6 +40,10 @@ export async function followStreams(
   const timeMs = isBeginning ? definition.fromMs : isChanged ? Date.now() - CHANGE_MS : 0;
   const starts = await startsOf(site, tenant, added, timeMs);
   if (isBeginning) Object.assign(state, { gapEnds: {}, refused: [], pending: null, finishedMs: null } satisfies Partial<ProgressState>);
+  const digest = digestOfSelection(definition);
+  // The pending batch may have reached the target with the former rule.
+  if (isBeginning || state.selection?.digest !== digest)
+    state.selection = { digest, since: isBeginning ? {} : { ...state.offsets, ...state.pending?.ends } };
   for (const [at, { key }] of added.entries()) {
     state.firsts[key] = starts[at];
     state.offsets[key] = starts[at];

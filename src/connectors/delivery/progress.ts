@@ -33,6 +33,8 @@ export interface ProgressState {
   discarded?: readonly (readonly [from: number, to: number])[];
   /** The filters and streams of a sink, as JSON. Null until its first offsets are found. */
   input: string | null;
+  /** The `digestOfSelection` of a sink, and how far it may have written when that last changed (format 22). */
+  selection?: { readonly digest: string; readonly since: Offsets };
   /** By stream id: every filter that the stream has had since the sink reads it. */
   filters: Record<string, readonly string[]>;
   /** Where the sink began, how far it is done, and how far gaps have been counted. */

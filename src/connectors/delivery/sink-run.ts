@@ -88,9 +88,11 @@ export class SinkRun extends ConnectorRun {
       // A running sink finds gaps by reading. What it has already read is not missed, even if it is deleted now.
       if (this.state === 'paused' || progress !== this.progress) progress.noteGap(cursor, start);
       backlogs.push({ cursor: { ...cursor, next: Math.max(start, next), stop: end }, timestampMs });
-      return { stream: stream.name, partition, first: state.firsts[key], next, end };
+      const first = state.firsts[key];
+      return { stream: stream.name, partition, first, unchangedFrom: state.selection?.since[key] ?? first, next, end };
     });
-    if (this.#lagMeter !== null) this.lag = { ...(await this.#lagMeter.measure(backlogs)), partitions };
+    if (this.#lagMeter !== null)
+      this.lag = { ...(await this.#lagMeter.measure(backlogs)), partitions, selectionDigest: state.selection?.digest };
   }
 
   /** Ends the attempt when the sink is stopped, or when its streams change. */

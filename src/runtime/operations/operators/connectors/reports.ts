@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { CONNECTOR_REPORT, type ConnectorDetails } from '../../../../admin/questions/connector-forms.js';
 import type { OnNode, Question } from '../../../../admin/questions/question.js';
 import type { ConnectorName, ConnectorPlan, ConnectorReport } from '../../../../connectors/control/ports.js';
+import { digestOfSelection } from '../../../../connectors/delivery/selection-digest.js';
 import { compatibilityOf } from '../../../../connectors/options/compatibility.js';
 import { plansOf } from '../../../serving/connectors/plans.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
@@ -89,7 +90,11 @@ function rowOf(plan: ConnectorPlan, report: NodeReport | undefined, nowMs: numbe
     compatibility: _compatibility,
     ...defined
   } = definition;
-  const { epoch: _epoch, ...reported }: NodeReport = report ?? {
+  const {
+    epoch: _epoch,
+    selectionDigest,
+    ...reported
+  }: NodeReport = report ?? {
     ...{ tenant, name, kind, id: definition.id, type: schemeOf(definition.url), epoch: 0, state: 'starting', sinceMs: nowMs },
     counts: { records: 0, rows: 0, deadLetters: 0, missed: 0 },
     ...{ lag: 0, lagMs: 0, deadLettersWaiting: 0, lastError: null, lastGap: null, partitions: [] },
@@ -100,9 +105,11 @@ function rowOf(plan: ConnectorPlan, report: NodeReport | undefined, nowMs: numbe
   const sinceMs = state === reported.state ? reported.sinceMs : nowMs;
   const { withoutReading } = reported;
   const upgradeAdvice = upgradeAdviceOf(plan);
+  const isCurrent = selectionDigest === digestOfSelection(definition);
   return {
     ...reported,
     ...defined,
+    partitions: isCurrent ? reported.partitions : reported.partitions.map((one) => ({ ...one, unchangedFrom: one.next })),
     ...(kind === 'sink' && { compatibility: compatibilityOf(definition) }),
     ...(upgradeAdvice !== null && { upgradeAdvice }),
     ...(withoutReading && { withoutReading: { ...withoutReading, isRecent: nowMs - withoutReading.atMs < RECENT_MS } }),

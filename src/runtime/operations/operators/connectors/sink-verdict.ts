@@ -21,8 +21,6 @@ export interface SinkEvidence {
   readonly findLetter: () => Promise<LetterSearch>;
 }
 
-const IF_UNCHANGED = 'This assumes that its filters and rule have not changed since it passed the record.';
-
 export async function verdictOf(evidence: SinkEvidence): Promise<SinkVerdict> {
   const { sink, record, run } = evidence;
   const position = sink.partitions.find(({ stream, partition }) => stream === record.stream && partition === record.partition);
@@ -36,6 +34,8 @@ export async function verdictOf(evidence: SinkEvidence): Promise<SinkVerdict> {
     );
   if (letter.kind === 'settled')
     return say('unknown', 'The record had a dead letter, which was then retried with success or discarded. Look in the target.');
+  if (isPassed && record.offset < (position.unchangedFrom ?? position.next))
+    return say('unknown', 'The sink may have passed the record with other filters, another rule or another end. Look in the target.');
   if (run.mistake !== null) return say('unknown', `The rule of the sink cannot run: ${run.mistake.message}`);
   const result = run.results.at(0);
   if (result === undefined) return say('not-read', 'The record matches none of the current filters and streams of the sink.');
@@ -61,7 +61,7 @@ export async function verdictOf(evidence: SinkEvidence): Promise<SinkVerdict> {
   if (faults.length > 0) return say('unknown', passed, ...faults);
   if (evidence.mayHaveExpired === true) return say('unknown', passed, 'It was left out if it had expired by then. Look in the target.');
   if (isEmpty) return say('unknown', passed, 'The record has no payload, so only a sink that passes payloads on has written it.');
-  return say('written', passed, ...(hasRule ? [`Rows that its rule gives: ${result.rows.length}.`] : []), IF_UNCHANGED);
+  return say('written', passed, ...(hasRule ? [`Rows that its rule gives: ${result.rows.length}.`] : []));
 }
 
 function say(verdict: SinkVerdict['verdict'], ...sentences: string[]): SinkVerdict {

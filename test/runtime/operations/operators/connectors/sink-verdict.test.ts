@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type SinkEvidence, verdictOf } from '../../../../../src/runtime/operations/operators/connectors/sink-verdict.js';
 
-const partitions = [{ stream: 's', partition: 0, first: 10, next: 20, end: 30 }];
+const partitions = [{ stream: 's', partition: 0, first: 10, unchangedFrom: 10, next: 20, end: 30 }];
 const sink: SinkEvidence['sink'] = { state: 'running', partitions, lastError: null, untilMs: null, sql: 'SELECT * FROM "#"' };
 const record = { stream: 's', partition: 0, offset: 15, topic: 't', timestampMs: 1000 };
 
@@ -25,6 +25,8 @@ test('sink verdict: the first offset, the position and the end of a sink are exa
 test('sink verdict: a record is not called written if the evidence has a hole', async () => {
   assert.equal(await judge({ findLetter: async () => ({ kind: 'unsure' }) }), 'unknown');
   assert.equal(await judge({ sink: { ...sink, partitions: [] } }), 'unknown');
+  for (const unchangedFrom of [16, undefined])
+    assert.equal(await judge({ sink: { ...sink, partitions: [{ ...partitions[0], unchangedFrom }] } }), 'unknown');
   assert.equal(await judge({ run: runOf([], 'no birth is known') }), 'unknown');
   assert.equal(await judge({ run: { mistake: { message: 'wrong', line: 1, column: 1 }, results: [] } }), 'unknown');
   assert.equal(await judge({ sink: { ...sink, sql: '' }, run: runOf([]) }), 'unknown');

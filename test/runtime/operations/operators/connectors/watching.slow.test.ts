@@ -68,4 +68,10 @@ test('a running sink is seen by explain, the list of consumers, metrics and alar
     'alarms_active{alarm="connector-unavailable"} 0',
   );
   assert.deepEqual(await Promise.all([3, 4, 5].map(verdictAt)), ['unknown', 'written', 'written']);
+
+  await said(node, 'rule', 'update', 'hot', '--sql', 'SELECT topic FROM "plant/+"');
+  assert.equal(await verdictAt(1), 'unknown', 'the new rule selects it, but the old one did not');
+  await publish('plant/cold', 10);
+  await eventually('a later record is written', async () => (await verdictAt(6)) === 'written');
+  assert.equal(await verdictAt(1), 'unknown');
 });
