@@ -162,6 +162,8 @@ const RULES = {
   'fed-queues': { level: 13 },
   /** The records in parcels may be tombstones, and have a timestamp of their own. */
   'copied-records': { level: 13 },
+  /** A persistent session may have several copies of one record in flight, one for each Subscription Identifier. */
+  'subscription-copies': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

@@ -80,7 +80,7 @@ test('mqtt.js: retain handling and retain as published', async (context) => {
   assert.equal((await inbox.until(3))[2].retain, false, 'not as published');
 });
 
-test('mqtt.js: overlapping subscriptions are one delivery with the highest QoS and all identifiers', async (context) => {
+test('mqtt.js: overlapping subscriptions get a delivery for each identifier, with its QoS', async (context) => {
   const broker = await sharedBroker();
   const subscriber = await connectClient(context, urlOf(broker), { protocolVersion: 5 });
   const publisher = await connectClient(context, urlOf(broker), { protocolVersion: 5 });
@@ -89,11 +89,13 @@ test('mqtt.js: overlapping subscriptions are one delivery with the highest QoS a
   await subscriber.subscribeAsync('o/+', { qos: 2, properties: { subscriptionIdentifier: 2 } });
   await subscriber.subscribeAsync('o/a', { qos: 1 });
   await publisher.publishAsync('o/a', 'once', { qos: 2 });
-  const [message] = await inbox.until(1);
+  await inbox.until(3);
   await settle(subscriber);
-  assert.equal(inbox.messages.length, 1);
-  assert.equal(message.qos, 2);
-  assert.deepEqual(message.properties.subscriptionIdentifier, [2, 300]);
+  assert.deepEqual(inbox.messages.map(({ qos, properties }) => [qos, properties.subscriptionIdentifier]).sort(), [
+    [0, 300],
+    [1, undefined],
+    [2, 2],
+  ]);
 });
 
 test('mqtt.js: every property of a PUBLISH passes through, user properties in order', async (context) => {

@@ -72,6 +72,62 @@ export async function leaveInFlight(context: TestContext, url: string, scenario:
   };
 }
 
+/**
+ * Has two messages sent to three overlapping subscriptions, and finishes a different copy of each.
+ * @returns the check, which reconnects at a URL. The last one acknowledges everything, and checks that nothing comes again.
+ */
+export async function leaveCopiesInFlight(
+  context: TestContext,
+  url: string,
+  name: string,
+): Promise<(url: string, isLast: boolean) => Promise<void>> {
+  const client = await resume(context, url, name);
+  for (const [at, [level, qos]] of (
+    [
+      ['+', 1],
+      ['#', 2],
+      ['a', 2],
+    ] as const
+  ).entries()) {
+    const subscriptions = [{ topic: `${name}/${level}`, qos }];
+    client.say({ cmd: 'subscribe', messageId: at + 1, subscriptions, properties: { subscriptionIdentifier: at + 1 } });
+  }
+  await client.until(() => client.count('suback') === 3, 'all subscriptions');
+  for (const payload of ['first', 'second']) await publish(context, url, { topic: `${name}/a`, payload });
+  await client.until(() => client.count('publish') === 6, 'all copies');
+  const ids = client.publishes.map(({ messageId = 0 }) => messageId);
+  client.say({ cmd: 'pubrec', messageId: ids[1] });
+  await client.hear('pubrel');
+  // The PUBREL for the last copy shows that the row has all three acknowledgements.
+  client.say({ cmd: 'pubcomp', messageId: ids[1] });
+  client.say({ cmd: 'puback', messageId: ids[3] });
+  client.say({ cmd: 'pubrec', messageId: ids[5] });
+  await client.until(() => client.count('pubrel') === 2, 'the second PUBREL');
+  const unfinished = [0, 2, 4].map((at) => contentOf(client.publishes[at]));
+  const reconnect = async (nextUrl: string, expected: unknown[][]): Promise<RawClient> => {
+    const back = await resume(context, nextUrl, name);
+    await publish(context, nextUrl, { topic: `${name}/a/end`, qos: 1 });
+    await back.until(() => back.publishes.some(({ topic }) => topic === `${name}/a/end`), 'the new message');
+    assert.deepEqual(back.publishes.slice(0, -1).map(contentOf), expected);
+    back.say({ cmd: 'puback', messageId: back.publishes.at(-1)?.messageId ?? 0 });
+    return back;
+  };
+  const leave = async (back: RawClient): Promise<void> => {
+    back.say({ cmd: 'disconnect' });
+    await back.closed();
+  };
+  return async (nextUrl, isLast) => {
+    const back = await reconnect(nextUrl, unfinished);
+    assert.deepEqual(releasedIds(back), [ids[5]]);
+    if (isLast) {
+      acknowledgeAll(back);
+      await back.until(() => back.count('pubrel') === 3, 'all PUBRELs');
+    }
+    await leave(back);
+    if (isLast) assert.deepEqual(releasedIds(await reconnect(nextUrl, [])), []);
+  };
+}
+
 async function receiveAllOrigins(context: TestContext, url: string, { name, qos }: Scenario): Promise<RawClient> {
   const earlier = await resume(context, url, name);
   await earlier.subscribe(`${name}/live/#`, qos);

@@ -16,12 +16,17 @@ export interface SubscriptionOptions {
   readonly isExclusive?: true;
 }
 
-/** One subscriber of a topic, its overlapping subscriptions merged: one delivery, highest QoS, all identifiers (MQTT 5 §3.3.4). */
+/** The merged options of those matching subscriptions of a subscriber that have the same identifier, or none. */
+export type IdentifiedOptions = Pick<SubscriptionOptions, 'identifier' | 'qos' | 'retainAsPublished'>;
+
+/** One subscriber of a topic, its overlapping subscriptions merged: highest QoS, all identifiers (MQTT 5 §3.3.4). */
 export interface Receiver<S> {
   readonly subscriber: S;
   readonly qos: 0 | 1 | 2;
   /** In ascending order, without duplicates. */
   readonly identifiers: readonly number[];
+  /** In ascending order of identifiers. Null unless the subscriptions differ in their identifiers. */
+  readonly byIdentifier: readonly IdentifiedOptions[] | null;
   /** True if a subscription of the highest QoS has it. */
   readonly retainAsPublished: boolean;
   /** True if every matching subscription has it. */

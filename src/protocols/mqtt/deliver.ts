@@ -132,7 +132,7 @@ function deliverToSpecial(context: MqttContext, plan: MqttFanOut): void {
 export function deliverToOne(context: MqttContext, group: Group): void {
   const run = context.run;
   const session = group.sessions[0];
-  if (session.isSpecial && session.slot >= 0) deliverSpecial(context, group, run);
+  if ((session.isSpecial && session.slot >= 0) || group.copies !== undefined) deliverSpecial(context, group, run);
   else if (run.qos === 0 || group.qos === 0) deliverQos0(context, group, run);
   else deliverAcknowledged(context, group, run);
 }
@@ -260,13 +260,16 @@ function deliverQos0Singly(context: MqttContext, session: MqttSession, group: Gr
     dropFor(context.shard, session, DROP.congested, run.count);
     return;
   }
-  if (!mayDeliver(context.shard, session, run.count, run.length)) return;
+  const copies = group.copies ?? [group];
+  if (!mayDeliver(context.shard, session, run.count * copies.length, run.length * copies.length)) return;
   const { frames } = run;
-  const shape = shapeOf(session.version, 0, group.retainAsPublished === 1 ? run.retain : 0, 0);
   for (let at = 0; at < frames.length; at += frameLength(frames, at)) {
-    if (sendSingly(context, session, frames, at, run.version, shape, 0, group.identifiers, 0)) {
-      context.shard.follows?.onSent(session, run.bytes, run.offset + at, 1, run.version, 0);
-      context.counts[COUNT.messagesSent] += 1;
-    } else dropFor(context.shard, session, DROP.tooLarge, 1);
+    for (const { retainAsPublished, identifiers } of copies) {
+      const shape = shapeOf(session.version, 0, retainAsPublished === 1 ? run.retain : 0, 0);
+      if (sendSingly(context, session, frames, at, run.version, shape, 0, identifiers, 0)) {
+        context.shard.follows?.onSent(session, run.bytes, run.offset + at, 1, run.version, 0);
+        context.counts[COUNT.messagesSent] += 1;
+      } else dropFor(context.shard, session, DROP.tooLarge, 1);
+    }
   }
 }

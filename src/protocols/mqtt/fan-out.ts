@@ -24,7 +24,8 @@ export interface SpecialReceiver {
     QoS 0 publish       --> all            every receiver, QoS 0, by list
     QoS 1 or 2 publish  --> zero           those granted QoS 0, by list
                         --> acknowledged   the others, one by one: each has its own packet ids
-    either              --> special        receivers whose packets are made one by one, or who get their own publishes otherwise than those of others
+    either              --> special        receivers whose packets are made one by one, who get a copy for each subscription identifier,
+                                           or who get their own publishes otherwise than those of others
 */
 export class MqttFanOut implements FanOut {
   readonly all: readonly Group[];
@@ -42,7 +43,7 @@ export class MqttFanOut implements FanOut {
     const special: SpecialReceiver[] = [];
     for (const receiver of receivers) {
       const session = receiver.subscriber;
-      if ((session.isSpecial && session.slot >= 0) || receiver.own !== null || session.hasDowngraded) {
+      if ((session.isSpecial && session.slot >= 0) || receiver.own !== null || receiver.byIdentifier !== null || session.hasDowngraded) {
         special.push({ group: groupOfOne(receiver), own: receiver.own === null ? null : groupOfOne(receiver.own) });
         continue;
       }

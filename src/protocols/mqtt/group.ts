@@ -17,6 +17,6 @@ export interface Group extends Way {
 /** A group with one receiver and what it was granted. */
 export function groupOfOne(receiver: Receiver<MqttSession>, qos: 0 | 1 | 2 = receiver.qos): Group {
   const { subscriber, noLocal } = receiver;
-  const { retainAsPublished, identifiers } = wayOf(receiver);
-  return { qos, retainAsPublished, identifiers, version: subscriber.version, noLocal, sessions: [subscriber], list: NO_LIST };
+  const { retainAsPublished, identifiers, copies } = wayOf(receiver);
+  return { qos, retainAsPublished, identifiers, copies, version: subscriber.version, noLocal, sessions: [subscriber], list: NO_LIST };
 }

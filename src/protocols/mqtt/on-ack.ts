@@ -100,7 +100,7 @@ function onFinished(
     context.shard.follows?.onAcknowledged(session, firstPacketId, count);
     context.shard.slow?.onAcknowledged(session, ((firstPacketId + count - 2) % PACKET_IDS) + 1, context.shard.nowMs);
     session.isStalled = false;
-    if (session.durable?.hasUnloggedFlights) session.durable.isProgressDirty = true;
+    if (session.durable?.hasFlightsBesideCursors) session.durable.isProgressDirty = true;
     if (session.durable?.isProgressDirty) context.shard.lateProgress.add(session);
   }
   if (finished < count && isAnyInFlight(outbound, firstPacketId, count)) refuseKind(context, connection);

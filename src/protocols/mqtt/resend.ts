@@ -1,7 +1,7 @@
 import { noteProgress, whenSaved } from '../../broker/topics/cursors/turn.js';
 import { agedFrame } from '../../broker/topics/messages/stored-run.js';
 import { dropFor } from '../../broker/topics/observe/drop-for.js';
-import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC } from '../../broker/topics/sessions/outbound.js';
+import { AWAITS_PUBACK, AWAITS_PUBCOMP, AWAITS_PUBREC, type KeptMessage } from '../../broker/topics/sessions/outbound.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import { frameLength } from '../../wire/frame/frame.js';
@@ -15,8 +15,9 @@ export function sendHeldPublishes(context: MqttContext, session: MqttSession, pa
   for (let at = 0, count = 1; at < packetIds.length; at += count, count = 1) {
     const first = packetIds[at];
     const kept = session.outbound?.keptOf(first) ?? null;
-    if (kept === null || session.isSpecial || kept.delivery.run.expiryOffset >= 0) {
-      sendKept(context, session, first, 0);
+    if (kept === null) continue;
+    if (session.isSpecial || kept.delivery.run.expiryOffset >= 0 || isOverdrawn(session)) {
+      sendOpened(context, session, first, kept);
       continue;
     }
     const { delivery, offset } = kept;
@@ -32,11 +33,24 @@ export function sendHeldPublishes(context: MqttContext, session: MqttSession, pa
   }
 }
 
-/** One message that is in flight and kept, with the packet id it has. */
-function sendKept(context: MqttContext, session: MqttSession, packetId: number, duplicate: 0 | 1): void {
-  const kept = session.outbound?.keptOf(packetId) ?? null;
-  if (kept === null) return;
-  const { delivery, offset } = kept;
+/** Whether more packet ids are open than the client's Receive Maximum allows (broker/topics/sessions/send-copies.ts). */
+function isOverdrawn({ unsent, outbound, connection }: MqttSession): boolean {
+  return unsent !== null || (outbound !== null && connection !== null && outbound.inFlight > connection.receiveMaximum);
+}
+
+/** Sends a message for the first time with the packet id that it has, as soon as the client's Receive Maximum allows (MQTT-3.3.4-9). */
+export function sendOpened(context: MqttContext, session: MqttSession, packetId: number, message: KeptMessage): void {
+  if (!isOverdrawn(session)) {
+    sendKept(context, session, packetId, message, 0);
+    return;
+  }
+  session.unsent ??= new Map();
+  session.unsent.set(packetId, message);
+  resendMore(context, session);
+}
+
+/** One message that is in flight, with the packet id it has. */
+function sendKept(context: MqttContext, session: MqttSession, packetId: number, { delivery, offset }: KeptMessage, duplicate: 0 | 1): void {
   const { run } = delivery;
   // Delivery was started before the message expired, so it is completed (§3.3.2.3.3).
   const bytes = run.expiryOffset < 0 ? run.bytes : agedFrame(run, context.shard.nowMs);
@@ -75,11 +89,11 @@ export function resend(context: MqttContext, session: MqttSession): void {
 
 /** @param inFlight the state of each packet id when the client came back. What the client has answered since is left out. */
 function sendAgain(context: MqttContext, session: MqttSession, inFlight: ReadonlyMap<number, number>): void {
-  const unsent = new Set<number>();
+  const unsent = new Map<number, KeptMessage | null>();
   for (const [packetId, state] of inFlight) {
     if (session.outbound?.stateOf(packetId) !== state) continue;
     if (state === AWAITS_PUBCOMP) context.commands.ack(session.slot, FIRST_BYTE.pubrel, packetId);
-    else unsent.add(packetId);
+    else unsent.set(packetId, null);
   }
   session.unsent = unsent;
   resendMore(context, session);
@@ -89,10 +103,12 @@ function sendAgain(context: MqttContext, session: MqttSession, inFlight: Readonl
 export function resendMore(context: MqttContext, session: MqttSession): void {
   const { unsent, outbound, connection } = session;
   if (unsent === null || outbound === null || connection === null) return;
-  for (const packetId of unsent) {
+  for (const [packetId, first] of unsent) {
     if (outbound.inFlight - unsent.size >= connection.receiveMaximum) return;
     unsent.delete(packetId);
-    sendKept(context, session, packetId, 1); // If it is too large for the client now it counts as delivered (MQTT-3.1.2-25).
+    const message = outbound.keepsMessages ? outbound.keptOf(packetId) : first;
+    // If it is too large for the client now it counts as delivered (MQTT-3.1.2-25).
+    if (message !== null) sendKept(context, session, packetId, message, first === null ? 1 : 0);
   }
   session.unsent = null;
 }

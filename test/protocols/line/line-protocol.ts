@@ -83,6 +83,10 @@ class LineSession extends Session {
     return true;
   }
 
+  transmitOpened(id: number, delivery: Delivery, offset: number): void {
+    this.transmit(delivery, delivery.run.bytes, offset, 0, 1, id);
+  }
+
   sendHeld(publishes: readonly number[]): void {
     for (const id of publishes) this.resend(id);
   }

@@ -149,6 +149,9 @@ export abstract class Session {
    */
   abstract transmit(delivery: Delivery, bytes: Uint8Array, offset: number, length: number, count: number, firstId: number): boolean;
 
+  /** Sends a message that already has its packet id, as soon as the client's Receive Maximum allows. Its frame begins at `offset`. */
+  abstract transmitOpened(packetId: number, delivery: Delivery, offset: number): void;
+
   /** The row that names these ids is durable: the messages that were held for it go out, and releases of QoS 2. */
   abstract sendHeld(publishes: readonly number[], releases: readonly number[]): void;
 

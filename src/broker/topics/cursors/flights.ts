@@ -123,7 +123,8 @@ function collect(
     for (const flight of bySequence.get(sequence) ?? []) {
       const log = { group: flight.group, sequences: Float64Array.of(sequence) };
       const own: Delivery = { run, qos: qosOfFlight(flight), retain, identifiers: options?.identifiers ?? null, log };
-      found.set(flight.packetId, flight.shared === undefined ? own : asShared(session, own, flight.shared));
+      if (flight.copy !== undefined) found.set(flight.packetId, { ...own, ...flight.copy, isCopy: true });
+      else found.set(flight.packetId, flight.shared === undefined ? own : asShared(session, own, flight.shared));
     }
     offset += length;
   }
@@ -176,6 +177,7 @@ function restore(context: ShardContext, session: Session, durable: DurableSessio
   durable.restored = null;
   const { flights, nextPacketId } = restored;
   const inFlight: InFlight[] = [];
+  const gone: (readonly [place: number, sequence: number])[] = [];
   let missing = 0;
   for (const { packetId, state, group: logGroup, sequence, shared, message } of flights) {
     const delivery = found.get(packetId) ?? null;
@@ -185,9 +187,12 @@ function restore(context: ShardContext, session: Session, durable: DurableSessio
     const group = shared === undefined ? logGroup : pastPlace(context, session, shared, logGroup);
     if (group === NOT_LOGGED && delivery?.retain === 1) session.retainedDelivery?.onQueued(delivery.run);
     // A QoS 2 delivery whose message is gone ends with PUBREL. Otherwise the client would ignore the next message with this packet id.
-    if (delivery === null && state === AWAITS_PUBACK) session.settle(group, sequence);
+    if (delivery === null && state === AWAITS_PUBACK) gone.push([group, sequence]);
     else inFlight.push({ packetId, state: delivery === null ? AWAITS_PUBCOMP : state, delivery, offset: 0, group, sequence });
   }
+  // A QoS 2 copy of the same record settles it with its PUBCOMP.
+  const open = new Set(gone.length === 0 ? [] : inFlight.map(({ group, sequence }) => `${group} ${sequence}`));
+  for (const [group, sequence] of gone) if (!open.has(`${group} ${sequence}`)) session.settle(group, sequence);
   const lost = Math.max(0, missing - expired);
   dropFor(context, session, DROP.retention, lost);
   durable.gap += lost;

@@ -163,7 +163,8 @@ class PulledRuns {
     const run = { ...describeRun(bytes, count, 5, this.#readAtMs), memory };
     const retain = receiver.retainAsPublished === 1 ? ((frames[start] & 1) as 0 | 1) : 0;
     const log = { group: cursor.group, sequences: this.#sequences.subarray(first, this.#index) };
-    cursor.openArrivals().push({ run, qos, retain, identifiers: receiver.identifiers, log }, this.#orders.subarray(first, this.#index));
+    const { identifiers, copies } = receiver;
+    cursor.openArrivals().push({ run, qos, retain, identifiers, log, copies }, this.#orders.subarray(first, this.#index));
   }
 
   /** Finds out how the session subscribes to the topic of the frame, and whether the frame has properties. */
@@ -221,7 +222,7 @@ class PulledRuns {
 
 function isSameWay(left: Way | null, right: Way | null): boolean {
   if (left === right) return true;
-  if (left === null || right === null) return false;
+  if (left === null || right === null || left.copies !== right.copies) return false;
   return left.qos === right.qos && left.retainAsPublished === right.retainAsPublished && isSameBytes(left.identifiers, right.identifiers);
 }
 

@@ -31,6 +31,15 @@ export interface LogPlaces {
   readonly sequences: Float64Array;
 }
 
+/** What one or more subscriptions ask of a PUBLISH. */
+export interface PublishOptions {
+  /** Granted. */
+  readonly qos: 0 | 1 | 2;
+  readonly retainAsPublished: 0 | 1;
+  /** Encoded Subscription Identifier properties, null if none. */
+  readonly identifiers: Uint8Array | null;
+}
+
 /** A run as a class of receivers gets it. Shared by all of them, never changed. */
 export interface Delivery {
   readonly run: StoredRun;
@@ -40,6 +49,13 @@ export interface Delivery {
   readonly identifiers: Uint8Array | null;
   /** Null: the log does not have them, or nobody needs to know. */
   readonly log: LogPlaces | null;
+  /**
+   * Set if the matching subscriptions differ in their identifiers: each message is then sent once for each of these (sessions/send-copies.ts).
+   * Versions before 0.12 ignore it in a session that moves to them.
+   */
+  readonly copies?: readonly PublishOptions[] | undefined;
+  /** Marks one of those copies while it is in flight. */
+  readonly isCopy?: true;
 }
 
 export function secondsLeft({ expiresAtMs }: StoredRun, nowMs: number): number {

@@ -1,4 +1,4 @@
-import type { Receiver, SubscriptionOptions } from '../../core/model.js';
+import type { IdentifiedOptions, Receiver, SubscriptionOptions } from '../../core/model.js';
 
 const QOS_MASK = 3;
 const NO_LOCAL = 1 << 2;
@@ -98,6 +98,7 @@ export class MergedReceiver<S> implements Receiver<S> {
   readonly subscriber: S;
   qos: 0 | 1 | 2;
   identifiers: readonly number[];
+  byIdentifier: readonly IdentifiedOptions[] | null = null;
   retainAsPublished: boolean;
   noLocal: boolean;
   own: MergedReceiver<S> | null = null;
@@ -111,21 +112,31 @@ export class MergedReceiver<S> implements Receiver<S> {
     this.noLocal = subscription.noLocal;
   }
 
-  /** One delivery with the highest QoS and all identifiers (MQTT 5.0 §3.3.4); no local only if all of them ask for it. */
+  /** Takes the highest QoS and all identifiers (MQTT 5.0 §3.3.4); no local only if all of them ask for it. */
   merge(subscription: Subscription<S>): void {
     this.#mergeOwn(subscription);
-    const qos = subscription.qos;
-    if (qos > this.qos) {
-      this.qos = qos;
-      this.retainAsPublished = subscription.retainAsPublished;
-    } else if (qos === this.qos) {
-      this.retainAsPublished ||= subscription.retainAsPublished;
-    }
+    this.#mergeByIdentifier(subscription);
+    this.retainAsPublished = mergedRetainAsPublished(this, subscription);
+    if (subscription.qos > this.qos) this.qos = subscription.qos;
     this.noLocal &&= subscription.noLocal;
     const identifier = subscription.identifier;
     if (identifier !== 0 && !this.identifiers.includes(identifier)) {
       this.identifiers = [...this.identifiers, identifier].sort((left, right) => left - right);
     }
+  }
+
+  /** Runs before the other fields are merged. While `byIdentifier` is null, they describe the only identifier. */
+  #mergeByIdentifier(subscription: Subscription<S>): void {
+    const { identifier } = subscription;
+    const only = this.identifiers[0] ?? 0;
+    if (this.byIdentifier === null && identifier === only) return;
+    const all = this.byIdentifier ?? [{ identifier: only, qos: this.qos, retainAsPublished: this.retainAsPublished }];
+    const known = all.find((options) => options.identifier === identifier) ?? subscription;
+    const qos = TWO_BITS[Math.max(subscription.qos, known.qos)];
+    this.byIdentifier = all
+      .filter((options) => options !== known)
+      .concat({ identifier, qos, retainAsPublished: mergedRetainAsPublished(known, subscription) })
+      .sort((left, right) => left.identifier - right.identifier);
   }
 
   /** Before the rest is merged: a subscription with no local adds nothing to what the subscriber gets of its own. */
@@ -134,11 +145,18 @@ export class MergedReceiver<S> implements Receiver<S> {
       if (this.noLocal === subscription.noLocal) return;
       this.own = new MergedReceiver(subscription);
       if (!this.noLocal) {
-        const { qos, identifiers, retainAsPublished } = this;
-        Object.assign(this.own, { qos, identifiers, retainAsPublished, noLocal: false });
+        const { qos, identifiers, byIdentifier, retainAsPublished } = this;
+        Object.assign(this.own, { qos, identifiers, byIdentifier, retainAsPublished, noLocal: false });
       }
     } else if (!subscription.noLocal) this.own.merge(subscription);
   }
+}
+
+type Granted = Pick<SubscriptionOptions, 'qos' | 'retainAsPublished'>;
+
+/** The subscriptions with the highest QoS decide. */
+function mergedRetainAsPublished(left: Granted, right: Granted): boolean {
+  return (left.qos >= right.qos && left.retainAsPublished) || (right.qos >= left.qos && right.retainAsPublished);
 }
 
 /** The subscribers of several rings, each once. A ring is given by any subscription in it. */

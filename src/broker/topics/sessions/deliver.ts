@@ -24,8 +24,8 @@ export function isOwn(context: ShardContext, session: Session, run: RunView): bo
 }
 
 /** The run in `context.run` as a class of receivers gets it. */
-export function deliveryOf({ run, nowMs }: ShardContext, qos: 0 | 1 | 2, { retainAsPublished, identifiers }: Way): Delivery {
-  return { run: run.stored(nowMs), qos, retain: retainAsPublished === 1 ? run.retain : 0, identifiers, log: run.places };
+export function deliveryOf({ run, nowMs }: ShardContext, qos: 0 | 1 | 2, { retainAsPublished, identifiers, copies }: Way): Delivery {
+  return { run: run.stored(nowMs), qos, retain: retainAsPublished === 1 ? run.retain : 0, identifiers, log: run.places, copies };
 }
 
 /** The run in `context.run` to one session, by way of its queue. What the log has and the client cannot get now, it gets from the log. */
@@ -109,8 +109,13 @@ export function hasExpiry({ rows, from, to, whole }: RunBatchView): boolean {
 }
 
 /** One copy of all frames of a batch, as a class of receivers gets them. */
-export function wholeDeliveryOf({ nowMs }: ShardContext, whole: RunView, qos: 1 | 2, { retainAsPublished, identifiers }: Way): Delivery {
-  return { run: whole.stored(nowMs), qos, retain: retainAsPublished === 1 ? whole.retain : 0, identifiers, log: null };
+export function wholeDeliveryOf(
+  { nowMs }: ShardContext,
+  whole: RunView,
+  qos: 1 | 2,
+  { retainAsPublished, identifiers, copies }: Way,
+): Delivery {
+  return { run: whole.stored(nowMs), qos, retain: retainAsPublished === 1 ? whole.retain : 0, identifiers, log: null, copies };
 }
 
 /** Copies a batch for sessions that may have to send it again. @returns a delivery for each run; runs without an expiry share one. */

@@ -19,6 +19,7 @@ import { isShared } from '../shared/places.js';
 import { takeShared } from '../shared/taking.js';
 import type { Outbound } from './outbound.js';
 import { rightsOf } from './rights.js';
+import { copiesFor, sendCopies } from './send-copies.js';
 
 /** Frames that leave a queue together. */
 const BLOCK_FRAMES_MAX = 256;
@@ -69,6 +70,8 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
     queue.take(entry.remaining, framesLength(run.bytes, entry.offset, entry.remaining));
     return 0;
   }
+  const copies = copiesFor(context, session, entry.delivery);
+  if (copies !== undefined) return sendCopies(context, session, queue, entry, copies, bytesMax);
   const outbound = qos > 0 ? session.openOutbound(context.limits) : null;
   const fitting = Math.ceil((bytesMax * run.count) / run.bytes.length);
   const wanted = Math.min(entry.remaining, fitting, session.isSpecial ? 1 : BLOCK_FRAMES_MAX);

@@ -34,6 +34,8 @@ export interface RestoredFlight {
   readonly sequence: Sequence;
   /** The shared subscription that it came by; not there if it was the session's own. */
   readonly shared?: string;
+  /** Present if the record is sent in copies (send-copies.ts), unless this one has had its PUBREC. Since format 22. */
+  readonly copy?: Pick<MessageCopy, 'retain' | 'identifiers'>;
   /** Present with NOT_LOGGED. It is null after PUBREC, or if the row had no room for the message. */
   readonly message?: MessageCopy | RetainedReference | null;
 }
@@ -106,8 +108,8 @@ export class DurableSession {
   heldCommits = 0;
   /** Of an earlier process; their messages are fetched at the first reconnect. */
   restored: { readonly flights: readonly RestoredFlight[]; readonly nextPacketId: number } | null = null;
-  /** The stored row has deliveries without a place in a log. Their acknowledgements change that row, although they move no cursor. */
-  hasUnloggedFlights = false;
+  /** The stored row has copies, or deliveries without a place in a log. Their acknowledgements change it even if they move no cursor. */
+  hasFlightsBesideCursors = false;
   /** Null unless retained messages have been sent for an unfinished subscription. */
   sentRetained: SentRetained | null = null;
   /** The groups that have the client's QoS 2 publishes by packet id, until PUBREL. One that is not here may be anywhere. */

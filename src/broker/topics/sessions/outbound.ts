@@ -31,6 +31,12 @@ export interface InFlight {
   readonly sequence: number;
 }
 
+/** One message of a delivery, whose frame begins at `offset`. */
+export interface KeptMessage {
+  readonly delivery: Delivery;
+  readonly offset: number;
+}
+
 export const FREE = 0;
 export const AWAITS_PUBACK = 1;
 export const AWAITS_PUBREC = 2;
@@ -71,6 +77,8 @@ export class Outbound {
   /** Where messages are in the log, by slot; -1: in none. Made when the first of them is. */
   #groups: Int32Array | null = null;
   #places: Float64Array | null = null;
+  /** By packet id: the count of unfinished copies of its record, shared by all of them. Null until a record is sent in copies. */
+  #copies: Map<number, { unfinished: number }> | null = null;
   /** A message of the log is the client's. */
   onSettled: (group: number, sequence: number) => void = () => {};
 
@@ -120,6 +128,30 @@ export class Outbound {
   /** Takes `count` consecutive packet ids. @returns the first. */
   open(count: number, qos: 1 | 2): number {
     assert(count > 0 && count === this.room(count), 'the caller asked for room first');
+    return this.#open(count, qos);
+  }
+
+  /** Whether a message may be begun that takes this many packet ids. Only the first needs room in the window. */
+  hasRoomForCopies(count: number): boolean {
+    return this.windowLeft > 0 && this.#inFlight + count <= PACKET_IDS;
+  }
+
+  /** Takes a packet id, even beyond the window. The caller has asked `hasRoomForCopies`. */
+  openCopy(qos: 1 | 2): number {
+    if (this.#clear === 0) this.#findRun(1);
+    assert(this.#clear > 0, 'a packet id is free');
+    return this.#open(1, qos);
+  }
+
+  /** Notes that these ids carry the same record, which is settled when the last of them is finished. */
+  joinCopies(packetIds: readonly number[]): void {
+    if (packetIds.length < 2) return;
+    const count = { unfinished: packetIds.length };
+    this.#copies ??= new Map();
+    for (const packetId of packetIds) this.#copies.set(packetId, count);
+  }
+
+  #open(count: number, qos: 1 | 2): number {
     const entries = this.#entries;
     const orders = this.#orders;
     const mask = entries.length - 1;
@@ -221,7 +253,7 @@ export class Outbound {
       const slot = packetId & mask;
       if (entries[slot] === packetId * 4 + from) {
         this.#free(slot);
-        if (this.#groups !== null) this.#settle(slot);
+        if (this.#groups !== null) this.#settle(slot, packetId);
         finished += 1;
       }
       packetId = nextPacketIdAfter(packetId);
@@ -256,9 +288,9 @@ export class Outbound {
       if (groups[slot] >= 0) visit(this.#entries[slot] >>> 2, this.#entries[slot] & 3, groups[slot], places[slot]);
   }
 
-  /** Lists the deliveries in flight in the order in which they were sent, as `restore` takes them. */
+  /** Lists the deliveries in flight in the order in which they were sent, as `restore` takes them. Copies are always listed. */
   list(withQos1: boolean): InFlight[] {
-    const slots = this.#inOrder().filter((slot) => withQos1 || (this.#entries[slot] & 3) !== AWAITS_PUBACK);
+    const slots = this.#inOrder().filter((slot) => withQos1 || (this.#entries[slot] & 3) !== AWAITS_PUBACK || this.#isCopy(slot));
     return slots.map((slot) => {
       const group = this.#groups?.[slot] ?? NO_GROUP;
       return {
@@ -272,7 +304,7 @@ export class Outbound {
     });
   }
 
-  /** Like `list`, in the layout of packed-flights.ts. @returns null unless each of them has its place in a log on the disk. */
+  /** Like `list`, in the layout of packed-flights.ts. @returns null if one is a copy, or is in no log on the disk. */
   pack(withQos1: boolean): Uint8Array | null {
     const groups = this.#groups;
     const places = this.#places;
@@ -281,6 +313,7 @@ export class Outbound {
     const packer = new FlightPacker(this.#inFlight);
     for (const slot of this.#inOrder()) {
       const entry = entries[slot];
+      if (this.#isCopy(slot)) return null;
       if (!withQos1 && (entry & 3) === AWAITS_PUBACK) continue;
       const group = groups[slot];
       if (group < 0 || isShared(group) || isMemoryGroup(group)) return null;
@@ -290,7 +323,7 @@ export class Outbound {
   }
 
   /** The message of an id in flight, and where its frame starts; null if it is not kept. */
-  keptOf(packetId: number): { readonly delivery: Delivery; readonly offset: number } | null {
+  keptOf(packetId: number): KeptMessage | null {
     const slot = this.#slotOf(packetId);
     if (slot < 0 || this.#deliveries === null || this.#offsets === null) return null;
     const delivery = this.#deliveries[slot];
@@ -319,11 +352,18 @@ export class Outbound {
       }
       if (group >= 0) this.#setPlace(slot, group, sequence);
     }
+    const own = inFlight.filter(({ group }) => group >= 0 && !isShared(group));
+    for (const copies of Map.groupBy(own, ({ group, sequence }) => `${group} ${sequence}`).values())
+      this.joinCopies(copies.map(({ packetId }) => packetId));
     this.#inFlight = inFlight.length;
     this.memory.addSlots(inFlight.length);
     this.#opened = inFlight.length;
     this.#span = size;
     this.#next = nextPacketId;
+  }
+
+  #isCopy(slot: number): boolean {
+    return this.#deliveries?.[slot]?.isCopy === true;
   }
 
   /** The slot of an id in flight; -1 if it is not. */
@@ -413,11 +453,17 @@ export class Outbound {
   }
 
   /** The client has the message in this slot. */
-  #settle(slot: number): void {
+  #settle(slot: number, packetId: number): void {
     const groups = this.#groups as Int32Array;
     const group = groups[slot];
     if (group < 0) return;
     groups[slot] = NO_GROUP;
+    const copies = this.#copies?.get(packetId);
+    if (copies !== undefined) {
+      this.#copies?.delete(packetId);
+      copies.unfinished -= 1;
+      if (copies.unfinished > 0) return;
+    }
     this.onSettled(group, (this.#places as Float64Array)[slot]);
   }
 

@@ -8,7 +8,7 @@ export const PAGE_BYTES: number = 512 * 1024;
 /** A page of large messages has few of them, so its columns grow from this length. */
 const FIRST_LENGTH = 8;
 
-export type Form = Pick<Delivery, 'qos' | 'retain' | 'identifiers'>;
+export type Form = Pick<Delivery, 'qos' | 'retain' | 'identifiers' | 'copies'>;
 
 /** The positions of consecutive messages for one session, in columns. */
 export class OverflowPage {

@@ -33,9 +33,10 @@ class LogOverflow implements Overflow {
   }
 
   /** Notes the messages of a run from number `first` on. */
-  add({ run, qos, retain, identifiers }: Delivery, { group, sequences }: LogPlaces, first: number): void {
+  add({ run, qos, retain, identifiers, copies }: Delivery, { group, sequences }: LogPlaces, first: number): void {
     const last = this.#pages.at(-1)?.forms.at(-1);
-    const form = last?.qos === qos && last.retain === retain && last.identifiers === identifiers ? last : { qos, retain, identifiers };
+    const isSame = last?.qos === qos && last.retain === retain && last.identifiers === identifiers && last.copies === copies;
+    const form = isSame ? last : { qos, retain, identifiers, copies };
     const topicHash = topicHashOf(run.bytes, 0);
     for (let at = first; at < run.count; at += 1) {
       this.#openPage().add(group, sequences[at], topicHash, form, run.bytes.length / run.count);

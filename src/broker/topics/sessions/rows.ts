@@ -136,7 +136,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
   durable.forgetSince();
   const packedFlights = durable.restored === null ? packFlights(context, session) : null;
   const flights = packedFlights === null ? flightsToStore(context, session).concat(durable.restored?.flights ?? []) : [];
-  durable.hasUnloggedFlights = flights.some(({ group }) => group === NOT_LOGGED);
+  durable.hasFlightsBesideCursors = flights.some(({ group, copy }) => group === NOT_LOGGED || copy !== undefined);
   const sentRetained = durable.sentRetained?.entries(storesQos1(context, session)) ?? [];
   const row: StoredProgress = {
     cursors: [...durable.cursors.values()].map((cursor): ProgressRow['cursors'][number] => {

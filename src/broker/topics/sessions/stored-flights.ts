@@ -18,7 +18,10 @@ const FINGERPRINT_BYTES = 1024;
 
 const view = new PublishView();
 
-/** QoS 1 deliveries are stored only while the client is offline. They go into the row that every disconnection writes anyway. */
+/**
+ * QoS 1 deliveries are stored only while the client is offline. They go into the row that every disconnection writes anyway. Copies are the
+ * exception: without them, a crash would either lose the QoS 1 copy of a record or repeat its QoS 2 copy.
+ */
 export function storesQos1(context: ShardContext, session: Session): boolean {
   return session.slot < 0 && context.features.has('stored-flights');
 }
@@ -42,7 +45,9 @@ export function flightsToStore(context: ShardContext, session: Session): Restore
     const group = groupOfPlace(place);
     if (place >= 0 && !(storesAll && context.journal.isVolatile(group))) {
       const shared = isShared(place) ? session.shares?.at(shareOf(place))?.key : undefined;
-      flights.push(shared === undefined ? { packetId, state, group, sequence } : { packetId, state, group, sequence, shared });
+      const flight = { packetId, state, group, sequence };
+      if (delivery?.isCopy === true) flights.push({ ...flight, copy: { retain: delivery.retain, identifiers: delivery.identifiers } });
+      else flights.push(shared === undefined ? flight : { ...flight, shared });
     } else if (storesAll) {
       const message = delivery === null ? null : messageToStore(session, delivery, offset, roomBytes);
       if (message !== null && 'frame' in message) roomBytes -= message.frame.length;

@@ -95,7 +95,7 @@ test('shared groups: new options of a member are what a route shows', () => {
   groups.refresh(one);
   assert.deepEqual(
     { ...groups.get('$share/g/t')?.members[0] },
-    { subscriber: 'a', qos: 2, identifiers: [5], retainAsPublished: false, noLocal: false, own: null },
+    { subscriber: 'a', qos: 2, identifiers: [5], byIdentifier: null, retainAsPublished: false, noLocal: false, own: null },
   );
 });
 

@@ -23,7 +23,15 @@ test('subscriptions: overlapping ones of one subscriber give one receiver with t
   put(subscriptions, 's', '+/b', { qos: 0 });
   const [receiver, ...others] = subscriptions.receiversOf('a/b');
   assert.deepEqual(others, []);
-  assert.deepEqual({ ...receiver }, { subscriber: 's', qos: 2, identifiers: [3, 7], retainAsPublished: false, noLocal: false, own: null });
+  const byIdentifier = [
+    { identifier: 0, qos: 0, retainAsPublished: false },
+    { identifier: 3, qos: 2, retainAsPublished: false },
+    { identifier: 7, qos: 1, retainAsPublished: true },
+  ];
+  assert.deepEqual(
+    { ...receiver },
+    { subscriber: 's', qos: 2, identifiers: [3, 7], byIdentifier, retainAsPublished: false, noLocal: false, own: null },
+  );
 });
 
 test('subscriptions: retain as published counts if any subscription of the highest QoS has it', () => {
@@ -126,13 +134,20 @@ function naiveReceivers(all: readonly { subscriber: string; filter: string; opti
   return result;
 }
 
-function naiveMerge(subscriber: string, merged: readonly SubscriptionOptions[]): object {
+function naiveGrant(merged: readonly SubscriptionOptions[]): object {
   const qos = Math.max(...merged.map((options) => options.qos));
+  return { qos, retainAsPublished: merged.some((options) => options.qos === qos && options.retainAsPublished) };
+}
+
+function naiveMerge(subscriber: string, merged: readonly SubscriptionOptions[]): object {
+  const byIdentifier = [...Map.groupBy(merged, ({ identifier }) => identifier)]
+    .map(([identifier, same]) => ({ identifier, ...naiveGrant(same) }))
+    .sort((left, right) => left.identifier - right.identifier);
   return {
     subscriber,
-    qos,
+    ...naiveGrant(merged),
+    byIdentifier: byIdentifier.length > 1 ? byIdentifier : null,
     identifiers: [...new Set(merged.map((options) => options.identifier).filter((id) => id > 0))].sort((left, right) => left - right),
-    retainAsPublished: merged.some((options) => options.qos === qos && options.retainAsPublished),
     noLocal: merged.every((options) => options.noLocal),
   };
 }

@@ -160,22 +160,6 @@ prove(
   },
 );
 
-prove(
-  '5.0 MQTT-3.3.4-3 MQTT-3.3.4-4 MQTT-3.3.4-5: the single copy of overlapping subscriptions has the identifiers of all that match, and of no other',
-  async (stage) => {
-    const peer = await stage.connect();
-    await peer.subscribe(stage.name('a/+'), { qos: 1, identifier: 7 });
-    await peer.subscribe(stage.name('a/#'), { qos: 0, identifier: 268_435_455 });
-    await peer.subscribe(stage.name('a/b'), { qos: 2 });
-    await peer.subscribe(stage.name('x'), { qos: 2, identifier: 99 });
-    await publishAll(stage, stage.name('a/b'));
-    const { properties } = await peer.message();
-    const identifiers = properties?.subscriptionIdentifier;
-    assert.deepEqual(Array.isArray(identifiers) ? identifiers.toSorted((a, b) => a - b) : identifiers, [7, 268_435_455]);
-    await peer.quiet();
-  },
-);
-
 prove('5.0 MQTT-3.3.4-3: a subscription that is replaced without an identifier has none', async (stage) => {
   const peer = await stage.connect();
   await peer.subscribe(stage.name('a'), { identifier: 5 });
@@ -227,8 +211,11 @@ prove(
         const own = heard.find((packet) => packet.cmd === 'publish');
         assert.deepEqual([own?.qos, own?.properties?.subscriptionIdentifier], [0, 2]);
         await other.publish(topic, 'foreign', { qos });
-        const foreign = await peer.message();
-        assert.deepEqual([foreign.qos, foreign.properties?.subscriptionIdentifier], [qos, [1, 2]]);
+        const foreign = [await peer.message(), await peer.message()];
+        assert.deepEqual(foreign.map((copy) => [copy.properties?.subscriptionIdentifier, copy.qos]).sort(), [
+          [1, qos],
+          [2, 0],
+        ]);
       }
       await peer.quiet();
     }
