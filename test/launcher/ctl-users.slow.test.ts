@@ -124,6 +124,27 @@ test('user import: CSV files give passwords or salted hashes, and their faults n
   await eventually('both users can log in', async () => (await logsIn('csv-1', 'a,"b": ')) && logsIn('csv-6', 'secret'));
 });
 
+test('user import: files from spreadsheets are taken, and a refusal names its cause', async () => {
+  await said(broker, 'user', 'import', fileWith('sep=;', 'user_id;password;', 'sheet-1; a,b"c ;'));
+  await said(broker, 'user', 'import', fileWith('user_id\tsalt\tpassword\t\t', 'sheet-2\t\tsecret\t\t'));
+  await eventually('both users can log in', async () => (await logsIn('sheet-1', 'a,b"c')) && logsIn('sheet-2', 'secret'));
+  for (const [lines, fault] of [
+    [['user_id,password,Location', 'meter,hunter22,cellar'], /^line 1: the header has unknown columns: "location"/],
+    [['user_id,username,password', 'a,b,hunter22'], /^line 1: the header has more than one column for the name/],
+    [['user_id,password,password_hash', 'a,hunter22,'], /^line 1: the header has both password and password_hash/],
+    [['user_id,password,', 'a,hunter22,disabled'], /^line 2: a column without a name has a value/],
+    [['user_id,password'], /^line 1: the file has a header, but no users/],
+    [['# nobody'], /^line 1: the file has no users/],
+    [['[', '  {"user_id": "a", "password": "hunter22"}', ']'], /^line 1: the file is JSON/],
+    [['user_id,password', 'twice,hunter22', 'twice,hunter22'], /^line 2 \(twice\): line 3 has the same name/],
+  ] as const) {
+    const { code, err } = await run(broker, 'user', 'import', fileWith(...lines));
+    assert.match(err, fault);
+    assert.doesNotMatch(err, /hunter22/);
+    assert.equal(code, 1);
+  }
+});
+
 test('verbs: create refuses an existing object, and update a missing one', async () => {
   const file = fileWith('a long password');
   for (const line of [

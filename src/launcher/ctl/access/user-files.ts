@@ -1,3 +1,4 @@
+import { CsvError, parse } from 'csv-parse/sync';
 import { isReadable } from '../../../base/file-text.js';
 import { passwordLines } from '../../../base/password-lines.js';
 
@@ -29,42 +30,63 @@ export interface UserLine {
 const NAME_COLUMNS = ['user_id', 'username', 'user', 'name'];
 const ACCOUNT_COLUMNS = ['password', 'password_hash', 'salt', 'is_superuser'];
 const HEADER_FAULT = 'a CSV file needs a header with user_id, either password or password_hash, and optionally salt and is_superuser';
+const JSON_FAULT = 'the file is JSON; convert it to CSV, or take the users of EMQX from its export with `robust-ctl import emqx`';
 
 export function usersIn(text: string, flags: DigestFlags): UserLine[] {
   const lines = text.split(/\r\n|\r|\n/);
-  const start = lines.findIndex((line) => !/^\s*(?:#|$)/.test(line));
-  const separator = start < 0 || lines[start].includes(':') ? undefined : /[,;\t]/.exec(lines[start])?.[0];
+  const isContent = (line: string): boolean => !/^\s*(?:#|$)/.test(line);
+  const first = lines.findIndex(isContent);
+  if (first < 0) return [faulty(1, '', 'the file has no users')];
+  if (/^\s*(?:\[\s*)?\{\s*"/.test(text)) return [faulty(first + 1, '', JSON_FAULT)];
+  // Excel names the separator in a line of its own.
+  const named = /^"?sep=(.)"?\s*$/i.exec(lines[first])?.[1];
+  const start = named === undefined ? first : lines.findIndex((line, index) => index > first && isContent(line));
+  const separator = named ?? (lines[start].includes(':') ? undefined : /[,;\t]/.exec(lines[start])?.[0]);
   const asPasswordFile = (): UserLine[] =>
     [...passwordLines(text)].map(({ line, name, hash, fault }) => ({ line, name, account: { passwordHash: hash }, fault }));
   if (separator === undefined) return asPasswordFile();
-  const columns = columnsOf(cellsOf(lines[start], separator) ?? []);
-  if (columns === null) return /:\$/.test(text) ? asPasswordFile() : [faulty(start + 1, '', HEADER_FAULT)];
-  return lines.flatMap((written, index) => {
+  const columns = (cellsOf(lines[start] ?? '', separator) ?? []).map((cell) => cell.trim().toLowerCase());
+  const fault = faultOfHeader(columns);
+  if (fault !== null) return /:\$/.test(text) ? asPasswordFile() : [faulty(Math.max(first, start) + 1, '', fault)];
+  const fields = columns.map(fieldOf);
+  const users = lines.flatMap((written, index) => {
     const line = index + 1;
     if (index <= start || /^[\s,;]*$|^#/.test(written)) return [];
     if (!isReadable(written)) return faulty(line, '', 'the line is not UTF-8');
     const cells = cellsOf(written, separator);
-    if (cells?.length !== columns.length) return faulty(line, '', `expected ${columns.length} CSV fields, with all quotes closed`);
-    return userOf(line, Object.fromEntries(columns.map((column, at) => [column, cells[at]])), flags);
+    if (cells?.length !== fields.length) return faulty(line, '', `expected ${fields.length} CSV fields, with all quotes closed`);
+    if (cells.some((cell, at) => cell !== '' && fields[at] === '')) return faulty(line, '', 'a column without a name has a value');
+    return userOf(line, Object.fromEntries(fields.map((field, at) => [field, cells[at]])), flags);
   });
+  return users.length > 0 ? users : [faulty(start + 1, '', 'the file has a header, but no users')];
 }
 
-/** Returns null for an invalid header. An unknown column is not skipped, because it may say that an account is disabled. */
-function columnsOf(header: readonly string[]): string[] | null {
-  const columns = header.map((cell) => cell.trim().toLowerCase()).map((column) => (NAME_COLUMNS.includes(column) ? 'name' : column));
-  const known = new Set(columns.filter((column) => column === 'name' || ACCOUNT_COLUMNS.includes(column)));
-  return known.size === columns.length && known.has('name') && known.has('password') !== known.has('password_hash') ? columns : null;
+function fieldOf(column: string): string {
+  return NAME_COLUMNS.includes(column) ? 'name' : column;
 }
 
-/** Splits a line by RFC 4180, and drops spaces outside quotes. Returns null if a quote is not closed. */
-function cellsOf(line: string, separator: string): string[] | null {
-  const cell = new RegExp(`(?: *"((?:[^"]|"")*)" *|(?! *")([^${separator}]*))(${separator}|$)`, 'gy');
-  const cells: string[] = [];
-  for (const [, quoted, plain, end] of line.matchAll(cell)) {
-    cells.push(quoted?.replaceAll('""', '"') ?? plain.trim());
-    if (end === '') return cells;
+/** An unknown column is not skipped, because it may say that an account is disabled. Columns without a name are. */
+function faultOfHeader(columns: readonly string[]): string | null {
+  const fields = columns.filter((column) => column !== '').map(fieldOf);
+  // Otherwise this may be the first user's line, and its cells must not be repeated.
+  if (!fields.includes('name') || !fields.some((field) => field === 'password' || field === 'password_hash')) return HEADER_FAULT;
+  const unknown = fields.filter((field) => field !== 'name' && !ACCOUNT_COLUMNS.includes(field));
+  if (unknown.length > 0) return `the header has unknown columns: ${unknown.map((name) => JSON.stringify(name)).join(', ')}; remove them`;
+  const repeated = fields.find((field, at) => fields.indexOf(field) < at);
+  if (repeated !== undefined) return `the header has more than one column for the ${repeated}`;
+  return fields.includes('password') && fields.includes('password_hash')
+    ? 'the header has both password and password_hash; keep one'
+    : null;
+}
+
+/** Each line is parsed alone, so that an open quote spoils only its own. Returns null for that, because the error would repeat a password. */
+function cellsOf(line: string, delimiter: string): string[] | null {
+  try {
+    return parse(line, { delimiter, trim: true, relax_quotes: true })[0] ?? null;
+  } catch (error) {
+    if (error instanceof CsvError) return null;
+    throw error;
   }
-  return null;
 }
 
 function userOf(line: number, cells: Readonly<Record<string, string | undefined>>, { hash, saltPosition }: DigestFlags): UserLine {

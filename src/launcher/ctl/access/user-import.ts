@@ -54,9 +54,16 @@ async function importUsers(call: RunCall, [path]: readonly string[], flags: Impo
   const report: ImportReport = { imported: 0, skipped: 0, failed: [], notes: [] };
   const byName = new Map<string, UserLine>();
   for (const entry of usersIn(fileText(path), flags)) {
+    const { line, name, fault } = entry;
+    if (fault !== null) {
+      report.failed.push({ line, name, error: fault });
+      continue;
+    }
     // The last line of a name counts, as it does for a password file in auth.sources.
-    if (entry.fault === null) byName.set(entry.name, entry);
-    else report.failed.push({ line: entry.line, name: entry.name, error: entry.fault });
+    const earlier = byName.get(name);
+    if (earlier !== undefined)
+      report.failed.push({ line: earlier.line, name, error: `line ${line} has the same name, and takes its place` });
+    byName.set(name, entry);
   }
   const entries = [...byName.values()];
   const single = entries.filter(({ account }) => account.passwordHash === undefined);
