@@ -22,6 +22,12 @@ export const MQTT_OFFER = {
     .boolean()
     .default(true)
     .describe('Tell MQTT 5 clients that an access rule refused a request (0x87); false: only that it failed (0x80)'),
+  denied_subscriptions: z
+    .enum(['refuse', 'grant'])
+    .default('refuse')
+    .describe(
+      'Answer to a subscription without any readable topic; grant: it succeeds as on Mosquitto, and gets only what rules allow later',
+    ),
   redirect: line('Other servers that MQTT 5 clients are redirected to, such as "b.example:1883 c.example"'),
   redirect_when: z
     .enum(['shutdown', 'always', 'moved'])

@@ -129,7 +129,7 @@ class Act implements Stage {
     const isForbidden = forbids(way);
     const isTooLate = when === 'meanwhile' && about === 'publish' && way.publishesEarly === true;
     const isPublished = !(about === 'publish' && isForbidden) || isTooLate;
-    const isTold = about === 'publish' && !isPublished && (way.name.startsWith('will') ? when === 'before' : this.qos > 0);
+    const isTold = about === 'publish' && !isPublished && !way.name.startsWith('will') && this.qos > 0;
     const isRefused = about === 'receive' && part === 'all' && (when === 'before' || way.subscribesLate === true);
     const isHeard = isPublished && !(about === 'receive' && isForbidden);
     assert.equal(this.publishCode, isTold ? NOT_AUTHORIZED : 0, 'what the publisher is told');

@@ -16,6 +16,8 @@ export interface MqttOffer {
   readonly responseInformation: string;
   /** What a client hears of a publish or a subscription that is not its to make: 0x87, or 0x80, which gives no reason (§3.4.2.1, §3.9.3). */
   readonly denialCode: number;
+  /** A subscription without any readable topic is made all the same, and each of its messages is checked. */
+  readonly grantsDeniedSubscriptions: boolean;
   /** Other servers; empty: there are none. */
   readonly redirect: string;
   readonly redirectWhen: 'shutdown' | 'always' | 'moved';
@@ -26,6 +28,7 @@ export const OFFER_EVERYTHING: MqttOffer = {
   isRetainAvailable: true,
   responseInformation: '',
   denialCode: REASON.notAuthorized,
+  grantsDeniedSubscriptions: false,
   redirect: '',
   redirectWhen: 'shutdown',
 };

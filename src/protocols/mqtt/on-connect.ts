@@ -160,7 +160,7 @@ function isVisitRefused(context: MqttContext, connection: MqttConnection, identi
   return true;
 }
 
-/** Who it is is known: may it be here, and may it leave the will it brought? Then the session is claimed. */
+/** Who it is is known: may it be here? Then the session is claimed. */
 function enter(context: MqttContext, connection: MqttConnection, packet: ConnectPacket, entrant: Entrant): void {
   const { identity } = entrant;
   if (identity.user !== (entrant.userName ?? '') && isKeptOut(context, connection, entrant, identity.user)) return;
@@ -177,13 +177,9 @@ function enter(context: MqttContext, connection: MqttConnection, packet: Connect
     refuseConnect(context, connection, REASON.topicNameInvalid, 'a topic rewrite rule rejects the will topic');
     return;
   }
-  connection.will = will;
-  if (will !== null && !context.shard.rights.compile(identity).mayPublish(topicToAsk(will.topic), will.qos, will.retain)) {
-    const { tenant, clientId, user, address } = identity;
-    context.shard.accessEvents.refused({ what: 'will', why: will.topic, tenant, clientId, user, address });
-    refuseConnect(context, connection, REASON.notAuthorized, 'not authorized to publish the will');
-    return;
-  }
+  const isDenied = will !== null && !context.shard.rights.compile(identity).mayPublish(topicToAsk(will.topic), will.qos, will.retain);
+  connection.will = isDenied ? null : will;
+  connection.deniedWill = isDenied ? will : null;
   context.silence.cancel(connection.id);
   claimSession(context.shard, connection, sessionKey(entrant.tenant, entrant.clientId), identity, packet.cleanStart, (outcome) => {
     if (outcome === REFUSED) refuseConnect(context, connection, REASON.notAuthorized, 'the session belongs to another user');

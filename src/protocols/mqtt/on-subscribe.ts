@@ -25,6 +25,7 @@ import type { MqttSession } from './session.js';
 /** Only those are counted: of others a session has no more than `mqtt.subscriptions_max`. */
 const LONG_FILTER = 1024;
 const FILTERS_LENGTH_MAX = 16 * 2 ** 20;
+const EVERY_QOS = [0, 1, 2] as const;
 
 /** SUBSCRIBE, MQTT 5.0 §3.8. SUBACK says that every shard routes by it; retained messages follow. */
 export function onSubscribe(context: MqttContext, connection: MqttConnection, packet: SubscribePacket): void {
@@ -37,7 +38,7 @@ export function onSubscribe(context: MqttContext, connection: MqttConnection, pa
   let left = subscriptionsLeft(context.shard, context.shard.tenantOf(session.tenant));
   const asked = rewriteSubscriptions(context.shard, session, packet.subscriptions);
   for (const [index, fields] of asked.entries()) {
-    const refusal = refusalOf(context, session, fields);
+    const refusal = refusalOf(context, session, fields, context.limits.offer.grantsDeniedSubscriptions);
     if (refusal !== 0) {
       codes[index] = refusal;
       continue;
@@ -85,8 +86,16 @@ function hasRoomFor(context: MqttContext, session: MqttSession): boolean {
   return length < FILTERS_LENGTH_MAX;
 }
 
-/** @returns the reason code of a filter we do not take; 0 if we do. */
-export function refusalOf(context: MqttContext, session: MqttSession, { filter: given, qos }: SubscriptionFields): number {
+/**
+ * @param grantsDenied see `MqttOffer.grantsDeniedSubscriptions`.
+ * @returns the reason code of a filter we do not take; 0 if we do.
+ */
+export function refusalOf(
+  context: MqttContext,
+  session: MqttSession,
+  { filter: given, qos }: SubscriptionFields,
+  grantsDenied = false,
+): number {
   const replay = isReplay(given) ? parseReplay(given, context.shard.nowMs) : null;
   if (isReplay(given) && (replay === null || context.limits.replaysMax === 0)) return REASON.topicFilterInvalid;
   if (replay !== null && (session.replays?.length ?? 0) >= context.limits.replaysMax) return REASON.quotaExceeded;
@@ -96,12 +105,18 @@ export function refusalOf(context: MqttContext, session: MqttSession, { filter: 
   if (check === 'malformed' || (check === 'shared' && filter !== given)) return REASON.topicFilterInvalid;
   if (check === 'deep' || (filter.length > LONG_FILTER && !hasRoomFor(context, session))) return REASON.quotaExceeded;
   if (isRoutingName(filterToMatch(filter))) return context.limits.offer.denialCode;
-  const answer = rightsOf(context.shard, session).maySubscribe(filterToMatch(filter), qos);
+  const rights = rightsOf(context.shard, session);
+  const answer = rights.maySubscribe(filterToMatch(filter), qos);
   if (answer === 'guarded') session.isGuarded = true;
   if (answer !== 'no') return 0;
   context.counts[COUNT.deniedSubscriptions] += 1;
   noteDenied(context.shard, session, 'subscribe', filter);
-  return context.limits.offer.denialCode;
+  // An exclusive filter would lock others out, and a replay read the log for nothing. The check of each message does not know the QoS, so
+  // it would not keep to a rule that allows only another one.
+  const isSilent = grantsDenied && filter === given && EVERY_QOS.every((any) => rights.maySubscribe(filterToMatch(filter), any) === 'no');
+  if (!isSilent) return context.limits.offer.denialCode;
+  session.isGuarded = true;
+  return 0;
 }
 
 export function requestOf(context: MqttContext, session: MqttSession, fields: SubscriptionFields, identifier: number): SubscribeRequest {

@@ -68,13 +68,31 @@ function subscribing(variant: string, filterOf: (topic: string) => string, isSto
   };
 }
 
-function leavingWill(variant: string, topic: string): Operation {
+/** The client always gets in. Whether its will is published shows when it is due. */
+function leavingWill(variant: string, prefix: string): Operation {
   return {
     request: 'CONNECT',
     variant,
     needs: WRITE,
     limitedBy: CONNECTED,
-    prepare: async (scene) => async () => outcomeOf((await scene.connectMqtt('user', { will: { topic, payload: 'x', qos: 1 } })).code),
+    async prepare(scene) {
+      const topic = scene.newName('data/');
+      const witness = await scene.mqtt('root');
+      await subscribe(scene, witness, topic);
+      const marker = scene.newName('data/');
+      await subscribe(scene, witness, marker);
+      return async () => {
+        const { client, code } = await scene.connectMqtt('user', { will: { topic: prefix + topic, payload: 'x', qos: 1 } });
+        assert.notEqual(code, 0x87);
+        const send = async (): Promise<void> => {
+          client.say({ cmd: 'disconnect', reasonCode: 0x04 });
+          await client.closed();
+          await scene.publish(prefix + marker);
+          await witness.until(() => hasHeard(witness, marker), 'a later message');
+        };
+        return code === 0 ? { send, hasArrived: () => hasHeard(witness, topic) } : outcomeOf(code);
+      };
+    },
   };
 }
 
@@ -121,8 +139,8 @@ const OPERATIONS: readonly Operation[] = [
     limitedBy: CONNECTED,
     prepare: async (scene) => async () => outcomeOf((await scene.connectMqtt('user')).code),
   },
-  leavingWill('will', 'data/will'),
-  leavingWill('will to $delayed/', '$delayed/600/data/will'),
+  leavingWill('will', ''),
+  leavingWill('will to $delayed/', '$delayed/1/'),
   {
     request: 'CONNECT',
     variant: 'resumed session',

@@ -14,6 +14,11 @@ export abstract class TopicConnection extends Connection {
   /** Deliveries that the client takes before it acknowledges the first. */
   receiveMaximum = 65535;
   will: Will | null = null;
+  /**
+   * Takes the place of `will` if the rules denied it at CONNECT. The client is let in, as by Mosquitto, whose own bridges have a will under
+   * `$SYS`. It is not stored unless the rules allow it when the connection ends, so a crash cannot publish it.
+   */
+  deniedWill: Will | null = null;
   /** The rows of its session were committed before the client was let in. On a full disk they are not. */
   wasSavedAtEntry = false;
   readonly unacknowledged: UnacknowledgedRuns = new UnacknowledgedRuns();

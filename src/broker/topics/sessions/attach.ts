@@ -14,6 +14,7 @@ import { endReplays } from '../replay/replay.js';
 import { onSharedOffline, onSharedOnline } from '../shared/membership.js';
 import { onOffline, onOnline, openDurable } from './life.js';
 import type { ClaimOutcome } from './ports.js';
+import { admitWill } from './publish-will.js';
 import { dropForbidden, takeIdentity } from './rights.js';
 import { endByTenant, endSession, keepSession, scheduleExpiry, scheduleWill } from './session-end.js';
 import { keepOrphan } from './take-over.js';
@@ -101,6 +102,7 @@ export function whenReady(
 ): void {
   if (hasUnavailableFlights(context, session)) {
     connection.will = null; // The client was never accepted.
+    connection.deniedWill = null;
     connection.end(CAUSE.unavailable, LANE_DOWN);
     return;
   }
@@ -166,8 +168,11 @@ export function detachSession(context: ShardContext, connection: TopicConnection
   session.isCongested = false;
   session.updateReady();
   releaseWaiters(context, session);
-  if (willIsDue && connection.will !== null) scheduleWill(context, session, connection.will);
+  const { will, deniedWill } = connection;
+  if (willIsDue && will !== null) scheduleWill(context, session, will);
+  else if (willIsDue && deniedWill !== null && admitWill(context, session, deniedWill)) scheduleWill(context, session, deniedWill);
   connection.will = null;
+  connection.deniedWill = null;
   if (session.expirySeconds === 0) endSession(context, session);
   else {
     scheduleExpiry(context, session);

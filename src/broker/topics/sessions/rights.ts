@@ -105,7 +105,7 @@ export function mayPublish(context: ShardContext, session: Session, topic: Topic
 }
 
 /** Reports what a client may not do. */
-export function noteDenied(context: ShardContext, { identity }: Session, what: 'publish' | 'subscribe', topic: string): void {
+export function noteDenied(context: ShardContext, { identity }: Session, what: 'publish' | 'subscribe' | 'will', topic: string): void {
   if (identity === null) return;
   const { tenant, clientId, user, address } = identity;
   context.accessEvents.refused({ what, why: topic, tenant, clientId, user, address });

@@ -106,6 +106,7 @@ export function endByTenant(context: ShardContext, session: Session): void {
   session.holding?.unsaved?.wills.splice(0);
   if (connection !== null) {
     connection.will = null;
+    connection.deniedWill = null;
     connection.end(CAUSE.administrative, 'the tenant was deleted');
   }
   endSession(context, session);

@@ -112,6 +112,7 @@ function mqttLimits(settings: Settings, shards: number): MqttLimits {
       isRetainAvailable: mqtt.retain_available,
       responseInformation: mqtt.response_information,
       denialCode: mqtt.reveal_denials ? 0x87 : 0x80,
+      grantsDeniedSubscriptions: mqtt.denied_subscriptions === 'grant',
       redirect: mqtt.redirect,
       redirectWhen: mqtt.redirect_when,
     },

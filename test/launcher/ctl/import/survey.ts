@@ -109,8 +109,7 @@ export class Survey {
       logins.map(async ({ label, url, options }) => {
         const client = await mqtt.connectAsync(url, { ...options, protocolVersion });
         client.on('message', (topic) => received.add(questionOf(label, topic)));
-        // Mosquitto accepts a subscription that RobustMQ refuses. Only the deliveries count.
-        await client.subscribeAsync(filters).catch(() => null);
+        await client.subscribeAsync(filters);
         return client;
       }),
     );

@@ -65,7 +65,7 @@ export function planAcl(plan: ImportPlan, files: ConfigFiles, path: string, know
     const text = 'a client identifier, or a user name that is not in these files, fills no placeholder if it contains /, + or #';
     plan.note('differs', shown, `${text}; patterns without that placeholder still apply to the client`);
   }
-  plan.note('differs', shown, 'a subscription without any readable topic is refused, and so is a connection whose will is not allowed');
+  plan.note('maps', shown, 'a subscription without any readable topic succeeds and gets nothing: mqtt.denied_subscriptions = "grant"');
 }
 
 function entryOf({ where, key, value, text }: Line): Entry {

@@ -26,7 +26,8 @@ const EXPIRY_SECONDS_MAX = 4_294_967_294;
 /** Returns keys of [mqtt]. */
 export function planLimits(plan: ImportPlan, global: Section, listeners: readonly Section[]): Table {
   // Mosquitto drops the newest message of a full queue, and readers of $SYS do not see the addresses and subscriptions of other clients.
-  const mqtt: Table = { queue_overflow: 'drop-newest', client_events: false };
+  // Its acl_file refuses no subscription.
+  const mqtt: Table = { queue_overflow: 'drop-newest', client_events: false, denied_subscriptions: 'grant' };
   const set = (section: Section, option: string, setting: string, value: unknown, difference = ''): void => {
     mqtt[setting] = value;
     const where = section.line(option)?.where ?? section.where;
