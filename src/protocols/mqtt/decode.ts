@@ -53,10 +53,13 @@ function decodeFrame(reader: WireReader, offset: number, version: ProtocolVersio
   const remaining = reader.readVarint();
   if (remaining !== reader.remaining) throw malformed('the remaining length does not match the frame');
   const type = firstByte >> 4;
-  checkFlags(type, firstByte & 0x0f, version);
+  if (type !== PACKET.connect) checkFlags(type, firstByte & 0x0f, version);
   switch (type) {
-    case PACKET.connect:
-      return decodeConnect(reader);
+    case PACKET.connect: {
+      const packet = decodeConnect(reader);
+      checkFlags(type, firstByte & 0x0f, packet.version);
+      return packet;
+    }
     case PACKET.puback:
       return decodeAck(reader, version, 'puback');
     case PACKET.pubrec:
@@ -85,12 +88,12 @@ function decodeFrame(reader: WireReader, offset: number, version: ProtocolVersio
   }
 }
 
-/** The low half of the first byte (§2.1.3). MQTT 3.1 §2.1 also let a repeated PUBREL, SUBSCRIBE or UNSUBSCRIBE say DUP. */
+/** The low half of the first byte (§2.1.3). MQTT 3.1 has only the QoS of PUBREL, SUBSCRIBE and UNSUBSCRIBE; the other bits are free. */
 function checkFlags(type: number, flags: number, version: ProtocolVersion): void {
   if (type === PACKET.publish) return;
   const hasQos1 = type === PACKET.pubrel || type === PACKET.subscribe || type === PACKET.unsubscribe;
   const flagsWanted = hasQos1 ? 0x02 : 0x00;
-  if (flags === flagsWanted || (version === 3 && hasQos1 && flags === 0x0a)) return;
+  if (flags === flagsWanted || (version === 3 && (!hasQos1 || (flags & 0x06) === flagsWanted))) return;
   throw malformed('invalid reserved flags in the fixed header');
 }
 

@@ -332,7 +332,8 @@ function connackProperties(
   const asked = packet.sessionExpirySeconds;
   const properties: { -readonly [Name in keyof ConnackProperties]: ConnackProperties[Name] } = {};
   if (limits.receiveMax < 65535) properties.receiveMaximum = limits.receiveMax;
-  properties.maximumPacketSize = limits.packetBytesMax;
+  // Paho for Python refuses a CONNACK that announces more, although a packet may be five bytes longer.
+  properties.maximumPacketSize = Math.min(limits.packetBytesMax, 268_435_455);
   Object.assign(properties, offerProperties(limits.offer, packet, entrant.clientId, entrant.identity.user));
   if (limits.topicAliasMax > 0) properties.topicAliasMaximum = limits.topicAliasMax;
   if (session.expirySeconds !== asked) properties.sessionExpiryInterval = session.expirySeconds;

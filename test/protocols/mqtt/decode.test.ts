@@ -149,6 +149,21 @@ test('SUBSCRIBE: filters in order with all options', () => {
   });
 });
 
+test('fixed header: MQTT 3.1 ignores its unused flags, and later versions refuse them', () => {
+  assert.equal(decode(0x12, "s'MQIsdp' 03 02 000a s'p'").type, 'connect');
+  violates(() => decode(0x12, "s'MQTT' 04 02 000a s'p'", 3), 0x81);
+  for (const [firstByte, line] of [
+    [0x42, '0001'],
+    [0x63, '0001'],
+    [0xc2, ''],
+    [0xe9, ''],
+  ] as const) {
+    assert.deepEqual(decode(firstByte, line, 3), decode(firstByte === 0x63 ? 0x62 : firstByte & 0xf0, line, 3));
+    violates(() => decode(firstByte, line, 4), 0x81);
+  }
+  violates(() => decode(0x80, "0001 s'a' 01", 3), 0x81);
+});
+
 test('SUBSCRIBE: MQTT 3 has QoS alone; MQTT 3.1 may say DUP', () => {
   const subscriptions = [{ filter: 'a', qos: 1, noLocal: false, retainAsPublished: false, retainHandling: 0 }];
   assert.deepEqual(decode(0x82, "0001 s'a' 01", 4), { type: 'subscribe', packetId: 1, identifier: 0, subscriptions });

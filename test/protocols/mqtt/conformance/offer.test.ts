@@ -13,9 +13,15 @@ const prove = startProving({
   response_information: 'reply/${clientid}',
 });
 
+const proveLargest = startProving({ packet_bytes_max: 256 * 2 ** 20 });
+
 function will(stage: Stage, more: { qos?: 0 | 1 | 2; retain?: boolean }) {
   return { topic: stage.name('will'), payload: Buffer.from('x'), qos: 0 as const, retain: false, ...more };
 }
+
+proveLargest('5.0: CONNACK announces no Maximum Packet Size that Paho for Python refuses', async (stage) => {
+  assert.equal((await stage.connect()).connack?.properties?.maximumPacketSize, 268_435_455);
+});
 
 prove('5.0 MQTT-3.2.2-9: CONNACK says the Maximum QoS, and that nothing is retained', async (stage) => {
   const { connack } = await stage.connect();
