@@ -145,8 +145,9 @@ export interface PartitionLog {
   readonly hasWholeBatches: boolean;
   /** The offset the next record will get. */
   readonly nextOffset: Offset;
-  /** Bytes of batches between logStart and highWatermark. */
+  /** Bytes of batches between logStart and highWatermark, and the number of their records. */
   readonly bytes: number;
+  readonly records: number;
   /**
    * The batch of this partition in the open commit, made at first use. `nowMs` becomes its base timestamp. Only while the journal is `writable`.
    * @param isInOrder its next records get higher sequences than all that the group has so far. That takes a new batch if another was begun since.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { eventually } from '../resilience/deadline.js';
 import { closeOf, connectClient, connectInbox, type Inbox, type Received, urlOf } from './running-broker.js';
 import { sharedBroker } from './shared-broker.js';
@@ -8,6 +9,45 @@ import { sharedBroker } from './shared-broker.js';
 
 /** It says how it is called, and a shard of it dies. */
 const OWN = 'node.id=n1';
+
+test('$SYS: the topics of Mosquitto 2.0 count payloads, stored records, shared subscriptions and expired sessions', async (context) => {
+  const url = urlOf(await sharedBroker('node.id=figures', 'runtime.shards=3', 'mqtt.sys_interval=1s', 'mqtt.client_events=false'));
+  const connect = (options = {}): ReturnType<typeof connectInbox> => connectInbox(context, url, { protocolVersion: 5, ...options });
+  await (await connect({ clean: false, clientId: 'brief', properties: { sessionExpiryInterval: 1 } })).client.endAsync();
+  const receivers = [await connect(), await connect({ protocolVersion: 4 }), await connect({ properties: { topicAliasMaximum: 5 } })];
+  for (const { client } of receivers) await client.subscribeAsync('data', { qos: 1 });
+  const { client: publisher } = await connect();
+  await publisher.subscribeAsync('$share/g/other');
+  const properties = { userProperties: { unit: 'none' } };
+  await Promise.all([
+    publisher.publishAsync('data', 'x'.repeat(100_000), { qos: 0 }),
+    publisher.publishAsync('data', 'x'.repeat(200_000), { qos: 1 }),
+    publisher.publishAsync('data', 'x'.repeat(400_000), { qos: 1, properties }),
+    publisher.publishAsync('data', 'x'.repeat(300_000), { qos: 2 }),
+  ]);
+  for (const { inbox } of receivers) await inbox.until(4);
+  const { client, inbox } = await connect();
+  await client.subscribeAsync('$SYS/broker/#');
+  const values = (): Map<string, string> =>
+    new Map(inbox.messages.map(({ topic, payload }) => [topic.slice('$SYS/broker/'.length), payload]));
+  const expected = {
+    'publish/bytes/received': '1000000',
+    'messages/stored': '3',
+    'store/messages/count': '3',
+    'subscriptions/count': '4',
+    'shared_subscriptions/count': '1',
+    'clients/expired': '1',
+    'clients/active': '5',
+  };
+  const found = (): object => Object.fromEntries(Object.keys(expected).map((name) => [name, values().get(name)]));
+  await eventually('the figures are current', () => isDeepStrictEqual(found(), expected), 30_000).catch(() => {}); // The assertion names them.
+  assert.deepEqual(found(), expected);
+  // The figures themselves are sent too.
+  assert.equal(Math.floor(Number(values().get('publish/bytes/sent')) / 50_000), 60);
+  assert.equal(Math.floor(Number(values().get('store/messages/bytes')) / 50_000), 18);
+  assert.ok(Number(values().get('load/connections/1min')) > 0);
+  assert.equal(values().size, 54, "Mosquitto's 53 topics, and the timestamp");
+});
 
 test('$SYS: who subscribes has the numbers at once, as retained, and again at each interval; `#` does not match them', async (context) => {
   const broker = await sharedBroker(OWN, 'mqtt.sys_interval=1s');

@@ -174,6 +174,11 @@ export class ShardBroker<S> implements Broker<S> {
     return this.#subscriptions.count;
   }
 
+  /** The part of `subscriptionCount` that is shared. */
+  get sharedSubscriptionCount(): number {
+    return this.#groups.memberCount;
+  }
+
   /** Of the topics this shard owns. */
   retainedBytesOf(tenant: string): number {
     return this.retained.bytesOf(tenant);

@@ -23,7 +23,7 @@ import { nextPacketIdAfter } from '../../broker/topics/sessions/outbound.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { BlockId } from '../../transport/ports.js';
-import { frameLength } from '../../wire/frame/frame.js';
+import { frameLength, payloadBytesOf } from '../../wire/frame/frame.js';
 import type { MqttContext } from './context.js';
 import type { MqttFanOut } from './fan-out.js';
 import { type Group, NO_LIST } from './group.js';
@@ -95,6 +95,7 @@ function sendBatch(context: MqttContext, group: Group, batch: RunBatchView): Mqt
   const rest: MqttSession[] = [];
   let block: BlockId = NO_BLOCK;
   let kept: Delivery[] | null = null;
+  let receivers = 0;
   for (const session of group.sessions) {
     if (!takesBatch(shard, session, batch)) {
       rest.push(session);
@@ -111,9 +112,10 @@ function sendBatch(context: MqttContext, group: Group, batch: RunBatchView): Mqt
     else {
       if (block === NO_BLOCK) block = buildBlock(context, group, whole, qos);
       context.commands.sendBlock(session.slot, block, first);
-      context.counts[COUNT.messagesSent + qos] += whole.count;
+      receivers += 1;
     }
   }
+  countBlocks(context, whole, qos, receivers);
   return rest;
 }
 
@@ -151,17 +153,26 @@ function deliverQos0(context: MqttContext, group: Group, run: RunView): void {
     // Those that are congested are passed over by the transport, which counts them itself.
     const sessions: readonly Session[] = group.sessions;
     const receivers = sessions.length - (except >= 0 && run.session !== null && sessions.includes(run.session) ? 1 : 0);
-    context.counts[COUNT.messagesSent] += run.count * receivers;
+    countBlocks(context, run, 0, receivers);
     return;
   }
+  let sent = 0;
   for (const session of group.sessions) {
     if (session.slot < 0 || session.slot === except) continue;
     if (session.isCongested) dropFor(context.shard, session, DROP.congested, run.count);
     else {
       commands.sendBlock(session.slot, block, 0);
-      context.counts[COUNT.messagesSent] += run.count;
+      sent += 1;
     }
   }
+  countBlocks(context, run, 0, sent);
+}
+
+/** Counts a run that has been sent as a block to this many receivers. */
+function countBlocks({ counts }: MqttContext, { bytes, offset, length, count, version }: RunView, qos: 0 | 1 | 2, receivers: number): void {
+  if (receivers === 0) return;
+  counts[COUNT.messagesSent + qos] += count * receivers;
+  counts[COUNT.payloadBytesSent] += payloadBytesOf(bytes, offset, length, count, version) * receivers;
 }
 
 /** @param lagging the other sessions of the group that have queued the run, and lag. */
@@ -207,7 +218,7 @@ function deliverAcknowledged(
         else commands.sendBlock(session.slot, block, first);
         context.shard.follows?.onSent(session, run.bytes, run.offset, count, run.version, first);
         context.shard.slow?.onSent(session, first, count, context.shard.nowMs, context.shard.nowMs, run.topic);
-        sent += count;
+        sent += 1;
         continue;
       }
     }
@@ -221,7 +232,9 @@ function deliverAcknowledged(
       heldBy = session;
     }
   }
-  context.counts[COUNT.messagesSent + qos] += sent;
+  if (isLarge)
+    context.counts[COUNT.messagesSent + qos] += sent * count; // `sendSingly` has counted the payloads.
+  else countBlocks(context, run, qos, sent);
   // If most receivers of the topic lag, so do most of some class. `throttle` counts all of them before it holds the publisher.
   if (heldBy !== null && held * 2 > group.sessions.length) throttle(context.shard, run.connection, heldBy, count);
 }

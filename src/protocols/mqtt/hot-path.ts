@@ -12,6 +12,7 @@ import {
   SPACE_ARENA,
 } from '../../transport/ports.js';
 import { PACKET } from '../../wire/frame/constants.js';
+import { payloadBytesOf } from '../../wire/frame/frame.js';
 import type { MqttConnection } from './connection.js';
 import type { MqttContext } from './context.js';
 import { refusesFlags } from './offer.js';
@@ -123,6 +124,7 @@ function onPublishRun(context: MqttContext, connection: MqttConnection, at: numb
   const counts = context.counts;
   counts[COUNT.messagesReceived + ((flags >> 1) & 3)] += count;
   counts[COUNT.packetsReceived + PACKET.publish] += count;
+  counts[COUNT.payloadBytesReceived] += payloadBytesOf(context.transport.arena, offset, length, count, version);
   if (connection.terms.publishRefusals[flags] !== 0 && refusesFlags(context, connection, flags)) return;
   if (flags >= 2 && version === 5 && breachReceiveMaximum(context, connection, count)) return;
   const run = context.run;

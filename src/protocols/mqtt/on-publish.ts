@@ -117,6 +117,7 @@ export function onPublishWithProperties(
   const qos = (bytes[offset] >> 1) & 3;
   context.counts[COUNT.messagesReceived + qos] += 1;
   context.counts[COUNT.packetsReceived + PACKET.publish] += 1;
+  context.counts[COUNT.payloadBytesReceived] += view.payloadLength;
   if (refusesFlags(context, connection, bytes[offset] & 0x0f)) return;
   if (qos > 0 && breachReceiveMaximum(context, connection, 1)) return;
   const alias = view.topicAlias;

@@ -1,6 +1,7 @@
 import { type Delivery, secondsLeft } from '../../broker/topics/messages/stored-run.js';
 import { nextPacketIdAfter } from '../../broker/topics/sessions/outbound.js';
-import { frameLength } from '../../wire/frame/frame.js';
+import { COUNT } from '../../telemetry/metrics/slots.js';
+import { frameLength, payloadBytesOf } from '../../wire/frame/frame.js';
 import { findLargeFrame } from '../../wire/frame/large-frames.js';
 import type { MqttContext } from './context.js';
 import type { MqttSession } from './session.js';
@@ -35,5 +36,6 @@ export function sendFrames(
   }
   const block = commands.buildBlockCopy(bytes, offset, length, count, run.version, shape, session.version === 5 ? identifiers : null);
   commands.sendBlock(session.slot, block, firstPacketId);
+  context.counts[COUNT.payloadBytesSent] += payloadBytesOf(bytes, offset, length, count, run.version);
   return true;
 }

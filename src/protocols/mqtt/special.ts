@@ -1,3 +1,4 @@
+import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { BlockShape } from '../../transport/ports.js';
 import { buildPublish, type PublishFields } from '../../wire/frame/build-frame.js';
 import { PROPERTY } from '../../wire/frame/constants.js';
@@ -60,6 +61,7 @@ export function sendSingly(
   if (limit > 0 && frameLength(packet, 0) > limit) return false;
   // The client learns the alias from this packet, so it is given only now that the packet goes out.
   if (aliases !== null && known === 0 && alias > 0) aliases.assign(name);
+  context.counts[COUNT.payloadBytesSent] += payload.length;
   if (isLarge) context.commands.sendLarge(session.slot, packet, payload);
   else context.commands.sendCopy(session.slot, packet);
   return true;

@@ -110,24 +110,32 @@ export const COUNT = {
   protocolDrops: 1514,
   /** Records that sessions waited for, and for which the budget of kept records had no room. */
   keptRefused: 1512,
+  /** The payloads of MQTT's PUBLISH packets. Those of QoS 0 that the transport drops for congestion count as sent. */
+  payloadBytesReceived: 1546,
+  payloadBytesSent: 1547,
+  sessionsExpired: 1548,
 
   /** Gauges from here on. */
-  sessions: 1546,
-  subscriptions: 1547,
-  retained: 1548,
-  linkBytesWaiting: 1549,
-  journalPendingBytes: 1550,
+  sessions: 1549,
+  subscriptions: 1550,
+  retained: 1551,
+  linkBytesWaiting: 1552,
+  journalPendingBytes: 1553,
   /** 1: its disk is full. */
-  journalFull: 1551,
+  journalFull: 1554,
   /** Row, by the listener's tag. */
-  connections: 1552,
+  connections: 1555,
   /** Row, by the listener's tag: TLS handshakes under way or in line. */
-  handshakesWaiting: 1624,
-  keptBytes: 1696,
+  handshakesWaiting: 1627,
+  keptBytes: 1699,
+  sharedSubscriptions: 1700,
+  /** The records in the partitions that the shard leads, and their bytes. */
+  storedRecords: 1701,
+  storedBytes: 1702,
 } as const;
 
 export const GAUGES_FIRST: number = COUNT.sessions;
-export const COUNTS_COUNT: number = COUNT.keptBytes + 1;
+export const COUNTS_COUNT: number = COUNT.storedBytes + 1;
 
 /** Of a closed list. */
 export function keysOf<K extends string>(list: Readonly<Record<K, unknown>>): readonly K[] {

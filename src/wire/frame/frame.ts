@@ -77,6 +77,24 @@ export function isPlainFrame(bytes: Uint8Array, offset: number): boolean {
   return bytes[behindTopicOf(bytes, offset) + (((bytes[offset] >> 1) & 3) > 0 ? 2 : 0)] === 0;
 }
 
+/**
+ * Counts the payload bytes of `count` frames that are `length` bytes long, for statistics. If all can be as long as the first, they are
+ * taken to be like it, so that a uniform run costs nothing for each message.
+ */
+export function payloadBytesOf(bytes: Uint8Array, offset: number, length: number, count: number, version: 4 | 5): number {
+  if (frameLength(bytes, offset) * count === length) return payloadLength(bytes, offset, version) * count;
+  let sum = 0;
+  for (let at = offset; at < offset + length; at += frameLength(bytes, at)) sum += payloadLength(bytes, at, version);
+  return sum;
+}
+
+function payloadLength(bytes: Uint8Array, offset: number, version: 4 | 5): number {
+  let payload = behindTopicOf(bytes, offset) + (((bytes[offset] >> 1) & 3) > 0 ? 2 : 0);
+  // Properties begin with their length, as a frame does behind its first byte.
+  if (version === 5) payload += frameLength(bytes, payload - 1) - 1;
+  return offset + frameLength(bytes, offset) - payload;
+}
+
 /** Packet id of a frame with QoS > 0. */
 export function packetIdOf(bytes: Uint8Array, offset: number): number {
   const at = behindTopicOf(bytes, offset);

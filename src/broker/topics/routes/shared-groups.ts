@@ -25,6 +25,8 @@ export type SharedLoads = (readonly [group: number, free: number, load: number])
 
 /** All shared subscriptions that a shard knows of, its own members' and its peers'. */
 export class SharedGroups<S> {
+  /** The members on this shard, in all shared subscriptions. */
+  memberCount = 0;
   readonly #self: ShardId;
   readonly #byKey: Map<string, SharedGroup<S>> = new Map();
   readonly #byNumber: Map<number, SharedGroup<S>> = new Map();
@@ -53,6 +55,7 @@ export class SharedGroups<S> {
 
   join(subscription: Subscription<S>): void {
     this.#groupOf(subscription.filter).add(subscription);
+    this.memberCount += 1;
   }
 
   refresh(subscription: Subscription<S>): void {
@@ -63,6 +66,7 @@ export class SharedGroups<S> {
     const group = this.#byKey.get(subscription.filter);
     assert(group !== undefined, 'a member has a group');
     group.remove(subscription);
+    this.memberCount -= 1;
     if (group.isEmpty) this.#drop(group);
   }
 

@@ -1,4 +1,5 @@
 import { DROP } from '../../../telemetry/metrics/drops.js';
+import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { CAUSE } from '../cause.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -52,8 +53,10 @@ export function onDeadline(context: ShardContext, session: Session): void {
     noteRecord(context, session);
   }
   const hasExpired = session.slot < 0 && session.endsAtMs > 0 && session.endsAtMs <= context.nowMs;
-  if (hasExpired && !context.isDraining) endSession(context, session);
-  else setDeadline(context, session, context.nowMs);
+  if (hasExpired && !context.isDraining) {
+    context.counts[COUNT.sessionsExpired] += 1;
+    endSession(context, session);
+  } else setDeadline(context, session, context.nowMs);
 }
 
 /** The session is this shard's from now on. */

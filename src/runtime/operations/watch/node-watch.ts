@@ -15,6 +15,7 @@ import { nameOfNode } from '../../cluster/member/node-calls.js';
 import type { ClusterView } from '../../cluster/member/ports.js';
 import { diskOf } from '../../core/data-directory/free-space.js';
 import type { LoopTime } from '../../core/threads/busy-meter.js';
+import { residentBytes } from '../../core/threads/resident-memory.js';
 import type { ShardCounters } from '../../core/threads/shard-counters.js';
 import type { ThreadCells } from '../../core/threads/thread-cells.js';
 import type { CertificateTerm } from '../../core/tls/certificate-terms.js';
@@ -275,6 +276,8 @@ export class NodeWatch {
       uptimeMs: clock.monotonicMs() - this.#startedMs,
       nowMs: clock.nowMs(),
       connections: this.#host.cells.connections,
+      memoryBytes: residentBytes(),
+      memoryBytesMax: process.resourceUsage().maxRSS * 1024,
       counts: this.#counts,
       transport: this.#transport,
     };

@@ -1,4 +1,5 @@
-import { type NodeFigures, type StatName, statsOf, systemValues } from './system-values.js';
+import { LoadAverages } from './load-averages.js';
+import { type NodeFigures, type StatName, statsOf, systemValues, totalsOf } from './system-values.js';
 
 /** The highest values are looked for so often. */
 const PEAK_MS = 1000;
@@ -15,6 +16,7 @@ export class SystemTree {
   /** 0: nothing is ever told. */
   intervalMs: number;
   readonly #peaks: Map<StatName, number> = new Map();
+  readonly #loads = new LoadAverages();
   #dueMs = 0;
   #peakDueMs = 0;
 
@@ -30,9 +32,10 @@ export class SystemTree {
     const figures = this.#host.figures();
     const stats = statsOf(figures);
     for (const name of Object.keys(stats) as StatName[]) this.#peaks.set(name, Math.max(stats[name], this.#peaks.get(name) ?? 0));
+    this.#loads.add(totalsOf(figures), figures.uptimeMs);
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + this.intervalMs;
-    this.#host.tell(systemValues(figures, this.#peaks));
+    this.#host.tell(systemValues(figures, this.#peaks, this.#loads.perMinute));
   }
 
   /** A shard that came new knows nothing yet. */

@@ -18,6 +18,9 @@ export interface NodeFigures {
   readonly uptimeMs: number;
   readonly nowMs: number;
   readonly connections: number;
+  /** The resident memory of the process, and the most that it has had. */
+  readonly memoryBytes: number;
+  readonly memoryBytesMax: number;
   /** Broker counts, by COUNT. */
   readonly counts: Float64Array;
   /** Transport counts, by COUNTER. */
@@ -44,8 +47,29 @@ export function statsOf({ connections, counts }: NodeFigures): Readonly<Record<S
   };
 }
 
-/** Topics and texts. */
-export function systemValues(figures: NodeFigures, peaks: Peaks): readonly { readonly topic: string; readonly text: string }[] {
+type Load = 'connections' | 'sockets' | 'publish/dropped' | `${'messages' | 'publish' | 'bytes'}/${'received' | 'sent'}`;
+
+/** The counters that have load averages, by Mosquitto's names for those. */
+export function totalsOf({ counts, transport }: NodeFigures): Readonly<Record<Load, number>> {
+  return {
+    'messages/received': transport[COUNTER.framesIn],
+    'messages/sent': transport[COUNTER.framesOut],
+    'publish/received': sumOf(counts, COUNT.messagesReceived, QOS_LEVELS),
+    'publish/sent': sumOf(counts, COUNT.messagesTaken, QOS_LEVELS),
+    'publish/dropped': keysOf(DROP).reduce((sum, name) => sum + counts[DROP[name]], transport[COUNTER.droppedQos0]),
+    'bytes/received': transport[COUNTER.bytesIn],
+    'bytes/sent': transport[COUNTER.bytesOut],
+    sockets: counts[COUNT.connectionsAccepted],
+    connections: counts[COUNT.packetsReceived + PACKETS.connect],
+  };
+}
+
+/** Topics and texts. @param loads see `LoadAverages`. */
+export function systemValues(
+  figures: NodeFigures,
+  peaks: Peaks,
+  loads: ReadonlyMap<string, number>,
+): readonly { readonly topic: string; readonly text: string }[] {
   const { node, version, uptimeMs, nowMs, counts, transport } = figures;
   const values: { topic: string; text: string }[] = [];
   const say = (topic: string, value: number | string): void => {
@@ -53,9 +77,7 @@ export function systemValues(figures: NodeFigures, peaks: Peaks): readonly { rea
   };
   const stats = statsOf(figures);
   const uptimeSeconds = Math.floor(uptimeMs / 1000);
-  const received = sumOf(counts, COUNT.messagesReceived, QOS_LEVELS);
-  const sent = sumOf(counts, COUNT.messagesTaken, QOS_LEVELS);
-  const dropped = keysOf(DROP).reduce((sum, name) => sum + counts[DROP[name]], transport[COUNTER.droppedQos0]);
+  const { 'publish/received': received, 'publish/sent': sent, 'publish/dropped': dropped } = totalsOf(figures);
 
   const root = `$SYS/brokers/${node}`;
   say('$SYS/brokers', node);
@@ -85,24 +107,45 @@ export function systemValues(figures: NodeFigures, peaks: Peaks): readonly { rea
   say(`${root}/metrics/packets/received`, sumOf(counts, COUNT.packetsReceived, PACKET_TYPES));
   say(`${root}/metrics/packets/sent`, transport[COUNTER.framesOut]);
   for (const name of keysOf(PACKETS)) say(`${root}/metrics/packets/${name}`, counts[COUNT.packetsReceived + PACKETS[name]]);
-
-  say('$SYS/broker/version', `RobustMQ version ${version}`);
-  say('$SYS/broker/timestamp', new Date(nowMs - uptimeMs).toISOString());
-  say('$SYS/broker/uptime', `${uptimeSeconds} seconds`);
-  say('$SYS/broker/clients/connected', stats.connections);
-  say('$SYS/broker/clients/disconnected', Math.max(0, stats.sessions - stats.connections));
-  say('$SYS/broker/clients/total', Math.max(stats.sessions, stats.connections));
-  say('$SYS/broker/clients/maximum', Math.max(stats.connections, peaks.get('connections') ?? 0));
-  say('$SYS/broker/bytes/received', transport[COUNTER.bytesIn]);
-  say('$SYS/broker/bytes/sent', transport[COUNTER.bytesOut]);
-  say('$SYS/broker/messages/received', transport[COUNTER.framesIn]);
-  say('$SYS/broker/messages/sent', transport[COUNTER.framesOut]);
-  say('$SYS/broker/publish/messages/received', received);
-  say('$SYS/broker/publish/messages/sent', sent);
-  say('$SYS/broker/publish/messages/dropped', dropped);
-  say('$SYS/broker/subscriptions/count', stats.subscriptions);
-  say('$SYS/broker/retained messages/count', stats.retained);
+  for (const [name, value] of Object.entries(mosquittoValues(figures, peaks))) say(`$SYS/broker/${name}`, value);
+  for (const [name, perMinute] of loads) say(`$SYS/broker/load/${name}`, perMinute.toFixed(2));
   return values;
+}
+
+function mosquittoValues(figures: NodeFigures, peaks: Peaks): Readonly<Record<string, number | string>> {
+  const { version, uptimeMs, nowMs, counts } = figures;
+  const { connections, sessions, subscriptions, retained } = statsOf(figures);
+  const totals = totalsOf(figures);
+  const disconnected = Math.max(0, sessions - connections);
+  return {
+    version: `RobustMQ version ${version}`,
+    timestamp: new Date(nowMs - uptimeMs).toISOString(),
+    uptime: `${Math.floor(uptimeMs / 1000)} seconds`,
+    'clients/connected': connections,
+    'clients/active': connections,
+    'clients/disconnected': disconnected,
+    'clients/inactive': disconnected,
+    'clients/total': Math.max(sessions, connections),
+    'clients/maximum': Math.max(connections, peaks.get('connections') ?? 0),
+    'clients/expired': counts[COUNT.sessionsExpired],
+    'bytes/received': totals['bytes/received'],
+    'bytes/sent': totals['bytes/sent'],
+    'messages/received': totals['messages/received'],
+    'messages/sent': totals['messages/sent'],
+    'messages/stored': counts[COUNT.storedRecords],
+    'store/messages/count': counts[COUNT.storedRecords],
+    'store/messages/bytes': counts[COUNT.storedBytes],
+    'publish/messages/received': totals['publish/received'],
+    'publish/messages/sent': totals['publish/sent'],
+    'publish/messages/dropped': totals['publish/dropped'],
+    'publish/bytes/received': counts[COUNT.payloadBytesReceived],
+    'publish/bytes/sent': counts[COUNT.payloadBytesSent],
+    'subscriptions/count': subscriptions - counts[COUNT.sharedSubscriptions],
+    'shared_subscriptions/count': counts[COUNT.sharedSubscriptions],
+    'retained messages/count': retained,
+    'heap/current': figures.memoryBytes,
+    'heap/maximum': Math.max(figures.memoryBytes, figures.memoryBytesMax),
+  };
 }
 
 function sumOf(counts: Float64Array, first: number, length: number): number {

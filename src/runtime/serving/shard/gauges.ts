@@ -9,6 +9,8 @@ export function setGauges({ rings, links, metrics }: ShardParts, all: readonly S
   counts[COUNT.sessions] = sessions;
   counts[COUNT.subscriptions] = subscriptions;
   counts[COUNT.retained] = retained;
+  counts[COUNT.sharedSubscriptions] = all.reduce((sum, { broker }) => sum + broker.sharedSubscriptionCount, 0);
+  [counts[COUNT.storedRecords], counts[COUNT.storedBytes]] = storedIn(all);
   counts[COUNT.keptBytes] = all.reduce((sum, { engine }) => sum + engine.keptBudget.bytes, 0);
   counts[COUNT.linkBytesWaiting] = links.bytesWaiting;
   counts[COUNT.journalPendingBytes] = all.reduce((sum, { journal }) => sum + journal.pendingBytes, 0);
@@ -18,4 +20,15 @@ export function setGauges({ rings, links, metrics }: ShardParts, all: readonly S
   counts[COUNT.linkWakeUps] += rings.traffic.wakeUps;
   rings.traffic.records = 0;
   rings.traffic.wakeUps = 0;
+}
+
+function storedIn(all: readonly ShardParts[]): [records: number, bytes: number] {
+  let records = 0;
+  let bytes = 0;
+  for (const group of all.flatMap(({ journal }) => journal.groups))
+    for (const partition of group.partitions()) {
+      records += partition.records;
+      bytes += partition.bytes;
+    }
+  return [records, bytes];
 }

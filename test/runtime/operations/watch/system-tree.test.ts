@@ -16,7 +16,17 @@ function figuresOf(connections: number): NodeFigures {
   counts[COUNT.sessions] = 8;
   transport[COUNTER.droppedQos0] = 5;
   transport[COUNTER.bytesIn] = 77;
-  return { node: 'n1', version: '1.2.3', uptimeMs: 61_500, nowMs: 1_000_000_000_000, connections, counts, transport };
+  return {
+    node: 'n1',
+    version: '1.2.3',
+    uptimeMs: 61_500,
+    nowMs: 1_000_000_000_000,
+    connections,
+    memoryBytes: 5,
+    memoryBytesMax: 9,
+    counts,
+    transport,
+  };
 }
 
 function mapOf(values: readonly { topic: string; text: string }[]): Map<string, string> {
@@ -26,7 +36,7 @@ function mapOf(values: readonly { topic: string; text: string }[]): Map<string, 
 }
 
 test('system values: what shards count stands under both sets of names', () => {
-  const values = mapOf(systemValues(figuresOf(2), new Map([['connections', 6]])));
+  const values = mapOf(systemValues(figuresOf(2), new Map([['connections', 6]]), new Map()));
   const expected = {
     '$SYS/brokers': 'n1',
     '$SYS/brokers/n1/uptime': '61',
@@ -67,6 +77,21 @@ test('system tree: values are told at once and then at each interval, with the h
   tree.tellSoon();
   tree.tick(11_100);
   assert.equal(told.length, 3);
+});
+
+test('system tree: load averages are per minute, and approach a steady rate within their windows', () => {
+  const figures = { ...figuresOf(0), uptimeMs: 0 };
+  const told: Map<string, string>[] = [];
+  const tree = new SystemTree({ figures: () => figures, tell: (values) => told.push(mapOf(values)) }, 60_000);
+  for (let second = 0; second <= 60; second += 1) {
+    figures.uptimeMs = second * 1000;
+    figures.counts[COUNT.connectionsAccepted] = second * 10;
+    tree.tick(second * 1000);
+  }
+  assert.deepEqual(
+    [1, 5, 15].map((minutes) => told[1].get(`$SYS/broker/load/sockets/${minutes}min`)),
+    [1, 5, 15].map((minutes) => (600 * (1 - Math.exp(-1 / minutes))).toFixed(2)),
+  );
 });
 
 test('system tree: an interval of 0 tells nothing', () => {
