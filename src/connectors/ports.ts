@@ -1,7 +1,6 @@
 import type { ZodType } from 'zod';
 import type { Compatibility } from '../base/compatibility.js';
 import type { Fields } from '../base/values.js';
-import type { NewRecord } from '../broker/streams/records/ports.js';
 import type { StoredRecord } from '../rules/ports.js';
 
 /*
@@ -174,13 +173,17 @@ export interface SinkType<Options = unknown> extends ConnectorType<Options> {
 }
 
 /** A message for a topic or stream of this broker. */
-export interface NewMessage extends Pick<NewRecord, 'timestampMs' | 'isTombstone'> {
+export interface NewMessage {
   readonly destination: { readonly kind: 'topic' | 'stream'; readonly name: string };
   readonly key: Uint8Array | null;
   readonly value: Uint8Array;
   readonly contentType: Uint8Array | null;
   readonly userHeaders: StoredRecord['userHeaders'];
   readonly expiresAtMs?: number;
+  /** The time that it had in another system. */
+  readonly timestampMs?: number | undefined;
+  /** In a stream it has no value, and so deletes its key. */
+  readonly isTombstone?: true | undefined;
 }
 
 /** Where a source puts its messages. One that the broker cannot take, for example for its topic name, becomes a dead letter. */
