@@ -164,6 +164,8 @@ const RULES = {
   'copied-records': { level: 13 },
   /** A persistent session may have several copies of one record in flight, one for each Subscription Identifier. */
   'subscription-copies': { level: 13 },
+  /** Retained messages that stayed behind when `mqtt.retained` got more partitions move to the partitions of their topics. */
+  'retained-moves': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

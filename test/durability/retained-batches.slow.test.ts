@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { generate } from 'mqtt-packet';
 import { RETAINED_DELETE, RETAINED_LIST, RETAINED_SHOW } from '../../src/admin/questions/mqtt-retained.js';
 import { STREAM_RECORDS } from '../../src/admin/questions/stream-records.js';
+import { problemsOfStreams } from '../../src/runtime/main/check-streams.js';
+import { loadSettings } from '../../src/settings/parse.js';
 import { RawClient } from '../clients/raw-client.js';
+import { read, run, said } from '../clients/run-ctl.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
+import { ROOT } from '../source-files.js';
 
 type Publish = readonly [topic: string, payload: string, qos: 0 | 1];
 
@@ -128,4 +134,61 @@ test('retained batches: an operator sees a collected message at once, and it sta
   await broker.kill();
   await broker.start();
   await expectRetained(context, broker, 't/#', ['t/listed=second', 't/shown=first']);
+});
+
+const { CLUSTER_OLD_BUILD } = process.env;
+
+test('retained partitions: no command, state file or settings file changes their number', async (context) => {
+  const broker = await BrokerProcess.start(context);
+  const refusal = /keeps its 18 partitions/;
+  assert.match((await run(broker, 'stream', 'change', 'mqtt.retained', '--partitions', '48')).err, refusal);
+  const file = join(broker.dataPath, 'state.json');
+  writeFileSync(file, JSON.stringify({ version: 1, tenants: { default: { streams: { 'mqtt.retained': { partitions: 48 } } } } }));
+  const applied = await run(broker, 'state', 'apply', file, '--yes');
+  assert.match(applied.out + applied.err, refusal);
+  await broker.stop();
+  const streams = 'streams=[{"name":"mqtt.retained","compact":true,"partitions":48}]';
+  const { settings } = loadSettings({ configPath: null, environment: {}, assignments: [`data_path=${broker.dataPath}`, streams] });
+  assert.match(problemsOfStreams(settings).join(), refusal);
+  broker.set(streams);
+  await assert.rejects(broker.start(), refusal);
+});
+
+test('retained partitions: where the last release has added some, each topic has one message, and none after a clear', {
+  skip: CLUSTER_OLD_BUILD === undefined && 'CLUSTER_OLD_BUILD is not set',
+}, async (context) => {
+  const broker = new BrokerProcess();
+  context.after(() => broker.dispose());
+  broker.build = resolve(CLUSTER_OLD_BUILD ?? ROOT);
+  await broker.start();
+  const expected = new Map<string, string>();
+  const change = async (round: number): Promise<void> => {
+    const devices = Array.from({ length: 400 }, (_, device) => device).filter((device) => device % 5 >= round);
+    const publishes = devices.map(
+      (device): Publish => [`t/${device}`, device % 5 === round && device % 2 === 0 ? '' : `round-${round}`, 1],
+    );
+    await publishTogether(context, broker, publishes);
+    for (const [topic, payload] of publishes) expected.set(topic, payload);
+  };
+  for (const round of [0, 1, 2]) {
+    if (round > 0) await said(broker, 'stream', 'change', 'mqtt.retained', '--partitions', String(round * 100));
+    await change(round);
+  }
+  await broker.stop();
+  broker.build = ROOT;
+  for (const round of [3, 4, 5]) {
+    await broker.start();
+    await expectRetained(
+      context,
+      broker,
+      't/#',
+      [...expected].flatMap(([topic, payload]) => (payload === '' ? [] : [`${topic}=${payload}`])),
+    );
+    assert.equal(
+      (await read(broker, 'mqtt', 'retained', 'list', '--limit', '1000')).items.length,
+      expected.values().filter(Boolean).toArray().length,
+    );
+    await change(round);
+    await broker.kill();
+  }
 });

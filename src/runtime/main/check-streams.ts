@@ -5,6 +5,7 @@ import { lanesAfterSplit } from '../../journal/split/lane-count.js';
 import { RECORDS_MAX } from '../../metadata/catalogue/limits.js';
 import { type ResourceRecord, TENANT_DEFAULT } from '../../metadata/catalogue/resources.js';
 import { tierOf } from '../../metadata/catalogue/stream-tier.js';
+import { fixedPartitionsText } from '../../metadata/retained-partitions.js';
 import { readStoredCatalogue } from '../../metadata/store/stored-catalogue.js';
 import type { Settings } from '../../settings/schema.js';
 import { faultOfOverlap, hiddenFilters, type RoutedStream, routingWarnings } from '../../settings/stream-routing.js';
@@ -50,7 +51,7 @@ export function warningsOfStreams(settings: Settings): Warning[] {
   const stored = readDirectory(settings.data_path);
   const warnings = [...warningsOfRouting(settings, stored?.streams ?? []), ...warningsOfOtherTenants(stored?.streams ?? [])];
   if (stored === null) return warnings;
-  const { catchAll, retained } = stored;
+  const { catchAll } = stored;
   const writers = writersOf(settings, stored);
   const noun = stored.isMember ? 'lanes' : 'shards';
   if (catchAll !== null && isUneven(catchAll, writers)) {
@@ -58,20 +59,22 @@ export function warningsOfStreams(settings: Settings): Warning[] {
     const cure = `\`robust-ctl stream change ${CATCH_ALL} --partitions ${better}\` spreads it better`;
     warnings.push(['data_path', `${spreadText(catchAll, writers, noun)}; ${cure}`]);
   }
-  if (retained !== null && isUneven(retained, writers)) {
-    const effect = `the busiest ${noun} limit the rate of retained publishes`;
-    warnings.push(['data_path', `${spreadText(retained, writers, noun)}; ${effect}`]);
-  }
   return [...warnings, ...warningsOfDisk(settings, stored, writers.shape)];
 }
 
-/** The overlap of filters for which a start would refuse the streams of the settings. */
+/** Finds the streams of the settings that a start would refuse. */
 export function faultsOfStreams(settings: Settings): Warning[] {
-  const stored = readDirectory(settings.data_path)?.streams ?? [];
-  const overlap = faultOfOverlap(routedStreams(stored, TENANT_DEFAULT), streamsAfterStart(settings, stored));
-  if (overlap === null) return [];
-  const path = `streams.${settings.streams.findIndex(({ name }) => name === overlap.stream)}.filters`;
-  return [[path, `${path}: ${overlap.text}`]];
+  const stored = readDirectory(settings.data_path);
+  const streams = stored?.streams ?? [];
+  const pathOf = (stream: string, key: string): string => `streams.${settings.streams.findIndex(({ name }) => name === stream)}.${key}`;
+  const faults: Warning[] = [];
+  const overlap = faultOfOverlap(routedStreams(streams, TENANT_DEFAULT), streamsAfterStart(settings, streams));
+  if (overlap !== null) faults.push([pathOf(overlap.stream, 'filters'), `${pathOf(overlap.stream, 'filters')}: ${overlap.text}`]);
+  // The partitions of a built-in stream are a minimum in the settings.
+  const partitions = stored?.retained?.partitions ?? Number.POSITIVE_INFINITY;
+  if (settings.streams.some((stream) => stream.name === RETAINED && stream.partitions > partitions))
+    faults.push([pathOf(RETAINED, 'partitions'), `${RETAINED}: ${fixedPartitionsText(partitions)}`]);
+  return faults;
 }
 
 /** Predicts the streams as `StreamCatalogue.takeSettings` leaves them: one that the settings no longer name loses its filters. */

@@ -29,12 +29,9 @@ test('built-in streams: they fit the shards of the first start, stay so, and che
   assert.deepEqual([storedStream(broker, 'mqtt')[0], storedStream(broker, 'mqtt.retained')], [18, [18, 0]]);
   assert.deepEqual(warningsOf(broker, 'runtime.shards=3'), []);
   await broker.stop();
-  const [tooFew, retained] = warningsOf(broker, 'runtime.shards=63');
+  const [tooFew, ...others] = warningsOf(broker, 'runtime.shards=63');
   assert.match(tooFew, /mqtt has 18 partitions, so only 18 of 63 shards write it; `robust-ctl stream change mqtt --partitions 63`/);
-  assert.match(
-    retained,
-    /mqtt.retained has 18 partitions, so only 18 of 63 shards write it; the busiest shards limit the rate of retained/,
-  );
+  assert.doesNotMatch(others.join(), /mqtt\.retained/, 'its partitions cannot be changed');
   assert.match(warningsOf(broker, 'runtime.shards=15')[0], /the 15 shards have between 1 and 2 each; .* --partitions 30`/);
   broker.set('runtime.shards=4');
   broker.set('streams=[{"name":"mqtt","retention_bytes":"1MiB"}]'); // Its default of 16 partitions is only a minimum.

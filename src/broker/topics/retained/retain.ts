@@ -13,6 +13,7 @@ import { stepInTurns } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
 import { describeRun, type RunView } from '../messages/run-view.js';
 import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
+import { MOVE_RETAINED } from './misplaced.js';
 import { RETAIN_BATCH, RETAIN_BATCH_DIRECTLY } from './outgoing-batches.js';
 import { changesOfRecords } from './record-references.js';
 import { RetainedGroup } from './retained-group.js';
@@ -100,6 +101,10 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     const message = packed === null ? null : unpackMessage(topic, packed);
     return takeLogged(batchOf(context, { topic, message, orderUs, tenantNumber }), log, source, usesReserve);
   });
+  outbox.handle(MOVE_RETAINED, (records, log) => {
+    if (!mayAppend(journal, false)) return false;
+    return broker.retained.isReloading ? 'soon' : groupOf(log).misplaced.take(records);
+  });
   const reply = <Answer>(call: Call<Answer>, answer: Answer, awaitsCommit: boolean): void => {
     const send = (): void => call.answer(answer);
     // After a lost commit the next leader gets the request again.
@@ -129,7 +134,11 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
   });
   serveWhenLoaded(HAS_ROOM, ([topic, frameBytes], call) => call.answer(groupOf(call.log).hasRoomFor(topic, frameBytes)));
   peers.serve(AWAIT_WRITES, (filter, call) => broker.retained.inFlight.afterStored(filter, call.from, () => call.answer(true)));
-  context.extensions.push({ onTick: () => context.retainedBatches.onTick(), endTurn: () => context.retainedBatches.endTurn() });
+  const onTick = (): void => {
+    context.retainedBatches.onTick();
+    if (!broker.retained.isReloading) for (const { misplaced } of groups.values()) misplaced.onTick();
+  };
+  context.extensions.push({ onTick, endTurn: () => context.retainedBatches.endTurn() });
   serveRetainedPages(context);
 }
 

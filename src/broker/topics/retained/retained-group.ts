@@ -9,6 +9,7 @@ import type { ShardContext } from '../context.js';
 import { appendFrame, appendTombstone, UNTOLD } from '../messages/append-record.js';
 import { hasOrder, messageOf, orderOf, sourceMarkOf } from '../messages/record.js';
 import { ChangeBatchReader } from './change-batch.js';
+import { type MisplacedRecord, MisplacedRetained, timeUsOf, topicOfRecord } from './misplaced.js';
 import type { Refusals } from './outgoing-batch.js';
 import type { RetainedLimits, RetainedStore } from './retained.js';
 import { WriteOrder } from './write-order.js';
@@ -30,6 +31,7 @@ interface LoadedRecord {
  * record counts, and a record without a value says that the topic has none.
  */
 export class RetainedGroup implements GroupRole {
+  readonly misplaced: MisplacedRetained;
   readonly #context: ShardContext;
   readonly #log: GroupLog;
   readonly #store: RetainedStore;
@@ -43,14 +45,17 @@ export class RetainedGroup implements GroupRole {
     this.#targets = targets;
     this.#store = context.broker.retained.open(log.id, (topic) => this.#erase(topic));
     this.#store.onExpired = (topic, node) => this.#order.noteExpired(topic, node);
+    this.misplaced = new MisplacedRetained(context, log, this.#store, this.#order);
   }
 
   /** Loads what the group has committed, and yields every few hundred records. The group must not be read or changed until it is done. */
   *load(): Generator<void> {
     for (const target of this.#targets()) if (target.group === this.#log.id) yield* this.#loadPartition(target);
+    yield* this.misplaced.onLoaded();
   }
 
   end(): void {
+    this.misplaced.end();
     this.#context.broker.retained.close(this.#log.id);
   }
 
@@ -131,22 +136,25 @@ export class RetainedGroup implements GroupRole {
   /** On a full disk the record stays. The next start finds it expired, or without its tenant. */
   #erase(topic: string): void {
     if (this.#context.journal.state !== 'writable') return;
-    const { stream, partition, settings } = this.#context.resolveRetained(topic);
+    const { stream, partition, group, settings } = this.#context.resolveRetained(topic);
+    if (group !== this.#log.id) return; // The record is misplaced, and is erased when it moves.
     const nowMs = this.#context.clock.nowMs();
     const last = this.#order.lastDeletionOf(topic);
     const arrival = last === undefined ? UNTOLD : { ...UNTOLD, orderUs: last.orderUs, sourceMark: sourceMarkFor(last.way) };
     appendTombstone(this.#log.partition(stream, partition, settings).open(nowMs), Buffer.from(topic), nowMs, arrival);
   }
 
-  *#loadPartition({ stream, partition, settings }: LogTarget): Generator<void> {
+  *#loadPartition(target: LogTarget): Generator<void> {
+    const { stream, partition, settings } = target;
     const log = this.#log.partition(stream, partition, settings);
     const deferred = new Map<string, LoadedRecord>();
+    const misplaced = new Map<string, MisplacedRecord>();
     const nowUs = this.#context.arrivals.next();
     let offset = 0;
     let records = 0;
     const visit = (batch: RecordBatch): boolean => {
       offset = batch.lastOffset + 1;
-      for (; batch.next(); records += 1) this.#loadRecord(batch, partition, nowUs, deferred);
+      for (; batch.next(); records += 1) this.#loadRecord(batch, partition, nowUs, deferred, misplaced);
       return records < LOAD_STEP_RECORDS;
     };
     do {
@@ -154,6 +162,7 @@ export class RetainedGroup implements GroupRole {
       log.read(Math.max(offset, log.logStart), Number.POSITIVE_INFINITY, visit);
       yield;
     } while (records >= LOAD_STEP_RECORDS);
+    for (const record of misplaced.values()) this.misplaced.add(target, record);
     for (const record of deferred.values()) {
       if (this.#context.tenants.owns(tenantOf(record.topic), record.tenantNumber)) this.#restore(record);
       else this.#erase(record.topic); // Its tenant was deleted before its messages were.
@@ -163,22 +172,32 @@ export class RetainedGroup implements GroupRole {
   }
 
   /**
-   * @param deferred gets the last message of the topics that must wait for the end of the partition: those of deleted tenants, and those
-   * that belong to another partition since the stream has grown. A deletion here must not remove the message of that other partition.
+   * @param deferred gets the last message of the topics of deleted tenants, which must wait for the end of the partition.
+   * @param misplaced gets the last record of the topics that belong to another partition since the stream has grown.
    */
-  #loadRecord(batch: RecordBatch, partition: number, nowUs: number, deferred: Map<string, LoadedRecord>): void {
+  #loadRecord(
+    batch: RecordBatch,
+    partition: number,
+    nowUs: number,
+    deferred: Map<string, LoadedRecord>,
+    misplaced: Map<string, MisplacedRecord>,
+  ): void {
     const context = this.#context;
     const record = readRecord(batch, context.nowMs, nowUs);
     const { topic, message, way, orderUs } = record;
     const { recordsBytes, keyOffset, keyLength } = batch;
     const isMisplaced = partitionOfKey(recordsBytes, this.#targets().length, keyOffset, keyOffset + Math.max(0, keyLength)) !== partition;
+    if (isMisplaced) {
+      if (message !== null) context.routes.hasMisplacedRetained = true;
+      misplaced.set(topic, { topic, tenantNumber: record.tenantNumber, message, timeUs: timeUsOf(batch) });
+      return;
+    }
     if (message === null) {
-      if (!deferred.delete(topic) && !isMisplaced) this.#store.remove(topic);
+      if (!deferred.delete(topic)) this.#store.remove(topic);
       this.#order.noteDeleted(topic, way, orderUs);
       return;
     }
-    if (isMisplaced) context.routes.hasMisplacedRetained = true;
-    if (isMisplaced || !context.tenants.owns(tenantOf(topic), record.tenantNumber)) deferred.set(topic, record);
+    if (!context.tenants.owns(tenantOf(topic), record.tenantNumber)) deferred.set(topic, record);
     else {
       deferred.delete(topic); // It replaces the message of a deleted tenant.
       this.#restore(record);
@@ -192,8 +211,7 @@ export class RetainedGroup implements GroupRole {
 }
 
 function readRecord(batch: RecordBatch, nowMs: number, nowUs: number): LoadedRecord {
-  const { recordsBytes, keyOffset, keyLength } = batch;
-  const topic = Buffer.from(recordsBytes.buffer, recordsBytes.byteOffset + keyOffset, Math.max(0, keyLength)).toString();
+  const topic = topicOfRecord(batch);
   // A change that was acknowledged before this one may still be in an outbox, and must not replace it.
   const way = sourceMarkOf(batch) - 1;
   const orderUs = hasOrder(batch) ? Math.min(orderOf(batch), nowUs) : 0;

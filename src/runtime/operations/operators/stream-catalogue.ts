@@ -15,6 +15,7 @@ import { liveNodes } from '../../../metadata/cluster-records.js';
 import { faultOfFeature, levelOf } from '../../../metadata/feature-level.js';
 import type { StreamDefaults } from '../../../metadata/grpc/ports.js';
 import { faultOfIntake } from '../../../metadata/intake-rules.js';
+import { faultOfRetainedPartitions } from '../../../metadata/retained-partitions.js';
 import { faultOfTier } from '../../../metadata/tier-rules.js';
 import { payloadCheckersOf } from '../../../schemas/payload-checkers.js';
 import {
@@ -137,7 +138,10 @@ export class StreamCatalogue {
     const wish = withPriority(withIntake(withTier(stream, tierChangeOf(changes)), wanted), wanted.priority);
     const setsPriority = wanted.priority !== 0 && wanted.priority !== this.find(stream.name, stream.tenant)?.priority;
     const fault =
-      this.faultOfTier(wish) ?? faultOfIntake(reader, wish) ?? (setsPriority ? faultOfFeature(reader, 'stream-priority') : null);
+      faultOfRetainedPartitions(reader, wish) ??
+      this.faultOfTier(wish) ??
+      faultOfIntake(reader, wish) ??
+      (setsPriority ? faultOfFeature(reader, 'stream-priority') : null);
     if (fault !== null) throw refusal(stream.name, fault);
     return wish;
   }

@@ -7,6 +7,7 @@ import { faultOfIntake } from '../../../metadata/intake-rules.js';
 import type { MemberRow, NodeStatus } from '../../../metadata/node-status.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { ProposeAnswer, ReadAnswer } from '../../../metadata/requests.js';
+import { faultOfRetainedPartitions } from '../../../metadata/retained-partitions.js';
 import { faultOfTier } from '../../../metadata/tier-rules.js';
 import { changedByCommand, type WitnessedChange } from '../../core/audit/audited-changes.js';
 import { overlapOfCommands } from '../../core/threads/stream-overlaps.js';
@@ -53,6 +54,7 @@ export class WitnessedAccess implements MetadataAccess {
       const why =
         faultOfCommand(command, this.#clock.nowMs()) ??
         faultOfCommandLevel(this.reader, command) ??
+        (command.kind === 'change-stream' ? faultOfRetainedPartitions(this.reader, command.stream) : null) ??
         (isOfStream ? (faultOfTier(this.reader, command.stream, this.#remoteUrl) ?? faultOfIntake(this.reader, command.stream)) : null);
       if (why === null) continue;
       tell({ kind: 'invalid', why });

@@ -118,6 +118,29 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
     assert.deepEqual(later.received.sort(), TOPICS.toSorted());
   }),
 
+  'retained messages that were replaced or cleared after their stream had grown stay so': scenario(async (scene, publisher) => {
+    const name = 'mqtt.retained';
+    const topics = numbered('valve', 24);
+    // Each round leaves its last messages in partitions that the next one no longer uses.
+    for (const round of [0, 1, 2]) {
+      for (const [at, topic] of topics.entries())
+        if (at % 3 >= round) await publisher.publish(topic, at % 3 === round && at % 2 === 0 ? '' : `${topic} ${round}`, true);
+      const partitions = (known = 0): number => known + 3;
+      if (round < 2)
+        await scene.record(() =>
+          scene.cluster.changeStreams((all) => all.alter(name, { partitions: partitions(all.find(name)?.partitions) })),
+        );
+    }
+    const expected = topics.flatMap((topic, at) => (at % 2 === 0 ? [] : [`${topic} ${at % 3}`])).sort();
+    for (const _start of ['moves them', 'finds them moved']) {
+      scene.cluster.take({ kind: 'kill-process', atMs: 0 });
+      await scene.record(() => scene.until(() => scene.cluster.isHealthy), 1000);
+      const later = await scene.connect(SUBSCRIBER);
+      await scene.record(() => later.subscribe(...topics));
+      assert.deepEqual(later.received.sort(), expected);
+    }
+  }),
+
   'a new leader waits until the caches of its predecessor are dropped': scenario(async (scene, publisher, subscriber) => {
     await sendAll(scene, publisher, ['a']);
     const lane = scene.frontOf(PUBLISHER).routes.placement.homeLaneOf('a');
