@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connect } from 'amqplib';
 import { bad, good, registerReading } from '../broker/topics/intake/stage.js';
 import { said } from '../clients/run-ctl.js';
 import { ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
+import { boundQueue, Received } from '../protocols/amqp/crossing/clients.js';
 import { eventually } from '../resilience/deadline.js';
 import { leadersSeenBy } from './lane-leaders.js';
 
@@ -43,4 +45,28 @@ test('cluster: QoS 2 messages are stored or diverted once, with their origins, w
     for (const line of lines) assert.match(line, /mq:origin.*device/);
   }
   for (const { output } of nodes) assert.doesNotMatch(output, /"event":"shard\.died/);
+});
+
+test('cluster: a sink gets the QoS 0 messages of every node, and a bound queue its output', {
+  timeout: 5 * DEADLINE_MS,
+}, async (context) => {
+  const nodes = await Promise.all(['n1', 'n2', 'n3'].map((name) => ClusterNode.startAlone(context, name, ...SETTINGS)));
+  for (const node of nodes.slice(1)) await node.join(nodes[0]);
+  await leadersSeenBy(nodes[0]);
+  const amqp = await connect((await nodes[1].status()).listeners.find(({ name }) => name === 'amqp.tcp')?.url ?? assert.fail('no AMQP'));
+  amqp.on('error', () => {});
+  const channel = await amqp.createChannel();
+  const received = await Received.from(channel, await boundQueue(channel, 'alarms', 'alarms.#'));
+  await said(nodes[0], 'sink', 'create', 'hot', '--to', 'topic:alarms/hot', '--filter', 'ovens/#');
+  const sent: string[] = [];
+  for (const [at, node] of nodes.entries()) {
+    await eventually('the node knows the sink', async () => (await said(node, 'sink', 'list')).includes('hot'), DEADLINE_MS);
+    const client = await node.connect({ protocolVersion: 4 });
+    for (let n = 0; n < WINDOW; n += 1) {
+      sent.push(`${at}-${n}`);
+      await client.publishAsync(`ovens/${n}`, `${at}-${n}`, { qos: 0 });
+    }
+  }
+  assert.deepEqual((await received.until(sent.length)).sort(), sent.sort());
+  await amqp.close();
 });

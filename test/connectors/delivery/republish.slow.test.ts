@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { IPublishPacket } from 'mqtt';
+import type { RecordRow } from '../../../src/admin/questions/stream-records.js';
 import { batchOfRecords } from '../../../src/broker/topics/streams/record-batch.js';
 import { firstBatch, produce } from '../../protocols/amqp/crossing/clients.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
@@ -149,19 +150,19 @@ test('kafka source: a stream gets the timestamps and tombstones of the original,
   });
   await sinks.ask('sink-create', { name: 'again', url: 'stream:copy', streams: ['users'], from: 'earliest' });
   await sinks.until('again', ({ counts }) => counts.rows === 2);
-  const recordsOf = async (stream: string): Promise<{ timestampMs: number; value: string | null }[]> =>
-    (await sinks.ask<{ items: [] }>('stream-records', { name: stream, from: 'earliest' })).items;
+  const recordsOf = async (stream: string): Promise<RecordRow[]> =>
+    (await sinks.ask<{ items: RecordRow[] }>('stream-record-list', { name: stream, from: 'earliest' })).items;
   assert.deepEqual(
-    (await recordsOf('users')).map(({ timestampMs, value }) => [timestampMs, value]),
+    (await recordsOf('users')).map(({ timestampMs, payload }) => [timestampMs, payload]),
     [
-      [thenMs, 'here'],
+      [thenMs, { text: 'here' }],
       [thenMs, null],
     ],
   );
   assert.ok((await firstBatch(here, 'users')).maxTimestamp > thenMs, 'retention counts from the arrival');
   await eventually('the copy has both records', async () => (await recordsOf('copy')).length === 2);
   assert.deepEqual(
-    (await recordsOf('copy')).map(({ value }) => value),
-    ['here', null],
+    (await recordsOf('copy')).map(({ payload }) => payload),
+    [{ text: 'here' }, null],
   );
 });

@@ -258,7 +258,7 @@ test('state: awkward names and long lists survive the round trip', async () => {
   assert.equal(await apply(second, await exported(second), '--prune'), 'No changes.\n');
 });
 
-test('state: an overlap without a priority changes nothing, a priority is exported, and lowering it needs a confirmation', async (context) => {
+test('state: an overlap without a priority changes nothing, and lowering an exported priority needs a confirmation', async (context) => {
   const broker = await BrokerProcess.start(context);
   const withPriority = (field: string): string =>
     `version: 1\ntenants:\n  default:\n    streams:\n      safety: { filters: [plant/+/alarm], retention_time: 365d${field} }\n      readings: { filters: [plant/#] }\n`;

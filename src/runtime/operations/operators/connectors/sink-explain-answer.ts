@@ -71,7 +71,7 @@ async function findRecord(connectors: ConnectorCalls, request: DryRunRequest): P
       cure: 'Check the place with robust-ctl stream read. The record may have been deleted, or belong to an open or aborted transaction',
     });
   throw new BrokerError('RMQ-1023', '(none of the newest stored records has this topic)', {
-    cure: 'Name an older record by its stream, partition and offset. A message with QoS 0 is stored only if a stream takes its topic, or a sink reads it',
+    cure: 'Name an older record by its stream, partition and offset. QoS 0 is stored only for the topics of a stream or a sink',
   });
 }
 
