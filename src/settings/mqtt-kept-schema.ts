@@ -14,7 +14,7 @@ export const MQTT_KEPT = {
   retained_payload_bytes_max: size(0, 0, 2 ** 32, 'Largest payload that is retained; 0: no limit'),
   retained_report_excess: z
     .boolean()
-    .default(false)
+    .default(true)
     .describe('Answer an MQTT 5 publish with Quota exceeded (0x97) if a limit keeps it from being retained; it is delivered all the same'),
   retained_expiry: duration(0, 0, YEARS_10, 'Age at which retained messages are deleted, unless they expire earlier; 0: never'),
   retained_collect_rate: count(

@@ -205,7 +205,7 @@ test(
     const remote = await BrokerProcess.start(context);
     const names = ['a', 'b', 'c', 'd'];
     const bridges = names.map((name) => ({ name, url: remote.url, topics: [{ direction: 'in', filter: `${name}/#`, qos: 1 }] }));
-    const limits = ['mqtt.retained_messages_max=12', 'mqtt.delayed_messages_max=4', 'mqtt.retained_report_excess=true', 'alarms.hold=0s'];
+    const limits = ['mqtt.retained_messages_max=12', 'mqtt.delayed_messages_max=4', 'alarms.hold=0s'];
     const first = await ClusterNode.startAlone(context, 'n1', 'runtime.shards=3', `mqtt.bridges=${JSON.stringify(bridges)}`, ...limits);
     const second = await ClusterNode.startAlone(context, 'n2', ...limits);
     const third = await ClusterNode.startAlone(context, 'n3', ...limits);

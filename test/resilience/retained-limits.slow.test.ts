@@ -38,7 +38,7 @@ test('retained limits: the shards reach the quota of a tenant together, and dele
 
 for (const collectRate of [0, 1])
   test(`retained limits: exactly the publishes that are not retained are refused, with a collect rate of ${collectRate}`, async (context) => {
-    const limits = ['mqtt.retained_messages_max=10', 'mqtt.retained_report_excess=true', `mqtt.retained_collect_rate=${collectRate}`];
+    const limits = ['mqtt.retained_messages_max=10', `mqtt.retained_collect_rate=${collectRate}`];
     const broker = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`, ...limits);
     const [client, reader] = [await RawClient.connect(context, broker.url), await RawClient.connect(context, broker.url)];
     await reader.subscribe('devices/#', 0);
@@ -60,10 +60,18 @@ for (const collectRate of [0, 1])
     assert.equal(await persistent.publish({ topic: 'devices/new', retain: true, payload: 'on', qos: 2 }, 1), 0);
   });
 
+test('retained limits: far from the limit of their number, a publisher still hears that its payload is too large', async (context) => {
+  const broker = await BrokerProcess.start(context, 'mqtt.retained_payload_bytes_max=100');
+  const client = await RawClient.connect(context, broker.url);
+  await client.subscribe('#', 0);
+  const codes = [10, 200, 10].map((length, at) => client.publish({ topic: `t/${at}`, retain: true, payload: 'x'.repeat(length) }, at + 1));
+  assert.deepEqual(await Promise.all(codes), [0, 0x97, 0]);
+});
+
 test('retained limits: a bridge is not refused, so it carries a message that is not retained once', async (context) => {
   const remote = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`);
   const bridges = [{ name: 'hq', url: remote.url, topics: [{ direction: 'in', filter: 'devices/#', qos: 1 }] }];
-  const limits = ['mqtt.retained_messages_max=1', 'mqtt.retained_report_excess=true'];
+  const limits = ['mqtt.retained_messages_max=1'];
   const broker = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`, `mqtt.bridges=${JSON.stringify(bridges)}`, ...limits);
   await eventually('the bridge runs', async () => (await read(broker, 'ask', 'bridge-list')).items[0]?.state === 'running');
   const [client, reader] = [await RawClient.connect(context, remote.url), await RawClient.connect(context, broker.url)];

@@ -146,10 +146,10 @@ export const OFFERS: readonly LiveSetting[] = [
   { path: 'mqtt.retained_payload_bytes_max', to: '10B', look: isRetained(0), sees: false },
   {
     path: 'mqtt.retained_report_excess',
-    to: true,
+    to: false,
     beside: { mqtt: { retained_payload_bytes_max: '10B' } },
     look: publish({ topic: 'kept/large', retain: true, payload: 'longer than ten' }),
-    sees: 0x97,
+    sees: 0x10,
   },
   { path: 'mqtt.retained_expiry', to: '1s', look: isRetained(1300), sees: false },
   { path: 'mqtt.inflight_max', to: 2, look: unacknowledged, sees: 2, isQuick: true },

@@ -8,14 +8,15 @@ import { routingOfFrame } from '../routes/route.js';
 
 /*
   An outbox does not report what its receiver refuses, so a publisher would not hear that a limit has kept its message from being retained.
-  With `mqtt.retained_report_excess`, the front asks the store before it answers. The store has seen the message by then. If it has room
-  for that message, which it always has for one that it holds, the publish is acknowledged.
+  Near a limit, the front therefore asks the store before it answers. The store has seen the message by then. If it has room for that
+  message, which it always has for one that it holds, the publish is acknowledged. Far from all limits a publish costs no request.
 */
 
 /** Whether the publisher of the retained run in `context.run` is told. */
 export function reportsUnretained(context: ShardContext, connectionId: ConnectionId, session: Session): boolean {
-  const { limits, features, run } = context;
+  const { limits, features, run, broker } = context;
   if (!limits.reportsUnretained || run.version !== 5 || !features.has('retained-room')) return false;
+  if (!broker.retained.mayRefuse(session.tenant, run.length)) return false;
   // A bridge takes the refusal to mean "try later", and would repeat the message without end.
   if (context.originOf(connectionId).internal !== undefined) return false;
   // A refusal frees the packet identifier. A persistent session that misses it would send the message again, and it would arrive twice.

@@ -15,6 +15,9 @@ const PAGE_BYTES = 128 * 1024;
 const PAGE_NODES = 8192;
 /** Nodes that one step of a purge looks at. Each may need a record in the log. */
 const PURGE_NODES = 1024;
+/** A limit counts as near within this distance, which is meant to exceed the messages of new topics that can be on their way at once. */
+const NEAR_MESSAGES = 200_000;
+const NEAR_BYTES = 256 * 1024 * 1024;
 
 /** What a tenant may retain, over all shards; null: what everybody may. 0: no limit. */
 export type RetainedLimitsOf = (tenant: string) => RetainedLimits | null;
@@ -137,6 +140,21 @@ export class RetainedMessages {
   /** The usage that counts towards the limits of a tenant, or towards those of the node if the tenant is null. */
   counted(tenant: string | null): Usage {
     return { messages: this.#usage.countedMessages(tenant), bytes: this.#usage.countedBytes(tenant) };
+  }
+
+  /**
+   * Whether a limit may refuse a message of this size. The counts lack the messages that are on their way to a store, so this is true long
+   * before a limit is reached.
+   */
+  mayRefuse(tenant: string, frameBytes: number): boolean {
+    const own = this.limitsOf(tenant);
+    return this.#isNear(this.#limits, null, frameBytes) || (own !== null && this.#isNear(own, tenant, frameBytes));
+  }
+
+  #isNear({ messagesMax, bytesMax, payloadBytesMax }: RetainedLimits, tenant: string | null, frameBytes: number): boolean {
+    if (payloadBytesMax > 0 && frameBytes > payloadBytesMax) return true;
+    if (this.#usage.countedMessages(tenant) + NEAR_MESSAGES >= messagesMax) return true;
+    return bytesMax > 0 && this.#usage.countedBytes(tenant) + frameBytes + NEAR_BYTES > bytesMax;
   }
 
   get count(): number {
