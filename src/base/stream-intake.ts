@@ -3,6 +3,9 @@
 export const SCHEMA_ACTIONS = ['refuse', 'divert', 'count'] as const;
 export type SchemaAction = (typeof SCHEMA_ACTIONS)[number];
 
+/** The publisher hears of an invalid message, wherever its protocol allows that. */
+export const SCHEMA_ACTION_DEFAULT: SchemaAction = 'refuse';
+
 export interface SchemaBinding {
   readonly subject: string;
   /** The name of a Protobuf message, if the operator has chosen one. */

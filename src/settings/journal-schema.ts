@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { LOCAL_RETENTION_BYTES_DEFAULT, LOCAL_RETENTION_TIME_DEFAULT } from '../base/local-retention.js';
 import { defaultSizeLimitOf, SIZE_LIMIT_DEFAULT } from '../base/size-limit.js';
-import { SCHEMA_ACTIONS } from '../base/stream-intake.js';
+import { SCHEMA_ACTION_DEFAULT, SCHEMA_ACTIONS } from '../base/stream-intake.js';
 import { STREAM_PRIORITY_MAX } from '../base/stream-priority.js';
 import { count, DAY, duration, MIB, SECOND, size, sizeLimit } from './forms.js';
 import type { Infer } from './infer.js';
@@ -118,7 +118,7 @@ const stream = z.strictObject({
   schema_message: z.string().max(255).default('').describe('With a Protobuf schema, the name of the message; empty: the first one'),
   schema_action: z
     .enum(SCHEMA_ACTIONS)
-    .default('divert')
+    .default(SCHEMA_ACTION_DEFAULT)
     .describe('What happens to a message that does not match the schema; divert stores it in the stream invalid.NAME'),
 });
 export type StreamSettings = Infer<typeof stream>;

@@ -24,7 +24,7 @@ test('cluster: QoS 2 messages are stored or diverted once, with their origins, w
   await registerReading(front);
   await said(front, 'stream', 'create', 'events', '--filters', '$events/client/connected', '--partitions', '1');
   await said(front, 'stream', 'create', 'plant', '--filters', 'plant/#', '--store-origin');
-  await said(front, 'schema', 'bind', 'plant', 'reading');
+  await said(front, 'schema', 'bind', 'plant', 'reading', '--action', 'divert');
   const linesOf = async (stream: string): Promise<string[]> =>
     (await said(other, 'stream', 'tail', stream, '--from', '1h', '--count', '10000', '-o', 'json')).split('\n').filter(Boolean);
   const client = await front.connect({ clientId: 'device', protocolVersion: 4, clean: false, reconnectPeriod: 200 });

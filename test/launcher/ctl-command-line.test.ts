@@ -69,7 +69,7 @@ test('ctl command line: a stream to create is checked and complete', async () =>
       store_origin: false,
       schema_subject: '',
       schema_message: '',
-      schema_action: 'divert',
+      schema_action: 'refuse',
     },
     tenant: 'default',
   });

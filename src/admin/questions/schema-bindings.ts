@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
+import { SCHEMA_ACTION_DEFAULT, SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import { DONE, defineQuestion, tenantAsk } from './question.js';
 
 const stream = z.string().min(1).max(249).describe('Name of the stream');
@@ -12,7 +12,10 @@ export const SCHEMA_BIND = defineQuestion({
     subject: z.string().min(1).max(255).describe('Subject in the schema registry'),
     tenant: tenantAsk,
     message: z.string().max(255).default('').describe('Name of the Protobuf message; the first one by default'),
-    action: z.enum(SCHEMA_ACTIONS).default('divert').describe('What happens to an invalid message; divert stores it in invalid.STREAM'),
+    action: z
+      .enum(SCHEMA_ACTIONS)
+      .default(SCHEMA_ACTION_DEFAULT)
+      .describe('What happens to an invalid message; divert stores it in invalid.STREAM'),
   }),
   answers: DONE,
   http: { method: 'PUT', path: '/streams/{stream}/schema' },

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { SCHEMA_ACTIONS } from '../../base/stream-intake.js';
+import { SCHEMA_ACTION_DEFAULT, SCHEMA_ACTIONS } from '../../base/stream-intake.js';
 import { isScale } from '../../settings/as-meant.js';
 import { bareNumberIn, judgeBareNumber } from '../../settings/bare-numbers.js';
 import type { Infer, InferFields } from '../../settings/infer.js';
@@ -50,7 +50,7 @@ const row = {
     store_origin: z.boolean().default(false),
     schema_subject: z.string().default(''),
     schema_message: z.string().default(''),
-    schema_action: z.enum(SCHEMA_ACTIONS).default('divert'),
+    schema_action: z.enum(SCHEMA_ACTIONS).default(SCHEMA_ACTION_DEFAULT),
   }),
 };
 export type StreamRow = InferFields<typeof row>;

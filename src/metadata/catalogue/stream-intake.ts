@@ -1,4 +1,11 @@
-import { isEventTopic, SCHEMA_ACTIONS, type SchemaAction, type SchemaBinding, type StreamIntake } from '../../base/stream-intake.js';
+import {
+  isEventTopic,
+  SCHEMA_ACTION_DEFAULT,
+  SCHEMA_ACTIONS,
+  type SchemaAction,
+  type SchemaBinding,
+  type StreamIntake,
+} from '../../base/stream-intake.js';
 import type { StreamWish, TopicConfig } from './resources.js';
 
 /* Like its tier, these options of a stream are kept in its `topicConfigs`. Kafka clients neither see nor set them. */
@@ -53,7 +60,7 @@ export function intakeOptionsOf(stream: Configured): IntakeOptions {
     store_origin: storesOrigin(stream),
     schema_subject: binding?.subject ?? '',
     schema_message: binding?.message ?? '',
-    schema_action: binding?.action ?? 'divert',
+    schema_action: binding?.action ?? SCHEMA_ACTION_DEFAULT,
   };
 }
 

@@ -2,6 +2,7 @@ import { QUEUE_TYPES } from '../../../admin/questions/amqp-access.js';
 import type { StateEntry, StateValues } from '../../../admin/questions/state-forms.js';
 import { formatConnectorUrl, isOwnUrl, parseConnectorUrl } from '../../../base/connector-url.js';
 import { defaultSizeLimitOf, SIZE_LIMIT_DEFAULT } from '../../../base/size-limit.js';
+import { SCHEMA_ACTION_DEFAULT } from '../../../base/stream-intake.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { areEqual, isList, PRINCIPAL_FIELDS, usualQueueType } from './entries.js';
 
@@ -91,7 +92,7 @@ export function faultOfEntry({ kind, name, value }: StateEntry): Fault | null {
     case 'permissions':
       return unless(value.anonymous === (value.user === ''), 'user', 'give either a user or "anonymous: true"');
     case 'streams': {
-      const isUnused = value.schema_subject === '' && (value.schema_message !== '' || value.schema_action !== 'divert');
+      const isUnused = value.schema_subject === '' && (value.schema_message !== '' || value.schema_action !== SCHEMA_ACTION_DEFAULT);
       return unless(!isUnused, 'schema_action', 'schema_action and schema_message need a schema_subject');
     }
     case 'queues':

@@ -22,7 +22,7 @@ test(`bound schemas: over ${KILLS} kills each QoS 2 message is stored or diverte
   const broker = await BrokerProcess.start(context, ...WITH_KAFKA, `mqtt.tcp.port=${await freePort()}`);
   await registerReading(broker);
   await said(broker, 'stream', 'create', 'plant', '--filters', 'plant/#', '--partitions', String(PARTITIONS), '--store-origin');
-  await said(broker, 'schema', 'bind', 'plant', 'reading');
+  await said(broker, 'schema', 'bind', 'plant', 'reading', '--action', 'divert');
   const client = await connectClient(context, broker.url, { clientId: 'device', clean: false, reconnectPeriod: 100 });
   client.on('error', () => {});
   const sent: string[] = [];

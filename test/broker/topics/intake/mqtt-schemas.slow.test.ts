@@ -122,7 +122,9 @@ test('bound schemas: count lets everything pass, operators are refused, and unbi
   assert.equal(await stage.metric(/schema_messages_total.*counted/), 1);
   assert.match(await failureOf('schema', 'bind', 'trial', 'unheard-of'), /unheard-of/);
   await stage.ctl('schema', 'bind', 'trial', 'reading');
-  assert.match(await stage.ctl('stream', 'describe', 'trial'), /Schema +reading \(divert\)/);
+  assert.match(await stage.ctl('stream', 'describe', 'trial'), /Schema +reading \(refuse\)/);
+  const publisher = await connectClient(context, stage.url, { protocolVersion: 5 });
+  await assert.rejects(publisher.publishAsync('trial/a', bad(2), { qos: 1 }), { code: 0x99 }, 'by default the publisher is told');
   assert.match(await failureOf('mqtt', 'publish', 'trial/a', bad(2)), /does not match the schema/);
   assert.match(await failureOf('stream', 'produce', 'trial', bad(2)), /does not match the schema.*integer/);
   assert.match(await failureOf('stream', 'delete', 'invalid.trial', '--yes'), /unbind that schema first/);

@@ -127,7 +127,7 @@ test('bound schemas: both versions of AMQP are refused or diverted, and a relaye
   const device = await connectClient(context, stage.url);
   for (const payload of [bad(2), good(3)]) await device.publishAsync('relayed/a', payload, { qos: 1 });
   await Promise.all([stage.texts('rabbit', 2), stage.texts('invalid.rabbit', 1)]);
-  await stage.ctl('schema', 'bind', 'rabbit', 'reading');
+  await stage.ctl('schema', 'bind', 'rabbit', 'reading', '--action', 'divert');
   await publishAll(channel, 'amq.topic', 'rabbit.a', [bad(4), good(5)]);
   assert.equal((await transfer(bad(6))).outcome, 'accepted');
   assert.deepEqual([await stage.texts('rabbit'), await stage.texts('invalid.rabbit')], [[1, 3, 5].map(good), [2, 4, 6].map(bad)]);
@@ -139,7 +139,7 @@ test('bound schemas: RocketMQ is refused or diverted, also in batches, with a de
   const client = stage.remoting();
   const sendBatch = () => client.send('rocket', batchBody([good(1), bad(2), good(3)].map((body) => [body, {}])), {}, { m: 'true' }, 320);
   assert.deepEqual([(await client.send('rocket', bad(0))).code, (await sendBatch()).code], [MESSAGE_ILLEGAL, MESSAGE_ILLEGAL]);
-  await stage.ctl('schema', 'bind', 'rocket', 'reading');
+  await stage.ctl('schema', 'bind', 'rocket', 'reading', '--action', 'divert');
   assert.deepEqual([(await sendBatch()).code, (await client.send('rocket', bad(4), { DELAY: '5' })).code], [0, 0]);
   assert.equal((await client.prepare('rocket', bad(5))).code, MESSAGE_ILLEGAL);
   assert.deepEqual([await stage.texts('rocket'), await stage.texts('invalid.rocket')], [[1, 3].map(good), [2, 4].map(bad)]);
@@ -147,7 +147,8 @@ test('bound schemas: RocketMQ is refused or diverted, also in batches, with a de
 
 test('bound schemas: a direct stream of the settings has origins, and diverts everything until its subject exists', async (context) => {
   const store = mkdtempSync(join(tmpdir(), 'robustmq-store-'));
-  const stream = 'streams=[{"name":"far","partitions":1,"tier":"direct","store_origin":true,"schema_subject":"reading"}]';
+  const stream =
+    'streams=[{"name":"far","partitions":1,"tier":"direct","store_origin":true,"schema_subject":"reading","schema_action":"divert"}]';
   const starting = BrokerProcess.start(context, ...WITH_KAFKA, `storage.remote.url=file://${store}`, stream);
   context.after(() => rmSync(store, { recursive: true }));
   const node = await starting;

@@ -26,6 +26,7 @@ export const CHECKED: StreamSettings = STREAM_SCHEMA.parse({
   partitions: 3,
   filters: ['checked/+'],
   schema_subject: 'objects',
+  schema_action: 'divert',
 });
 
 /** Publishes until the plan ends. The client has a history of its own, because no subscriber may get its messages. */
