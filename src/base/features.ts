@@ -166,6 +166,8 @@ const RULES = {
   'subscription-copies': { level: 13 },
   /** Retained messages that stayed behind when `mqtt.retained` got more partitions move to the partitions of their topics. */
   'retained-moves': { level: 13 },
+  /** Relayed messages wait for room in a queue that refuses publishes when it is full. */
+  'relays-wait': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

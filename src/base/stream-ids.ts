@@ -3,7 +3,7 @@
 
     1           to 0x1fff_ffff    on the disk, each partition in the next log group
     0x2000_0000 to 0x2fff_ffff    on the disk, each block of eight partitions in the next log group (format 18)
-    0x3fff_fffb to 0x3fff_ffff    the broker's own streams, which the catalogue does not have
+    0x3fff_fffa to 0x3fff_ffff    the broker's own streams, which the catalogue does not have
     0x4000_0000 to 0x7fff_ffff    in memory
 
   The first two ranges share one counter of the catalogue.

@@ -126,6 +126,19 @@ export class Queue {
     return level;
   }
 
+  /** Whether `append` would refuse some of these messages without keeping a dead letter, although it may take them later. */
+  lacksRoom(count: number, bytes: number): boolean {
+    const { overflow, deadLetters, bytesMax } = this.options;
+    if (overflow === 'drop-head' || (overflow === 'reject-publish-dlx' && deadLetters !== null)) return false;
+    const isTooLarge = count === 1 && bytes > (bytesMax ?? bytes);
+    return !isTooLarge && this.#wouldExceed(this.#sum(({ length }) => length) + count, bytes);
+  }
+
+  /** Messages that a consumer is about to take do not count. */
+  #wouldExceed(length: number, addedBytes: number): boolean {
+    return this.#exceeds(length - this.#passing.length, addedBytes - this.#passingBytes);
+  }
+
   /** @param mayRefuse false: the message is taken although the queue is at its limit. */
   append(message: QueueMessage, mayRefuse: boolean): Extract<PublishOutcome, 'stored' | 'refused' | 'no-room'> {
     const host = this.#host;
@@ -133,7 +146,7 @@ export class Queue {
     const priority = Math.min(message.priority, priorityMax);
     const bytes = message.value.length;
     const waiting = overflow === 'drop-head' ? 0 : this.#sum(({ length }) => length);
-    if (mayRefuse && overflow !== 'drop-head' && this.#exceeds(waiting - this.#passing.length + 1, bytes - this.#passingBytes)) {
+    if (mayRefuse && overflow !== 'drop-head' && this.#wouldExceed(waiting + 1, bytes)) {
       if (overflow === 'reject-publish-dlx' && this.options.deadLetters !== null && host.mayBury)
         host.bury(this, message, priority, 'length', null);
       return 'refused';

@@ -76,6 +76,11 @@ export class ShardQueues implements Queues {
     return publishIn(this.#context, group, name, messages);
   }
 
+  /** See `Queue.lacksRoom`. It is false for a queue that does not exist. */
+  lacksRoomIn({ id }: GroupLog, name: QueueName, count: number, bytes: number): boolean {
+    return this.#groups.get(id)?.find(name)?.lacksRoom(count, bytes) === true;
+  }
+
   /** The bytes of the messages in each queue that this shard leads, whether they are ready or held by a consumer. */
   *storedBytes(): Iterable<readonly [queue: QueueName, bytes: number]> {
     for (const group of this.#groups.values())

@@ -189,12 +189,9 @@ export class GroupLines {
     if (status === 'busy') return false;
     if (status === 'damaged')
       this.#context.log.error('relay.lost', 'a waiting message could not be read and was skipped', { group: this.#log.id });
-    const { head, log } = line;
     if (line.isEmpty) this.#table.delete(String(number));
-    else this.#table.put(String(number), Buffer.from(`${head} ${time}`));
-    // A lost commit does not take a truncation back, so the row must be committed first.
-    const discard = (): void => this.#log.truncate(log.key, Math.min(head, log.highWatermark));
-    this.#context.leadership.whenCommitted(this.#log, discard, () => {});
+    else this.#table.put(String(number), Buffer.from(`${line.head} ${time}`));
+    line.discardTaken(this.#context.leadership);
     return true;
   }
 

@@ -9,12 +9,13 @@ import { OpenBatches } from '../../streams/records/open-batches.js';
 import type { Destination, NewRecord } from '../../streams/records/ports.js';
 import { DivertedWriter, divertedRecord } from '../../topics/intake/diverted-records.js';
 import { topicMessageOf } from '../../topics/messages/topic-message.js';
-import type { QueueMessage, QueueName } from '../ports.js';
+import type { PublishOutcome, QueueMessage, QueueName } from '../ports.js';
 import type { ShardQueues } from '../shard-queues.js';
 import { GroupLines, type Progress } from './group-lines.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAYED } from './parcels.js';
 import type { RelayRouter } from './ports.js';
 import { decodeDeferred, encodeDeferred } from './topic-messages.js';
+import { WaitingForRoom } from './waiting-for-room.js';
 import { WheelOwners } from './wheel-owners.js';
 
 /** The relay's share of the group's outbox. Beyond it messages wait in lines, so that wills and retained messages still find room. */
@@ -25,7 +26,7 @@ const OWNERS_TABLE = 'relay-owners';
 const NEW_STREAM_MS = 2000;
 
 export interface GroupRelayParts extends ParcelParts {
-  readonly queues: Pick<ShardQueues, 'appendIn'>;
+  readonly queues: Pick<ShardQueues, 'appendIn' | 'lacksRoomIn'>;
   readonly router: RelayRouter;
   /** The relays that have open parcels. */
   readonly unflushed: Set<Parcels>;
@@ -37,6 +38,9 @@ export class GroupRelay extends Parcels implements GroupRole {
   readonly #parts: GroupRelayParts;
   readonly #log: GroupLog;
   readonly #owners: WheelOwners;
+  readonly #waiting: WaitingForRoom;
+  /** Messages have left `#waiting`, and more are tried when those are committed. */
+  #isRefilling = false;
   #isStepArranged = false;
   #hasEnded = false;
 
@@ -45,6 +49,8 @@ export class GroupRelay extends Parcels implements GroupRole {
     this.#parts = parts;
     this.#log = log;
     this.lines = new GroupLines(parts.context, log);
+    const onOutcome = (queue: QueueName, outcome: PublishOutcome): void => this.#onQueued(queue, outcome);
+    this.#waiting = new WaitingForRoom({ context: parts.context, queues: parts.queues, onOutcome }, log);
     this.#owners = new WheelOwners({
       context: parts.context,
       log,
@@ -75,9 +81,9 @@ export class GroupRelay extends Parcels implements GroupRole {
     this.lines.defer(encodeDeferred(tenant, topics.tenants.numberToStore(tenant), frame, version, context.nowMs));
   }
 
-  /** See `OutboxReceiver`. */
-  apply({ madeAtMs, queued, records: sent, held }: Parcel): boolean | 'soon' {
-    const { context, topics, queues, drop } = this.#parts;
+  /** See `OutboxReceiver`. @param mayWait false for QoS 0, which does not wait for room in a queue. */
+  apply({ madeAtMs, queued, records: sent, held }: Parcel, mayWait = true): boolean | 'soon' {
+    const { context, topics, queues } = this.#parts;
     if (context.journal.state !== 'writable') return false;
     const records = sent.filter(([tenant, , , tenantNumber]) => !topics.tenants.wasDeleted(tenant, tenantNumber));
     if (records.length > 0) {
@@ -99,17 +105,36 @@ export class GroupRelay extends Parcels implements GroupRole {
         const message = { key, headers, value, ttlMs, priority, isShared };
         if (byQueue.get(queue)?.push(message) === undefined) byQueue.set(queue, [message]);
       }
-    for (const [queue, messages] of byQueue)
-      for (const outcome of queues.appendIn(this.#log, queue, messages)) {
-        if (outcome === 'refused') drop('its queue is at its length limit, and refuses publishes', { queue });
-        else if (outcome === 'too-large') drop('it is too large for a queue', { queue });
-        else if (outcome === 'no-room') drop('its queue has no room for another priority', { queue });
-      }
+    for (const [queue, messages] of byQueue) {
+      if (mayWait) this.#waiting.add(queue, messages);
+      else for (const outcome of queues.appendIn(this.#log, queue, messages)) this.#onQueued(queue, outcome);
+    }
     for (const [dueMs, bytes] of held) {
       const tenant = this.#parts.router.tenantNumberOf(bytes);
       this.#owners.hold(tenant, tenant, dueMs, bytes);
     }
     return true;
+  }
+
+  #onQueued(queue: QueueName, outcome: PublishOutcome): void {
+    const { drop } = this.#parts;
+    if (outcome === 'refused') drop('its queue is at its length limit, and refuses publishes', { queue });
+    else if (outcome === 'too-large') drop('it is too large for a queue', { queue });
+    else if (outcome === 'no-room') drop('its queue has no room for another priority', { queue });
+  }
+
+  /** Consumers take the moved messages after their commit, so a queue that is being drained is refilled without waiting for a tick. */
+  #refill(): void {
+    const { context } = this.#parts;
+    if (this.#hasEnded || this.#isRefilling || this.#waiting.isEmpty || context.journal.state !== 'writable') return;
+    this.#isRefilling = this.#waiting.step();
+    if (!this.#isRefilling) return;
+    const again = (): void =>
+      context.later(() => {
+        this.#isRefilling = false;
+        this.#refill();
+      });
+    context.leadership.whenCommitted(this.#log, again, again);
   }
 
   /** A relayed record has no publisher who could be refused, so an invalid one is diverted. @returns whether the stream takes it. */
@@ -125,6 +150,7 @@ export class GroupRelay extends Parcels implements GroupRole {
   onTick(): void {
     this.lines.tidy();
     this.#owners.onTick();
+    this.#refill();
     this.#step();
   }
 

@@ -1,6 +1,7 @@
 import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { GroupLog, JournalView, Offset, PartitionLog, PartitionSettings, StreamId } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
+import type { ShardCore } from '../../core/shard-core.js';
 
 /** No catalogue has this stream. The partitions that lie in a log group are its lines, in their order. */
 export const RELAY_STREAM: StreamId = 0x3fff_fffd;
@@ -98,6 +99,13 @@ export class Line {
       if (!use(bytes)) break;
     }
     return 'ok';
+  }
+
+  /** Frees the entries before `head` once the open entry is committed. A lost commit would not take the truncation back. */
+  discardTaken(leadership: Pick<ShardCore['leadership'], 'whenCommitted'>): void {
+    const { head, log } = this;
+    const discard = (): void => log.group.truncate(log.key, Math.min(head, log.highWatermark));
+    leadership.whenCommitted(log.group, discard, () => {});
   }
 
   /** Discards the committed entries for which `isUnwanted` is true. It yields after each page, and entries may be taken meanwhile. */

@@ -88,7 +88,7 @@ class ClientParcels extends FrontParcels {
 export class ShardRelays implements Relays, TopicFeed {
   readonly #context: ShardCore;
   readonly #topics: TopicsPort;
-  readonly #queues: Pick<ShardQueues, 'appendIn'>;
+  readonly #queues: Pick<ShardQueues, 'appendIn' | 'lacksRoomIn'>;
   readonly #parts: ParcelParts;
   readonly #unflushed = new Set<Parcels>();
   readonly #unlogged: FrontParcels;
@@ -103,7 +103,13 @@ export class ShardRelays implements Relays, TopicFeed {
   /** What the router said when it was last ready. */
   #hasBindings = false;
 
-  constructor(context: ShardCore, topics: TopicsPort, records: RecordPlaces, queues: Pick<ShardQueues, 'appendIn'>, writes: Writes) {
+  constructor(
+    context: ShardCore,
+    topics: TopicsPort,
+    records: RecordPlaces,
+    queues: Pick<ShardQueues, 'appendIn' | 'lacksRoomIn'>,
+    writes: Writes,
+  ) {
     this.#context = context;
     this.#topics = topics;
     this.#queues = queues;
@@ -127,7 +133,7 @@ export class ShardRelays implements Relays, TopicFeed {
     context.outbox.handle(RELAYED, (parcel, log) => this.#relayOf(log.id).apply(parcel));
     const arrivals = new PacedQueue<readonly [Parcel, Call<boolean>]>(context, ([parcel, call]) => {
       if (!call.isOpen) return;
-      if (this.#relayOf(call.log.id).apply(parcel) === true) answerDurably(call.log, () => call.answer(true));
+      if (this.#relayOf(call.log.id).apply(parcel, false) === true) answerDurably(call.log, () => call.answer(true));
       else call.answer(false);
     });
     peers.serve(RELAY, (parcel, call) => arrivals.add([parcel, call]));

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { ConfirmChannel } from 'amqplib';
+import { RawClient } from '../../../clients/raw-client.js';
 import { countOf, TEST_DISK, unlessGiven } from '../../../durability/run-options.js';
 import { createHistory, numbersBelow, payloadOf, publish, TIERING, untilEvicted } from '../../../durability/tiered-broker.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
@@ -10,7 +12,7 @@ import type { ClusterNode } from '../../../harness/cluster-node.js';
 import { freePort } from '../../../harness/free-port.js';
 import { eventually } from '../../../resilience/deadline.js';
 import { closeQuietly, confirmChannel, connectTo, WITH_AMQP } from '../connections.js';
-import { Received } from './clients.js';
+import { boundQueue, numbers, Received } from './clients.js';
 import { type Door, RelayLoad } from './relay-load.js';
 
 const KILLS = countOf('CROSSING_KILLS', 3);
@@ -90,4 +92,24 @@ test('crossing: the same holds in three nodes whose leaders are killed, and a st
     await load.check(doorOf(cluster.members[0]));
     context.diagnostic(`acknowledged: ${load.counts.join(', ')}`);
   });
+});
+
+test('crossing: messages that wait for room in a full queue enter it once and in order, across kill -9', async (context) => {
+  const broker = await BrokerProcess.start(context, ...WITH_AMQP);
+  const open = async (): Promise<ConfirmChannel> => {
+    const connection = await connectTo(broker.portOf('amqp.tcp'));
+    context.after(() => closeQuietly(connection));
+    return confirmChannel(connection);
+  };
+  await boundQueue(await open(), 'tiny', 'full.#', { 'x-max-length': 3, 'x-overflow': 'reject-publish' });
+  for (const from of [0, 600]) {
+    const client = await RawClient.connect(context, broker.url);
+    const codes = await Promise.all(numbers(from, from + 600).map((payload, at) => client.publish({ topic: 'full/a', payload }, at + 1)));
+    assert.deepEqual([...new Set(codes)], [0]);
+    await broker.kill();
+    await broker.start();
+  }
+  const channel = await open();
+  assert.equal((await channel.checkQueue('tiny')).messageCount, 3);
+  assert.deepEqual(await (await Received.from(channel, 'tiny')).until(1200), numbers(0, 1200));
 });

@@ -166,15 +166,21 @@ test('amq.topic: Kafka records, wills and delayed MQTT messages reach queues onc
   assert.equal(queue.messages.find(({ fields }) => fields.routingKey === 'feed.kafka')?.properties.headers?.trace, 't1');
 });
 
-test('amq.topic: a full queue loses messages, which are counted, and holds no other queue up', async (context) => {
+test('amq.topic: acknowledged messages wait for room in a full queue, and hold no other queue up', async (context) => {
   const { broker, channel, client } = await stage(context);
   const before = await notRelayed(broker.node);
   await boundQueue(channel, 'tiny', 'full.#', { 'x-max-length': 2, 'x-overflow': 'reject-publish' });
   const roomy = await Received.from(channel, await boundQueue(channel, 'roomy', 'full.#'));
   await Promise.all(numbers(0, 20).map((body) => client.publishAsync('full/a', body, { qos: 1 })));
   assert.deepEqual(await roomy.until(20), numbers(0, 20));
-  await eventually('the drops are counted', async () => (await notRelayed(broker.node)) === before + 18);
+  await client.publishAsync('full/a', 'passing', { qos: 0 });
+  await eventually('QoS 0 is dropped and counted', async () => (await notRelayed(broker.node)) === before + 1);
   assert.equal((await channel.checkQueue('tiny')).messageCount, 2);
+  const tiny = await Received.from(channel, 'tiny');
+  await Promise.all(numbers(20, 2000).map((body) => client.publishAsync('full/a', body, { qos: 1 })));
+  const all = [...numbers(0, 20), ...numbers(20, 2000)];
+  assert.deepEqual(await tiny.until(all.length), all);
+  assert.equal(await notRelayed(broker.node), before + 1);
 });
 
 test('amq.topic: a message for a stream queue reaches the queues of its topic, and a dead letter does not circle', async (context) => {

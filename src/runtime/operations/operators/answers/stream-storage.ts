@@ -2,6 +2,7 @@ import { STORAGE_SHOW, type StorageUse } from '../../../../admin/questions/strea
 import { DELAYED_RECORDS_STREAM } from '../../../../broker/queues/held/delayed-records.js';
 import { PREPARED_RECORDS_STREAM } from '../../../../broker/queues/held/prepared-records.js';
 import { RELAY_STREAM } from '../../../../broker/queues/relays/line.js';
+import { WAITING_STREAM } from '../../../../broker/queues/relays/waiting-for-room.js';
 import { DELAYED_STREAM } from '../../../../broker/topics/delayed/delay-classes.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 
@@ -19,7 +20,8 @@ async function showStorage(node: AskedNode): Promise<StorageUse> {
   for (const { stream, bytes, copyBytes } of totals.bodies.flatMap(([, some]) => some)) {
     const definition = node.catalogue.streamOfId(stream);
     if (definition?.storage === 'memory') continue;
-    if ([DELAYED_STREAM, RELAY_STREAM, DELAYED_RECORDS_STREAM, PREPARED_RECORDS_STREAM].includes(stream)) internalBytes += bytes;
+    if ([DELAYED_STREAM, RELAY_STREAM, WAITING_STREAM, DELAYED_RECORDS_STREAM, PREPARED_RECORDS_STREAM].includes(stream))
+      internalBytes += bytes;
     if (definition === null) continue;
     streamsBytes += bytes;
     internalBytes += copyBytes;
