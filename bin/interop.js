@@ -108,6 +108,15 @@ const AMQP_CLIENTS = {
   'amqp-tools': { needs: 'amqp-publish', install: [], jobs: [['bash', 'main.sh']] },
 };
 
+const MQTT_CLIENTS = {
+  'node-red': node('node-red'),
+  'mosquitto-bridge': {
+    needs: 'mosquitto',
+    install: [],
+    jobs: [['node', '--test-reporter=tap', path.join(ROOT, 'dist/test/interop/mosquitto-bridge/run.js')]],
+  },
+};
+
 const rocketMqProgram = (name, ...words) => ['node', path.join(ROOT, `dist/test/interop/rocketmq/${name}.js`), ...words];
 /** The clients write their logs below the home folder. */
 const rocketMqJava = (name) => ['java', `-Duser.home=${path.join(CACHE, name)}`, '-cp', `${path.join(CACHE, name)}/*`];
@@ -139,10 +148,10 @@ async function startBroker() {
   const { BrokerProcess } = await import('../dist/test/harness/broker-process.js');
   const broker = new BrokerProcess({ defaults: [...FREE_PORTS, 'runtime.shards=3'] });
   await broker.start();
-  const listeners = ['kafka.tcp', 'amqp.tcp', 'rocketmq.name_server', 'rocketmq.grpc'];
-  const [port, amqpPort, ...rocketMqPorts] = listeners.map((name) => broker.portOf(name));
+  const listeners = ['kafka.tcp', 'mqtt.tcp', 'amqp.tcp', 'rocketmq.name_server', 'rocketmq.grpc'];
+  const [port, mqttPort, amqpPort, ...rocketMqPorts] = listeners.map((name) => broker.portOf(name));
   const stop = () => broker.stop().finally(() => broker.dispose());
-  return { address: `127.0.0.1:${port}`, port, amqpPort, rocketMqPorts, stop };
+  return { address: `127.0.0.1:${port}`, port, mqttPort, amqpPort, rocketMqPorts, stop };
 }
 
 /** @returns what it said, if it failed. */
@@ -225,6 +234,7 @@ async function main() {
   const wanted = process.argv.slice(2);
   const known = [
     ...Object.keys(CLIENTS),
+    ...Object.keys(MQTT_CLIENTS),
     ...Object.keys(AMQP_CLIENTS),
     ...Object.keys(ROCKETMQ_CLIENTS),
     HISTORIES,
@@ -238,8 +248,9 @@ async function main() {
   const isForeign = (given ?? givenAmqpPort ?? rocketMqPorts) !== undefined;
   const broker = isForeign ? { address: given, amqpPort: givenAmqpPort, rocketMqPorts, stop: async () => {} } : await startBroker();
   const failed = [];
-  for (const [name, client] of Object.entries({ ...CLIENTS, ...AMQP_CLIENTS, ...ROCKETMQ_CLIENTS })) {
+  for (const [name, client] of Object.entries({ ...CLIENTS, ...MQTT_CLIENTS, ...AMQP_CLIENTS, ...ROCKETMQ_CLIENTS })) {
     if (wanted.length > 0 && !wanted.includes(name)) continue;
+    if (name in MQTT_CLIENTS && isForeign) continue;
     const isRocketMq = name in ROCKETMQ_CLIENTS;
     if ((isRocketMq ? broker.rocketMqPorts : name in AMQP_CLIENTS ? broker.amqpPort : broker.address) === undefined) continue;
     process.stdout.write(`\n${name}\n`);
@@ -249,6 +260,7 @@ async function main() {
     }
     const environment = {
       BROKER: broker.address,
+      MQTT_PORT: String(broker.mqttPort),
       AMQP_PORT: String(broker.amqpPort),
       NAMESRV_ADDR: `127.0.0.1:${broker.rocketMqPorts?.[0]}`,
       ROCKETMQ_ENDPOINTS: `127.0.0.1:${broker.rocketMqPorts?.[1]}`,
