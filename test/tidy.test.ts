@@ -5,6 +5,7 @@ import { basename, dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { ERROR_TABLE } from '../src/base/errors.js';
 import { PRODUCT_VERSION } from '../src/base/version.js';
+import { loadSettings } from '../src/settings/parse.js';
 import { listFiles, ROOT, readSource, type Source } from './source-files.js';
 
 /*
@@ -263,6 +264,27 @@ test('tidy: tests start brokers with three shards, or say why not', () => {
     return lines.flatMap((line, at) => (fewer.test(line) && !hasReason(at) ? [`${path}:${at + 1}`] : []));
   });
   expectNone(found, 'use three shards, or write "// One shard: <reason>" or "// Two shards: <reason>" on that line or above it');
+});
+
+test('tidy: shared test brokers turn no default off, or say why', () => {
+  const { settings } = loadSettings({ configPath: null, environment: {}, assignments: [] });
+  const defaultOf = (path: string): unknown => path.split('.').reduce<unknown>((table, key) => Reflect.get(Object(table), key), settings);
+  // Listeners that a test does not use only cost time, and port 0 is a free one.
+  const isOfListener = (path: string): boolean => /\.(port|enabled)$/.test(path) && defaultOf(path.replace(/\w+$/, 'port')) !== undefined;
+  const turnsOff = (line: string): boolean =>
+    line.matchAll(/['`]([\w.]+)=(?:false|0[a-z]*)['`]/gi).some(([, path]) => Number(defaultOf(path)) > 0 && !isOfListener(path));
+  const files = SOURCES.filter(({ path }) => path.startsWith('test/')).map(({ path, text }) => ({ path, lines: text.split('\n') }));
+  // A constant for such an assignment needs the reason wherever it is used.
+  const nameOf = (line: string): string[] => (turnsOff(line) ? (/^export const (\w+) = '/.exec(line)?.slice(1) ?? []) : []);
+  const names = files.flatMap(({ lines }) => lines.flatMap(nameOf));
+  const found = files.flatMap(({ path, lines }) =>
+    lines.flatMap((line, at) => {
+      if (/^(import |export const \w+ = ')/.test(line) || /\/\/ Default off: \S/.test(`${lines[at - 1]} ${line}`)) return [];
+      const isShared = !path.endsWith('.test.ts');
+      return (isShared && turnsOff(line)) || names.some((name) => line.includes(name)) ? [`${path}:${at + 1}`] : [];
+    }),
+  );
+  expectNone(found, 'keep the default, or write "// Default off: <reason>" on that line or above it');
 });
 
 test('tidy: every file is reached from an entry', () => {

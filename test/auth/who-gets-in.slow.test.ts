@@ -11,8 +11,8 @@ import mqtt from 'mqtt';
 import { FREE_PORTS, LISTENER_NAMES } from '../../bench/robust-bench/free-ports.js';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
 import { read, said } from '../clients/run-ctl.js';
-import { THREE_SHARDS } from '../clients/three-shards.js';
-import { BrokerProcess, NO_SHEDDING } from '../harness/broker-process.js';
+import { PATIENT_WITH_LAG, THREE_SHARDS } from '../clients/three-shards.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { freePort } from '../harness/free-port.js';
 import { withoutOpenssl } from '../harness/requirements.js';
 import { AmqpUser } from '../protocols/amqp/access/amqp-user.js';
@@ -142,7 +142,7 @@ async function withoutTls(context: TestContext, port: number, protocol: string):
 }
 
 async function openBroker(context: TestContext, configPath?: string) {
-  const defaults = [...FREE_PORTS, 'log.format=json', THREE_SHARDS, NO_SHEDDING];
+  const defaults = [...FREE_PORTS, 'log.format=json', THREE_SHARDS, PATIENT_WITH_LAG];
   const broker = new BrokerProcess({ defaults, settings: [`grpc.port=${await freePort()}`], ...(configPath && { configPath }) });
   context.after(() => broker.dispose());
   await broker.start();

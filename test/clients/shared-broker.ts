@@ -16,7 +16,7 @@ import { loadSettings } from '../../src/settings/parse.js';
 import type { Settings } from '../../src/settings/schema.js';
 import { FAILURE_LOGGER } from '../harness/failure-log.js';
 import { forgetUsers } from './empty-catalogue.js';
-import { NO_PARTITION_BLOCKS, THREE_SHARDS } from './three-shards.js';
+import { PATIENT_WITH_LAG, THREE_SHARDS } from './three-shards.js';
 
 /*
   A start of a broker costs more than most tests. Those of one process share brokers, one after the other: one broker for each set of settings that a running one
@@ -26,9 +26,6 @@ import { NO_PARTITION_BLOCKS, THREE_SHARDS } from './three-shards.js';
 
 /** A test enables any other listener that it needs, because each adds to the time of a start. */
 export const LISTENERS: readonly string[] = onlyListeners('mqtt.tcp', 'mqtt.ws');
-
-/** A machine that is busy with other tests is no reason to turn clients away. */
-const UNHURRIED = 'mqtt.overload.enabled=false';
 
 const brokers: SharedBroker[] = [];
 
@@ -44,7 +41,7 @@ export function sharedBroker(...assignments: readonly string[]): Promise<Running
 /** @param change is asked for settings that are easier to write as they are read. */
 export async function sharedBrokerWith(change: (settings: Settings) => Settings, ...assignments: readonly string[]): Promise<RunningNode> {
   const settingsAt = (dataPath: string): Settings => {
-    const all = [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, NO_PARTITION_BLOCKS, UNHURRIED, ...assignments];
+    const all = [`data_path=${dataPath}`, ...LISTENERS, THREE_SHARDS, PATIENT_WITH_LAG, ...assignments];
     return change(loadSettings({ configPath: null, environment: {}, assignments: all }).settings);
   };
   for (const broker of brokers) {

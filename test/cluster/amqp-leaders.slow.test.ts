@@ -7,7 +7,7 @@ import { leadersSeenBy } from './lane-leaders.js';
 
 const KILLS = countOf('AMQP_LEADER_KILLS', 1);
 // Two shards: they make two lanes, so that fanout and dead letters cross from one leader to another.
-const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
+const SETTINGS = ['runtime.shards=2', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
 
 test(`cluster: after each of ${KILLS} kills of a leader no confirmed AMQP message is lost, no settled one returns, and the order holds`, {
   timeout: (3 + KILLS) * DEADLINE_MS,

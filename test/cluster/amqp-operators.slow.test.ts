@@ -12,7 +12,7 @@ import { closeQuietly, confirmChannel, connectTo } from '../protocols/amqp/conne
 import { eventually } from '../resilience/deadline.js';
 
 // Two shards: they make two lanes, and three nodes share one machine.
-const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'auth.anonymous=true', ...WITH_MANAGEMENT];
+const SETTINGS = ['runtime.shards=2', 'kafka.tcp.enabled=false', 'auth.anonymous=true', ...WITH_MANAGEMENT];
 
 async function addressOf({ dataPath }: ClusterNode, listener: string): Promise<string> {
   const { listeners } = await new NodeClient(dataPath).put(NODE_SHOW, {});

@@ -9,7 +9,7 @@ import { eventually } from '../resilience/deadline.js';
 import { leadersSeenBy } from './lane-leaders.js';
 
 // Two shards: they make two lanes, so that diverted messages cross from one leader to another.
-const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
+const SETTINGS = ['runtime.shards=2', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
 const MESSAGES = 400;
 const WINDOW = 20;
 

@@ -6,7 +6,7 @@ import { eventually } from '../resilience/deadline.js';
 import { leadersSeenBy } from './lane-leaders.js';
 
 // One shard: the node that stops then leads the only lane, and must hand it over while it saves its sessions.
-const SETTINGS = ['runtime.shards=1', 'mqtt.overload.enabled=false', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
+const SETTINGS = ['runtime.shards=1', 'kafka.tcp.enabled=false', 'amqp.management.enabled=false'];
 
 test('cluster: another node resumes the deliveries of a node that was stopped or killed', { timeout: 5 * DEADLINE_MS }, async (context) => {
   const names = ['n1', 'n2', 'n3'];

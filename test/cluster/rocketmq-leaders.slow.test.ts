@@ -8,7 +8,7 @@ import { leadersSeenBy } from './lane-leaders.js';
 
 const KILLS = countOf('ROCKETMQ_LEADER_KILLS', 1);
 // Two shards: with two lanes, a queue and the home of its consumer group can have different leaders.
-const SETTINGS = ['runtime.shards=2', 'mqtt.overload.enabled=false', 'amqp.management.enabled=false', ...LOAD_SETTINGS];
+const SETTINGS = ['runtime.shards=2', 'amqp.management.enabled=false', ...LOAD_SETTINGS];
 
 test(`cluster: after ${KILLS} kills of a leader RocketMQ has lost nothing, repeats no acknowledged pop, and keeps its order`, {
   timeout: (3 + KILLS) * DEADLINE_MS,

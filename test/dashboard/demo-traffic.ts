@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
 import { BrokerUnderTest } from '../../bench/robust-bench/broker-under-test.js';
 import { OVERVIEW } from '../../src/admin/questions/overview.js';
-import { THREE_SHARDS } from '../clients/three-shards.js';
+import { PATIENT_WITH_LAG, THREE_SHARDS } from '../clients/three-shards.js';
 import type { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { type DemoRecord, type DemoTopic, dialKafka, joinGroup, leaveTransactionOpen, produce } from './demo-kafka.js';
 
@@ -23,7 +23,7 @@ const PAYMENTS: DemoTopic = { name: 'payments', partitions: 3 };
 const CLICKS: DemoTopic = { name: 'clickstream', partitions: 3 };
 const KEPT: IClientOptions = { clean: false, properties: { sessionExpiryInterval: 86_400 } };
 /** Other programs may keep the machine busy, which is no reason for an alarm or for refusing clients. */
-const SETTINGS = [THREE_SHARDS, 'mqtt.overload.enabled=false', 'alarms.cpu_high=100'];
+const SETTINGS = [THREE_SHARDS, PATIENT_WITH_LAG, 'alarms.cpu_high=100'];
 
 /** The password of all users and operators, such as `admin`. */
 export const DEMO_PASSWORD = 'demo-password';

@@ -10,8 +10,8 @@ import { connect } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
+import { PATIENT_WITH_LAG } from '../clients/three-shards.js';
 import { HAS_KCAT } from '../cluster/faults/kcat-load.js';
-import { NO_SHEDDING } from '../harness/broker-process.js';
 import { skipFileIf, withoutOpenssl } from '../harness/requirements.js';
 import { eventually } from '../resilience/deadline.js';
 import { TestAuthority } from '../runtime/test-authority.js';
@@ -80,7 +80,7 @@ before(async () => {
   writeFileSync(authority.path('broker.toml'), SETTINGS.replace('broker.example', HOST));
   writeFileSync(authority.path('client.password'), 'client-secret\n', { mode: 0o600 });
   writeFileSync(authority.path('operator.password'), 'operator-secret\n', { mode: 0o600 });
-  const options = [...FREE_PORTS, NO_SHEDDING, 'runtime.shards=3', 'auth.answer_within=60s'].flatMap((one) => ['--set', one]);
+  const options = [...FREE_PORTS, PATIENT_WITH_LAG, 'runtime.shards=3', 'auth.answer_within=60s'].flatMap((one) => ['--set', one]);
   banner = await run('robust-server', 'start', 'broker.toml', ...options);
   await eventually('the start is logged', () => logged('server.ready').length > 0, WAIT_MS);
   for (const { name, url } of logged('listener.ready')) ports[name] = Number(/:(\d+)/.exec(url)?.[1]);

@@ -9,7 +9,7 @@ import { onlyListeners } from '../../bench/robust-bench/free-ports.js';
 import { askControl } from '../../src/launcher/control-client.js';
 import type { ControlRequest } from '../../src/launcher/control-wire.js';
 import { STATUS_REPORT, type StatusReport } from '../../src/launcher/status-page.js';
-import { NO_PARTITION_BLOCKS, THREE_SHARDS } from '../clients/three-shards.js';
+import { PATIENT_WITH_LAG, THREE_SHARDS } from '../clients/three-shards.js';
 import { TEST_DISK } from '../durability/run-options.js';
 import { ROOT } from '../source-files.js';
 import { reportLogLine } from './failure-log.js';
@@ -17,13 +17,11 @@ import { reportLogLine } from './failure-log.js';
 export const MAIN = fileURLToPath(new URL('../../src/main.js', import.meta.url));
 /** Inherited from this process. In a short-lived broker the threads of the garbage collector cost more than they save. */
 export const NODE_FLAGS: readonly string[] = process.execArgv.filter((flag) => flag === '--single-threaded-gc');
-/** A machine that is busy with other tests is no reason to turn clients away. */
-export const NO_SHEDDING = 'mqtt.overload.enabled=false';
 
 /** Set if robust-ctl is to reach the brokers over HTTPS. */
 export const IS_CTL_REMOTE: boolean = process.env.CTL_REMOTE === '1';
 
-const DEFAULTS = [...onlyListeners('mqtt.tcp'), 'log.format=json', THREE_SHARDS, NO_PARTITION_BLOCKS, NO_SHEDDING];
+const DEFAULTS = [...onlyListeners('mqtt.tcp'), 'log.format=json', THREE_SHARDS, PATIENT_WITH_LAG];
 const START_MS_MAX = 120_000;
 const STOP_MS_MAX = 60_000;
 const ASK_MS_MAX = 30_000;

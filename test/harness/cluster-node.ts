@@ -6,9 +6,10 @@ import { promisify } from 'node:util';
 import mqtt from 'mqtt';
 import { FREE_PORTS, PLAIN_MQTT } from '../../bench/robust-bench/free-ports.js';
 import { CLUSTER_LANES, type ClusterLanes } from '../../src/admin/questions/cluster-lanes.js';
+import { PATIENT_WITH_LAG } from '../clients/three-shards.js';
 import { eventually } from '../resilience/deadline.js';
 import { ROOT } from '../source-files.js';
-import { type BrokerOptions, BrokerProcess, NO_SHEDDING } from './broker-process.js';
+import { type BrokerOptions, BrokerProcess } from './broker-process.js';
 import { freePort } from './free-port.js';
 
 export const TOKEN = 'a-token-of-the-tests';
@@ -36,7 +37,7 @@ export class ClusterNode extends BrokerProcess {
     const addresses = [`grpc.host=${host}`, `grpc.port=${ports.grpc}`, `mqtt.tcp.port=${ports.mqtt}`, `kafka.tcp.port=${ports.kafka}`];
     super({
       ...options,
-      defaults: [NO_SHEDDING, ...defaults, ...addresses, `node.id=${name}`, `metadata.token=${TOKEN}`, 'log.format=json'],
+      defaults: [PATIENT_WITH_LAG, ...defaults, ...addresses, `node.id=${name}`, `metadata.token=${TOKEN}`, 'log.format=json'],
     });
     this.name = name;
     this.number = number;
@@ -60,7 +61,7 @@ export class ClusterNode extends BrokerProcess {
       ports: { mqtt: 0, kafka: 0, grpc: await freePort() },
       disk: tmpdir(),
       // One shard: several nodes run on one machine, so they also keep their lanes. The tests that use `Cluster` have splits.
-      settings: ['runtime.shards=1', 'cluster.split_lanes=false', ...settings],
+      settings: ['runtime.shards=1', 'cluster.split_lanes=false', ...settings], // Default off: see above.
     });
     context.after(() => node.dispose());
     return node;

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { TestContext } from 'node:test';
 import { FREE_PORTS } from '../../bench/robust-bench/free-ports.js';
-import { THREE_SHARDS } from '../clients/three-shards.js';
-import { type BrokerOptions, BrokerProcess, NO_SHEDDING } from './broker-process.js';
+import { PATIENT_WITH_LAG, THREE_SHARDS } from '../clients/three-shards.js';
+import { type BrokerOptions, BrokerProcess } from './broker-process.js';
 
 /** Linux reports processor time in hundredths of a second whatever the kernel's own tick is. */
 const MS_PER_TICK = 10;
@@ -19,7 +19,7 @@ export function descriptorLimit(descriptorsMax: number): BrokerOptions {
 /** Starts a broker whose resources a test measures. It has the listeners and the flags of Node.js that users have. */
 export async function startMeasured(context: TestContext, settings: readonly string[], options?: BrokerOptions): Promise<BrokerProcess> {
   const defaults = [...FREE_PORTS, THREE_SHARDS];
-  if (!settings.some((setting) => setting.startsWith('mqtt.overload.'))) defaults.push(NO_SHEDDING);
+  if (!settings.some((setting) => setting.startsWith('mqtt.overload.'))) defaults.push(PATIENT_WITH_LAG);
   const broker = new BrokerProcess({ disk: tmpdir(), nodeFlags: [], defaults, settings, ...options });
   context.after(async () => {
     await broker.dispose();

@@ -99,7 +99,8 @@ export class FuzzedBroker {
     this.#limits = limits;
     this.findings = findings;
     this.#broker = new BrokerProcess({
-      settings: ['runtime.shards=3', ...settings, `mqtt.overload.memory_max=${limits.memoryBytesMax}`],
+      // Default off: the memory limit only sizes the buffers here. Shedding would hide a broker that exceeds it.
+      settings: ['runtime.shards=3', 'mqtt.overload.enabled=false', ...settings, `mqtt.overload.memory_max=${limits.memoryBytesMax}`],
       environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
       // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.
       nodeFlags: [],

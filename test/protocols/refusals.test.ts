@@ -8,7 +8,8 @@ import rhea from 'rhea';
 import { ERROR } from '../../src/protocols/kafka/error-codes.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/protocols/kafka/messages/connection.js';
 import { RawClient } from '../clients/raw-client.js';
-import { BrokerProcess, NO_SHEDDING } from '../harness/broker-process.js';
+import { PATIENT_WITH_LAG } from '../clients/three-shards.js';
+import { BrokerProcess } from '../harness/broker-process.js';
 import { eventually } from '../resilience/deadline.js';
 import { frame } from '../transport/mqtt-bytes.js';
 import { methodFrame, PROTOCOL_HEADER, request, startOk } from './amqp/classic/frames.js';
@@ -33,7 +34,7 @@ before(async () => {
   broker.settings.push(
     ...['kafka.tcp', 'amqp.tcp', 'amqp.management', 'http'].flatMap((name) => [`${name}.enabled=true`, `${name}.port=0`]),
     ...WITH_ROCKETMQ,
-    NO_SHEDDING,
+    PATIENT_WITH_LAG,
     'runtime.shards=1', // One shard: more keep-alives must expire on it than one piece of work closes.
     'mqtt.packet_bytes_max=4096',
     `auth.sources=${JSON.stringify([{ name: 'accounts', type: 'http', url }])}`,

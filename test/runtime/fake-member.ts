@@ -19,7 +19,7 @@ import type { Settings } from '../../src/settings/schema.js';
 import { FakeClusterViews, NODE_IDS, THREADS } from './fake-cluster-view.js';
 import { OneCatalogue } from './one-catalogue.js';
 
-/** These alarms depend on the machine that runs the test. */
+// Default off: these alarms depend on the machine that runs the test.
 const QUIET_MACHINE = ['alarms.memory_high=100', 'alarms.disk_free_low=0', 'alarms.disk_full_within=0s'];
 
 /** The real answers and watch of one node's main thread, with stand-ins for its shard threads. */

@@ -21,7 +21,7 @@ const MATRIX = process.env.DAMAGE_MATRIX;
 const DISPENSABLE_FILES = ['metadata/table.version', 'metadata/write-ahead.log', 'metadata/table.mdb-lock'];
 const LANES = MATRIX === undefined ? 3 : 3 * DAMAGES.length;
 const SETTINGS = [
-  NO_PARTITION_BLOCKS, // The first node creates a topic while it is alone, and each partition must have a lane of its own.
+  NO_PARTITION_BLOCKS, // Default off: the first node creates a topic while it is alone, and each partition needs a lane of its own.
   'runtime.shards=1', // One shard: a node restarts faster.
   `journal.groups=${LANES}`,
   'journal.segment_bytes=1MiB',

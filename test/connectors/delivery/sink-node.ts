@@ -18,7 +18,7 @@ export class SinkNode {
   readonly node: ClusterNode;
 
   static async start(context: TestContext, ...settings: readonly string[]): Promise<SinkNode> {
-    return new SinkNode(await ClusterNode.startAlone(context, 'sinks', 'runtime.shards=3', 'mqtt.overload.enabled=false', ...settings));
+    return new SinkNode(await ClusterNode.startAlone(context, 'sinks', 'runtime.shards=3', ...settings));
   }
 
   private constructor(node: ClusterNode) {

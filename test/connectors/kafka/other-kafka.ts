@@ -16,6 +16,7 @@ import { KafkaAdmin, untilNoError } from './kafka-admin.js';
 export function startOtherKafka(): Promise<OtherBroker> {
   const { KAFKA_LIBS } = process.env;
   if (KAFKA_LIBS) return startApacheKafka(KAFKA_LIBS);
+  // Default off: it stands for the remote Kafka, where the tests need topics to be missing.
   return startSecondRobustmq('kafka', 'kafka.auto_create_topics=false', 'kafka.tls.advertised_host=localhost');
 }
 

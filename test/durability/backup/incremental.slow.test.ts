@@ -21,7 +21,7 @@ const MIB = 2 ** 20;
 const CREATE_HISTORY = ['stream', 'create', 'history', '--filters', 'history/#', '--partitions', '1'];
 
 test(`backup: a chain of ${INCREMENTS} increments under load restores all that was acknowledged, and names a bad link`, async (context) => {
-  const broker = await BrokerProcess.start(context, ...ALL_PROTOCOLS, 'runtime.shards=3', 'kafka.partition_blocks=true');
+  const broker = await BrokerProcess.start(context, ...ALL_PROTOCOLS, 'runtime.shards=3');
   const folder = backupFolder(context);
   const link = (number: number): string => join(folder, `link-${number}`);
   const chains = new Chains((name) => broker.portOf(name), PACE_MS);

@@ -3,6 +3,7 @@ import { connect, connectAsync, type MqttClient } from 'mqtt';
 
 /* What the archives have since format 19: sleeping devices whose filters have a shape and share indexes, and a session with a split row. */
 
+// Default off: without these thresholds, a small fleet sleeps at once and gets shapes.
 export const FLEET_SETTINGS: readonly string[] = ['mqtt.sleep_after=0', 'mqtt.filter_shapes_from=0', 'mqtt.filter_indexes_max=1'];
 const DEVICES = Array.from({ length: 40 }, (_, number) => number);
 const GATEWAY_TOPICS = Array.from({ length: 400 }, (_, number) => `gateway/sensor-${number}/settings`);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { createTopic } from '../../protocols/kafka/batches.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
@@ -33,7 +34,8 @@ test(`share groups: ${KILLS} kills lose no record and bring back no accepted one
   timeout: 300_000 + KILLS * 30_000,
 }, async (context) => {
   const random = seededRandom();
-  const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+  // Default off: the jobs must be in several log groups, which commit on their own.
+  const broker = new BrokerProcess({ settings: [NO_PARTITION_BLOCKS, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
   let port: number | null = null;
   const load = new ShareLoad({ newLink: () => linkTo(() => port), random, paceMs: 4, keepsLocks: false, sleep, nowMs: Date.now });
   context.diagnostic(`TEST_SEED=${random.seed}`);

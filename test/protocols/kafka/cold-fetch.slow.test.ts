@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { evict, UNLESS_EVICTABLE } from '../../durability/page-cache.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { KafkaClient } from './kafka-client.js';
@@ -10,7 +11,8 @@ import { batchOf, fetchOf, produceOf } from './requests.js';
 const TOPIC = 'old';
 const PARTITIONS = [0, 1, 2, 3];
 const BATCHES = 30;
-const SMALL = ['journal.segment_bytes=2MiB', 'journal.tail_bytes=1MiB', 'journal.cache_bytes=1MiB'];
+// Default off: the four partitions must be on all shards.
+const SMALL = [NO_PARTITION_BLOCKS, 'journal.segment_bytes=2MiB', 'journal.tail_bytes=1MiB', 'journal.cache_bytes=1MiB'];
 
 test('kafka: a Fetch from the disk gets what one from memory gets, from all shards', { skip: UNLESS_EVICTABLE }, async (context) => {
   const broker = await BrokerProcess.start(context, ...SMALL, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0');

@@ -4,6 +4,7 @@ import mqtt from 'mqtt';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { fillLane, NEEDS_ROOT, TWO_LANES } from '../../durability/full-lane.js';
 import { countOf } from '../../durability/run-options.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
@@ -21,7 +22,8 @@ const PARTITIONS = 12;
 const ANSWERS = 300;
 /** Of a producer that has no answer. */
 const PATIENCE_MS = 500;
-const KAFKA = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
+// Default off: the faults lie between the shards of a small topic's partitions.
+const KAFKA = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', NO_PARTITION_BLOCKS];
 const SESSION: Receiver = {
   filter: TOPIC,
   options: { clientId: 'away', clean: false, protocolVersion: 5, properties: { sessionExpiryInterval: 3600 } },

@@ -6,6 +6,7 @@ import { AT, BATCH_HEAD_BYTES, CODEC } from '../../../src/journal/batch/layout.j
 import { LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { crc32c } from '../../../src/wire/crc32c.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
@@ -13,7 +14,8 @@ import { batchOf, produceOf } from './requests.js';
 
 /* Records of Kafka's producers, as MQTT clients get them. Partitions are spread over the shards. */
 
-const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+// Default off: records must cross from every shard.
+const broker = new BrokerProcess({ settings: [NO_PARTITION_BLOCKS, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let client: KafkaClient;
 
 before(async () => {

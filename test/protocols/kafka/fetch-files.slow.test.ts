@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { ERROR } from '../../../src/protocols/kafka/error-codes.js';
 import { FETCH, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
@@ -67,7 +68,8 @@ function dataFilesOf({ dataPath }: BrokerProcess): string[] {
 }
 
 test('kafka: a Fetch from the data files of three shards', async (context) => {
-  const filled = await fill(context, 'runtime.shards=3', 'runtime.transport=native');
+  // Default off: the four partitions must be in the files of all shards.
+  const filled = await fill(context, NO_PARTITION_BLOCKS, 'runtime.transport=native');
   const { broker, client, stored } = filled;
 
   await context.test('has long batches from the files, and short ones between them', async () => {

@@ -4,6 +4,7 @@ import { countRecords } from '../../../src/broker/topics/flow/batch-rates.js';
 import { DELETE_RECORDS, FETCH, LIST_OFFSETS, PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { DELETE_TOPICS } from '../../../src/protocols/kafka/messages/topics.js';
 import { ADD_PARTITIONS_TO_TXN, END_TXN, INIT_PRODUCER_ID } from '../../../src/protocols/kafka/messages/transactions.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { batchOfValue, createTopic, produceToAll } from './batches.js';
@@ -13,7 +14,8 @@ import { batchOf, fetchOf, NO_ID, produceOf, transactional } from './requests.js
 
 type Request = ReturnType<typeof fetchOf>;
 
-const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+// Default off: the limits of one Fetch must be shared between shards.
+const broker = new BrokerProcess({ settings: [NO_PARTITION_BLOCKS, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let client: KafkaClient;
 
 before(async () => {

@@ -12,7 +12,7 @@ import { KafkaClient } from './kafka-client.js';
 import { batchOf, metadataOf, produceOf } from './requests.js';
 
 function startBroker(context: TestContext, ...settings: string[]): Promise<BrokerProcess> {
-  return BrokerProcess.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'kafka.partition_blocks=true', ...settings);
+  return BrokerProcess.start(context, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0', ...settings);
 }
 
 /** The lengths of the runs of consecutive partitions that are on one shard. Four shards divide the log groups evenly. */

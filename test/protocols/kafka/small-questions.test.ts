@@ -7,6 +7,7 @@ import { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from '../../../src/protoco
 import { PRODUCE } from '../../../src/protocols/kafka/messages/records.js';
 import { CREATE_TOPICS, DESCRIBE_TOPIC_PARTITIONS } from '../../../src/protocols/kafka/messages/topics.js';
 import { KafkaWriter } from '../../../src/protocols/kafka/wire/kafka-writer.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { listenerOf } from '../../runtime/listener-rig.js';
 import { sharedNode } from '../../runtime/shared-node.js';
 import { KafkaClient } from './kafka-client.js';
@@ -15,7 +16,8 @@ import { batchOf, NO_ID, produceOf } from './requests.js';
 /* What admin clients ask now and then. Three shards: each knows of its own partitions. */
 
 async function withTopics(...names: readonly string[]): Promise<KafkaClient> {
-  const { port } = listenerOf(await sharedNode('runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
+  // Default off: each shard must have a part of the answer.
+  const { port } = listenerOf(await sharedNode(NO_PARTITION_BLOCKS, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'), 'kafka.tcp');
   const client = await KafkaClient.connect(port);
   const topics = names.map((name) => ({ name, numPartitions: 4, replicationFactor: 1, assignments: [], configs: [] }));
   await client.ask(CREATE_TOPICS, 7, { topics });

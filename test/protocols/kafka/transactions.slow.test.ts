@@ -14,6 +14,7 @@ import {
   LIST_TRANSACTIONS,
   TXN_OFFSET_COMMIT,
 } from '../../../src/protocols/kafka/messages/transactions.js';
+import { NO_PARTITION_BLOCKS } from '../../clients/three-shards.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
 import { eventually } from '../../resilience/deadline.js';
 import { KafkaClient } from './kafka-client.js';
@@ -22,7 +23,8 @@ import { batchOf, NO_ID, produceOf, transactional } from './requests.js';
 
 /* One broker for all; each test has a topic of its own, whose partitions are spread over the shards. */
 
-const broker = new BrokerProcess({ settings: ['runtime.shards=3', 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
+// Default off: a transaction must span several shards.
+const broker = new BrokerProcess({ settings: [NO_PARTITION_BLOCKS, 'kafka.tcp.enabled=true', 'kafka.tcp.port=0'] });
 let client: KafkaClient;
 
 async function start(): Promise<void> {

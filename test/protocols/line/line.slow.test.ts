@@ -9,6 +9,7 @@ import mqtt, { type MqttClient } from 'mqtt';
 import { SeededRandom } from '../../../src/base/random.js';
 import { BatchWriter } from '../../../src/journal/batch/batch-writer.js';
 import { LISTENERS } from '../../clients/shared-broker.js';
+import { PATIENT_WITH_LAG } from '../../clients/three-shards.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TEST_SEED } from '../../seed.js';
 import { LineClient, type LineMessage } from './line-client.js';
@@ -30,7 +31,7 @@ async function start(): Promise<void> {
     `data_path=${dataPath}`,
     // One shard: the sample protocol has no requests between shards.
     'runtime.shards=1',
-    'mqtt.overload.enabled=false',
+    PATIENT_WITH_LAG,
     ...LISTENERS,
   ];
   const script = fileURLToPath(new URL('./line-broker.js', import.meta.url));

@@ -11,7 +11,7 @@ import { ROOT } from '../../../source-files.js';
 
 /** A built checkout of the latest release. Without it, this build also stores the sessions. */
 const OLD_BUILD = resolve(process.env.CLUSTER_OLD_BUILD ?? ROOT);
-const SETTINGS = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'kafka.partition_blocks=true'];
+const SETTINGS = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0'];
 /** Enough topics to reach each log group. */
 const TOPICS = Array.from({ length: 1000 }, (_, number) => `devices/${number}/heat`);
 /** The filter of each client. The sessions fall asleep when the broker stops, except that of the shared subscription's member. */

@@ -28,6 +28,7 @@ export class Rig extends Operator {
 
   static async open(context: TestContext, ...assignments: readonly string[]): Promise<Rig> {
     const listeners = ['kafka.tcp.enabled=true', 'kafka.tcp.port=0', 'amqp.management.enabled=true', 'amqp.management.port=0'];
+    // Default off: the tests try wrong passwords and then the right one, which the delay would hold up.
     return new Rig(context, await sharedBroker(...WITH_AMQP, ...listeners, 'auth.backoff=0', ...assignments));
   }
 

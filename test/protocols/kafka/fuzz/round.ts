@@ -5,6 +5,7 @@ import mqtt from 'mqtt';
 import { USER_PUT } from '../../../../src/admin/questions/mqtt-access.js';
 import { askControl } from '../../../../src/launcher/control-client.js';
 import { LIST_TRANSACTIONS } from '../../../../src/protocols/kafka/messages/transactions.js';
+import { NO_PARTITION_BLOCKS } from '../../../clients/three-shards.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
 import { createTopic } from '../batches.js';
 import { KafkaClient } from '../kafka-client.js';
@@ -41,6 +42,8 @@ export class Round {
       'kafka.tcp.port=0',
       'auth.anonymous=true',
       `mqtt.overload.memory_max=${MEMORY_BYTES_MAX}`,
+      'mqtt.overload.enabled=false', // Default off: shedding would hide a broker that exceeds that limit.
+      NO_PARTITION_BLOCKS, // Default off: requests for a few partitions must span the shards.
     ],
     environment: { NODE_OPTIONS: `--import ${JSON.stringify(PROBE)}` },
     // As users run it. With --single-threaded-gc, the probe would charge a shard for work that other threads normally do.

@@ -26,7 +26,7 @@ const ASSIGNMENTS = [
   'kafka.request_bytes_max=1MiB',
   'mqtt.packet_bytes_max=64KiB',
   'mqtt.topics_max=1024',
-  'mqtt.overload.enabled=false',
+  'mqtt.overload.enabled=false', // Default off: it looks at the real memory of the process, so a seed would not repeat.
   'mqtt.overload.memory_max=256MiB',
 ];
 const BASE = settingsWith([]);
