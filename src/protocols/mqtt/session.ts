@@ -15,8 +15,8 @@ export class MqttSession extends Session {
   readonly protocol: Protocol;
   declare connection: MqttConnection | null;
   /**
-   * The packet ids that wait for room in the client's Receive Maximum, in order; null if there are none. A first transmission has its message
-   * here. The others were in flight when the client came back, and are sent again from `outbound`.
+   * The packet ids that wait for room in the client's Receive Maximum, in order; null if there are none. A first transmission has its
+   * message here. The others were in flight when the client came back, and are sent again from `outbound`.
    */
   unsent: Map<number, KeptMessage | null> | null = null;
   readonly #context: MqttContext;

@@ -34,7 +34,8 @@ function publishing(variant: string, prefix: string, fields: Partial<IPublishPac
       return async () => {
         const topic = scene.newName(prefix);
         const outcome = outcomeOf(await client.publish({ topic, ...fields }, scene.newPacketId()));
-        return outcome === 'done' && fields.retain === true && !(await scene.isRetained(topic)) ? 'limited' : outcome;
+        if (outcome === 'done' && fields.retain === true) assert.ok(await scene.isRetained(topic), 'what is acknowledged is retained');
+        return outcome;
       };
     },
   };

@@ -54,7 +54,7 @@ test('shard metrics: every counter has slots of its own, gauges behind the other
     }
   const gauges = [
     ...['sessions', 'subscriptions', 'retained', 'linkBytesWaiting', 'journalPendingBytes', 'journalFull'],
-    ...['connections', 'handshakesWaiting', 'keptBytes'],
+    ...['connections', 'handshakesWaiting', 'keptBytes', 'sharedSubscriptions', 'storedRecords', 'storedBytes'],
   ];
   for (const [name, first] of Object.entries(COUNT)) assert.equal(first >= GAUGES_FIRST, gauges.includes(name), name);
 });

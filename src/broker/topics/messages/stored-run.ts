@@ -50,8 +50,8 @@ export interface Delivery {
   /** Null: the log does not have them, or nobody needs to know. */
   readonly log: LogPlaces | null;
   /**
-   * Set if the matching subscriptions differ in their identifiers: each message is then sent once for each of these (sessions/send-copies.ts).
-   * Versions before 0.12 ignore it in a session that moves to them.
+   * Set if the matching subscriptions differ in their identifiers: each message is then sent once for each of these
+   * (sessions/send-copies.ts). Versions before 0.12 ignore it in a session that moves to them.
    */
   readonly copies?: readonly PublishOptions[] | undefined;
   /** Marks one of those copies while it is in flight. */

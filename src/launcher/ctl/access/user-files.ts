@@ -79,7 +79,7 @@ function faultOfHeader(columns: readonly string[]): string | null {
     : null;
 }
 
-/** Each line is parsed alone, so that an open quote spoils only its own. Returns null for that, because the error would repeat a password. */
+/** Each line is parsed alone, so that an open quote spoils only its own. The error is dropped: it may have a password. */
 function cellsOf(line: string, delimiter: string): string[] | null {
   try {
     return parse(line, { delimiter, trim: true, relax_quotes: true })[0] ?? null;
