@@ -11,7 +11,7 @@ import type { Receipt } from '../clients/receipts.js';
 import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
-import { findRepeated } from '../cursors/repeated-ids.js';
+import { watchRepeated } from '../cursors/repeated-ids.js';
 import { throttleByJournal } from '../flow/throttle.js';
 import { originFor } from '../intake/frame-checks.js';
 import { intakeOn } from '../intake/ports.js';
@@ -117,8 +117,10 @@ function takeFrame(
     return;
   }
   // It waits in the connection's line, so that later messages cannot overtake one that is being looked for.
-  let isStored = mayBeStored ? null : false;
+  // A change of streams may have moved the topic since the first try.
+  const findStored = mayBeStored ? watchRepeated(context, uid, packetId, () => releaseLine(context, connection)) : () => false;
   const maybeRelease = (): boolean => {
+    const isStored = findStored();
     if (isStored === null) return false;
     if (isStored) onAnswer(context, receipt, CAUSE.none);
     else if (uid === 0 || connection.phase === 'connected') ask();
@@ -126,12 +128,6 @@ function takeFrame(
     return true;
   };
   openLine(context, connection).push({ orderUs: Number.POSITIVE_INFINITY, maybeRelease });
-  if (!mayBeStored) return;
-  // A change of streams may have moved the topic since the first try.
-  findRepeated(context, uid, packetId, (isFound) => {
-    isStored = isFound;
-    releaseLine(context, connection);
-  });
 }
 
 /**

@@ -3,7 +3,7 @@ import { isTurnSpent } from '../../core/turn-budget.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
-import { findRepeated } from '../cursors/repeated-ids.js';
+import { watchRepeated } from '../cursors/repeated-ids.js';
 import { pause, resume } from '../flow/throttle.js';
 import { checkHeldRun } from '../intake/split-run.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
@@ -41,21 +41,16 @@ export function holdRun(context: ShardContext, borrowed: LoggedRun, reason: Hold
   const run = borrowed.copy();
   const { sessionUid, slab, offset, orderUs } = run;
   const { connection = null, session = null } = run.receipt ?? {};
-  const mayBeStored = reason === 'repeated' || (reason === 'unanswered' && sessionUid !== 0);
+  const mayBeStored = sessionUid !== 0 && (reason === 'repeated' || reason === 'unanswered');
   const isOlder = reason === 'returned' || reason === 'unanswered';
-  let isStored = mayBeStored ? null : false;
-  const held = { orderUs, maybeRelease: () => isStored !== null && maybeRelease(context, run, reason, isStored, append) };
+  const release = (): void => releaseLine(context, connection);
+  const isStored = mayBeStored ? watchRepeated(context, sessionUid, packetIdOf(slab.bytes, offset), release) : () => false;
+  const held = { orderUs, maybeRelease: () => maybeRelease(context, run, reason, isStored(), append) };
   const line = openLine(context, connection);
   line.splice(isOlder ? line.findLastIndex((other) => other.orderUs <= orderUs) + 1 : line.length, 0, held);
   if (run.note?.isUnchecked === true) releaseSoon(context, connection);
-  if (sessionUid === 0) return;
-  const packetId = packetIdOf(slab.bytes, offset);
-  session?.durable?.receivedGroups.delete(packetId); // The group is not known yet, so PUBREL goes to all.
-  if (mayBeStored)
-    findRepeated(context, sessionUid, packetId, (isFound) => {
-      isStored = isFound;
-      releaseLine(context, connection);
-    });
+  // The group is not known yet, so PUBREL goes to all.
+  if (sessionUid !== 0) session?.durable?.receivedGroups.delete(packetIdOf(slab.bytes, offset));
 }
 
 /** The connection's line. The caller must add to it at once. */
@@ -96,8 +91,9 @@ function releaseSoon(context: ShardContext, connection: TopicConnection | null):
   });
 }
 
-/** @param isStored some group has the message already. @returns false if the run has to wait. */
-function maybeRelease(context: ShardContext, run: LoggedRun, reason: HoldReason, isStored: boolean, append: Append): boolean {
+/** @param isStored whether some group has the message already, or null while they are asked. @returns false if the run has to wait. */
+function maybeRelease(context: ShardContext, run: LoggedRun, reason: HoldReason, isStored: boolean | null, append: Append): boolean {
+  if (isStored === null) return false;
   const { tenant, slab, sessionUid } = run;
   const connection = run.receipt?.connection ?? null;
   const { log, isMoving } = routeOf(context, tenant, topicBytesOf(slab.bytes, run.offset));
