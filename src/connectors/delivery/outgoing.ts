@@ -14,6 +14,8 @@ import type { ConnectorSite } from './ports.js';
 
 const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 const NOBODY: readonly string[] = [];
+/** The name of a connector is part of a stream's name. The limit of the list is far above the number of hops. */
+const SINK_NAMES = /^[\w.-]{1,255}(?: [\w.-]{1,255}){0,63}$/;
 const RETRY_MS = 20;
 const PATIENCE_MS = 10_000;
 
@@ -32,10 +34,16 @@ export function headersOfConnector(connector: string, republishers: readonly str
   return headers;
 }
 
-/** A record that a binding of `amq.topic` has brought to its stream has the list among the headers of its sender. */
+/**
+ * A record that a binding of `amq.topic` has brought to its stream has the list among the headers of its sender. Any client can write that
+ * header, and the list must fit into an MQTT property again, so other values are ignored.
+ */
 export function republishersOf({ ownHeaders, userHeaders }: Pick<NewRecord, 'ownHeaders' | 'userHeaders'>): readonly string[] {
-  const header = ownHeaders.find(isRepublishersHeader) ?? userHeaders.find(isRepublishersHeader);
-  return header === undefined ? NOBODY : Buffer.from(header[1]).toString().split(' ');
+  const own = ownHeaders.find(isRepublishersHeader);
+  const header = own ?? userHeaders.find(isRepublishersHeader);
+  if (header === undefined) return NOBODY;
+  const list = Buffer.from(header[1]).toString();
+  return own !== undefined || SINK_NAMES.test(list) ? list.split(' ') : NOBODY;
 }
 
 export function isRepublishersHeader([name]: Header): boolean {

@@ -1,5 +1,7 @@
 import { partitionOfKey } from '../../base/murmur2.js';
 import { BadValue } from '../../base/values.js';
+import type { Header } from '../../broker/streams/records/ports.js';
+import { ORIGIN_HEADER, USER_PREFIX } from '../../broker/topics/messages/ports.js';
 import { type KafkaCluster, NO_TOPIC_ID, type TopicLayout } from '../../clients/kafka/kafka-cluster.js';
 import { KafkaError } from '../../clients/kafka/kafka-error.js';
 import { encodeBatch } from '../../clients/kafka/whole-records.js';
@@ -76,7 +78,8 @@ export class KafkaProducer implements SinkWriter {
     const { record } = row;
     const topic = this.#topicOf(row);
     if (!isTopicName(topic)) throw new BadValue(TOPIC_RULE);
-    const headers = [...headersOfRow(row)];
+    // Another RobustMQ would refuse the whole batch for a sender's header with the name of its own.
+    const headers = headersOfRow(row).map(([name, value]): Header => [name === ORIGIN_HEADER ? USER_PREFIX + name : name, value]);
     const contentType = contentTypeOfRow(row);
     if (contentType !== null) headers.push(['content-type', contentType]);
     headers.push([ID_HEADER, Buffer.from(keyOfRow(row))]);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connect } from 'amqplib';
 import type { IPublishPacket } from 'mqtt';
 import type { RecordRow } from '../../../src/admin/questions/stream-records.js';
 import { batchOfRecords } from '../../../src/broker/topics/streams/record-batch.js';
-import { firstBatch, produce } from '../../protocols/amqp/crossing/clients.js';
+import { boundQueue, firstBatch, produce, Received, STREAM } from '../../protocols/amqp/crossing/clients.js';
 import { KafkaClient } from '../../protocols/kafka/kafka-client.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { numbers, Receiver, SinkNode } from './sink-node.js';
@@ -50,6 +51,28 @@ test('republish: a visible loop is refused, and a hidden one ends in a dead lett
   assert.match(await sinks.node.ctl('sink', 'dead-letters', 'there', '-o', 'json'), /passed the sinks there, hidden/);
   await eventually('the subscriber has the message', () => received.length > 0);
   assert.deepEqual(received, ['{"n":5,"reply":"a/again"}']);
+});
+
+test("republish: a publisher's header that is no list of sinks is ignored, and a real list ends a loop through a binding", async (context) => {
+  const sinks = await SinkNode.start(context);
+  const { node } = sinks;
+  const amqp = await connect((await node.status()).listeners.find(({ name }) => name === 'amqp.tcp')?.url ?? assert.fail('no AMQP'));
+  amqp.on('error', () => {});
+  const channel = await amqp.createChannel();
+  const received = await Received.from(channel, await boundQueue(channel, 'alarms', 'alarms.#'));
+  await boundQueue(channel, 'history', 'alarms.#', STREAM);
+  await node.ctl('sink', 'create', 'hot', '--to', 'topic:alarms/hot', '--filter', 'ovens/#', '--stream', 'history');
+  const client = await node.connect({ protocolVersion: 5 });
+  await client.publishAsync('ovens/1', 'long', { qos: 1, properties: { userProperties: { 'mq:republishers': 'x'.repeat(65_535) } } });
+  await client.publishAsync('ovens/1', 'plain', { qos: 1 });
+  assert.deepEqual(await received.until(2), ['long', 'plain']);
+  assert.deepEqual(
+    received.messages.map(({ properties }) => properties.headers?.['mq:republishers']),
+    ['hot', 'hot'],
+  );
+  await sinks.until('hot', ({ counts, deadLettersWaiting }) => counts.rows === 2 && deadLettersWaiting === 2);
+  assert.doesNotMatch(node.output, /"event":"shard\.died/);
+  await amqp.close();
 });
 
 test('sinks: their topics are stored with QoS 0 by filter, rule and stream, and no other topics are', async (context) => {

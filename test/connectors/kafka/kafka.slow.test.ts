@@ -108,6 +108,13 @@ describe('kafka connectors', { concurrency: 4 }, () => {
     assert.equal(lines.filter((line) => line.includes(`|-1 ${NOW_MS} ü="1",robustmq-id=id-0-`)).length, 80);
   });
 
+  test("sink: a sender's header with the name mq:origin is renamed, and does not spoil its batch", WITH_KCAT, async (context) => {
+    await admin.create('origins', 1);
+    const writer = await openAt(context, KAFKA_SINK, url, { topic: 'origins' });
+    assert.deepEqual(await writer.write(plainBatch([{ userHeaders: [['mq:origin', Buffer.from('forged')]] }])), []);
+    assert.match(kcat('', '-C', '-e', '-t', 'origins', '-f', '%h\n').join(), /^mq:user:mq:origin=forged,robustmq-id=/);
+  });
+
   test('sink: leaves out exactly the records that are too large or lack a key, and keeps the order', async (context) => {
     await admin.create('strict', 1, { 'max.message.bytes': '2000', 'cleanup.policy': 'compact' });
     const writer = await openAt(context, KAFKA_SINK, url, { topic: 'strict' });

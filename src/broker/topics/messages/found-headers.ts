@@ -9,7 +9,8 @@ import type { WireWriter } from '../../../wire/writer.js';
 import { FINGERPRINTS_MAX } from './delivery-headers.js';
 import { HEADER } from './header-names.js';
 import { type HeaderName, hasPrefix, isReservedNameAt, knownHeaderAt } from './known-headers.js';
-import { USER_PREFIX, USER_PREFIX_BYTES } from './record-headers.js';
+import { USER_PREFIX } from './ports.js';
+import { USER_PREFIX_BYTES } from './record-headers.js';
 
 /*
   Headers of a record as properties of a PUBLISH. Producers of other protocols write what they like, so nothing is taken for granted:

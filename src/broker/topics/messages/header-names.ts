@@ -1,3 +1,5 @@
+import { ORIGIN_HEADER } from './ports.js';
+
 /*
   What a PUBLISH has beside topic and payload, as headers of its record; the names are the same for every protocol.
 
@@ -35,7 +37,7 @@ export const HEADER = {
   publisher: 'mq:publisher',
   tenant: 'mq:tenant',
   tenantNumber: 'mq:tenant-no',
-  origin: 'mq:origin',
+  origin: ORIGIN_HEADER,
   event: 'mq:event',
   diverted: 'mq:diverted',
 } as const;

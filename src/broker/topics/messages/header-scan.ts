@@ -6,7 +6,8 @@ import { FoundHeaders } from './found-headers.js';
 import { HEADER } from './header-names.js';
 import { decodeOrigin } from './origin.js';
 import type { Header } from './ports.js';
-import { isReservedName, USER_PREFIX } from './record-headers.js';
+import { USER_PREFIX } from './ports.js';
+import { isReservedName } from './record-headers.js';
 
 /** A record may have hundreds of thousands of headers. Those beyond this number are not read. */
 export const HEADERS_MAX = 4096;

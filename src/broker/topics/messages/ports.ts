@@ -73,3 +73,7 @@ export interface TopicMessage extends SharedFields {
 
 /** The names of the sinks that have republished a record, separated by spaces. */
 export const REPUBLISHERS_HEADER = 'mq:republishers';
+/** Only the broker may write this header. */
+export const ORIGIN_HEADER = 'mq:origin';
+/** It stands before the name of a sender's header that is taken or reserved. */
+export const USER_PREFIX = 'mq:user:';

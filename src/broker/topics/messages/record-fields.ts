@@ -6,7 +6,8 @@ import type { LogTarget } from '../../core/model.js';
 import { HEADER } from './header-names.js';
 import { HeaderScan } from './header-scan.js';
 import type { Header, NewRecord, ReadRecord, RecordView } from './ports.js';
-import { isReservedName, RecordHeaders, USER_PREFIX } from './record-headers.js';
+import { USER_PREFIX } from './ports.js';
+import { isReservedName, RecordHeaders } from './record-headers.js';
 
 const NO_KEY = new Uint8Array(0);
 const NO_HEADERS: readonly Header[] = [];

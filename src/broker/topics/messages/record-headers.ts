@@ -7,13 +7,13 @@ import type { PublishView } from '../../../wire/frame/frame-view.js';
 import { behindProperty } from '../../../wire/frame/property-walk.js';
 import { HEADER } from './header-names.js';
 import { type HeaderName, headerNameOf, isReservedNameAt, RESERVED_PREFIXES } from './known-headers.js';
+import { USER_PREFIX } from './ports.js';
 
 /*
   Headers are encoded as in a Kafka record: count, then name length, name, value length, value; numbers are zig-zag varints, so that lengths
   count twice. header-names.ts has the names and their meanings.
 */
 
-export const USER_PREFIX = 'mq:user:';
 export const USER_PREFIX_BYTES: Uint8Array = new TextEncoder().encode(USER_PREFIX);
 /** The longest packet has 53 million user properties: 5 bytes each. */
 const COUNT_BYTES_MAX = 4;
