@@ -168,6 +168,8 @@ const RULES = {
   'retained-moves': { level: 13 },
   /** Relayed messages wait for room in a queue that refuses publishes when it is full. */
   'relays-wait': { level: 13 },
+  /** Every shard tells which filters it watches by shapes, so other topics that fit a shape need no index. */
+  'shaped-filters': { level: 13 },
 } as const satisfies Readonly<Record<string, FeatureRule>>;
 
 export type Feature = keyof typeof RULES;

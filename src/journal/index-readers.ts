@@ -26,6 +26,8 @@ export interface IndexReaders {
   readonly mayKeep: boolean;
   /** Finds the claims on all groups of the journal. It must call back even if some readers cannot be asked. */
   survey(done: (claims: ReadonlyMap<GroupId, GroupClaims>) => void): void;
+  /** False for a claimed record that is only in a shared index, and that no reader has subscribed to. @param batch stands at it. */
+  isWanted(group: GroupId, stream: StreamId, batch: RecordBatch): boolean;
   /** Takes room for a record from the budget. @returns false if there is none, so that the record is lost. */
   admit(stream: StreamId, bytes: number, isOfSmallBacklog: boolean): boolean;
   /** Runs a piece of work in a later turn. */

@@ -141,7 +141,6 @@ export class ShardJournal implements Journal {
       lanes: this.#lanes,
       clock,
       isDiskFull,
-      hasReserve: () => this.hasReserve,
       whenReadable,
       onRescued: (partition) => this.#retention.revisit(partition),
     });

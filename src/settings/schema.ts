@@ -75,7 +75,12 @@ const mqtt = z.strictObject({
     1_000_000_000,
     'Number of similar filters of persistent sessions on a shard from which they are indexed by their common shape',
   ),
-  filter_indexes_max: count(32_768, 0, 10_000_000, 'Indexes in a log group from which further filters of a shape share their indexes'),
+  filter_indexes_max: count(
+    32_768,
+    0,
+    10_000_000,
+    'Indexes that shapes may create in a log group beyond one for each subscribed filter; further filters share indexes, and with 0 all do',
+  ),
   subscriptions_max: count(10_000, 1, 10_000_000, 'Subscriptions that one session may have'),
   shared_subscription_strategy: SHARED_STRATEGY_SCHEMA,
   shared_groups: SHARED_GROUPS_SCHEMA,

@@ -28,17 +28,15 @@ records. A cluster counts from [feature level](upgrades.md) 13 on, and leaves ou
 
 ## Losses that are not counted
 
-| Case | Why, and what shows it |
-| --- | --- |
-| A client unsubscribes while messages wait for it, or is offline when a QoS 0 message is published | MQTT does not owe it these messages. |
-| A shard or process dies, and with it the clean sessions that it has | Their clients lose the connection, and MQTT ends these sessions. Counters start again at 0 with the process. |
-| A process dies and a stream has \`flush = "interval"\`, or a stream in memory loses its shard or leader | The [stream](streams.md) was set to acknowledge what is not on the disk. |
-| A session ends while a lane of the cluster is down or changes its leader | The messages that waited in that lane, or for a session that the lane held, may be missing from \`session-ended\`. |
-| A session ends while a shard or the remote store is silent for more than 20 seconds | Its index may be deleted before it is counted, so \`session-ended\` can be too low. |
-| A process dies while its disk has no room at all, just after a size limit has removed a segment | The segment had to go before the index of its kept messages could be stored. |
-| A limit of age, compaction or a deletion passes a consumer group, or any retention passes a consumer without committed offsets, such as that of an AMQP stream | Its next read tells it that the log starts later. |
-| An operator or client purges or deletes an AMQP queue | The answer has the number of messages. |
-| A disk is damaged, or an operator recovers a lane from an old copy | An [alarm](alarms.md) or the command reports it. |
+| Case | Cause | Why, and what shows it |
+| --- | --- | --- |
+| A client unsubscribes while messages wait for it, or is offline when a QoS 0 message is published | the protocol | MQTT does not owe it these messages. |
+| A shard or process dies, and with it the clean sessions that it has | the protocol | Their clients lose the connection, and MQTT ends these sessions. Counters start again at 0 with the process. |
+| A session ends while a lane is down or changes its leader, or while a shard or the remote store is silent for 20 seconds | the protocol | MQTT discards the messages of a session that ends. Those that cannot be read then are missing from \`session-ended\`. |
+| A limit of age, compaction or a deletion passes a consumer group, or any retention passes a consumer without committed offsets, such as that of an AMQP stream | the protocol | A log keeps records by its own limits. The consumer's next read tells it that the log starts later. |
+| A process dies and a stream has \`flush = "interval"\`, or a stream in memory loses its shard or leader | the user | The [stream](streams.md) was set to acknowledge what is not on the disk. |
+| An operator or client purges or deletes an AMQP queue | the user | The answer has the number of messages. |
+| A disk is damaged, or an operator recovers a lane from an old copy | hardware | An [alarm](alarms.md) or the command reports it. |
 `;
 
 export function dropsPage(): string {

@@ -17,7 +17,7 @@ export interface ShardLimits {
   readonly sleepAfterMs: number;
   /** The homes of a shard use a shape once they watch this many of its filters with wildcards (filters/README.md). */
   readonly filterShapesFrom: number;
-  /** Shapes create no more indexes in a log group that has this many. */
+  /** See `indexesMaxOf` in filters/filter-indexes.ts. */
   readonly filterIndexesMax: number;
   readonly topicLevelsMax: number;
   /** Waiting in the output of a connection: from there on it is congested. */

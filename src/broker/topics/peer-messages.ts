@@ -1,6 +1,7 @@
 import type { RetainedPlace, StoredMessage } from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
 import type { DurableInterestMessage } from './routes/durable-interest.js';
+import type { ShapedChanges } from './routes/shaped-filters.js';
 
 /** Messages between the brokers of two shards. They are encoded in runtime/core/links/envelope.ts. */
 export type PeerMessage =
@@ -29,6 +30,8 @@ export type PeerMessage =
       readonly loads: readonly (readonly [group: number, free: number, load: number])[];
       /** All filters whose receivers lag at the sender. It is not a kind of its own, because version 0.9 refuses unknown kinds. */
       readonly lagging?: readonly string[];
+      /** Changes of the filters that the sender watches by shapes. They use this kind because version 0.11 ignores them here. */
+      readonly shaped?: ShapedChanges;
     }
   /** The sender has told all its interest from before: at its start, or to the successor of a shard. */
   | {

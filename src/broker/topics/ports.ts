@@ -10,7 +10,7 @@ import type { OtherShards } from './retained/retained-usage.js';
 
 import type { GroupPositions, HeldSubscription, LogTarget, Receiver, ShardId, SubscribeRequest, SubscribeResult } from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
-import type { ShardFilters } from './filters/shard-filters.js';
+import type { DurableAudience, ShardFilters } from './filters/shard-filters.js';
 import type { RunRows } from './messages/run-rows.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { RetainedFound, RetainedMessages } from './retained/retained-messages.js';
@@ -38,11 +38,7 @@ export interface SharedGroup<S> {
 }
 
 /** Who wants the messages of a topic. It depends only on the filters that match. */
-export interface Audience<S> extends Pick<Route<S>, 'receivers' | 'shards' | 'shared'> {
-  /** The matching filters that some log group of this shard may index. */
-  readonly indexed: readonly string[];
-  /** A log group may index the topic although `indexed` does not show it. */
-  readonly mayBeIndexed: boolean;
+export interface Audience<S> extends Pick<Route<S>, 'receivers' | 'shards' | 'shared'>, DurableAudience {
   /** Most of the shards that want the topic have announced that its receivers lag (routes/lagging-receivers.ts). */
   readonly isLagging: boolean;
   /** They would be most if this shard were one of them. */
@@ -83,6 +79,8 @@ export interface Broker<S> {
   onFilterChanged: (filter: string, exists: boolean) => void;
   /** Reports that any audience may have changed. */
   onAllFiltersChanged: () => void;
+  /** Reports that topics which fit a shape may have got their first subscriber. */
+  onShapedAdded: () => void;
   audienceOf(routing: string): Audience<S>;
   /** From now on, new exact filters are told only to the lanes that need them. Audiences may then lack subscribers (routes/cluster). */
   useScope(scope: InterestScope): void;

@@ -1,3 +1,4 @@
+import type { Features } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { LogTarget } from '../core/model.js';
 import type { DurableLogs } from './filters/shard-filters.js';
@@ -19,6 +20,8 @@ export interface ShardBrokerOptions {
   readonly clock: { nowMs(): number };
   readonly limits: BrokerLimits;
   readonly log?: Logger;
+  /** Without it the shard has every feature. */
+  readonly features?: Features;
   /** Random per process: keeps clients from choosing topic levels that collide in the hash tables. */
   readonly hashSeed?: number;
   /** It waits to be told by its peers which sessions they hold before it grants any. */

@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from '../../base/logger.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
-import { ShardFilters } from './filters/shard-filters.js';
+import { ShardFilters, type ShardFiltersParts } from './filters/shard-filters.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { Audience, Broker, PeerLinks, Route } from './ports.js';
 import type { RetainedLimits } from './retained/retained.js';
@@ -40,6 +40,7 @@ export class ShardBroker<S> implements Broker<S> {
   onSubscribed: Broker<S>['onSubscribed'] = () => {};
   onFilterChanged: Broker<S>['onFilterChanged'] = () => {};
   onAllFiltersChanged: () => void = () => {};
+  onShapedAdded: () => void = () => {};
   onLagEased: () => void = () => {};
   onPeerSubscribed: Broker<S>['onPeerSubscribed'] = () => {};
   onLaneSkipped: Broker<S>['onLaneSkipped'] = () => {};
@@ -99,10 +100,19 @@ export class ShardBroker<S> implements Broker<S> {
       announce: (filter, ticket) => this.#announcements.of(filter, ticket),
       retained: this.retained,
     });
-    const onChanged = (filter: string): void => this.#changed(filter);
-    const onLoaded = (): void => this.onAllFiltersChanged();
-    const isQueued = (group: number, filter: string): boolean => this.queues.isQueued(group, filter);
-    this.filters = new ShardFilters({ self, members, post, seed: hashSeed, onChanged, onLoaded, isQueued }, durableLogs);
+    const filterParts: ShardFiltersParts = {
+      self,
+      members,
+      post,
+      postShaped: (to, shaped) => post(to, { kind: 'shared-loads', loads: [], shaped }),
+      seed: hashSeed,
+      onChanged: (filter) => this.#changed(filter),
+      onLoaded: () => this.onAllFiltersChanged(),
+      onShapedAdded: () => this.onShapedAdded(),
+      isQueued: (group, filter) => this.queues.isQueued(group, filter),
+      knowsShapedFilters: () => this.#interest.isComplete && options.features?.has('shaped-filters') !== false,
+    };
+    this.filters = new ShardFilters(filterParts, durableLogs);
     const policies = options.sharedPolicies ?? BY_TURNS;
     this.queues = new SharedQueues({ log, seed: hashSeed, filters: this.filters, policies });
     this.#lacksLiveInterest = options.replacesDead === true;
@@ -209,15 +219,17 @@ export class ShardBroker<S> implements Broker<S> {
     const shards = unionOf(this.#outdated, this.#interest.shardsOf(routing));
     const lagging = this.#lagging.shardsOf(routing).length;
     const voters = countVoters(this.shard, { shards, shared, receivers });
+    const { indexed, mayBeIndexed, shapes } = this.filters.audienceOf(routing);
     return {
       receivers,
       shards,
       shared,
       isLagging: lagging * 2 > voters,
       lagsWithThisShard: (lagging + 1) * 2 > voters,
-      indexed: this.filters.indexed.candidatesOf(routing),
+      indexed,
       // A queue tells its filter only after it has begun, which may be later than the SUBACK of its member.
-      mayBeIndexed: this.#mayLackFilters || shared.length > 0 || this.filters.interest.matches(routing),
+      mayBeIndexed: this.#mayLackFilters || shared.length > 0 || mayBeIndexed,
+      shapes,
     };
   }
 
@@ -283,6 +295,7 @@ export class ShardBroker<S> implements Broker<S> {
   }
 
   endAnnouncements(): void {
+    this.filters.shaped.tell();
     for (const shard of this.#links.members) this.#endTelling(shard);
   }
 
@@ -303,6 +316,7 @@ export class ShardBroker<S> implements Broker<S> {
   onTick(nowMs: number): void {
     this.retained.onTick(nowMs);
     this.queues.onTick(nowMs);
+    this.filters.shaped.tell();
   }
 
   /** What waits for an answer of another shard; 0 at rest. */
@@ -390,6 +404,7 @@ export class ShardBroker<S> implements Broker<S> {
       case 'shared-loads':
         for (const [group, free, load] of message.loads) this.#groups.byNumber(group)?.onLoad(from, free, load);
         if (message.lagging !== undefined) this.#onLagging(from, message.lagging);
+        if (message.shaped !== undefined) this.filters.shaped.onMessage(from, message.shaped);
         return;
       case 'interest-batch':
         for (const one of message.messages) this.#onMessage(from, one);
@@ -441,6 +456,7 @@ export class ShardBroker<S> implements Broker<S> {
     if (isMember) this.#rounds.onPeerReplaced(peer, this.#announcements.filtersFor(peer));
     else this.#rounds.onPeerGone(peer);
     this.filters.interest.onPeerReplaced(peer);
+    this.filters.shaped.onPeerReplaced(peer);
     this.queues.onFrontLost(peer);
     if (isMember) this.#endTelling(peer);
     else this.#onAllTold(peer);

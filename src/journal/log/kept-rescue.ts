@@ -23,8 +23,8 @@ const SMALL_RECORD_BYTES_MAX = 64 * 1024;
 /** Without a survey, an index with more entries than this is taken for a long backlog. */
 const SMALL_INDEX_ENTRIES_MAX = 256;
 
-/** Copies the records of a cut that readers wait for, as far as `admit` allows it. */
-export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, admit: IndexReaders['admit']): Work {
+/** Copies the records of a cut that readers wait for, as far as their budget allows it. */
+export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, readers: Pick<IndexReaders, 'isWanted' | 'admit'>): Work {
   const { group } = partition;
   const marks = yield* markWanted(partition, cut, claims);
   for (const [base, block] of [...marks].sort(([left], [right]) => left - right)) {
@@ -32,9 +32,9 @@ export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, adm
     for (let at = 0; at < BLOCK_SEQUENCES; at += 1) if (block[at] !== 0) wanted.push(base + at);
     const sequences = Float64Array.from(wanted);
     const keep: RecordVisitor = (sequence, key, batch) => {
-      if (key !== partition.key || batch.offset >= cut.below) return true;
+      if (key !== partition.key || batch.offset >= cut.below || !readers.isWanted(group.id, streamOf(key), batch)) return true;
       const isSmall = block[sequence - base] === MARK.small && batch.valueLength <= SMALL_RECORD_BYTES_MAX;
-      group.kept.add(sequence, key, batch, (bytes) => admit(streamOf(key), bytes, isSmall));
+      group.kept.add(sequence, key, batch, (bytes) => readers.admit(streamOf(key), bytes, isSmall));
       return true;
     };
     for (let at = 0; at < sequences.length;) {

@@ -23,8 +23,6 @@ export interface KeeperParts {
   readonly clock: Clock;
   /** Whether the disk has no room for new records. Retention then waits for nothing that may not come. */
   isDiskFull(): boolean;
-  /** Whether rows can still be committed. */
-  hasReserve(): boolean;
   whenReadable(done: () => void): void;
   /** The partition may be cut further than before. */
   onRescued(partition: Partition): void;
@@ -68,12 +66,12 @@ export class RecordKeeper {
     return Math.min(start, rescued);
   }
 
-  /** Whether a segment without live records may be removed now. Without a reserve its rows can be committed only when it has gone. */
+  /** Whether a segment without live records may be removed now. Until the remains are saved, only its indexes lead to the kept records. */
   mayRemove(lane: Lane, segment: SegmentId): boolean {
     if (this.readers?.mayKeep !== true || lane.groups.every(({ indexCount }) => indexCount === 0)) return true;
     const rows = this.#retired.get(lane)?.get(segment);
     if (rows === undefined) this.#removals.get(lane)?.add(segment);
-    return rows !== undefined && (!this.#parts.hasReserve() || rows.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)));
+    return rows?.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)) === true;
   }
 
   onRemoved(lane: Lane, segment: SegmentId): void {
@@ -172,8 +170,9 @@ export class RecordKeeper {
       room -= bytes;
       return true;
     };
+    const isWanted: IndexReaders['isWanted'] = (group, stream, batch) => readers.isWanted(group, stream, batch);
     let progressMs = clock.monotonicMs();
-    for (const step of rescue(partition, cut, this.#claimsOf(partition.group), admit)) {
+    for (const step of rescue(partition, cut, this.#claimsOf(partition.group), { isWanted, admit })) {
       if (step !== 'busy') progressMs = clock.monotonicMs();
       else if (clock.monotonicMs() - progressMs >= waitMs) return false;
       yield step;

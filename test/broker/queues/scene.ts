@@ -15,7 +15,7 @@ import { QUEUE_STREAM } from '../../../src/broker/queues/queue-rows.js';
 import { partitionKeyOf } from '../../../src/journal/partition-key.js';
 import { History } from '../../simulation/broker/history.js';
 import { Machine } from '../../simulation/broker/machine/machine.js';
-import { GROUPS } from '../../simulation/broker/plan.js';
+import { GROUPS } from '../../simulation/broker/modes/modes.js';
 import { Actor, Scheduler } from '../../simulation/broker/scheduler.js';
 import { messageOf, QueueEngine, SHARED, textOf } from './queue-engine.js';
 

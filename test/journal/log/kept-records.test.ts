@@ -23,6 +23,7 @@ async function commands(claims: 'known' | 'unknown', admits = true) {
   const readers: IndexReaders = {
     mayKeep: true,
     survey: (done) => done(new Map([[group.id, { end: group.nextSequence, byIndex: claims === 'known' ? byIndex : null }]])),
+    isWanted: () => true,
     admit: () => admits,
     later: (run) => void setImmediate(run),
   };

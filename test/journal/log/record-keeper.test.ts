@@ -20,13 +20,12 @@ async function keeperOfTen() {
     await rig.settle();
   }
   await rig.elapse(5000);
-  const disk = { isFull: false, hasReserve: true };
+  const disk = { isFull: false };
   const steps: (() => void)[] = [];
   const keeper = new RecordKeeper({
     lanes: rig.journal.lanes,
     clock: rig.clock,
     isDiskFull: () => disk.isFull,
-    hasReserve: () => disk.hasReserve,
     whenReadable: (done) => {
       rig.clock.advance(100);
       done();
@@ -36,6 +35,7 @@ async function keeperOfTen() {
   keeper.readers = {
     mayKeep: true,
     survey: (done) => done(new Map([[group.id, { end: group.nextSequence, byIndex: null }]])),
+    isWanted: () => true,
     admit: () => true,
     later: (run) => void steps.push(run),
   };
@@ -65,7 +65,7 @@ test('record keeper: a remote store that is down is waited for once, and local p
   assert.ok(rig.clock.monotonicMs() - beganMs < 6000);
 });
 
-test('record keeper: on a full disk a segment waits for the rows that replace it, as long as they can be committed', async () => {
+test('record keeper: even on a full disk a segment waits for the rows that replace it', async () => {
   const { rig, partitions, keeper, disk, work } = await keeperOfTen();
   const [lane] = rig.journal.lanes;
   const [{ segment }] = partitions[0].sealed;
@@ -73,9 +73,6 @@ test('record keeper: on a full disk a segment waits for the rows that replace it
   keeper.mayRemove(lane, segment);
   work();
   assert.equal(keeper.mayRemove(lane, segment), false);
-  disk.hasReserve = false;
-  assert.equal(keeper.mayRemove(lane, segment), true);
-  disk.hasReserve = true;
   await rig.settle();
   assert.equal(keeper.mayRemove(lane, segment), true);
 });

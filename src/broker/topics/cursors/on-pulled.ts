@@ -10,7 +10,7 @@ import { dropFor } from '../observe/drop-for.js';
 import type { Plan } from '../routes/ports.js';
 import { type Way, wayOf } from '../routes/way.js';
 import type { DurableSession } from '../sessions/durable-session.js';
-import { mayReceive, mayReceiveFrame } from '../sessions/rights.js';
+import { isFrameDenied } from '../sessions/rights.js';
 import type { Gap } from './counted-losses.js';
 import { isOfDowngraded } from './downgraded.js';
 import type { GroupCursor } from './group-cursor.js';
@@ -21,6 +21,8 @@ import type { Pulled } from './requests.js';
 const RUN_FRAMES_MAX = 256;
 const NO_GAPS: readonly Gap[] = [];
 const NO_SEQUENCES = new Float64Array(0);
+/** Stands for the access rules' denial of a topic. No other way has these `copies`, so its frames form runs of their own. */
+const DENIED: Way = { qos: 0, retainAsPublished: 0, identifiers: null, copies: [] };
 
 /**
  * The leader of some groups has answered.
@@ -153,6 +155,10 @@ class PulledRuns {
   #keep(cursor: GroupCursor, receiver: Way | null, start: number, first: number): void {
     const frames = this.#frames;
     const count = this.#index - first;
+    if (receiver === DENIED) {
+      dropFor(this.#context, this.#session, DROP.receiverDenied, count);
+      return;
+    }
     const publishedQos = (frames[start] >> 1) & 3;
     const qos = receiver === null ? 0 : (Math.min(publishedQos, receiver.qos) as 0 | 1 | 2);
     // Unsubscribed meanwhile, or nothing that is kept: it does not concern the session any more.
@@ -204,7 +210,7 @@ class PulledRuns {
       way = receiver === undefined ? null : wayOf(receiver);
       this.#ways.set(plan, way);
     }
-    return way !== null && mayReceiveFrame(context, session, this.#frames, offset) ? way : null;
+    return way !== null && isFrameDenied(context, session, this.#frames, offset) ? DENIED : way;
   }
 
   /** Of a message that is older than some of the session's subscriptions, or that it published itself: not all of them are about it. */
@@ -216,7 +222,8 @@ class PulledRuns {
       routing,
       ({ filter, options }) => !(isOwn && options.noLocal) && this.#durable.isSince(filter, cursor.group, sequence),
     );
-    return receiver === null || !mayReceive(this.#context, this.#session, topic) ? null : wayOf(receiver);
+    if (receiver === null) return null;
+    return isFrameDenied(this.#context, this.#session, this.#frames, offset) ? DENIED : wayOf(receiver);
   }
 }
 

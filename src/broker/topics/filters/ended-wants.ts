@@ -8,8 +8,8 @@ export const ASK_TICKS = 5;
 /** The wants are released after this number of ticks without all answers, because a front may be stuck. */
 export const ANSWER_TICKS_MAX = 300;
 
-/** A want whose end is committed, with its count of ends at that time. */
-export type Ended = readonly [want: Want, ends: number];
+/** A want whose end is committed, with its count of ends at that time, or the filter of a session that has left its shape. */
+export type Ended = readonly [want: Want, ends: number] | string;
 
 /** Holds ended wants back until the fronts of their last sessions have counted the messages that waited in their indexes. */
 export class EndedWants {

@@ -1,14 +1,16 @@
 import { matchesFilter } from '../../../base/filter-match.js';
 import { plainName, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupLog, RecordBatch, SequenceIndex } from '../../../journal/ports.js';
+import type { ShardLimits } from '../limits.js';
 import { topicOf } from '../messages/record.js';
 import { levelHash } from '../routes/level-hash.js';
+import type { ShapedFilters } from '../routes/shaped-filters.js';
 import { filterOfShape, isShape } from './filter-shapes.js';
 
 /*
-  The index of a filter has the filter as its key, whether the log group watches the filter itself or its shape. A shape indexes every
-  topic that fits it, with or without a subscriber, so publishers could create any number of indexes. Beyond a limit, further filters
-  therefore share buckets, and their readers skip the records of the others. These keys are stored (format 19):
+  The index of a filter has the filter as its key, whether the log group watches the filter itself or its shape. While a shard does not
+  know who has subscribed, a shape indexes every topic that fits it, so publishers could create any number of indexes. Beyond a limit,
+  further filters therefore share buckets, and their readers skip the records of the others. These keys are stored (format 19):
 
     <filter>                    the records that match the filter
     ++bucket/<tenant>/<n>       the records of all filters of the tenant that hash to n, and had no index of their own
@@ -24,6 +26,15 @@ const NO_INDEXES: readonly SequenceIndex[] = [];
 
 export function isBucket(key: string): boolean {
   return key.startsWith(BUCKET_PREFIX);
+}
+
+export function hasBuckets(log: GroupLog): boolean {
+  return log.index(BUCKETS_MARK) !== undefined;
+}
+
+/** Every filter that a session has gets its own index, so the setting limits only the others. With 0, all filters of shapes share. */
+export function indexesMaxOf({ filterIndexesMax }: ShardLimits, shaped: ShapedFilters): number {
+  return filterIndexesMax === 0 ? 0 : filterIndexesMax + shaped.size;
 }
 
 /**
@@ -63,10 +74,10 @@ export function recordTestOf(log: GroupLog, filters: readonly (readonly [string,
 }
 
 function bucketIn(log: GroupLog, filter: string): SequenceIndex | undefined {
-  return log.index(BUCKETS_MARK) === undefined ? undefined : log.index(bucketOf(filter));
+  return hasBuckets(log) ? log.index(bucketOf(filter)) : undefined;
 }
 
 /** Records do not name their tenant, so tenants must not share a bucket. */
-function bucketOf(filter: string): string {
+export function bucketOf(filter: string): string {
   return `${BUCKET_PREFIX}${tenantOf(filter)}/${(levelHash(filter, 0, filter.length, 0) >>> 0) % BUCKETS}`;
 }

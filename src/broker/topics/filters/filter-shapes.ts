@@ -1,4 +1,5 @@
 import { plainName } from '../../../base/tenant-names.js';
+import { FNV_OFFSET, FNV_PRIME } from '../routes/level-hash.js';
 
 /*
   A fleet has a filter for each device, but these filters differ only in a level or two. A shape stands for all of them:
@@ -12,6 +13,8 @@ import { plainName } from '../../../base/tenant-names.js';
 
 const VARYING = '++';
 const DIGIT = /\d/;
+const PLUS = 0x2b;
+const SLASH = 0x2f;
 
 /** A shape is null if it would be the same as the name, or as the shape before it. */
 export interface Shapes {
@@ -60,6 +63,33 @@ export function filterOfShape(shape: string, routing: string): string {
     topicStart = topicEnd + 1;
   }
   return filter + shape.slice(copied);
+}
+
+/**
+ * Hashes the filter that `filterOfShape` would return, without making it. The result is never 0. It crosses between nodes, so it must not
+ * change. The shape and the topic's routing name are UTF-8.
+ */
+export function hashOfFit(shape: Uint8Array, routing: Uint8Array, from: number, to: number): number {
+  let hash = FNV_OFFSET;
+  let topicAt = from;
+  for (let at = 0; at < shape.length; at += 1) {
+    const byte = shape[at];
+    if (byte === PLUS && at + 1 < shape.length && shape[at + 1] === PLUS) {
+      for (; topicAt < to && routing[topicAt] !== SLASH; topicAt += 1) hash = Math.imul(hash ^ routing[topicAt], FNV_PRIME);
+      at += 1;
+      continue;
+    }
+    if (byte === PLUS) while (topicAt < to && routing[topicAt] !== SLASH) topicAt += 1;
+    else topicAt += 1;
+    hash = Math.imul(hash ^ byte, FNV_PRIME);
+  }
+  return hash >>> 0 || 1;
+}
+
+/** Returns what `hashOfFit` returns for the topics that match the filter. */
+export function hashOfFilter(filter: string): number {
+  const bytes = Buffer.from(filter);
+  return hashOfFit(bytes, bytes, 0, bytes.length);
 }
 
 function levelEnd(name: string, start: number): number {

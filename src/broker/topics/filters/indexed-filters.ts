@@ -123,15 +123,19 @@ export class IndexedFilters {
     this.#mayHaveUnclaimed = true;
   }
 
-  /** Drops the indexes that no filter or shape claims, and those of shapes whose records are gone. */
-  *sweep(): Steps {
+  /**
+   * Drops the indexes that no filter or shape claims, and those of shapes whose records or subscribers are gone.
+   * @param mayBeSubscribed whether a session may have this filter by a shape.
+   */
+  *sweep(mayBeSubscribed: (filter: string) => boolean): Steps {
     const checksClaims = this.#mayHaveUnclaimed;
     this.#mayHaveUnclaimed = false;
     if (!checksClaims && this.#shapes.size === 0) return;
     for (const log of this.#logs.values()) {
       yield* eachInSteps(log.indexKeys(), SWEEP_STEP, (key) => {
         if (key === BUCKETS_MARK) return;
-        const isUseless = log.index(key)?.isEmpty === true || (checksClaims && !isBucket(key) && !this.#hasShapeOf(log.id, key));
+        const isUnclaimed = (): boolean => (this.#hasShapeOf(log.id, key) ? !mayBeSubscribed(key) : checksClaims);
+        const isUseless = log.index(key)?.isEmpty === true || (!isBucket(key) && isUnclaimed());
         if (isUseless && !this.#isIndexed(log.id, key)) log.dropIndex(key);
       });
     }

@@ -157,7 +157,7 @@ export class StreamChanges {
     this.#ticks += 1;
     if (this.isBlocked && this.#ticks % SEARCH_TICKS === 0) this.#search.askFronts();
     const isDue = this.#hasSwept && this.#ticks % INDEX_SWEEP_TICKS === 0 && this.#indexSweeps.isIdle;
-    if (isDue) this.#indexSweeps.add(this.#context.broker.filters.indexed.sweep());
+    if (isDue) this.#indexSweeps.add(this.#context.broker.filters.sweepIndexes());
   }
 
   #extendQueues(isMeant: (filter: string) => boolean): void {
@@ -209,7 +209,7 @@ export class StreamChanges {
       this.#hasSwept = true;
       for (const { id } of this.#homes) this.#context.watches.endUnused(id);
       broker.filters.indexed.onAllClaimed();
-      this.#indexSweeps.add(broker.filters.indexed.sweep());
+      this.#indexSweeps.add(broker.filters.sweepIndexes());
       this.#sweep(broker.filters.groupsOnDisk);
     };
     const drain = (): void => askAllLeaders(peers, (leader, settle) => peers.ask(DRAIN_PUSHES, leader, null, settle), activate);

@@ -3,12 +3,15 @@ import { eachInSteps, type Steps } from '../../../base/steps.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { ShardLimits } from '../limits.js';
-import { patternOf, shapesOf } from './filter-shapes.js';
+import { isShape, patternOf, shapesOf } from './filter-shapes.js';
 
 /*
   What the sessions of a home want indexed, in a table of the home (since format 19). The value is msgpack.
 
-    want    a filter or shape -> [id, [[group, sequence], ...]]: the groups on disk that watch it, and their positions when they began
+    want    a filter or shape -> [id, [[group, sequence], ...], [[group, sequence, revision], ...]]
+
+  The first list has the groups on disk that watch it, and their positions when they began. The second (format 22) has their siblings in
+  memory that had records then, with the revision of the streams at that time.
 
   A sleeping session names its wants by their ids, so a start knows what to watch without reading the session.
 */
@@ -18,11 +21,16 @@ const TABLE = 'want';
 export const NOT_STORED = 0;
 const LOAD_STEP = 64;
 const WILDCARD = /[+#]/;
-/** A shape also indexes topics without a subscriber, so it needs more filters where those are cheap by themselves, or where it is wide. */
+/** Each message that fits a shape costs a look-up, so a shape needs more filters where those are cheap by themselves, or where it is wide. */
 const EXACT_FACTOR = 16;
 const LOOSE_FACTOR = 64;
 
-type WantRow = readonly [id: number, since: readonly (readonly [GroupId, Sequence])[]];
+/** Where a group in memory was when it began to watch a want. The position holds only until that group's leader ends. */
+export type MemoryStart = readonly [group: GroupId, next: Sequence, revision: number];
+
+type WantRow = readonly [id: number, since: readonly (readonly [GroupId, Sequence])[], sinceInMemory?: readonly MemoryStart[]];
+
+const NO_STARTS: readonly MemoryStart[] = [];
 
 /** A filter or shape that sessions of one home need. */
 export class Want {
@@ -38,6 +46,7 @@ export class Want {
   readonly groups: GroupId[] = [];
   /** Where each of those groups was when it first answered. */
   readonly since: Map<GroupId, Sequence> = new Map();
+  sinceInMemory: readonly MemoryStart[] = NO_STARTS;
   /** The groups that have committed its row, as far as this leader knows. */
   readonly confirmed: Set<GroupId> = new Set();
 
@@ -45,6 +54,10 @@ export class Want {
     this.home = home;
     this.name = name;
     this.pattern = patternOf(name);
+  }
+
+  get isShape(): boolean {
+    return isShape(this.name);
   }
 }
 
@@ -99,9 +112,10 @@ export class Wants {
   /** Reads the rows of a home whose lead begins. */
   *load(home: GroupLog): Steps {
     yield* eachInSteps(home.table(TABLE).entries(), LOAD_STEP, ([name, value]) => {
-      const [id, since] = unpack(value) as WantRow; // Only this class writes the table.
+      const [id, since, sinceInMemory = []] = unpack(value) as WantRow; // Only this class writes the table.
       const want = this.#open(home, name);
       this.#number(want, id);
+      if (sinceInMemory.length > 0) want.sinceInMemory = sinceInMemory;
       for (const [group, sequence] of since) {
         want.groups.push(group);
         want.since.set(group, sequence);
@@ -123,7 +137,7 @@ export class Wants {
   write(want: Want): void {
     const { home, name } = want;
     if (this.named(home.id, name) !== want) return;
-    home.table(TABLE).put(name, pack([want.id, [...want.since]] satisfies WantRow));
+    home.table(TABLE).put(name, pack([want.id, [...want.since], want.sinceInMemory] satisfies WantRow));
     // The groups would give later positions if they were asked again, so a lost row is written again.
     const again = (): void => this.write(want);
     this.#host.leadership.whenCommitted(home, () => {}, again);

@@ -25,7 +25,7 @@ export class WatchRound {
   /** The time at which the newest of the asked leaders began. */
   newestLeadMs = 0;
   /** The log groups whose leaders were told the durable interest of the round's filters. Null means all. */
-  witnesses: Set<GroupId> | null = new Set();
+  #witnesses: Set<GroupId> | null = new Set();
   readonly #leadsBeganMs = new Map<GroupId, number>();
   readonly #byHome = new Map<GroupId, Map<GroupId, Wishes>>();
   readonly #positions = new Map<GroupId, Sequence>();
@@ -57,6 +57,12 @@ export class WatchRound {
     const byName = this.#byGroup.get(group) ?? new Map<string, Set<GroupId>>();
     this.#byGroup.set(group, byName);
     byName.set(name, (byName.get(name) ?? new Set<GroupId>()).add(home));
+  }
+
+  /** The leaders of these groups, or all leaders for null, must prove with an answer that they have heard the earlier durable interest. */
+  addWitnesses(groups: readonly GroupId[] | null): void {
+    if (groups === null) this.#witnesses = null;
+    else for (const group of groups) this.#witnesses?.add(group);
   }
 
   locate(groups: readonly GroupId[]): void {
@@ -95,8 +101,8 @@ export class WatchRound {
     return this.#kept.get(group)?.has(filter) === true;
   }
 
-  /** @param witnesses one group for each of some leaders. Their answers prove that they have heard the earlier durable interest. */
-  send(peers: GroupRequests, witnesses: readonly GroupId[]): void {
+  send(peers: GroupRequests): void {
+    const witnesses = new Set(this.#witnesses === null ? peers.leaders : [...this.#witnesses].map((group) => peers.leaderOf(group)));
     for (const [home, byGroup] of this.#byHome)
       for (const [group, { filters, formerFilters, queues }] of byGroup) {
         const empty: Watch = { ...NO_WISHES, home, awaitsCommit: false };
@@ -108,8 +114,10 @@ export class WatchRound {
     for (const [group, request] of this.#takeWatches()) this.#ask(peers, group, request);
     const pages = this.#sought.size === 0 ? [[]] : [...pagesOf(this.#sought, (filter) => filter)];
     if (this.#located.size > 0)
-      for (const groups of peers.byLeader(this.#located, (group) => group))
+      for (const groups of peers.byLeader(this.#located, (group) => group)) {
+        witnesses.delete(peers.leaderOf(groups[0]));
         for (const filters of pages) this.#locate(peers, { groups, filters });
+      }
     for (const group of witnesses) this.#ask(peers, group, { ...NO_WISHES, home: group, awaitsCommit: false });
     this.#onePlaced(peers);
   }

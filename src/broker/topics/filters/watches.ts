@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import type { Features } from '../../../base/features.js';
-import { durableSiblingOf } from '../../../journal/placement.js';
+import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
@@ -8,12 +8,13 @@ import type { Front, FrontRequests, GroupRequests } from '../../core/peers/ports
 import type { ShardLimits } from '../limits.js';
 import { type Ended, EndedWants } from './ended-wants.js';
 import type { ShardFilters } from './shard-filters.js';
-import { NOT_STORED, type Want, Wants } from './wants.js';
+import { type MemoryStart, NOT_STORED, type Want, Wants } from './wants.js';
 import { LIST_WATCHED, UNWATCH } from './watch-requests.js';
 import { pagesOf, WatchRound } from './watch-round.js';
 
 /** The number of ended wants that one turn deletes. */
 const UNWATCH_STEP = 512;
+export const FIRST_SEQUENCE: Sequence = 1;
 
 /** @param isComplete every group that may have records of the filter has answered, so the session may sleep. */
 export type OnPlaced = (positions: GroupPositions, round: WatchRound, isComplete: boolean) => void;
@@ -63,24 +64,35 @@ export class Watches {
 
   /** One more subscription of the home has the filter. */
   add(home: GroupLog, filter: string): Want {
-    return this.retain(this.wants.forFilter(home, filter, this.storesWants));
+    const want = this.retain(this.wants.forFilter(home, filter, this.storesWants));
+    this.noteFilter(want, filter);
+    return want;
+  }
+
+  /** One more session has the filter, which the want covers. That lasts until `remove` names the filter, also while the session sleeps. */
+  noteFilter(want: Want, filter: string): void {
+    if (want.isShape) this.#host.broker.filters.shaped.add(filter);
   }
 
   /** The want has one more user. */
   retain(want: Want): Want {
     want.users += 1;
     if (want.users > 1) return want;
-    this.#host.broker.filters.interest.add(want.pattern);
+    this.#host.broker.filters.interest.add(want.name);
     want.confirmed.clear(); // The next watch must prove that the other shards have heard the interest.
     return want;
   }
 
-  /** The want has one user less. The session's rows must lose it in this turn. */
-  remove(want: Want): void {
+  /**
+   * The want has one user less. The session's rows must lose it in this turn.
+   * @param filter the filter that the session gives up. There is none if it only falls asleep or wakes.
+   */
+  remove(want: Want, filter?: string): void {
     assert(want.users > 0, 'a want is retained before it is removed');
+    if (filter !== undefined && want.isShape) this.#afterCommit(want.home, filter);
     want.users -= 1;
     if (want.users > 0) return;
-    this.#host.broker.filters.interest.remove(want.pattern);
+    this.#host.broker.filters.interest.remove(want.name);
     this.#end(want);
   }
 
@@ -103,13 +115,16 @@ export class Watches {
     this.#ended = this.#ended.concat(ended);
   }
 
-  /** Unwatches a want without users after the home's next commit, when the messages in its indexes have been counted. */
   #end(want: Want): void {
     want.ends += 1;
-    const ended = [want, want.ends] as const;
+    this.#afterCommit(want.home, [want, want.ends]);
+  }
+
+  /** Unwatches after the home's next commit, when the messages in the indexes have been counted. */
+  #afterCommit(home: GroupLog, ended: Ended): void {
     const onCommitted = (): void => this.#uncounted.add(ended);
     // A change that is lost is written again in the turn of the loss.
-    const wait = (): void => this.#host.leadership.whenCommitted(want.home, onCommitted, wait);
+    const wait = (): void => this.#host.leadership.whenCommitted(home, onCommitted, wait);
     wait();
   }
 
@@ -125,12 +140,15 @@ export class Watches {
     }
     this.#confirm(want);
     const round = this.#round();
-    const groups = this.#host.broker.filters.versions.groupsOf(filter);
+    const { versions, interest } = this.#host.broker.filters;
+    if (want.isShape) round.addWitnesses(interest.places?.groupsNeeding(filter) ?? null);
+    const groups = versions.groupsOf(filter);
     // A session that sleeps while its topics move reads a new group from the want's start, so it needs a cursor wherever older records are.
     const others = [...want.groups, ...read].filter((group) => !groups.includes(group));
     round.locate(groups);
     round.locate(others);
-    if (others.length > 0) round.seek(filter);
+    // The sibling in memory of a located group may have older records too.
+    if (others.length > 0 || versions.hasMemoryStreams) round.seek(filter);
     round.onPlaced.push(() => {
       const former = round.groupsWithIndexOf(filter).filter((group) => !groups.includes(group));
       const unwatched = former.map(durableSiblingOf).filter((group) => !want.groups.includes(group));
@@ -150,7 +168,7 @@ export class Watches {
 
   /** Gives a shared queue a part in a group. @param home a group that has a part already. */
   extendQueue(home: GroupId, key: string, group: GroupId): void {
-    this.#round().witnesses = null;
+    this.#round().addWitnesses(null);
     this.#round().wishesFor(home, durableSiblingOf(group)).queues.push([key, group]);
   }
 
@@ -186,9 +204,8 @@ export class Watches {
     this.#open = null;
     this.#inFlight.add(round);
     round.onCommitted.unshift(() => this.#inFlight.delete(round));
-    const { peers } = this.#host;
-    const { witnesses } = round;
-    round.send(peers, witnesses === null ? peers.leaders : [...new Set([...witnesses].map((group) => peers.leaderOf(group)))]);
+    this.#host.broker.filters.shaped.tell();
+    round.send(this.#host.peers);
   }
 
   /** Removes each of the homes from the rows that none of its sessions needs. */
@@ -238,7 +255,15 @@ export class Watches {
     whenPlaced(() => {
       const begun = positionsIn(round, groups).filter(([group]) => !want.since.has(group));
       for (const [group, next] of begun) want.since.set(group, next);
-      if (begun.length > 0) this.wants.write(want);
+      if (begun.length === 0) return;
+      const { revision } = this.#host.broker.filters.versions;
+      const siblings = positionsIn(
+        round,
+        begun.map(([group]) => memorySiblingOf(group)),
+      );
+      const used = siblings.flatMap(([group, next]): MemoryStart[] => (next > FIRST_SEQUENCE ? [[group, next, revision]] : []));
+      if (used.length > 0) want.sinceInMemory = [...want.sinceInMemory, ...used];
+      this.wants.write(want);
     });
     round.onCommitted.push(() => {
       for (const group of groups) if (round.hasCommitted(group) && want.since.has(group)) want.confirmed.add(group);
@@ -265,14 +290,17 @@ export class Watches {
   }
 
   #addWitnesses(round: WatchRound, { pattern }: Want): void {
-    const told = this.#host.broker.filters.interest.places?.groupsOf(pattern) ?? null;
-    if (told === null) round.witnesses = null;
-    else for (const group of told) round.witnesses?.add(group);
+    round.addWitnesses(this.#host.broker.filters.interest.places?.groupsOf(pattern) ?? null);
   }
 
   #unwatchEnded(): void {
     const byHome = new Map<GroupId, Map<GroupId, string[]>>();
-    for (const [want, endsThen] of this.#ended.splice(0, UNWATCH_STEP)) {
+    for (const ended of this.#ended.splice(0, UNWATCH_STEP)) {
+      if (typeof ended === 'string') {
+        this.#host.broker.filters.shaped.remove(ended);
+        continue;
+      }
+      const [want, endsThen] = ended;
       const { name: filter, groups } = want;
       const home = want.home.id;
       if (want.users > 0 || want.ends !== endsThen) continue;

@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import { eachInSteps, type Steps } from '../../../base/steps.js';
-import { isMemoryGroup } from '../../../journal/placement.js';
+import { isMemoryGroup, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
@@ -8,8 +8,8 @@ import type { Front, FrontRequests } from '../../core/peers/ports.js';
 import type { StreamVersions } from '../filters/stream-versions.js';
 import { NOT_STORED, type Want } from '../filters/wants.js';
 import { pagesOf, type WatchRound } from '../filters/watch-round.js';
-import type { OnPlaced, Watches } from '../filters/watches.js';
-import { cursorGroupsOf, keptFiltersOf } from '../sessions/rows.js';
+import { FIRST_SEQUENCE, type OnPlaced, type Watches } from '../filters/watches.js';
+import { cursorGroupsOf, floorsOf, keptFiltersOf } from '../sessions/rows.js';
 import type { HomeRows, StoredSleep } from './home-rows.js';
 import type { StoredSession } from './ports.js';
 import { type Follow, type Followed, PLACE } from './requests.js';
@@ -27,7 +27,6 @@ export interface HomeFiltersParts {
 }
 
 const NO_STARTS: GroupPositions = [];
-const FIRST_SEQUENCE: Sequence = 1;
 const PLACE_STEP = 64;
 
 /**
@@ -45,6 +44,8 @@ export class HomeFilters {
   /** The number of unanswered `PLACE` requests, and what waits for them. */
   #telling = 0;
   readonly #whenTold: (() => void)[] = [];
+  #unheard = 0;
+  readonly #whenHeard: (() => void)[] = [];
 
   constructor(parts: HomeFiltersParts) {
     this.#parts = parts;
@@ -59,8 +60,12 @@ export class HomeFilters {
   }
 
   /** The lead begins, and a session sleeps with these wants. */
-  loadSleeping({ wants }: StoredSleep): void {
-    for (const want of this.#wantsWith(wants)) this.#parts.watches.retain(want);
+  loadSleeping(key: string, sleep: StoredSleep): void {
+    const { rows, watches } = this.#parts;
+    const held = this.#wantsWith(sleep.wants);
+    for (const want of held) watches.retain(want);
+    const session = held.some(({ isShape }) => isShape) ? rows.readSession(key) : undefined;
+    if (session !== undefined) for (const [filter, want] of this.#filtersOf(session, held)) watches.noteFilter(want, filter);
   }
 
   /** Messages for the filters that are meant may go to other groups from now on. */
@@ -92,30 +97,33 @@ export class HomeFilters {
     const ids = Array.from(wants, ({ id }) => id);
     if (ids.includes(NOT_STORED) || this.#starts.has(key)) return null;
     for (const want of wants) watches.retain(want);
-    this.onEnded(key);
+    for (const want of this.#filters.get(key)?.values() ?? []) watches.remove(want);
+    this.#filters.delete(key);
     return ids;
   }
 
   /** @returns whether the session has its positions already, so that it need not follow its filters. */
   wake(key: string, stored: StoredSession, sleep: StoredSleep): boolean {
-    const { log, watches, versions } = this.#parts;
-    const held = new Set(this.#wantsWith(sleep.wants));
-    const known = new Map<string, Want>();
-    for (const filter of keptFiltersOf(stored.session)) {
-      const want = watches.wants.covering(log.id, filter, (one) => held.has(one));
-      if (want !== undefined) known.set(filter, watches.retain(want));
-    }
+    const { watches, versions } = this.#parts;
+    const held = this.#wantsWith(sleep.wants);
+    const known = this.#filtersOf(stored.session, held);
+    for (const want of known.values()) watches.retain(want);
     for (const want of held) watches.remove(want);
     if (known.size > 0) this.#filters.set(key, known);
     this.#loadStarts(key);
+    const cursors = versions.hasMemoryStreams && stored.progress !== null ? floorsOf(stored.progress) : NO_STARTS;
+    // A holder takes no cursors in groups in memory from the rows, because only the answer to its `follow` shows whether they still hold.
+    this.#addStarts(
+      key,
+      cursors.filter(([group]) => isMemoryGroup(group)),
+    );
     if (sleep.placedRevision === versions.revision && !this.#lacksCursors(known, stored.progress)) {
-      // The rows keep no cursors in groups in memory.
       const readsMemory = versions.hasMemoryStreams && [...known.keys()].some((filter) => versions.groupsOf(filter).some(isMemoryGroup));
       return !readsMemory && !this.#starts.has(key);
     }
-    this.#startAtWants(key, known, stored.progress);
+    this.#startAtWants(key, known, stored.progress, sleep.placedRevision);
     // A want may be waiting for its position in a new group. The session must start there before the change of streams is active.
-    if (!versions.isSettled) watches.whenAllCommitted(() => this.#startAtWantsAgain(key, known));
+    if (!versions.isSettled) watches.whenAllCommitted(() => this.#startAtWantsAgain(key, known, sleep.placedRevision));
     return false;
   }
 
@@ -171,10 +179,24 @@ export class HomeFilters {
   set(key: string, filters: readonly string[]): void {
     const wanted = new Set(filters);
     const known = this.#filters.get(key);
-    for (const [filter, want] of known ?? []) if (!wanted.has(filter) && known?.delete(filter) === true) this.#parts.watches.remove(want);
+    for (const [filter, want] of known ?? [])
+      if (!wanted.has(filter) && known?.delete(filter) === true) this.#parts.watches.remove(want, filter);
     if (known?.size === 0) this.#filters.delete(key);
     // Only a previous leader has heard the holder follow these.
-    for (const filter of this.#add(key, filters)) this.#watch(key, filter, [], () => {});
+    const added = this.#add(key, filters);
+    for (const filter of added) this.#watch(key, filter, [], () => {});
+    if (!added.some((filter) => this.#filters.get(key)?.get(filter)?.isShape === true)) return;
+    this.#unheard += 1;
+    this.#parts.watches.whenPlaced(() => {
+      this.#unheard -= 1;
+      if (this.#unheard === 0) for (const done of this.#whenHeard.splice(0)) done();
+    });
+  }
+
+  /** Calls back when the other leaders have the hashes of the filters that `set` has added. Their topics are not indexed before that. */
+  whenHeard(done: () => void): void {
+    if (this.#unheard === 0) done();
+    else this.#whenHeard.push(done);
   }
 
   /** A start is no longer needed once the session's progress has a cursor in its group. */
@@ -227,6 +249,18 @@ export class HomeFilters {
     return ids.flatMap((id) => watches.wants.withId(log.id, id) ?? []);
   }
 
+  /** Finds the want of each filter in a sleeping session's row, among the wants that the session holds. */
+  #filtersOf(session: Uint8Array, held: readonly Want[]): Map<string, Want> {
+    const { log, watches } = this.#parts;
+    const isHeld = new Set(held);
+    const known = new Map<string, Want>();
+    for (const filter of keptFiltersOf(session)) {
+      const want = watches.wants.covering(log.id, filter, (one) => isHeld.has(one));
+      if (want !== undefined) known.set(filter, want);
+    }
+    return known;
+  }
+
   #loadStarts(key: string): void {
     const starts = this.#parts.rows.startsOf(key);
     if (starts.length > 0) this.#starts.set(key, starts);
@@ -241,20 +275,20 @@ export class HomeFilters {
   }
 
   /** The streams have changed during the sleep, so the session's topics may have been in any group of its wants. */
-  #startAtWants(key: string, filters: ReadonlyMap<string, Want>, progress: Uint8Array | null): void {
-    const read = new Set(this.#withStarts(key, progress === null ? [] : cursorGroupsOf(progress)));
+  #startAtWants(key: string, filters: ReadonlyMap<string, Want>, progress: Uint8Array | null, placedRevision: number): void {
+    const read = new Set(progress === null ? [] : cursorGroupsOf(progress));
     const starts = new Map<GroupId, Sequence>();
-    for (const [filter, { since }] of filters) {
-      for (const [group, first] of since) if (!read.has(group)) starts.set(group, Math.min(first, starts.get(group) ?? first));
-      for (const group of this.#parts.versions.groupsOf(filter))
-        if (isMemoryGroup(group) && !this.#starts.get(key)?.some(([known]) => known === group)) starts.set(group, FIRST_SEQUENCE);
+    for (const want of filters.values()) {
+      const inMemory = this.#parts.versions.hasMemoryStreams ? startsInMemoryOf(want, placedRevision) : NO_STARTS;
+      for (const [group, first] of [...want.since, ...inMemory])
+        if (!read.has(group)) starts.set(group, Math.min(first, starts.get(group) ?? first));
     }
-    if (starts.size > 0) this.#setStarts(key, [...(this.#starts.get(key) ?? NO_STARTS), ...starts]);
+    this.#addStarts(key, [...starts]);
   }
 
-  #startAtWantsAgain(key: string, known: ReadonlyMap<string, Want>): void {
+  #startAtWantsAgain(key: string, known: ReadonlyMap<string, Want>, placedRevision: number): void {
     if (this.#filters.get(key) !== known) return; // The session has ended, or sleeps.
-    this.#startAtWants(key, known, this.#parts.rows.read(key)?.progress ?? null);
+    this.#startAtWants(key, known, this.#parts.rows.read(key)?.progress ?? null, placedRevision);
   }
 
   /** A start is the earliest of all filters. What a group indexed for one of them before its want began there is not for the session. */
@@ -287,11 +321,8 @@ export class HomeFilters {
     const known = this.#filters.get(key);
     const placed = (positions: GroupPositions): void => {
       if (this.#filters.get(key) !== known) return; // The session has ended, or sleeps.
-      const starts = this.#starts.get(key) ?? NO_STARTS;
-      const isNew = ([group]: readonly [GroupId, Sequence]): boolean => !read.includes(group) && !starts.some(([other]) => other === group);
-      if (!positions.some(isNew)) return;
-      this.#setStarts(key, [...starts, ...positions.filter(isNew)]);
-      this.#untold.add(key);
+      const unread = positions.filter(([group]) => !read.includes(group));
+      if (this.#addStarts(key, unread)) this.#untold.add(key);
     };
     for (const [filter, want] of filters) watches.watch(want, filter, this.#withStarts(key, read), placed);
   }
@@ -299,6 +330,14 @@ export class HomeFilters {
   #withStarts(key: string, read: readonly GroupId[]): readonly GroupId[] {
     const starts = this.#starts.get(key);
     return starts === undefined ? read : [...new Set([...read, ...starts.map(([group]) => group)])];
+  }
+
+  /** @returns whether the session had no start yet in some of the groups. */
+  #addStarts(key: string, more: GroupPositions): boolean {
+    const starts = this.#starts.get(key) ?? NO_STARTS;
+    const added = more.filter(([group]) => !starts.some(([other]) => other === group));
+    if (added.length > 0) this.#setStarts(key, [...starts, ...added]);
+    return added.length > 0;
   }
 
   #setStarts(key: string, starts: GroupPositions): void {
@@ -329,4 +368,15 @@ export class HomeFilters {
       }
     }
   }
+}
+
+/**
+ * Where a sleeping session begins in the groups in memory that watch its want. If such a group had records of its filter when the session
+ * was placed, the session has a cursor there. So records can be too old for it only where the want began later.
+ */
+function startsInMemoryOf({ since, sinceInMemory }: Want, placedRevision: number): GroupPositions {
+  return Array.from(since.keys(), memorySiblingOf).map((group) => {
+    const later = sinceInMemory.find(([other, , revision]) => other === group && revision > placedRevision);
+    return [group, later?.[1] ?? FIRST_SEQUENCE];
+  });
 }

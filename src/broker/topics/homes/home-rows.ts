@@ -55,8 +55,12 @@ export class HomeRows {
 
   /** The bytes are copies. */
   read(key: string): StoredSession | null {
-    const session = readRow(this.#log, SESSION, key);
+    const session = this.readSession(key);
     return session === undefined ? null : { session, progress: readRow(this.#log, PROGRESS, key) ?? null };
+  }
+
+  readSession(key: string): Uint8Array | undefined {
+    return readRow(this.#log, SESSION, key);
   }
 
   /** Null for a session that was last saved in format 8 or before. */

@@ -73,7 +73,7 @@ export class SessionHome {
         this.holders.inherit(key, this.rows.holderOf(key));
         this.filters.load(key);
       } else {
-        this.filters.loadSleeping(sleep);
+        this.filters.loadSleeping(key, sleep);
         this.#shared.sleepers.add(key, sleep, this.rows);
       }
     });
@@ -87,7 +87,8 @@ export class SessionHome {
 
   save(changes: readonly Change[], call: Call<readonly number[]>): void {
     const refused = this.#verdicts.get(changes) ?? this.#accept(call.from, changes);
-    const answer = (): void => call.answer(refused);
+    // A SUBACK may wait for this answer alone.
+    const answer = (): void => this.filters.whenHeard(() => call.answer(refused));
     // After a lost commit this call is closed, and the request comes again.
     if (refused.length === changes.length) answer();
     else this.#context.leadership.whenCommitted(this.#log, answer, () => {});

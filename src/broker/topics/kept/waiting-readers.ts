@@ -1,7 +1,9 @@
 import type { GroupClaims, IndexReaders } from '../../../journal/index-readers.js';
-import type { GroupId, GroupLog, StreamId } from '../../../journal/ports.js';
+import type { GroupId, GroupLog, RecordBatch, StreamId } from '../../../journal/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { ShardContext } from '../context.js';
+import { hasBuckets } from '../filters/filter-indexes.js';
+import { topicOf } from '../messages/record.js';
 import type { StreamDefinition } from '../streams/definition.js';
 import { KeptBudget } from './kept-budget.js';
 import { ReaderSurvey } from './reader-survey.js';
@@ -44,6 +46,15 @@ export class WaitingReaders implements IndexReaders {
       });
       this.#survey.start();
     });
+  }
+
+  isWanted(group: GroupId, id: StreamId, batch: RecordBatch): boolean {
+    const log = this.#logs.get(group);
+    const tenant = this.#streamOf(id)?.tenant;
+    const topic = log !== undefined && hasBuckets(log) ? topicOf(batch) : null;
+    if (topic === null || tenant === undefined) return true;
+    const { plans } = this.#context;
+    return plans.ofTopic(this.#context.tenantOf(tenant), topic, 0, topic.length).audience.indexed.length > 0;
   }
 
   admit(id: StreamId, bytes: number, isOfSmallBacklog: boolean): boolean {

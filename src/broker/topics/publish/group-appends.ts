@@ -7,7 +7,7 @@ import type { ShardContext } from '../context.js';
 import { answerRepetition, isReceived, type ReceivedId, receive } from '../cursors/received-ids.js';
 import { isDirect } from '../direct/ports.js';
 import { type HeldRun, RunBatch } from '../direct/run-batch.js';
-import { openIndexes } from '../filters/filter-indexes.js';
+import { indexesMaxOf, openIndexes } from '../filters/filter-indexes.js';
 import { isShape } from '../filters/filter-shapes.js';
 import { throttleByJournal } from '../flow/throttle.js';
 import { DivertedWriter, divertedFrame } from '../intake/diverted-records.js';
@@ -224,7 +224,7 @@ export class GroupAppends implements RunAppends {
       return;
     }
     const routing = routingOfFrame(run.tenant, run.slab.bytes, run.offset);
-    const indexesMax = this.#context.limits.filterIndexesMax;
+    const indexesMax = indexesMaxOf(this.#context.limits, this.#context.broker.filters.shaped);
     for (const index of openIndexes(this.#log, names, routing, indexesMax)) index.add(batch, recordIndex, run.count);
   }
 

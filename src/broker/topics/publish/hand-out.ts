@@ -9,7 +9,7 @@ import { isTopicNameBytes } from '../../../wire/frame/properties.js';
 import type { LogTarget, StoredMessage } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { openIndexes } from '../filters/filter-indexes.js';
+import { indexesMaxOf, openIndexes } from '../filters/filter-indexes.js';
 import { HEADER } from '../messages/header-names.js';
 import { clearsRetained, isTooLong, messageOf, orderOf, topicOf } from '../messages/record.js';
 import { republishersProperty } from '../messages/republishers.js';
@@ -107,6 +107,7 @@ export class HandOut {
   /** Takes the records of a batch that was appended in this turn. @param view stands before the first of them. */
   addAppended(target: LogTarget, batch: OpenBatch, view: RecordBatch): void {
     const context = this.#context;
+    const indexesMax = indexesMaxOf(context.limits, context.broker.filters.shaped);
     eachRecord(view, () => {
       if (view.offsetDelta !== view.index) return false; // Compressed, and not what its head says: nobody would find it again.
       const taken = this.#take(view);
@@ -115,8 +116,7 @@ export class HandOut {
       const isAtHome = taken.isNamed && !route.isMoving && route.log?.partition === target.partition && route.log.stream === target.stream;
       const isIndexed = isAtHome && qosOf(taken.frame[0]) > 0;
       if (isIndexed && route.durable.length > 0)
-        for (const index of openIndexes(batch.partition.group, route.durable, route.routing, context.limits.filterIndexesMax))
-          index.add(batch, view.index, 1);
+        for (const index of openIndexes(batch.partition.group, route.durable, route.routing, indexesMax)) index.add(batch, view.index, 1);
       if (!isAtHome && route.log !== null && needsCopy(context, route, this.#knowsAllTopics)) this.#copies.add(route.log, taken.frame);
       else if (isWanted(context, route)) this.#deliverWhenDurable(target, batch, view);
       return true;

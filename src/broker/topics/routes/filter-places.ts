@@ -43,6 +43,12 @@ export class FilterPlaces {
     return place === undefined ? null : [place.home, ...place.stores];
   }
 
+  /** Like `groupsOf`, for a filter that this shard does not announce by its name. */
+  groupsNeeding(filter: string): readonly GroupId[] | null {
+    const home = this.#placement.homeOf(filter);
+    return home === null ? null : [home, ...this.#placement.storesOf(filter)];
+  }
+
   /** Returns null if every shard is told the filter. */
   lanesOf(filter: string): readonly ShardId[] | null {
     const groups = this.groupsOf(filter);

@@ -18,6 +18,8 @@ export class CompiledPlan implements Plan {
   readonly queues: readonly QueuedGroup[];
   readonly own: Map<Session, boolean> | null = null;
   split: SplitPlan | null = null;
+  /** The plans of the same filters by `ShardFilters.subscribedAmong`, with this one among them. Null if its topics fit no shape. */
+  variants: Map<number, CompiledPlan> | null = null;
   readonly #context: ShardContext;
   /** The answers of `indexesIn`. The topics of one device are often all in one log group, and then need no map. */
   #firstGroup: GroupId = -1;

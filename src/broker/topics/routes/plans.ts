@@ -1,4 +1,3 @@
-import { routingName } from '../../../base/tenant-names.js';
 import { behindTopicOf, textOfRange, topicOffsetOf } from '../../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -23,13 +22,16 @@ export class ShardPlans implements Plans {
     this.#context = context;
     this.#sets = new FilterSets(broker.hashSeed, transport.topicsMax, (plan) => {
       this.version += 1;
-      this.#dropped.push(plan);
+      this.#dropped.push(...(plan.variants?.values() ?? [plan]));
     });
     broker.onFilterChanged = (filter, exists) => {
       if (exists) this.version += 1; // A removed filter outdates only the plans that are dropped with it.
       this.#sets.change(filter, exists);
     };
     broker.onAllFiltersChanged = () => this.clear();
+    broker.onShapedAdded = () => {
+      this.version += 1;
+    };
   }
 
   ofFrame(tenant: Tenant, bytes: Uint8Array, offset: number): Plan {
@@ -38,9 +40,15 @@ export class ShardPlans implements Plans {
 
   ofTopic(tenant: Tenant, topic: Uint8Array, from: number, to: number): Plan {
     const prefix = topic[from] === DOLLAR ? tenant.dollarPrefix : tenant.prefix;
-    const known = prefix.length === 0 ? this.#sets.find(topic, from, to) : this.#findWith(prefix, topic, from, to);
-    return known ?? this.#compile(routingName(tenant.name, textOfRange(topic, from, to)));
+    if (prefix.length === 0) return this.#ofRouting(topic, from, to);
+    const length = prefix.length + to - from;
+    if (length > this.#routing.length) this.#routing = new Uint8Array(2 * length);
+    const routing = this.#routing;
+    routing.set(prefix);
+    for (let at = from; at < to; at += 1) routing[prefix.length + at - from] = topic[at];
+    return this.#ofRouting(routing, 0, length);
   }
+
   onSessionChanged(session: Session): void {
     for (const { filter } of this.#context.broker.subscriptionsOf(session))
       this.#sets.change(isShared(filter) ? partsOfShared(filter).filter : filter, true);
@@ -54,18 +62,27 @@ export class ShardPlans implements Plans {
     for (let plan = this.#dropped.pop(); plan !== undefined; plan = this.#dropped.pop()) plan.release();
   }
 
-  #findWith(prefix: Uint8Array, topic: Uint8Array, from: number, to: number): Plan | undefined {
-    const length = prefix.length + to - from;
-    if (length > this.#routing.length) this.#routing = new Uint8Array(2 * length);
-    const routing = this.#routing;
-    routing.set(prefix);
-    for (let at = from; at < to; at += 1) routing[prefix.length + at - from] = topic[at];
-    return this.#sets.find(routing, 0, length);
+  #ofRouting(routing: Uint8Array, from: number, to: number): Plan {
+    const first = this.#sets.find(routing, from, to) ?? this.#addFirst(routing, from, to);
+    const { variants, audience } = first;
+    if (variants === null) return first;
+    const mask = this.#context.broker.filters.subscribedAmong(audience.shapes, routing, from, to);
+    let plan = variants.get(mask);
+    if (plan === undefined) {
+      plan = variants.size === 0 ? first : this.#compile(routing, from, to);
+      variants.set(mask, plan);
+    }
+    return plan;
   }
 
-  #compile(routing: string): Plan {
-    const plan = new CompiledPlan(this.#context, this.#context.broker.audienceOf(routing));
+  #addFirst(routing: Uint8Array, from: number, to: number): CompiledPlan {
+    const plan = this.#compile(routing, from, to);
+    if (plan.audience.shapes.length > 0) plan.variants = new Map();
     this.#sets.add(plan);
     return plan;
+  }
+
+  #compile(routing: Uint8Array, from: number, to: number): CompiledPlan {
+    return new CompiledPlan(this.#context, this.#context.broker.audienceOf(textOfRange(routing, from, to)));
   }
 }

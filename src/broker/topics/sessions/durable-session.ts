@@ -78,7 +78,7 @@ export class DurableSession {
    * first answer of its home, and UNPLACED if a group has not answered. Only a placed session may sleep.
    */
   placedRevision: number = Number.POSITIVE_INFINITY;
-  /** The monotonic time before which it does not fall asleep, because an operator has asked for it. */
+  /** The monotonic time before which it does not fall asleep, because an operator has asked for it or it has a new filter. */
   awakeUntilMs = 0;
   /** The number of unanswered requests for positions. */
   following = 0;

@@ -2,6 +2,7 @@ import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import type { GroupCursor } from '../cursors/group-cursor.js';
 import { SLOT_MS } from '../homes/sleepers.js';
 import { dropCountOf } from '../observe/session-drops.js';
 import { type DurableSession, UNPLACED } from './durable-session.js';
@@ -109,10 +110,13 @@ function needsMemory(context: ShardContext, session: Session, durable: DurableSe
   return flights.some(({ group, shared }) => group < 0 || shared !== undefined) || readsMemoryStream(context, durable);
 }
 
-/** Rows do not keep positions in a stream in memory, because its sequences begin again with each leader. */
-function readsMemoryStream({ broker }: ShardContext, durable: DurableSession): boolean {
+/** A session that wakes gets only the floor of a cursor in a group in memory back (homes/home-filters.ts). */
+function readsMemoryStream({ broker, journal }: ShardContext, durable: DurableSession): boolean {
   const { versions } = broker.filters;
-  return versions.hasMemoryStreams && [...durable.filters.keys()].some((filter) => versions.mayBeInMemory(filter));
+  if (!versions.hasMemoryStreams) return false;
+  const needsMore = ({ group, floor, length, stretches }: GroupCursor): boolean =>
+    journal.isVolatile(group) && (length + stretches.length > 0 || durable.latestSince(group) > floor);
+  return [...durable.filters.keys()].some((filter) => versions.mayBeInMemory(filter)) || [...durable.cursors.values()].some(needsMore);
 }
 
 function dueMsOf({ pendingWill, pendingWillAtMs, endsAtMs }: Session): number {

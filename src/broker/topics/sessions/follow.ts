@@ -13,6 +13,8 @@ import { type DurableSession, UNPLACED } from './durable-session.js';
   A session gets a cursor in every group that indexes one of its filters. Its home has the filters watched, and passes the positions on.
 */
 
+/** Fronts do not confirm the hash of a new filter (filters/README.md). Within this time they have it, or their link has timed out. */
+const HASH_SPREAD_MS = 2000;
 const FOLLOW_STEP = 64;
 
 /** Adds filters to a session, or confirms those that it has. `done` when it has its positions and every group has committed its row. */
@@ -34,6 +36,7 @@ export function followNew(
   ask(context, session, durable, filters, 'now', (followed) => {
     for (const filter of added.keys()) durable.endOpening(filter);
     if (added.size > 0) durable.openedCount += 1;
+    if (added.size > 0 && context.peers.isClustered) durable.awakeUntilMs = context.clock.monotonicMs() + HASH_SPREAD_MS;
     if (followed !== null) place(context, session, durable, followed, (at) => added.get(filters[at]));
     for (const [filter, since] of added) durable.releaseSince(filter, since);
     // A filter that was given up meanwhile must not be added to the home again.
@@ -80,8 +83,16 @@ export function followAgain(context: ShardContext, session: Session, durable: Du
   });
 }
 
+/** A change of streams has brought topics of the session to these groups. */
+export function onPlaced(context: ShardContext, session: Session, starts: GroupPositions): void {
+  takeStarts(context, session, starts);
+  // A cursor in a group in memory is stored with the time at which its leader began, and only an answer of the home has that time.
+  if (session.durable !== null && starts.some(([group]) => context.journal.isVolatile(group)))
+    followAgain(context, session, session.durable, () => {});
+}
+
 /** The session begins at these sequences in groups where it has no cursor yet. Messages may wait there already. */
-export function takeStarts(context: ShardContext, session: Session, starts: GroupPositions): void {
+function takeStarts(context: ShardContext, session: Session, starts: GroupPositions): void {
   const { durable } = session;
   const missing = starts.filter(([group]) => durable?.cursors.has(group) === false);
   if (durable === null || missing.length === 0) return;

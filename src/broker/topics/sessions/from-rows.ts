@@ -1,3 +1,5 @@
+import { ANONYMOUS } from '../../../auth/ports.js';
+import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
@@ -5,8 +7,11 @@ import type { ShardContext } from '../context.js';
 import { NOT_LOGGED } from '../ports.js';
 import { SentRetained } from '../retained/sent-retained.js';
 import { DurableSession } from './durable-session.js';
-import { isKept, progressRowOf, type SessionRow, sessionRowOf } from './rows.js';
+import { isKept, progressRowOf, type SessionRow, sessionRowOf, type WillLogin } from './rows.js';
 import { restoreCounters } from './stored-counters.js';
+
+/** Stands for the login in a row from before format 22. */
+const UNKNOWN_LOGIN: WillLogin = { address: '', source: '', rules: null };
 
 /** Makes the objects of a persistent session from its rows. The shard does not know the session yet. @throws if the progress is damaged. */
 export function sessionOfRows(context: ShardContext, key: string, row: SessionRow, stored: Uint8Array | null): Session {
@@ -21,7 +26,7 @@ export function sessionOfRows(context: ShardContext, key: string, row: SessionRo
   takeOwner(session, row);
   session.expirySeconds = row.expirySeconds;
   const progress = stored === null ? null : progressRowOf(stored);
-  // Log groups in memory restart their sequences with the process, so stored positions in them refer to other records.
+  // Log groups in memory restart their sequences with their leader, so stored positions in them may refer to other records.
   const lasts = (group: GroupId): boolean => !context.journal.isVolatile(group);
   durable.newestLeadMs = progress?.newestLeadMs ?? 0;
   const since = new Map(progress?.since.map(([filter, places]) => [filter, places.filter(([group]) => lasts(group))]));
@@ -50,7 +55,12 @@ export function sessionOfRows(context: ShardContext, key: string, row: SessionRo
   return session;
 }
 
-export function takeOwner(session: Session, { owner = null, isOwnerStored, isSuperuser = false, roles }: SessionRow): void {
+/** A session with a will also gets the identity of its client, by which the access rules judge the will when it is due. */
+export function takeOwner(session: Session, row: SessionRow): void {
+  const { owner = null, isOwnerStored, isSuperuser = false, roles, will, willLogin = UNKNOWN_LOGIN } = row;
+  const { tenant, clientId } = session;
+  if (will !== null)
+    session.identity = { tenant, user: owner ?? ANONYMOUS, clientId, isSuperuser, expiresAtMs: 0, ...willLogin, ...rolesField(roles) };
   session.owner = owner;
   session.isOwnerStored = isOwnerStored === true;
   session.isSuperuser = isSuperuser;

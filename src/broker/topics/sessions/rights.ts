@@ -1,5 +1,4 @@
-import { ANONYMOUS, type Identity, USERS_SOURCE } from '../../../auth/ports.js';
-import { rolesField } from '../../../base/client-roles.js';
+import { type Identity, USERS_SOURCE } from '../../../auth/ports.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../../transport/ports.js';
@@ -113,23 +112,7 @@ export function noteDenied(context: ShardContext, { identity }: Session, what: '
 
 /** Whether the will of a client that is gone may be published: by the rules as they are now. */
 export function mayLeave(context: ShardContext, session: Session, { topic, qos, retain }: Will): boolean {
-  session.identity ??= identityOf(session); // An earlier process let it in.
   return rightsOf(context, session).mayPublish(topicToAsk(topic), qos, retain);
-}
-
-/** Of a session that was restored: what its row knows of the principal. */
-function identityOf({ tenant, owner, clientId, isSuperuser, sourceRoles }: Session): Identity {
-  return {
-    tenant,
-    user: owner ?? ANONYMOUS,
-    clientId,
-    address: '',
-    isSuperuser,
-    source: '',
-    expiresAtMs: 0,
-    rules: null,
-    ...rolesField(sourceRoles),
-  };
 }
 
 /** Whether the rules keep messages of this topic from a client that is there: then a shared subscription has another member. */
@@ -149,9 +132,16 @@ export function mayReceive(context: ShardContext, session: Session, topic: strin
 
 /** Like `mayReceive`. The frame's topic is decoded only for a guarded session. */
 export function mayReceiveFrame(context: ShardContext, session: Session, bytes: Uint8Array, offset: number): boolean {
-  if (session.slot < 0) return true;
-  rightsOf(context, session);
-  return !session.isGuarded || mayReceive(context, session, topicOfFrame(bytes, offset));
+  if (!isFrameDenied(context, session, bytes, offset)) return true;
+  dropFor(context, session, DROP.receiverDenied, 1);
+  return false;
+}
+
+/** The opposite of `mayReceiveFrame`, for a caller that counts the denied messages itself. */
+export function isFrameDenied(context: ShardContext, session: Session, bytes: Uint8Array, offset: number): boolean {
+  if (session.slot < 0) return false;
+  const rights = rightsOf(context, session);
+  return session.isGuarded && !rights.mayReceive(topicOfFrame(bytes, offset));
 }
 
 /** The client is back: what waited for it, and was in flight, goes to it as far as it may have it now. */

@@ -1,8 +1,8 @@
 import { pack, unpack } from 'msgpackr';
-import type { QueueLimits } from '../../../auth/ports.js';
+import type { Identity, QueueLimits } from '../../../auth/ports.js';
 import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
-import type { SubscribeRequest } from '../../core/model.js';
+import type { GroupPositions, SubscribeRequest } from '../../core/model.js';
 import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -26,6 +26,9 @@ import type { Will } from './will.js';
 /** Only a will is kept: the session ends with its connection. */
 export const TRANSIENT = 0;
 
+/** The parts of a client's identity that its row does not have otherwise. The access rules need them when its will is due. */
+export type WillLogin = Pick<Identity, 'address' | 'source' | 'rules' | 'loggedInAs'>;
+
 export interface SessionRow {
   readonly uid: number;
   /** The user that opened it; not there in rows of earlier versions. */
@@ -47,6 +50,8 @@ export interface SessionRow {
   readonly subscriptions: readonly SubscribeRequest[];
   /** Of the connection, or one that waits for its delay. */
   readonly will: Will | null;
+  /** Since format 22, and only with a will. */
+  readonly willLogin?: WillLogin;
   /** When the will is due, if it waits. */
   readonly willAtMs: number;
   /** The filters whose retained messages the client may not have completely. Since format 9, and only if there are some. */
@@ -81,6 +86,7 @@ export function isKept({ filter, options }: SubscribeRequest): boolean {
 
 export function encodeSession(context: ShardContext, session: Session, durable: DurableSession): Uint8Array {
   const unfinishedRetained = [...(session.retainedDelivery?.unfinished ?? [])];
+  const will = session.connection?.will ?? session.pendingWill;
   const row: SessionRow = {
     uid: durable.uid,
     ...userFieldsOf(context, session),
@@ -90,7 +96,8 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
     expirySeconds: session.expirySeconds,
     endsAtMs: session.endsAtMs,
     subscriptions: context.broker.subscriptionsOf(session),
-    will: session.connection?.will ?? session.pendingWill,
+    will,
+    ...(will === null ? {} : willLoginOf(session)),
     willAtMs: session.pendingWill === null ? 0 : session.pendingWillAtMs,
     ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
@@ -109,6 +116,7 @@ export function encodeTransient(context: ShardContext, session: Session, will: W
     ...protocolOf(session),
     version,
     will,
+    ...willLoginOf(session),
     ...nothing,
   };
   return pack(row);
@@ -126,6 +134,12 @@ function userFieldsOf(
     isSuperuser: session.isSuperuser,
     ...rolesField(session.sourceRoles),
   };
+}
+
+function willLoginOf({ identity }: Session): Pick<SessionRow, 'willLogin'> {
+  if (identity === null) return {};
+  const { address, source, rules, loggedInAs } = identity;
+  return { willLogin: loggedInAs === undefined ? { address, source, rules } : { address, source, rules, loggedInAs } };
 }
 
 function protocolOf({ protocol }: Session): { readonly protocol?: string } {
@@ -192,8 +206,13 @@ export function keptFiltersOf(session: Uint8Array): string[] {
 
 /** The groups in which a progress row has a cursor. A damaged row has none. */
 export function cursorGroupsOf(progress: Uint8Array): GroupId[] {
+  return floorsOf(progress).map(([group]) => group);
+}
+
+/** The floors of the cursors in a progress row. A damaged row has none. */
+export function floorsOf(progress: Uint8Array): GroupPositions {
   try {
-    return progressRowOf(progress).cursors.map(([group]) => group);
+    return progressRowOf(progress).cursors.map(([group, floor]) => [group, floor]);
   } catch {
     return [];
   }

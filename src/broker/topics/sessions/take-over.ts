@@ -10,7 +10,7 @@ import { REFUSED } from '../homes/ports.js';
 import { type Claim, KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
-import { takeStarts } from './follow.js';
+import { onPlaced } from './follow.js';
 import { carriesLargeMessage } from './large-moves.js';
 import { restoreSession } from './restore.js';
 import { endByTenant, endSession, keepSession, scheduleExpiry, setDeadline } from './session-end.js';
@@ -33,7 +33,7 @@ export function serveHomes(context: ShardContext): void {
   peers.serveFront(PLACE, (placed, answer) => {
     for (const [key, starts] of placed) {
       const session = sessions.get(key);
-      if (session !== undefined) takeStarts(context, session, starts);
+      if (session !== undefined) onPlaced(context, session, starts);
     }
     answer(true);
   });

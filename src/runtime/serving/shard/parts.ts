@@ -216,6 +216,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     limits: brokerLimits(handOver.settings),
     log,
     hashSeed: handOver.hashSeed,
+    features: new ShardFeatures(catalogue, parts.directory),
     awaitsHolds: true,
     resolveLog: (topic) => resolver.resolve(topic),
     // In a cluster the other shards may always be older than this one.

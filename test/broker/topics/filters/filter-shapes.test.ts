@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { matchesFilter } from '../../../../src/base/filter-match.js';
-import { filterOfShape, patternOf, shapesOf } from '../../../../src/broker/topics/filters/filter-shapes.js';
+import { filterOfShape, hashOfFilter, hashOfFit, patternOf, shapesOf } from '../../../../src/broker/topics/filters/filter-shapes.js';
 import { TEST_SEED } from '../../../seed.js';
 
 test('filter shapes: levels with a digit vary first, and wildcards, tenants and a leading $ never do', () => {
@@ -30,4 +30,21 @@ test('filter shapes: a shape indexes a topic under a filter exactly if the topic
     }
   });
   await fc.assert(property, { seed: TEST_SEED, numRuns: 5000 });
+});
+
+test('filter shapes: a topic hashes to the filter that its shape makes of it', async () => {
+  const levels = (...more: string[]) => fc.array(fc.constantFrom('a', 'b1', '2', '', 'ü3', ...more), { minLength: 1, maxLength: 4 });
+  const property = fc.property(levels('+'), fc.boolean(), levels(), (filterLevels, isOpen, topicLevels) => {
+    const topic = topicLevels.join('/');
+    const frame = Buffer.from(`head${topic}/tail`);
+    for (const shape of Object.values(shapesOf([...filterLevels, ...(isOpen ? ['#'] : [])].join('/')))) {
+      if (shape === null || !matchesFilter(patternOf(shape), topic)) continue;
+      assert.equal(hashOfFit(Buffer.from(shape), frame, 4, frame.length - 5), hashOfFilter(filterOfShape(shape, topic)));
+    }
+  });
+  await fc.assert(property, { seed: TEST_SEED, numRuns: 5000 });
+});
+
+test('filter shapes: the hash of a filter is 32-bit FNV-1a, because nodes exchange it', () => {
+  assert.equal(hashOfFilter('foobar'), 0xbf9cf968);
 });

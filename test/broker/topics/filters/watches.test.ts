@@ -57,7 +57,11 @@ class FilterRig {
     const allGroups = journal.groups.map(({ id }) => id);
     this.#resolver = new StreamResolver(journal, streams);
     const parts = { self: 0, members: () => [0], seed: 1, post: () => {}, onLoaded: () => {}, onChanged: () => {}, isQueued: () => false };
-    this.filters = new ShardFilters(parts, { journal: { allGroups }, resolver: this.#resolver, revision: streams.length });
+    const shaped = { postShaped: () => {}, onShapedAdded: () => {}, knowsShapedFilters: () => true };
+    this.filters = new ShardFilters(
+      { ...parts, ...shaped },
+      { journal: { allGroups }, resolver: this.#resolver, revision: streams.length },
+    );
     let ticket = 0;
     const peers: Peers = new Peers({
       self: 0,
@@ -330,7 +334,7 @@ test('shapes: the row goes with its last user, and a sweep drops the indexes tha
   await rig.settle();
   const log = rig.rig.journal.groups[1];
   log.openIndex('d/7/#');
-  finishSteps(rig.filters.indexed.sweep());
+  finishSteps(rig.filters.sweepIndexes());
   assert.deepEqual([...log.indexKeys()], []);
   rig.watches.remove(rig.want('d/++/#'));
   await rig.settle();

@@ -20,8 +20,9 @@ const POSITIONS = [
 function follow(when: Follow['when'], newestLeadMs: number): Followed | undefined {
   const round = new WatchRound();
   const watched = { positions: POSITIONS, kept: [], isCommitted: true, leadBeganMs: LEAD_BEGAN_MS };
-  const leader = { ask: (_kind: unknown, _group: unknown, _request: unknown, answer: (to: unknown) => void) => answer(watched) };
-  round.send(leader as GroupRequests, [ON_DISK]);
+  const ask = (_kind: unknown, _group: unknown, _request: unknown, answer: (to: unknown) => void) => answer(watched);
+  round.addWitnesses([ON_DISK]);
+  round.send({ ask, leaderOf: (group) => group } as GroupRequests);
   const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced' | 'send'> = {
     add: (home, filter) => new Want(home, filter),
     watch: (_want, _filter, _read, placed) => placed(POSITIONS, round, false),
@@ -41,4 +42,27 @@ test('home filters: a restored session reads a group in memory that has begun an
 test('home filters: a session that has read the group before, and a new subscription, do not go back to its first record', () => {
   assert.deepEqual(follow('soon', LEAD_BEGAN_MS)?.starts, []);
   assert.deepEqual(follow('now', 0)?.starts, []);
+});
+
+test('home filters: a filter with a shape that only a former leader has followed holds answers until the other leaders have heard it', () => {
+  const placing: (() => void)[] = [];
+  const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced'> = {
+    add: (home) => new Want(home, 'devices/++/#'),
+    watch: () => {},
+    whenPlaced: (done) => void placing.push(done),
+  };
+  const filters = new HomeFilters({ watches } as HomeFiltersParts);
+  let answers = 0;
+  const save = (): void => {
+    filters.set('sleeper', ['devices/7/#']);
+    filters.whenHeard(() => {
+      answers += 1;
+    });
+  };
+  save();
+  assert.equal(answers, 0);
+  for (const done of placing.splice(0)) done();
+  assert.equal(answers, 1);
+  save();
+  assert.equal(answers, 2);
 });

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { BEHIND_MS_MAX } from '../../../../src/broker/topics/pushes/live-pushes.js';
 import { MqttLink } from '../../../simulation/broker/clients/mqtt-link.js';
 import { NEVER } from '../../../simulation/broker/history.js';
-import { GROUPS, type Manner, type MqttProfile, type Plan, type Step } from '../../../simulation/broker/plan.js';
+import { GROUPS } from '../../../simulation/broker/modes/modes.js';
+import type { Manner, MqttProfile, Plan, Step } from '../../../simulation/broker/plan.js';
 import { Actor, Scheduler } from '../../../simulation/broker/scheduler.js';
 import { World } from '../../../simulation/broker/world.js';
 

@@ -5,6 +5,7 @@ import type { IConnectPacket } from 'mqtt-packet';
 import { levelHash } from '../../../../src/broker/topics/routes/level-hash.js';
 import { RawClient } from '../../../clients/raw-client.js';
 import { BrokerProcess } from '../../../harness/broker-process.js';
+import { eventually } from '../../../resilience/deadline.js';
 
 const FLEET = ['runtime.shards=3', 'mqtt.sleep_after=0', 'mqtt.filter_shapes_from=0'];
 const NUMBERS = Array.from({ length: 24 }, (_, number) => number);
@@ -200,4 +201,22 @@ test('sleeping sessions: a delayed will and an expiry come on time, also across 
     items.map(({ clientId }) => clientId),
     ['device-1'],
   );
+});
+
+test('sleeping sessions: a topic that only fits their shape has no subscriber, also after a kill', async (context) => {
+  const broker = await BrokerProcess.start(context, ...FLEET);
+  await putToSleep(context, broker);
+  const codesOf = async (numbers: readonly number[]): Promise<Set<number>> => {
+    const client = await RawClient.connect(context, broker.url);
+    return new Set(await Promise.all(numbers.map((number) => client.publish({ topic: `devices/${number}/config` }, number + 1))));
+  };
+  const strangers = NUMBERS.map((number) => number + 100);
+  assert.deepEqual([await codesOf(NUMBERS), await codesOf(strangers)], [new Set([0]), new Set([0x10])]);
+  await broker.kill();
+  await broker.start();
+  assert.deepEqual(await codesOf(NUMBERS), new Set([0]));
+  await eventually('every shard has told its filters', async () => !(await codesOf(strangers)).has(0));
+  assert.deepEqual(await codesOf(NUMBERS), new Set([0]));
+  await connect(context, broker, 1, { clean: true });
+  await eventually('the filter of the ended session is gone', async () => (await codesOf([1])).has(0x10));
 });
