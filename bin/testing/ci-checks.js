@@ -33,7 +33,7 @@ const FEATURES = ['--tiers behind,direct', '--queues', '--topology', '--crossing
  * @type {Record<string, Record<string, number>>}
  */
 const BROKER_SEEDS = {
-  'simulated brokers': { '': 25, ...Object.fromEntries(FEATURES.map((flags) => [flags, 1])) },
+  'simulated brokers': { '': 25, '--ledger': 25, ...Object.fromEntries(FEATURES.map((flags) => [flags, 1])) },
   'simulated clusters': {
     '--nodes 3': 8,
     '--damage': 8,

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { generate } from 'mqtt-packet';
 import { RETAINED_DELETE, RETAINED_LIST, RETAINED_SHOW } from '../../src/admin/questions/mqtt-retained.js';
 import { STREAM_RECORDS } from '../../src/admin/questions/stream-records.js';
-import { problemsOfStreams } from '../../src/runtime/main/check-streams.js';
+import { faultsOfStreams } from '../../src/runtime/main/check-streams.js';
 import { loadSettings } from '../../src/settings/parse.js';
 import { RawClient } from '../clients/raw-client.js';
 import { read, run, said } from '../clients/run-ctl.js';
@@ -149,7 +149,7 @@ test('retained partitions: no command, state file or settings file changes their
   await broker.stop();
   const streams = 'streams=[{"name":"mqtt.retained","compact":true,"partitions":48}]';
   const { settings } = loadSettings({ configPath: null, environment: {}, assignments: [`data_path=${broker.dataPath}`, streams] });
-  assert.match(problemsOfStreams(settings).join(), refusal);
+  assert.match(faultsOfStreams(settings).join(), refusal);
   broker.set(streams);
   await assert.rejects(broker.start(), refusal);
 });

@@ -1,7 +1,7 @@
 import { LISTENER_NAMES } from '../../bench/robust-bench/free-ports.js';
 import { SETTINGS_SCHEMA, type Settings } from '../../src/settings/schema.js';
 
-type Table = Readonly<Record<string, unknown>>;
+export type Table = Readonly<Record<string, unknown>>;
 
 /** Settings for a broker in this process. All ports are free ones, listeners that are not kept are disabled, and `tables` win. */
 export function settingsWithListeners(kept: readonly string[], tables: Table): Settings {

@@ -33,3 +33,13 @@ test('ledger: one loss may be counted twice only after a crash', () => {
   assert.deepEqual(kindsOf([['full', 'old']], { full: 1, old: 1 }), ['overcounted: full and old']);
   assert.deepEqual(kindsOf([['full', 'old']], { full: 1, old: 1 }, { mayBeHigh: true }), []);
 });
+
+test('ledger: a forbidden message is a finding once it has arrived', () => {
+  const account = new Account('reader', 'reader-1');
+  const entry = account.add(0);
+  account.forbid([entry], 'a rule denies it');
+  const kinds = (): string[] => balance([account], { drops: new Map(), mayBeHigh: false, mayBeLow: false }).map(({ kind }) => kind);
+  assert.deepEqual(kinds(), []);
+  account.take(entry.id, 1);
+  assert.deepEqual(kinds(), ['unwanted: reader']);
+});

@@ -36,6 +36,7 @@ export function balance(accounts: readonly Account[], { drops, mayBeHigh, mayDou
   return [
     ...accounts.flatMap(findLost),
     ...accounts.flatMap(findRepeated),
+    ...accounts.flatMap(findUnwanted),
     ...(mayBeLow ? [] : findUncounted(gaps, drops)),
     ...(mayBeHigh ? [] : findOvercounted(gaps, mayDoubt === true ? new Map([...drops, [IN_DOUBT, 0]]) : drops)),
   ].map(({ kind, text }) => ({ kind, text: `${text}; ${counted}` }));
@@ -50,6 +51,12 @@ function findLost({ kind, name, entries, overdue }: Account): LedgerFinding[] {
 
 function findRepeated({ kind, name, repeated }: Account): LedgerFinding[] {
   return repeated.length === 0 ? [] : [{ kind: `repeated: ${kind}`, text: `${name} got ${repeated.join(', ')} twice with QoS 2` }];
+}
+
+function findUnwanted({ kind, name, unwanted }: Account): LedgerFinding[] {
+  if (unwanted.length === 0) return [];
+  const [[id, why]] = unwanted;
+  return [{ kind: `unwanted: ${kind}`, text: `${name} got ${unwanted.length} messages that it must not get, first ${id}: ${why}` }];
 }
 
 /** Counters name no receiver. So every set of reasons must have counted at least the losses that no other reason can explain. */

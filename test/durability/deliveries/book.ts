@@ -30,10 +30,12 @@ export class Account {
   readonly takenMs: Map<string, number> = new Map();
   /** How often the receiver has taken a message. A message that is delivered again counts again. */
   takes = 0;
-  /** The ids of the messages that have arrived more than once with QoS 2. */
-  readonly repeated: string[] = [];
-  readonly #receivedOnce = new Set<string>();
+  readonly #timesReceived = new Map<string, number>();
+  /** Why the receiver must not get a message, by its id. */
+  readonly #forbidden = new Map<string, string>();
   excuseOf: (entry: Entry) => Excuse = () => [];
+  /** Whether a message may arrive twice with QoS 2. */
+  mayRepeat: (entry: Entry) => boolean = () => false;
 
   constructor(kind: string, name: string) {
     this.kind = kind;
@@ -47,6 +49,21 @@ export class Account {
   /** The acknowledged messages that have not arrived although they must. */
   get overdue(): Entry[] {
     return this.untaken.filter((entry) => entry.acknowledgedMs !== NEVER && this.excuseOf(entry).length === 0);
+  }
+
+  /** The ids of the messages that have arrived more than once with QoS 2. */
+  get repeated(): string[] {
+    return this.entries.filter((entry) => (this.#timesReceived.get(entry.id) ?? 0) > 1 && !this.mayRepeat(entry)).map(({ id }) => id);
+  }
+
+  /** The forbidden messages that have arrived, with their reasons. */
+  get unwanted(): (readonly [id: string, why: string])[] {
+    return [...this.#forbidden].filter(([id]) => this.takenMs.has(id));
+  }
+
+  /** @param entries may be those of another account. */
+  forbid(entries: readonly Entry[], why: string): void {
+    for (const { id } of entries) this.#forbidden.set(id, why);
   }
 
   add(nowMs: number): Entry {
@@ -64,8 +81,7 @@ export class Account {
   /** Notes a message that arrives with QoS 2. */
   receiveOnce(payload: Buffer | string): void {
     const id = idOf(payload);
-    if (this.#receivedOnce.has(id)) this.repeated.push(id);
-    this.#receivedOnce.add(id);
+    this.#timesReceived.set(id, (this.#timesReceived.get(id) ?? 0) + 1);
   }
 
   /** The age of a message when its receiver took the next one, which is the oldest that it can have been when it was dropped; else 0. */

@@ -7,13 +7,16 @@ import { RealMachine } from '../real-machine.js';
 import { countOf, seededRandom } from '../run-options.js';
 import type { Drops } from './balance.js';
 import { ledgerSettings, ledgerStreams } from './limits.js';
+import { RealOperator } from './real-operator.js';
 import { Round } from './round.js';
 import { SCENES } from './scenes.js';
 
 /** Rounds begin until this time has passed. There are at least two, and every second one has a kill. */
 const SECONDS = countOf('LEDGER_SECONDS', 15);
 const SHARDS = 3;
-const LIMITS = { segmentBytes: 2 ** 20, queueMax: 30, limitsActiveReaders: false };
+const LIMITS = { groups: 128, segmentBytes: 2 ** 20, queueMax: 30, dropsNewest: false, limitsActiveReaders: false };
+/** The few devices of the scenes sleep, and have shapes, as those of a large fleet do. */
+const FLEET = ['mqtt.sleep_after=1s', 'mqtt.filter_shapes_from=0'];
 const PATIENCE_MS = 20_000;
 const KILL_MS_MAX = 4500;
 
@@ -50,7 +53,7 @@ test('ledger: on three shards with kills, every acknowledged message arrives or 
 }, async (context) => {
   const random = seededRandom();
   const listeners = ['http.enabled=true', 'http.port=0', 'amqp.tcp.port=0', 'rocketmq.broker.port=0'];
-  const settings = [...ledgerSettings(LIMITS), ...listeners, `journal.segment_bytes=${LIMITS.segmentBytes}`, 'mqtt.sleep_after=1s'];
+  const settings = [...ledgerSettings(LIMITS), ...listeners, `journal.segment_bytes=${LIMITS.segmentBytes}`, ...FLEET];
   const machine = new RealMachine(null, settings);
   context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(() => machine.dispose());
@@ -58,7 +61,9 @@ test('ledger: on three shards with kills, every acknowledged message arrives or 
   for (const stream of ledgerStreams(LIMITS)) await machine.broker.ask({ verb: 'stream-create', stream });
   const scheduler = new Scheduler(random.seed, null, Date.now());
   const director = new Actor(scheduler, 'director');
-  const parts = { stage: { scheduler, machine, history: new History() }, limits: LIMITS, patienceMs: PATIENCE_MS };
+  const operator = new RealOperator(machine);
+  context.after(() => operator.stopTargets());
+  const parts = { stage: { scheduler, machine, history: new History() }, limits: LIMITS, operator, patienceMs: PATIENCE_MS };
 
   const playRounds = async (): Promise<void> => {
     for (let number = 0; number < 2 || director.nowMs < 1000 * SECONDS; number += 1) {

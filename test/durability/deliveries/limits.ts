@@ -7,11 +7,18 @@ export const AGE_MS = 1000;
 /** The shared subscription for which an operator has set a queue limit. */
 export const CAPPED = { group: 'capped', messagesMax: 10 } as const;
 
+/** The budget for kept records, in segments. */
+export const KEPT_SEGMENTS = 16;
+
 export interface Limits {
+  /** The number of log groups. */
+  readonly groups: number;
   /** The size of a segment, which is also the size limit of a partition. */
   readonly segmentBytes: number;
   /** The value of `mqtt.queue_messages_max`. */
   readonly queueMax: number;
+  /** Whether a full queue drops its newest messages instead of its oldest. */
+  readonly dropsNewest: boolean;
   /** Whether that limit also applies to readers that were active lately. If not, it stands for the default limit, which spares them. */
   readonly limitsActiveReaders: boolean;
 }
@@ -30,12 +37,14 @@ export function ledgerStreams({ segmentBytes }: Limits): StreamSettings[] {
   ].map((stream) => STREAM_SCHEMA.parse(stream));
 }
 
-export function ledgerSettings({ queueMax, limitsActiveReaders }: Limits): string[] {
+export function ledgerSettings({ segmentBytes, queueMax, dropsNewest, limitsActiveReaders }: Limits): string[] {
   return [
     'amqp.tcp.enabled=true',
     'amqp.guest=anywhere',
     'rocketmq.broker.enabled=true',
     `mqtt.queue_messages_max=${queueMax}`,
+    `mqtt.queue_overflow=${dropsNewest ? 'drop-newest' : 'drop-oldest'}`,
+    `mqtt.kept_bytes_max=${KEPT_SEGMENTS * segmentBytes}`,
     `mqtt.limit_active_readers=${limitsActiveReaders ? 'always' : 'never'}`,
     `mqtt.shared_groups=${JSON.stringify([{ group: CAPPED.group, queue_messages_max: CAPPED.messagesMax }])}`,
   ];

@@ -7,7 +7,6 @@ import { RemotingClient } from '../../protocols/rocketmq/remoting-client.js';
 import { messagesOf } from '../../protocols/rocketmq/remoting-frames.js';
 import { KafkaLink } from '../../simulation/broker/clients/kafka-link.js';
 import { type Account, payloadOf } from './book.js';
-import type { StreamName } from './limits.js';
 import { BACK_OFF_MS, type Part, type Publisher, type Send } from './round.js';
 
 /* Scenes in which a consumer of Kafka or RocketMQ reads a partition that has a size limit. Their protocols report what it has missed. */
@@ -23,7 +22,7 @@ const PULL = { found: 0, offsetMoved: 21 } as const;
 type Read = (offset: number) => Promise<{ readonly next: number; readonly isLogStart: boolean }>;
 
 /** Produces to partition 0, with keys that are no MQTT topics of the stream. */
-export function kafkaProducer({ stage, actor }: Part, stream: StreamName, bytes: number): Publisher {
+export function kafkaProducer({ stage, actor }: Part, stream: string, bytes: number): Publisher {
   const link = new KafkaLink(stage, actor);
   const send: Send = async (entries) => {
     const writer = new BatchWriter();
@@ -42,28 +41,32 @@ export function kafkaProducer({ stage, actor }: Part, stream: StreamName, bytes:
   return { send, close: () => link.close() };
 }
 
+/** Fetches once from partition 0. @returns the next offset, or null if the log starts later. */
+export async function fetchValues(link: KafkaLink, stream: string, offset: number, take: (value: Buffer) => void): Promise<number | null> {
+  const fetched = (await link.ask(FETCH, 11, fetchOf(stream, 0, offset, { maxWaitMs: 200 })))?.responses[0]?.partitions[0];
+  if (fetched?.errorCode === ERROR.offsetOutOfRange) return null;
+  const bytes = Buffer.from(fetched?.records ?? []);
+  const view = new BatchView();
+  let next = offset;
+  for (let at = 0; at < bytes.length; at += view.byteLength) {
+    view.reset(bytes, at, at + BATCH_PREFIX_BYTES + bytes.readInt32BE(at + 8));
+    while (view.next()) take(Buffer.from(view.recordsBytes.subarray(view.valueOffset, view.valueOffset + view.valueLength)));
+    next = view.lastOffset + 1;
+  }
+  return next;
+}
+
 export async function kafkaConsumer(part: Part): Promise<void> {
   const { stage, actor, limits } = part;
   const account = part.open('Kafka consumer');
   const link = new KafkaLink(stage, actor);
   const { send, close } = kafkaProducer(part, 'clicks', limits.segmentBytes / RECORDS_PER_SEGMENT);
   await followLog(part, account, send, async (offset) => {
-    const fetched = (await link.ask(FETCH, 11, fetchOf('clicks', 0, offset, { maxWaitMs: 200 })))?.responses[0]?.partitions[0];
-    if (fetched?.errorCode === ERROR.offsetOutOfRange) {
-      const topics = [{ name: 'clicks', partitions: [{ partitionIndex: 0, timestamp: EARLIEST }] }];
-      const start = (await link.ask(LIST_OFFSETS, 5, { replicaId: -1, isolationLevel: 0, timeoutMs: 0, topics }))?.topics[0].partitions[0];
-      return { next: start?.errorCode === ERROR.none ? start.offset : offset, isLogStart: true };
-    }
-    const bytes = Buffer.from(fetched?.records ?? []);
-    const view = new BatchView();
-    let next = offset;
-    for (let at = 0; at < bytes.length; at += view.byteLength) {
-      view.reset(bytes, at, at + BATCH_PREFIX_BYTES + bytes.readInt32BE(at + 8));
-      while (view.next())
-        account.take(Buffer.from(view.recordsBytes.subarray(view.valueOffset, view.valueOffset + view.valueLength)), actor.nowMs);
-      next = view.lastOffset + 1;
-    }
-    return { next, isLogStart: false };
+    const next = await fetchValues(link, 'clicks', offset, (value) => account.take(value, actor.nowMs));
+    if (next !== null) return { next, isLogStart: false };
+    const topics = [{ name: 'clicks', partitions: [{ partitionIndex: 0, timestamp: EARLIEST }] }];
+    const start = (await link.ask(LIST_OFFSETS, 5, { replicaId: -1, isolationLevel: 0, timeoutMs: 0, topics }))?.topics[0].partitions[0];
+    return { next: start?.errorCode === ERROR.none ? start.offset : offset, isLogStart: true };
   });
   link.close();
   close();

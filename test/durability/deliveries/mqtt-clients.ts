@@ -5,23 +5,29 @@ import { BACK_OFF_MS, type Part, type Publisher, type Send } from './round.js';
 
 const LATENCY_MS = 0.5;
 
-function connectPacket(clientId: string, clean: boolean, properties: IConnectPacket['properties'] = {}): IConnectPacket {
+export function connectPacket(clientId: string, clean: boolean, tenant?: string, more: IConnectPacket['properties'] = {}): IConnectPacket {
+  const properties = tenant === undefined ? more : { ...more, userProperties: { tenant } };
   return { cmd: 'connect', protocolVersion: 5, clientId, clean, keepalive: 0, properties };
 }
 
 export interface Publishing {
+  readonly tenant?: string;
   readonly clientId: string;
   readonly topicOf: (index: number) => string;
   readonly bytes?: number;
   /** The default is 1. */
-  readonly qos?: 1 | 2;
+  readonly qos?: 0 | 1 | 2;
+  readonly retains?: (index: number) => boolean;
+  readonly isEmpty?: (index: number) => boolean;
+  /** Gets the reason code of each PUBACK. */
+  readonly onPuback?: (reasonCode: number) => void;
   /** Returns the Message Expiry Interval, or 0 for none. */
   readonly expirySecondsOf?: (index: number) => number;
 }
 
 /** The connection stays open until `close`, and the first batch after its loss opens another. */
 export function mqttPublisher({ stage, actor }: Part, publishing: Publishing): Publisher {
-  const { clientId, topicOf, bytes, qos = 1, expirySecondsOf } = publishing;
+  const { tenant, clientId, topicOf, bytes, qos = 1, retains, isEmpty, onPuback, expirySecondsOf } = publishing;
   const waiting = new Map<number, (isStored: boolean) => void>();
   let link: MqttLink | null = null;
   const close = (): void => {
@@ -32,19 +38,23 @@ export function mqttPublisher({ stage, actor }: Part, publishing: Publishing): P
   const onPacket = (packet: Packet): void => {
     if (packet.cmd !== 'puback' && packet.cmd !== 'pubrec' && packet.cmd !== 'pubcomp') return;
     const { messageId = 0, reasonCode = 0 } = packet;
+    if (packet.cmd === 'puback') onPuback?.(reasonCode);
     if (packet.cmd === 'pubrec' && reasonCode < 0x80) link?.send({ cmd: 'pubrel', messageId, reasonCode: 0 });
     else waiting.get(messageId)?.(reasonCode < 0x80);
   };
   const send: Send = async (entries) => {
     if (link === null) {
       link = new MqttLink(stage, { client: actor, version: 5, latencyMs: LATENCY_MS, onPacket, onClose: close });
-      link.send(connectPacket(clientId, true));
+      link.send(connectPacket(clientId, true, tenant));
     }
     const answers = entries.map(async (entry, at) => {
-      const [topic, payload, seconds] = [topicOf(entry.index), payloadOf(entry, bytes), expirySecondsOf?.(entry.index) ?? 0];
+      const { index } = entry;
+      const payload = isEmpty?.(index) === true ? '' : payloadOf(entry, bytes);
+      const seconds = expirySecondsOf?.(index) ?? 0;
+      const retain = retains?.(index) === true;
       const properties = seconds > 0 ? { messageExpiryInterval: seconds } : {};
-      link?.send({ cmd: 'publish', messageId: at + 1, topic, payload, qos, dup: false, retain: false, properties });
-      if (await new Promise((resolve) => waiting.set(at + 1, resolve))) entry.acknowledgedMs = actor.nowMs;
+      link?.send({ cmd: 'publish', messageId: at + 1, topic: topicOf(index), payload, qos, dup: false, retain, properties });
+      if (qos > 0 && (await new Promise((resolve) => waiting.set(at + 1, resolve)))) entry.acknowledgedMs = actor.nowMs;
     });
     await Promise.all(answers);
   };
@@ -52,6 +62,7 @@ export function mqttPublisher({ stage, actor }: Part, publishing: Publishing): P
 }
 
 export interface Reading {
+  readonly tenant?: string;
   readonly clientId: string;
   readonly filter: string;
   /** The Session Expiry Interval, which is 0 for a clean session. */
@@ -59,12 +70,14 @@ export interface Reading {
   /** The time that the client takes for each message before it acknowledges it. */
   readonly workMs: number;
   /** The default is 1. */
-  readonly qos?: 1 | 2;
+  readonly qos?: 0 | 1 | 2;
 }
 
 /** Subscribes, and acknowledges messages in order. Between `connect` and `leave` it replaces every lost connection. */
 export class MqttReader {
   isSubscribed = false;
+  /** Whether the first CONNACK that accepted the client said Session Present. */
+  foundSession: boolean | null = null;
   /** When the client last recovered from a connection that the broker had ended; NEVER while it has not, and 0 if none was ended. */
   recoveredMs = 0;
   /** The client takes no more messages, although it stays connected. */
@@ -111,7 +124,7 @@ export class MqttReader {
 
   #open(isCleanStart: boolean): void {
     const { stage, actor } = this.#part;
-    const { clientId, expirySeconds, qos = 1 } = this.#reading;
+    const { tenant, clientId, expirySeconds, qos = 1 } = this.#reading;
     let isAccepted = false;
     const onClose = (): void => {
       link.close();
@@ -127,12 +140,15 @@ export class MqttReader {
     const link: MqttLink = new MqttLink(stage, { client: actor, version: 5, latencyMs: LATENCY_MS, onPacket, onClose });
     this.#link = link;
     this.#busyUntilMs = 0;
-    link.send(connectPacket(clientId, isCleanStart, { sessionExpiryInterval: expirySeconds, receiveMaximum: this.#receiveMaximum }));
+    link.send(
+      connectPacket(clientId, isCleanStart, tenant, { sessionExpiryInterval: expirySeconds, receiveMaximum: this.#receiveMaximum }),
+    );
   }
 
   #onPacket(link: MqttLink, packet: Packet): void {
     const { actor } = this.#part;
     const { filter, workMs, qos = 1 } = this.#reading;
+    if (packet.cmd === 'connack') this.foundSession ??= packet.sessionPresent;
     if (packet.cmd === 'connack' && !packet.sessionPresent)
       link.send({ cmd: 'subscribe', messageId: 1, subscriptions: [{ topic: filter, qos }] });
     else if (packet.cmd === 'connack' || packet.cmd === 'suback') {
@@ -146,7 +162,7 @@ export class MqttReader {
       actor.after(this.#busyUntilMs - actor.nowMs, () => {
         if (this.#link !== link || this.isStalled) return;
         this.#account.take(packet.payload, actor.nowMs);
-        link.send({ cmd: qos === 1 ? 'puback' : 'pubrec', messageId: packet.messageId ?? 0, reasonCode: 0 });
+        if (packet.qos > 0) link.send({ cmd: qos === 1 ? 'puback' : 'pubrec', messageId: packet.messageId ?? 0, reasonCode: 0 });
       });
     }
   }

@@ -18,19 +18,28 @@ function copiesOf({ round }: Part, { takes, takenMs }: Account): number {
   return round.hasFaults ? takes - takenMs.size : 0;
 }
 
-/** Publishes 12 segments of telemetry that has no receiver, and waits until retention has seen it. */
-export async function flood(part: Part, stream: 'fleet' | 'brief'): Promise<void> {
+interface Telemetry {
+  readonly topicOf: (index: number) => string;
+  readonly segments: number;
+}
+
+/** Publishes telemetry that has no receiver, and waits until retention has seen it. @returns the reason codes of its PUBACKs. */
+export async function flood(part: Part, stream: 'fleet' | 'brief', given?: Telemetry): Promise<number[]> {
+  const { topicOf, segments } = given ?? { topicOf: (index: number) => `${stream}/meters/${index % 8}`, segments: 12 };
+  const reasonCodes: number[] = [];
   const { send, close } = mqttPublisher(part, {
     clientId: `${part.name}-meter`,
-    topicOf: (index) => `${stream}/meters/${index % 8}`,
+    topicOf,
     bytes: part.limits.segmentBytes / 8,
+    onPuback: (reasonCode) => reasonCodes.push(reasonCode),
   });
   const telemetry = new Account('telemetry', 'telemetry');
-  await part.publish(telemetry, send, 96, 4, 80);
+  await part.publish(telemetry, send, 8 * segments, 4, 80);
   // No receiver is owed telemetry, but the broker counts the messages that it has refused.
   part.open('refused telemetry').entries.push(...telemetry.entries.filter(({ acknowledgedMs }) => acknowledgedMs === NEVER));
   close();
   await part.actor.sleep(LIMITS_MS);
+  return reasonCodes;
 }
 
 /** A persistent session or a durable shared subscription sleeps while telemetry fills its stream. It keeps its newest messages. */
@@ -45,8 +54,10 @@ export async function sleeper(part: Part, stream: 'fleet' | 'brief', isShared: b
   account.excuseOf = (entry) => {
     const isOld = account.ageWhenPassed(entry) >= AGE_MS;
     // The limit of a shared subscription also applies while its member reads, so the last message of `drain` may displace one more.
-    const queued = (isShared ? account.entries.length : count) + copiesOf(part, account);
-    const reasons = queued - entry.index > limits.queueMax ? [QUEUE_FULL] : [];
+    const queued = isShared ? account.entries.length : count;
+    // A shared subscription always drops its oldest messages.
+    const length = limits.dropsNewest && !isShared ? entry.index + 1 : queued - entry.index;
+    const reasons = length + copiesOf(part, account) > limits.queueMax ? [QUEUE_FULL] : [];
     if (isOld && expirySecondsOf(entry.index) > 0) reasons.push('mqtt expired');
     // Retention need not keep a message that the session would not get anyway.
     return reasons.length > 0 || (isOld && stream === 'brief') ? [...reasons, RETENTION] : [];

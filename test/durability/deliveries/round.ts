@@ -3,6 +3,7 @@ import { Actor } from '../../simulation/broker/scheduler.js';
 import { balance, type Drops, type LedgerFinding } from './balance.js';
 import { Account, type Entry, NEVER } from './book.js';
 import type { Limits } from './limits.js';
+import type { Operator, StreamOptions } from './operator.js';
 
 export const BACK_OFF_MS = 50;
 /** A receiver has got all that it will get when nothing is overdue and nothing has arrived for this time. */
@@ -13,6 +14,7 @@ const PATIENCES_MAX = 10;
 export interface RoundParts {
   readonly stage: Stage;
   readonly limits: Limits;
+  readonly operator: Operator;
   /** Makes the names of clients, topics and queues differ from those of earlier rounds. */
   readonly number: number;
   /** The longest wait for a delivery or a count that is due. */
@@ -36,6 +38,8 @@ export interface Publisher {
 export class Round {
   readonly parts: RoundParts;
   readonly accounts: Account[] = [];
+  /** What scenes have found by themselves. */
+  readonly reports: LedgerFinding[] = [];
   /** `subscribing`: scenes prepare their receivers. `faults`: they publish, and the caller disturbs the broker. `calm`: they finish. */
   phase: 'subscribing' | 'faults' | 'calm' = 'subscribing';
   /** The caller sets this before it kills or restarts a shard or a process. */
@@ -86,7 +90,7 @@ export class Round {
         mayDoubt: hasFaults,
         mayBeLow: hasCrashed && !readsKilledCounters,
       });
-      if (this.#actor.nowMs >= untilMs || !findings.some(({ kind }) => kind.startsWith('uncounted'))) return findings;
+      if (this.#actor.nowMs >= untilMs || !findings.some(({ kind }) => kind.startsWith('uncounted'))) return [...this.reports, ...findings];
     }
   }
 
@@ -102,6 +106,7 @@ export class Part {
   readonly name: string;
   readonly stage: Stage;
   readonly limits: Limits;
+  readonly operator: Operator;
   readonly actor: Actor;
   isReady = false;
 
@@ -110,6 +115,7 @@ export class Part {
     this.name = name;
     this.stage = round.parts.stage;
     this.limits = round.parts.limits;
+    this.operator = round.parts.operator;
     this.actor = new Actor(this.stage.scheduler, name);
   }
 
@@ -117,10 +123,19 @@ export class Part {
     return items[this.actor.random.below(items.length)];
   }
 
-  open(kind: string): Account {
-    const account = new Account(kind, this.name);
+  open(kind: string, name: string = this.name): Account {
+    const account = new Account(kind, name);
     this.round.accounts.push(account);
     return account;
+  }
+
+  /** Notes a broken promise that no account shows. */
+  report(kind: string, text: string): void {
+    this.round.reports.push({ kind, text: `${this.name}: ${text}` });
+  }
+
+  async putStream(name: string, options: StreamOptions): Promise<void> {
+    if (!(await this.operator.putStream(name, options))) throw new Error(`the broker refuses the stream ${name}`);
   }
 
   async until(isDone: () => boolean): Promise<void> {
@@ -151,8 +166,8 @@ export class Part {
   /** Sends a last message for which no excuse holds, so that the receiver reads past all that it has lost, and waits for the receiver. */
   async drain(account: Account, send: Send): Promise<void> {
     const { entries, excuseOf } = account;
-    const count = entries.length;
-    account.excuseOf = (entry) => (entry.index < count ? excuseOf(entry) : []);
+    const earlier = new Set(entries);
+    account.excuseOf = (entry) => (earlier.has(entry) ? excuseOf(entry) : []);
     do await this.publish(account, send, 1, 1, 0);
     while (entries.at(-1)?.acknowledgedMs === NEVER);
     for (let taken = -1, sinceMs = 0; ; await this.actor.sleep(2 * BACK_OFF_MS)) {

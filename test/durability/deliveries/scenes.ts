@@ -1,9 +1,12 @@
 import type { Random } from '../../../src/base/random.js';
 import { amqpQueue } from './amqp-scene.js';
+import { movingTopic, telemetryBesideCommands, unrelatedRecords, wideTopic } from './fleet-scenes.js';
 import { kafkaConsumer, rocketMqConsumer } from './log-scenes.js';
 import { cappedQueue, endingSession, sleeper } from './offline-scenes.js';
+import { boundQueue, retainedValues, sinkBesideSubscriber } from './reader-scenes.js';
 import { lastWorkersDie, qos2Workers, slowReader, workers } from './reading-scenes.js';
 import type { Scene } from './round.js';
+import { changedRules, delayedWills, tenantMadeAgain } from './tenant-scenes.js';
 
 /** This scene is not drawn by `drawScenes`, so that the seeds that have found faults keep their other scenes. */
 export const QOS_2_SCENE = 'qos2-workers';
@@ -19,6 +22,20 @@ export const BURST_SCENES: Readonly<Record<string, Scene>> = {
   'clean-worker-dies': (part) => workers(part, 'clean', true),
   'durable-worker-dies': (part) => workers(part, 'persistent', true),
   [QOS_2_SCENE]: qos2Workers,
+};
+
+/** An operator or another client changes streams, sinks, bindings, rules or tenants in these scenes. They are drawn by themselves. */
+export const OPERATED_SCENES: Readonly<Record<string, Scene>> = {
+  'wide-topic': wideTopic,
+  'unrelated-records': unrelatedRecords,
+  'telemetry-beside-commands': telemetryBesideCommands,
+  'moving-topic': movingTopic,
+  sink: sinkBesideSubscriber,
+  'bound-queue': boundQueue,
+  'retained-values': retainedValues,
+  'delayed-wills': delayedWills,
+  'changed-rules': changedRules,
+  'tenant-made-again': tenantMadeAgain,
 };
 
 /** Each scene has one publisher and one receiver, and states which of its messages may be lost for which reasons. */
@@ -37,10 +54,11 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   'amqp-queue': (part) => amqpQueue(part, 'no limit'),
   'short-amqp-queue': (part) => amqpQueue(part, 'a maximum length'),
   'expiring-amqp-queue': (part) => amqpQueue(part, 'a time to live'),
+  ...OPERATED_SCENES,
 };
 
 /** Draws the names of different scenes. With few of them, the surplus of one scene's count seldom hides the shortfall of another's. */
-export function drawScenes(random: Random, count: number): string[] {
-  const names = Object.keys(SCENES).filter((name) => name !== QOS_2_SCENE);
+export function drawScenes(random: Random, count: number, areOperated: boolean): string[] {
+  const names = Object.keys(SCENES).filter((name) => name !== QOS_2_SCENE && name in OPERATED_SCENES === areOperated);
   return Array.from({ length: count }, () => names.splice(random.below(names.length), 1)[0]);
 }

@@ -1,16 +1,18 @@
 import { SeededRandom } from '../../../src/base/random.js';
+import type { StreamOptions } from '../../durability/deliveries/operator.js';
 import { drawDamagePlan } from './damage/draw-damage.js';
 import { ORDERS } from './machine/settings.js';
+import { drawModes, GROUPS, groupsOf, type Modes } from './modes/modes.js';
 import {
   type Action,
   type BrokerFault,
   FAULTS,
   type Fault,
-  GROUPS,
   isBrokerFault,
   type Manner,
   type MqttProfile,
   type Plan,
+  priorityOfDrawn,
   type Qos,
   type Setup,
   type Step,
@@ -28,6 +30,10 @@ const PLAIN_TOPICS = ['t/0', 't/1', 't/2', 't/3'];
 const ORDER_TOPICS = ['t/orders/0', 't/orders/1'];
 const TOPICS = [...PLAIN_TOPICS, ...ORDER_TOPICS];
 const WILDCARDS = ['t/#', 't/+', 't/orders/+', '#'];
+
+const HARMLESS_TO_MEMORY: readonly BrokerFault[] = ['hop', 'vanish', 'change-stream', 'full-link'];
+/** It is larger than the number of drawn streams, so their priorities always differ. */
+const PRIORITY_STEP = 10;
 
 /** What the runner may fix; the seed decides the rest. */
 export interface Choices {
@@ -73,15 +79,18 @@ class Planner {
   readonly #writers: string[] = [];
   readonly #readers: string[] = [];
   readonly #hasKafka: boolean;
-  readonly #collectsRetained: boolean;
-  readonly #fleet: Setup['fleet'];
+  readonly #modes: Modes;
+  /** Draws the options of streams, so that they do not change the steps of a seed. */
+  readonly #streamRandom: SeededRandom;
+  /** The faults that the seed has taken. */
+  #faults: readonly BrokerFault[] = [];
 
   constructor(seed: number, choices: Choices) {
     this.#random = new SeededRandom(seed);
     this.#choices = choices;
     this.#hasKafka = this.#chance(0.6);
-    this.#collectsRetained = seed % 2 === 0;
-    this.#fleet = ([undefined, 'sleep', 'shapes', 'shapes', 'buckets'] as const)[seed % 5];
+    this.#modes = drawModes(seed);
+    this.#streamRandom = new SeededRandom(seed ^ 0x57e4);
   }
 
   plan(): Plan {
@@ -93,8 +102,7 @@ class Planner {
       flushMs: this.#pick([1, 2, 5, 12]),
       segmentBytes: this.#pick([2 ** 14, 2 ** 16, 2 ** 27]),
       cacheBytes: this.#pick([2 ** 14, 2 ** 20]),
-      collectsRetained: this.#collectsRetained,
-      fleet: this.#fleet,
+      modes: this.#modes,
     };
     const allowed = this.#choices.faults.filter(isBrokerFault);
     const setup: Setup = this.#choices.nodes === undefined ? alone : this.#clusterSetup(alone, this.#choices.nodes);
@@ -102,6 +110,7 @@ class Planner {
     const stretch = setup.nodes === undefined ? 1 : 2;
     const some = allowed.filter(() => this.#chance(0.4));
     const faults = some.length === 0 || allowed.length <= 2 || this.#chance(0.1) ? allowed : some;
+    this.#faults = faults;
     // Some seeds have few faults, since a later kill would mend what an earlier fault has left stuck.
     const faultyShare = this.#pick([0.2, 0.5, 1]);
     this.#addClients();
@@ -232,7 +241,10 @@ class Planner {
       case 'full-disk':
         return [{ kind, space: this.#pick(['full', 'full', 'quota', 'low'] as const), forMs: this.#pick([3, 20, 150, 600]) }];
       case 'end-lead':
-        return some(() => ({ kind, groups: Array.from({ length: this.#pick([1, 3, 6]) }, () => this.#random.below(GROUPS)) }));
+        return some(() => ({
+          kind,
+          groups: Array.from({ length: this.#pick([1, 3, 6]) }, () => this.#random.below(groupsOf({ modes: this.#modes }))),
+        }));
       case 'kill-node': {
         const shards = this.#chance(0.2) ? this.#between(1, 2) : null;
         return [
@@ -260,9 +272,22 @@ class Planner {
       case 'change-stream': {
         const stream = this.#pick(['mqtt', ORDERS.name, 's0', 's1', 's2']);
         const filters = stream.startsWith('s') ? this.#pick([[], [this.#pick(PLAIN_TOPICS)], [this.#pick(PLAIN_TOPICS)], ['t/+']]) : null;
-        return [{ kind, stream, filters, addedPartitions: this.#between(filters === null ? 1 : 0, 3) }];
+        const addedPartitions = this.#between(filters === null ? 1 : 0, 3);
+        return [{ kind, stream, filters, addedPartitions, ...(filters !== null && { options: this.#streamOptions(stream) }) }];
       }
     }
+  }
+
+  #streamOptions(stream: string): StreamOptions {
+    const below = (count: number): number => this.#streamRandom.below(count);
+    // The checkers excuse no loss, so a stream is in memory only if no fault of the seed ends a shard or its sessions.
+    const mayBeInMemory = this.#choices.tiers === undefined && this.#faults.every((fault) => HARMLESS_TO_MEMORY.includes(fault));
+    return {
+      priority: priorityOfDrawn(stream) + PRIORITY_STEP * below(3),
+      key: ['{topic}', '{topic}', '{level:1}'][below(3)],
+      store_origin: below(4) === 0,
+      ...(mayBeInMemory && below(2) === 0 && { storage: 'memory', flush: 'none' }),
+    };
   }
 
   #client(role: string, isPersistent: boolean, will: MqttProfile['will'] = null): string {

@@ -67,7 +67,8 @@ let survivors = 0;
 for (const mutant of chosen) {
   const damage = mutant.damage === undefined ? [] : ['--file', mutant.damage];
   const nodes = mutant.nodes === undefined ? [] : ['--nodes', String(mutant.nodes)];
-  const flags = [...modeFlags, ...nodes, ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(','), ...damage])];
+  const only = mutant.finding === undefined ? [] : ['--only', mutant.finding];
+  const flags = [...modeFlags, ...nodes, ...only, ...(values['all-faults'] ? [] : ['--faults', mutant.faults.join(','), ...damage])];
   const known = values['all-faults'] ? null : await search(mutant, flags, mutant.seed, mutant.seed);
   const found = known ?? (await search(mutant, flags, 1, Number(values.seeds)));
   if (found === null) survivors += 1;

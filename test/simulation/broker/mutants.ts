@@ -13,6 +13,8 @@ export interface BrokerMutant extends Mutant {
   readonly faults: readonly Fault[];
   /** The damage that brings it out, in a run with `--damage`. */
   readonly damage?: `${StoredFile}:${DamageKind}`;
+  /** A text in the kind of finding that it must cause, if it causes others too. */
+  readonly finding?: string;
   /** The number of nodes that it needs, if the other bugs of its hunt need no cluster. */
   readonly nodes?: number;
   /** One that finds it with these faults. */

@@ -1,10 +1,9 @@
 import type { Limits } from '../../durability/deliveries/limits.js';
+import type { StreamOptions } from '../../durability/deliveries/operator.js';
 import type { DiskState } from './machine/lane-store.js';
+import type { Modes } from './modes/modes.js';
 
 /* What happens in a run, as plain data: the run of a plan without some of its steps is still a valid run. */
-
-/** Log groups of the simulated journal, as in the product's default. */
-export const GROUPS: number = Number(process.env.SIMULATED_GROUPS ?? 16);
 
 /** The kinds of steps that disturb the broker. `hop` and `vanish` are done by clients. */
 export const FAULTS = [
@@ -95,10 +94,8 @@ export interface Setup {
   readonly segmentBytes: number;
   /** Memory for entries that were written or read lately. */
   readonly cacheBytes: number;
-  /** Shards collect retained messages for a tick, as they do under load. */
-  readonly collectsRetained?: boolean;
-  /** Offline sessions fall asleep at once. With `shapes` all filters are indexed by their shapes, and with `buckets` they share indexes too. */
-  readonly fleet?: 'sleep' | 'shapes' | 'buckets' | undefined;
+  /** The settings that it lacks have their defaults. */
+  readonly modes?: Modes;
   /** Absent for a broker by itself. `shards` is then of each node. */
   readonly nodes?: number;
   /** The size of a segment of a lane's Raft log, if it is not the simulator's usual one. */
@@ -241,6 +238,7 @@ export type Action =
       readonly stream: string;
       readonly filters: readonly string[] | null;
       readonly addedPartitions: number;
+      readonly options?: StreamOptions;
     };
 
 export type Step = Action & { readonly atMs: number };

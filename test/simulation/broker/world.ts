@@ -1,4 +1,4 @@
-import type { StreamCatalogue } from '../../../src/runtime/operations/operators/stream-catalogue.js';
+import { type StreamCatalogue, streamDefaults } from '../../../src/runtime/operations/operators/stream-catalogue.js';
 import { STREAM_SCHEMA, type StreamChanges } from '../../../src/settings/journal-schema.js';
 import { Crowd } from './clients/crowd.js';
 import type { Stage } from './clients/stage.js';
@@ -20,6 +20,8 @@ import { TieredWorld } from './store/tiered-world.js';
 import { TopologyCrowd } from './topology/topology-clients.js';
 
 const NETWORK_MS_MAX = 5;
+/** A change of the catalogue has reached the main thread after this time. */
+const CATALOGUE_MS = 10;
 
 /** A machine and its clients, which play one plan. */
 export class World implements Stage {
@@ -55,7 +57,7 @@ export class World implements Stage {
   async play(): Promise<void> {
     const director = this.#director;
     while (!this.machine.isHealthy) await director.sleep(10);
-    await this.machine.changeStreams((streams) => streams.create(STREAM_SCHEMA.parse(ORDERS)));
+    await this.#createOrders();
     const { machine } = this;
     const connectors = this.#connectors;
     if (connectors !== null) await connectors.start(this, director);
@@ -106,6 +108,18 @@ export class World implements Stage {
     if (machine instanceof Cluster && this.history.unfinished.length === 0) await machine.checkRecovery();
   }
 
+  /** On a single node, a topic that a Kafka client creates may keep its partitions in blocks. */
+  async #createOrders(): Promise<void> {
+    const { machine } = this;
+    if (machine instanceof Cluster || this.#plan.setup.modes?.['kafka.partition_blocks'] !== true) {
+      await machine.changeStreams((streams) => streams.create(STREAM_SCHEMA.parse(ORDERS)));
+      return;
+    }
+    const stream = { ...streamDefaults(), ...ORDERS, tenant: 'default', origin: 'command' } as const;
+    machine.catalogue.commit([{ kind: 'create-stream', stream, hasBlocks: true }], this.scheduler.nowMs());
+    await this.#director.sleep(CATALOGUE_MS);
+  }
+
   #take(machine: Machine, step: Step): void {
     switch (step.kind) {
       case 'pause-shard':
@@ -140,10 +154,11 @@ export class World implements Stage {
 }
 
 function changeStream(streams: StreamCatalogue, step: Extract<Step, { kind: 'change-stream' }>, tier: StreamChanges): Promise<unknown> {
-  const { stream: name, filters, addedPartitions } = step;
+  const { stream: name, filters, addedPartitions, options } = step;
   const known = streams.find(name);
   const priority = priorityOfDrawn(name);
   if (known === undefined)
-    return streams.create(STREAM_SCHEMA.parse({ name, filters, priority, partitions: 1 + addedPartitions, ...tier }));
-  return streams.alter(name, { filters: filters ?? undefined, partitions: known.partitions + addedPartitions });
+    return streams.create(STREAM_SCHEMA.parse({ name, filters, priority, partitions: 1 + addedPartitions, ...options, ...tier }));
+  const { storage: _storage, flush: _flush, ...changes } = options ?? {};
+  return streams.alter(name, { ...changes, filters: filters ?? undefined, partitions: known.partitions + addedPartitions });
 }

@@ -5,13 +5,15 @@ import { laneHealth } from '../../../../src/runtime/cluster/formation/lane-healt
 import { takesCopies } from '../../../../src/runtime/cluster/formation/placement.js';
 import type { ClusterPlan, NodeMode, PlanNode } from '../../../../src/runtime/cluster/formation/ports.js';
 import type { StreamCatalogue } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
+import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import { DiskDamage } from '../damage/disk-damage.js';
 import type { History } from '../history.js';
 import type { Protocol } from '../machine/broker-process.js';
 import { StoredCatalogue } from '../machine/metadata.js';
 import type { Endpoint, Link } from '../machine/network.js';
 import { ORDERS } from '../machine/settings.js';
-import { GROUPS, type Setup, type Step } from '../plan.js';
+import { groupsOf } from '../modes/modes.js';
+import type { Setup, Step } from '../plan.js';
 import { Actor, type Scheduler } from '../scheduler.js';
 import { damageEntry } from './copies.js';
 import { ClusterNetwork } from './network.js';
@@ -45,12 +47,7 @@ export class Cluster {
   readonly #disks: DiskDamage;
   readonly #splits: Splits;
   #planned: PlanNode[];
-  readonly #placement = new SimulatedPlacement(
-    GROUPS,
-    REPLICAS,
-    () => this.nodes.find(({ isServing }) => isServing)?.process.shards.cluster,
-    () => this.#splits.split,
-  );
+  readonly #placement: SimulatedPlacement;
   /** Moves the planned lead of every lane to a later one of its copies. */
   #leadShift = 0;
   #busyUntilMs = 0;
@@ -67,6 +64,12 @@ export class Cluster {
     this.network = new ClusterNetwork(scheduler, setup.room?.linkBytesPerMs);
     this.#actor = new Actor(scheduler, 'cluster');
     this.#setup = setup;
+    this.#placement = new SimulatedPlacement(
+      groupsOf(setup),
+      REPLICAS,
+      () => this.nodes.find(({ isServing }) => isServing)?.process.shards.cluster,
+      () => this.#splits.split,
+    );
     this.#history = history;
     this.#level = setup.level ?? LEVEL_MAX;
     this.#splits = new Splits(this.#actor, history, setup.lanes, { nodes: () => this.nodes, replan: () => this.#replan() });
@@ -88,6 +91,15 @@ export class Cluster {
       this.#beginMoves();
     });
     if (setup.room !== undefined) this.#actor.every(1000, () => this.#placement.review(this.#planned, this.#actor.nowMs) && this.#replan());
+  }
+
+  get catalogue(): StoredCatalogue {
+    return this.#around.catalogue;
+  }
+
+  /** The lanes on the disk of each node. */
+  get disks(): readonly ReadonlyMap<string, MemoryDisk>[] {
+    return this.nodes.map(({ lanes }) => lanes);
   }
 
   /** Every node serves, and every lane has its planned copies in sync and its planned leader. */
@@ -261,7 +273,7 @@ export class Cluster {
       level: this.#level,
       firstLanes: this.#setup.lanes,
       split: this.#splits.split,
-      groups: GROUPS,
+      groups: groupsOf(this.#setup),
       nodes: this.#planned,
       lanes,
       replicas: REPLICAS,

@@ -1,3 +1,4 @@
+import { GROUPS } from '../modes/modes.js';
 import type { Plan, Step } from '../plan.js';
 
 const NODES = 5;
@@ -9,7 +10,15 @@ export function withLaneOutage(plan: Plan, atMs = 1500, forMs = 8000): Plan {
   const kills = pair.map((node): Step => ({ kind: 'kill-node', node, how: 'process', shards: null, forMs, atMs }));
   return {
     ...plan,
-    setup: { ...setup, nodes: NODES, lanes: NODES, beginsAlone: false, hasMixedRoles: false },
+    // The probes of each lane are named for this number of log groups.
+    setup: {
+      ...setup,
+      modes: { ...setup.modes, 'journal.groups': GROUPS },
+      nodes: NODES,
+      lanes: NODES,
+      beginsAlone: false,
+      hasMixedRoles: false,
+    },
     steps: [...steps, ...kills].sort((left, right) => left.atMs - right.atMs),
   };
 }

@@ -10,7 +10,8 @@ import { type DiskState, LaneStore } from '../machine/lane-store.js';
 import type { StoredCatalogue } from '../machine/metadata.js';
 import { settingsOf } from '../machine/settings.js';
 import type { Surroundings } from '../machine/shard-thread.js';
-import { GROUPS, type Setup } from '../plan.js';
+import { groupsOf } from '../modes/modes.js';
+import type { Setup } from '../plan.js';
 import { Actor, Channel, type Scheduler } from '../scheduler.js';
 import { type ClusterNetwork, SimulatedHub, SimulatedPort } from './network.js';
 
@@ -110,7 +111,7 @@ export class ClusterNode {
   #start(): BrokerProcess {
     const { scheduler, setup, history, catalogue, hearsCatalogue, tiered } = this.#around;
     const settings = settingsOf(setup, this.shards);
-    const shape = { groups: GROUPS, groupLanes: setup.lanes, lanes: setup.lanes };
+    const shape = { groups: groupsOf(setup), groupLanes: setup.lanes, lanes: setup.lanes };
     scheduler.trace?.(`n${this.id} starts with ${this.shards} shards`);
     history.shardsMax = Math.max(history.shardsMax, this.shards);
     const process: BrokerProcess = new BrokerProcess({

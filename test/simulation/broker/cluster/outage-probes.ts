@@ -10,7 +10,7 @@ import { batchOf, fetchOf, metadataOf, produceOf } from '../../../protocols/kafk
 import { RemotingClient } from '../../../protocols/rocketmq/remoting-client.js';
 import { KafkaLink } from '../clients/kafka-link.js';
 import { ProbeClient } from '../clients/probe-client.js';
-import { GROUPS } from '../plan.js';
+import { GROUPS } from '../modes/modes.js';
 import { type OutageScene, WIDE } from './outage-scene.js';
 
 /* Requests of all four protocols, each of which concerns one lane. */

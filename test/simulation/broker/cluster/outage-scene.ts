@@ -8,7 +8,7 @@ import { QueueEngine } from '../../../broker/queues/queue-engine.js';
 import { checkProbes } from '../checkers/availability.js';
 import type { Stage } from '../clients/stage.js';
 import { History } from '../history.js';
-import { GROUPS } from '../plan.js';
+import { GROUPS } from '../modes/modes.js';
 import { Actor, Scheduler } from '../scheduler.js';
 import { Cluster } from './cluster.js';
 

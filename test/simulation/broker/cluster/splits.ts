@@ -11,7 +11,8 @@ import {
 } from '../../../../src/runtime/cluster/formation/lane-splits.js';
 import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
 import type { History } from '../history.js';
-import { GROUPS, type Plan, type Step } from '../plan.js';
+import { GROUPS } from '../modes/modes.js';
+import type { Plan, Step } from '../plan.js';
 import type { Actor } from '../scheduler.js';
 import type { ClusterNode } from './node.js';
 

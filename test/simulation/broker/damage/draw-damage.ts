@@ -1,6 +1,7 @@
 import { SeededRandom } from '../../../../src/base/random.js';
 import { REPLICA_LIMITS } from '../../../../src/journal/replication/limits.js';
 import { ORDERS } from '../machine/settings.js';
+import { drawModes } from '../modes/modes.js';
 import {
   type Action,
   DAMAGES,
@@ -63,6 +64,7 @@ class DamagePlanner {
       flushMs: this.#pick([1, 2, 5]),
       segmentBytes: this.#pick([2 ** 11, 2 ** 12, 2 ** 27]),
       cacheBytes: 2 ** 14,
+      modes: drawModes(this.#random.seed),
       nodes: this.#nodes,
       logSegmentBytes: this.#pick([2 ** 13, 2 ** 15]),
       voteWaitMs: REPLICA_LIMITS.voteWaitMs,

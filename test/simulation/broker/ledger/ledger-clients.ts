@@ -6,19 +6,20 @@ import { Round } from '../../../durability/deliveries/round.js';
 import { SCENES } from '../../../durability/deliveries/scenes.js';
 import type { Stage } from '../clients/stage.js';
 import type { History } from '../history.js';
-import type { Machine } from '../machine/machine.js';
 import type { Plan } from '../plan.js';
+import { type OperatedMachine, SimulatedOperator } from './simulated-operator.js';
 
 /** The messages of a node that never returns come back after 10 s. */
 const PATIENCE_MS = 12_000;
 
 /** Starts the scenes of a plan, and returns when their receivers have subscribed. @returns null if the plan has no ledger. */
-export async function beginLedger(stage: Stage, machine: Pick<Machine, 'changeStreams'>, { setup, steps }: Plan): Promise<Round | null> {
+export async function beginLedger(stage: Stage, machine: OperatedMachine, { setup, steps }: Plan): Promise<Round | null> {
   const limits = setup.ledger;
   if (limits === undefined) return null;
   for (const stream of ledgerStreams(limits)) await machine.changeStreams((streams) => streams.create(stream));
   const readDrops = async (): Promise<Drops> => dropsOf(stage.history);
-  const round = new Round({ stage, limits, number: 1, patienceMs: PATIENCE_MS, readDrops, readsKilledCounters: true });
+  const operator = new SimulatedOperator(stage, machine);
+  const round = new Round({ stage, limits, operator, number: 1, patienceMs: PATIENCE_MS, readDrops, readsKilledCounters: true });
   await round.begin(steps.flatMap((step) => (step.kind === 'ledger-scene' ? [[step.scene, SCENES[step.scene]] as const] : [])));
   return round;
 }

@@ -9,7 +9,7 @@ for (const scene of Object.keys(SCENES)) {
   test(`simulated ledger: the scene ${scene} balances by itself on three shards`, async () => {
     const plan = drawLedgerPlan(1, { faults: [], shards: 3 });
     const steps: Step[] = [{ kind: 'ledger-scene', scene, atMs: 0 }];
-    const ledger = { segmentBytes: plan.setup.segmentBytes, queueMax: 20, limitsActiveReaders: !(scene in BURST_SCENES) };
+    const ledger = { ...(plan.setup.ledger ?? assert.fail('no limits')), queueMax: 20, limitsActiveReaders: !(scene in BURST_SCENES) };
     const { failures, history } = await play({ ...plan, setup: { ...plan.setup, ledger }, steps });
     assert.deepEqual(failures, []);
     assert.ok(history.ledger.messages > 0, 'messages were published');

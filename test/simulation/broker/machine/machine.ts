@@ -4,7 +4,8 @@ import type { GroupId } from '../../../../src/journal/ports.js';
 import type { StreamCatalogue } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
 import type { MemoryDisk } from '../../../../src/storage/memory-disk.js';
 import type { History } from '../history.js';
-import { GROUPS, type Setup } from '../plan.js';
+import { groupsOf } from '../modes/modes.js';
+import type { Setup } from '../plan.js';
 import { Actor, type Scheduler } from '../scheduler.js';
 import { BrokerProcess, type Protocol } from './broker-process.js';
 import type { DiskState } from './lane-store.js';
@@ -20,13 +21,13 @@ const END_LEAD_TRIES = 30;
 
 /** The machine of the broker: its disk, the process that runs on it, and the faults that strike them. */
 export class Machine {
+  readonly catalogue: StoredCatalogue;
   readonly #actor: Actor;
   readonly #setup: Setup;
   readonly #history: History;
   readonly #tiered: Surroundings['tiered'];
   readonly #disk: DiskState;
   readonly #lanes = new Map<string, MemoryDisk>();
-  readonly #catalogue: StoredCatalogue;
   #shape: JournalShape;
   #process: BrokerProcess;
   #shortages = 0;
@@ -35,12 +36,17 @@ export class Machine {
   constructor(scheduler: Scheduler, setup: Setup, history: History, tiered: Surroundings['tiered'] = null) {
     this.#actor = new Actor(scheduler, 'machine');
     this.#setup = setup;
-    this.#catalogue = new StoredCatalogue(setup);
+    this.catalogue = new StoredCatalogue(setup);
     this.#history = history;
     this.#tiered = tiered;
     this.#disk = { space: 'free', flushMs: setup.flushMs };
-    this.#shape = { groups: GROUPS, groupLanes: setup.lanes, lanes: setup.lanes };
+    this.#shape = { groups: groupsOf(setup), groupLanes: setup.lanes, lanes: setup.lanes };
     this.#process = this.#start(setup.shards);
+  }
+
+  /** The lanes on the disk of its one node. */
+  get disks(): readonly ReadonlyMap<string, MemoryDisk>[] {
+    return [this.#lanes];
   }
 
   get isHealthy(): boolean {
@@ -125,7 +131,7 @@ export class Machine {
       scheduler,
       settings: settingsOf(this.#setup, shards),
       shape: this.#shape,
-      catalogue: this.#catalogue,
+      catalogue: this.catalogue,
       disk: this.#disk,
       lanes: this.#lanes,
       tiered: this.#tiered,

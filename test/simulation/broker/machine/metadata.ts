@@ -22,7 +22,8 @@ export class StoredCatalogue {
   readonly #catalogue = new Catalogue({ onDelta: (delta) => this.#tell(encodeDelta(delta, null).slice()) });
   #index = 0;
 
-  constructor({ hasConnectors }: Setup) {
+  constructor({ hasConnectors, modes }: Setup) {
+    const defaults = streamDefaults();
     const commands = firstCommands({
       clusterId: UUID,
       clusterName: 'simulated',
@@ -30,7 +31,7 @@ export class StoredCatalogue {
       firstVoters: 1,
       self: { id: 1, uuid: UUID, name: 'simulated', address: '', roles: ['meta', 'broker', 'journal'], version: '1' },
       legacy: null,
-      streamDefaults: streamDefaults(),
+      streamDefaults: { ...defaults, partitions: modes?.['streams[].partitions'] ?? defaults.partitions },
     });
     this.commit(commands, EPOCH_MS);
     if (hasConnectors === true) this.commit([REGISTER_SCHEMA], EPOCH_MS);

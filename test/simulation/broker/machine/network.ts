@@ -1,5 +1,5 @@
 import { NodeTransport, type NodeTransportOptions } from '../../../../src/transport/node/node-transport.js';
-import { CLOSE, type ConnectionId, type ConnectionOptions, type OnAccepted } from '../../../../src/transport/ports.js';
+import { CLOSE, type ConnectionId, type ConnectionOptions, type OnAccepted, type PeerAddress } from '../../../../src/transport/ports.js';
 import { crc32c } from '../../../../src/wire/crc32c.js';
 import { type Actor, Channel } from '../scheduler.js';
 
@@ -58,6 +58,10 @@ export class SimulatedTransport extends NodeTransport {
 
   override adopt(_descriptor: number, options: ConnectionOptions): ConnectionId {
     return this.#arriving?.open({ ...options, frameBytesMax: Math.min(options.frameBytesMax, FRAME_BYTES_MAX) }) ?? -1;
+  }
+
+  override peerOf(): PeerAddress {
+    return { address: '127.0.0.1', port: 0 };
   }
 
   override refuse(): void {

@@ -2,6 +2,8 @@ import { loadSettings } from '../../../../src/settings/parse.js';
 import type { Settings } from '../../../../src/settings/schema.js';
 import { ledgerSettings } from '../../../durability/deliveries/limits.js';
 import { LOAD_SETTINGS } from '../../../durability/rocketmq/load.js';
+import { merged, type Table } from '../../../harness/settings.js';
+import type { Modes } from '../modes/modes.js';
 import type { Setup } from '../plan.js';
 
 /** The stream of the Kafka clients. The keys of their records are topics that it is bound to, so MQTT clients get them too. */
@@ -35,18 +37,18 @@ function settingsWith(more: readonly string[]): Settings {
   return loadSettings({ configPath: null, environment: {}, assignments: [...ASSIGNMENTS, ...more] }).settings;
 }
 
-const FLEET_SETTINGS = {
-  sleep: { sleep_after: 0 },
-  shapes: { sleep_after: 0, filter_shapes_from: 0 },
-  buckets: { sleep_after: 0, filter_shapes_from: 0, filter_indexes_max: 1 },
-};
+function withModes(settings: Settings, modes: Modes): Settings {
+  const tables = Object.entries(modes)
+    .filter(([path]) => !path.startsWith('streams'))
+    .map(([path, value]) => path.split('.').reduceRight<unknown>((inner, key) => ({ [key]: inner }), value) as Table);
+  return tables.reduce(merged, settings) as Settings; // The table of modes.ts has only paths of the settings.
+}
 
-export function settingsOf({ segmentBytes, cacheBytes, tiering, collectsRetained, fleet, ledger }: Setup, shards: number): Settings {
-  const base = ledger === undefined ? BASE : settingsWith(ledgerSettings(ledger));
+export function settingsOf({ segmentBytes, cacheBytes, tiering, modes = {}, ledger }: Setup, shards: number): Settings {
+  const base = withModes(ledger === undefined ? BASE : settingsWith(ledgerSettings(ledger)), modes);
   const settings = {
     ...base,
     runtime: { ...base.runtime, shards },
-    mqtt: { ...base.mqtt, retained_collect_rate: collectsRetained ? 1 : 0, ...(fleet && FLEET_SETTINGS[fleet]) },
     // These sizes may be below what operators can set: a short run then seals segments and reads from the disk.
     journal: { ...base.journal, segment_bytes: segmentBytes, tail_bytes: cacheBytes, cache_bytes: cacheBytes },
   };

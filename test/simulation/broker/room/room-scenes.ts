@@ -5,7 +5,8 @@ import type { Cluster } from '../cluster/cluster.js';
 import type { ClusterNode } from '../cluster/node.js';
 import { awaitRest } from '../cluster/recovery-watch.js';
 import type { FiniteDisk } from '../machine/finite-disk.js';
-import { GROUPS, type RoomSetup } from '../plan.js';
+import { GROUPS } from '../modes/modes.js';
+import type { RoomSetup } from '../plan.js';
 import { Actor } from '../scheduler.js';
 import { BulkClient } from './bulk-client.js';
 

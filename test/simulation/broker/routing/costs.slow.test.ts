@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isClusterFront } from '../../../../src/base/shard-numbers.js';
-import { GROUPS } from '../plan.js';
+import { GROUPS } from '../modes/modes.js';
 import { numbered, PUBLISHER, playScene, type Scene, SUBSCRIBER } from './scene.js';
 
 const DEVICES = 12;
