@@ -30,6 +30,8 @@ export interface GroupRelayParts extends ParcelParts {
   readonly router: RelayRouter;
   /** The relays that have open parcels. */
   readonly unflushed: Set<Parcels>;
+  /** The relays whose messages wait for room in a queue. Their `refill` is called at the end of each turn. */
+  readonly crowded: Set<GroupRelay>;
 }
 
 /** The relay of one log group on the disk, for one lead. */
@@ -51,6 +53,7 @@ export class GroupRelay extends Parcels implements GroupRole {
     this.lines = new GroupLines(parts.context, log);
     const onOutcome = (queue: QueueName, outcome: PublishOutcome): void => this.#onQueued(queue, outcome);
     this.#waiting = new WaitingForRoom({ context: parts.context, queues: parts.queues, onOutcome }, log);
+    if (!this.#waiting.isEmpty) parts.crowded.add(this);
     this.#owners = new WheelOwners({
       context: parts.context,
       log,
@@ -65,6 +68,7 @@ export class GroupRelay extends Parcels implements GroupRole {
   end(): void {
     this.#hasEnded = true;
     this.#parts.unflushed.delete(this); // The causes of its open parcels are lost too.
+    this.#parts.crowded.delete(this);
   }
 
   hold(key: string, dueMs: number, bytes: Uint8Array): void {
@@ -109,6 +113,7 @@ export class GroupRelay extends Parcels implements GroupRole {
       if (mayWait) this.#waiting.add(queue, messages);
       else for (const outcome of queues.appendIn(this.#log, queue, messages)) this.#onQueued(queue, outcome);
     }
+    if (!this.#waiting.isEmpty) this.#parts.crowded.add(this);
     for (const [dueMs, bytes] of held) {
       const tenant = this.#parts.router.tenantNumberOf(bytes);
       this.#owners.hold(tenant, tenant, dueMs, bytes);
@@ -123,18 +128,20 @@ export class GroupRelay extends Parcels implements GroupRole {
     else if (outcome === 'no-room') drop('its queue has no room for another priority', { queue });
   }
 
-  /** Consumers take the moved messages after their commit, so a queue that is being drained is refilled without waiting for a tick. */
-  #refill(): void {
-    const { context } = this.#parts;
-    if (this.#hasEnded || this.#isRefilling || this.#waiting.isEmpty || context.journal.state !== 'writable') return;
-    this.#isRefilling = this.#waiting.step();
-    if (!this.#isRefilling) return;
+  /** Gives waiting messages the room that consumers have made, before later messages take it. @returns whether any has moved. */
+  refill(): boolean {
+    const { context, crowded } = this.#parts;
+    if (this.#isRefilling || context.journal.state !== 'writable') return false;
+    const hasMoved = this.#waiting.step();
+    if (this.#waiting.isEmpty) crowded.delete(this);
+    if (!hasMoved) return false;
+    this.#isRefilling = true;
     const again = (): void =>
       context.later(() => {
         this.#isRefilling = false;
-        this.#refill();
       });
     context.leadership.whenCommitted(this.#log, again, again);
+    return true;
   }
 
   /** A relayed record has no publisher who could be refused, so an invalid one is diverted. @returns whether the stream takes it. */
@@ -150,7 +157,6 @@ export class GroupRelay extends Parcels implements GroupRole {
   onTick(): void {
     this.lines.tidy();
     this.#owners.onTick();
-    this.#refill();
     this.#step();
   }
 

@@ -91,6 +91,7 @@ export class ShardRelays implements Relays, TopicFeed {
   readonly #queues: Pick<ShardQueues, 'appendIn' | 'lacksRoomIn'>;
   readonly #parts: ParcelParts;
   readonly #unflushed = new Set<Parcels>();
+  readonly #crowded = new Set<GroupRelay>();
   readonly #unlogged: FrontParcels;
   readonly #ofClients: ClientParcels;
   readonly #loggedAtMs = new Map<string, number>();
@@ -122,7 +123,7 @@ export class ShardRelays implements Relays, TopicFeed {
     const context = this.#context;
     const { peers, leadership } = context;
     this.#router = router;
-    const parts = { ...this.#parts, queues: this.#queues, router, unflushed: this.#unflushed };
+    const parts = { ...this.#parts, queues: this.#queues, router, unflushed: this.#unflushed, crowded: this.#crowded };
     this.#groups = leadership.add((log) => new GroupRelay(parts, log), 'on-disk');
     this.#isAnyArmed = [...this.#groups.values()].some(({ lines }) => lines.isArmed);
     if (this.#isAnyArmed) this.#topics.setFeed(this);
@@ -249,6 +250,7 @@ export class ShardRelays implements Relays, TopicFeed {
 
   #flush(): boolean {
     let hasSent = false;
+    for (const relay of this.#crowded) if (relay.refill()) hasSent = true;
     for (const parcels of this.#unflushed) {
       this.#unflushed.delete(parcels);
       if (parcels.flush()) hasSent = true;

@@ -31,7 +31,7 @@ export interface WaitingParts {
 interface Waiting {
   readonly number: number;
   readonly line: Line;
-  /** The size of the first message, if it has found no room. It spares reading the line at each tick. */
+  /** The size of the first message, if it has found no room. It spares reading the line in each turn. */
   firstBytes: number;
 }
 

@@ -183,6 +183,22 @@ test('amq.topic: acknowledged messages wait for room in a full queue, and hold n
   assert.equal(await notRelayed(broker.node), before + 1);
 });
 
+test('amq.topic: a flood of QoS 0 does not take the room for which acknowledged messages wait', async (context) => {
+  const { channel, client } = await stage(context);
+  await boundQueue(channel, 'flooded', 'flood.#', { 'x-max-length': 5, 'x-overflow': 'reject-publish' });
+  await Promise.all(numbers(0, 100).map((body) => client.publishAsync('flood/a', body, { qos: 1 })));
+  await eventually('the queue is full', async () => (await channel.checkQueue('flooded')).messageCount === 5);
+  const flood = setInterval(() => client.publish('flood/a', 'passing', { qos: 0 }), 1);
+  context.after(() => clearInterval(flood));
+  const taken = { waiting: 0, passing: 0 };
+  while (taken.waiting < 100 && taken.passing < 100) {
+    const message = await channel.get('flooded', { noAck: true });
+    if (message !== false) taken[message.content.toString() === 'passing' ? 'passing' : 'waiting'] += 1;
+  }
+  clearInterval(flood);
+  assert.equal(taken.waiting, 100);
+});
+
 test('amq.topic: a message for a stream queue reaches the queues of its topic, and a dead letter does not circle', async (context) => {
   const { channel } = await stage(context);
   await channel.assertQueue('ledger', { arguments: STREAM });
