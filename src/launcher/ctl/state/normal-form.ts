@@ -21,7 +21,9 @@ export function normalized(entry: StateEntry, tenant: StateValues['tenants']): S
       return entry.value.user_tenant === entry.tenant ? withFields(entry, { user_tenant: '' }) : entry;
     case 'streams': {
       const { retention_bytes: bytes, storage } = entry.value;
-      return withFields(entry, { retention_bytes: bytes ?? (entry.hasDefaultSize ? SIZE_LIMIT_DEFAULT : defaultSizeLimitOf(storage)) });
+      return withFields(withUsualSchemaAction(entry), {
+        retention_bytes: bytes ?? (entry.hasDefaultSize ? SIZE_LIMIT_DEFAULT : defaultSizeLimitOf(storage)),
+      });
     }
     case 'queues': {
       const { 'x-queue-type': argument, ...others } = entry.value.arguments;
@@ -35,6 +37,12 @@ export function normalized(entry: StateEntry, tenant: StateValues['tenants']): S
     default:
       return entry;
   }
+}
+
+/** Before 0.12, servers and files say `divert` of a stream that has no schema, because that was the default. */
+export function withUsualSchemaAction<Entry extends StateEntry>(entry: Entry): Entry {
+  const isUnused = entry.kind === 'streams' && entry.value.schema_subject === '' && entry.value.schema_action === 'divert';
+  return isUnused ? { ...entry, value: { ...entry.value, schema_action: SCHEMA_ACTION_DEFAULT } } : entry;
 }
 
 function normalUrl(given: string): string {

@@ -10,6 +10,7 @@ import type { RunCall } from '../verb.js';
 import { type Change, checkDeletions, deletionsOf, type Entries, writesOf } from './changes.js';
 import { areEqual, byKey, KINDS, keyOf, titleOf } from './entries.js';
 import { fileTextOf } from './file-text.js';
+import { withUsualSchemaAction } from './normal-form.js';
 import { changeRow, linesText, outcomesOf, outcomesText, planText } from './plan-text.js';
 import { stopIfInterrupted } from './requests.js';
 import { resolveSecrets } from './secrets.js';
@@ -48,7 +49,7 @@ async function readEntries(call: RunCall, tenant: string): Promise<readonly Stat
   } finally {
     progress.clear();
   }
-  if (entries.every(({ kind }) => KINDS.includes(kind))) return entries.map(withDefaultPriority);
+  if (entries.every(({ kind }) => KINDS.includes(kind))) return entries.map(withDefaultPriority).map(withUsualSchemaAction);
   throw new BrokerError('RMQ-1015', '(the state has entries of an unknown kind)', {
     cure: 'Use the robust-ctl that has the same version as the server',
   });
