@@ -8,8 +8,10 @@ export function retainedLimits(catalogue: ThreadCatalogue): RetainedLimitsOf {
   return (tenant) => {
     const settings = catalogue.reader.get('retained-settings', { tenant });
     const quota = catalogue.reader.get('tenant', { name: tenant })?.quotas.retained ?? 0;
-    if (quota === 0) return settings;
+    if (quota === 0 && settings === null) return null;
     const { messagesMax, bytesMax, payloadBytesMax, expiryMs } = settings ?? NO_LIMITS;
-    return { messagesMax: messagesMax === 0 ? quota : Math.min(messagesMax, quota), bytesMax, payloadBytesMax, expiryMs };
+    // In the catalogue 0 is no limit, but a store takes it for no message at all.
+    const allowed = Math.min(messagesMax || Number.MAX_SAFE_INTEGER, quota || Number.MAX_SAFE_INTEGER);
+    return { messagesMax: allowed, bytesMax, payloadBytesMax, expiryMs };
   };
 }
