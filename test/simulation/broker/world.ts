@@ -43,7 +43,8 @@ export class World implements Stage {
     this.#tiered = plan.setup.tiering === undefined ? null : new TieredWorld(this, plan.setup.tiering);
     this.#queues = plan.setup.hasQueues === true ? new QueueCrowd(this.history, plan.setup.nodes !== undefined) : null;
     this.#topology = plan.setup.hasTopology === true ? new TopologyCrowd(this.history, plan.setup.nodes !== undefined) : null;
-    this.#crossing = plan.setup.hasCrossing === true ? new CrossingCrowd(this.history, plan.setup.nodes !== undefined) : null;
+    this.#crossing =
+      plan.setup.hasCrossing === true ? new CrossingCrowd(this.history, plan.setup.nodes !== undefined, plan.seed % 3 === 0) : null;
     this.#connectors = plan.setup.hasConnectors === true ? new ConnectorCrowd(this.history) : null;
     scheduler.protocolsOf = (thread) =>
       [this.#queues, this.#topology, this.#crossing, this.#connectors].flatMap((crowd) => crowd?.protocolsOf(thread) ?? []);

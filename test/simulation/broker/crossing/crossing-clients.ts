@@ -12,6 +12,9 @@ import type { Actor } from '../scheduler.js';
 /*
   A queue and a stream are bound to all of `amq.topic`, and stand in the history as subscriptions with QoS 2. AMQP publishes to topics
   directly, through a delayed exchange and through dead letters. So the checkers of MQTT judge both directions.
+
+  In some seeds the messages reach the queue through `narrow`, which refuses publishes when it is full and passes its messages on as dead
+  letters. So relayed messages wait for room, and move on while faults happen.
 */
 
 export const AMQP_CLIENT = 'amqp';
@@ -24,6 +27,13 @@ const DYING: FieldTable = [
   ['x-dead-letter-exchange', textField('amq.topic')],
   ['x-dead-letter-routing-key', textField('t.dead')],
 ];
+const NARROW: FieldTable = [
+  ['x-max-length', longField(8)],
+  ['x-overflow', textField('reject-publish')],
+  ['x-message-ttl', longField(50)],
+  ['x-dead-letter-exchange', textField('')],
+  ['x-dead-letter-routing-key', textField('amqp-queue')],
+];
 const WAYS = [
   { source: 'publish', exchange: 'amq.topic', routingKey: 't.amqp', topic: 't/amqp' },
   { source: 'delayed', exchange: 'later', routingKey: 't.later', topic: 't/later' },
@@ -34,12 +44,14 @@ const REPORT = { number: 1, prefetch: 0, globalPrefetch: 0, isConfirming: true, 
 export class CrossingCrowd {
   readonly history: History;
   readonly isCluster: boolean;
+  readonly hasNarrowQueue: boolean;
   readonly subscriptions: readonly Subscription[];
   readonly #clients: CrossingClient[] = [];
 
-  constructor(history: History, isCluster: boolean) {
+  constructor(history: History, isCluster: boolean, hasNarrowQueue: boolean) {
     this.history = history;
     this.isCluster = isCluster;
+    this.hasNarrowQueue = hasNarrowQueue;
     this.subscriptions = Object.keys(BOUND).map((key) => {
       return {
         client: key,
@@ -98,6 +110,8 @@ class CrossingClient {
       const { unavailable, peers } = this.engine.context;
       const atMs = this.#thread.nowMs;
       if (outcome === 'accepted') messages[number].acknowledgedMs = atMs;
+      else if (this.#crowd.hasNarrowQueue && messages[number].source === 'publish')
+        return; // The full queue may refuse it.
       else if (unavailable === null && !this.#hasSeenOutage && peers.leaders.every((leader) => peers.isAvailable(leader)))
         queues.dropped.push({ text: messages[number].name, atMs });
     },
@@ -181,9 +195,10 @@ class CrossingClient {
       (done) =>
         client.bind({ source: 'later', destinationKind: 'exchange', destination: 'amq.topic', routingKey: '', arguments: [] }, done),
     ];
-    for (const [name, table] of Object.entries({ ...BOUND, dying: DYING }))
+    const { hasNarrowQueue } = this.#crowd;
+    for (const [name, table] of Object.entries({ ...BOUND, dying: DYING, ...(hasNarrowQueue && { narrow: NARROW }) }))
       steps.push((done) => client.declareQueue({ ...durable, name, isExclusive: false, arguments: table }, done));
-    for (const destination of Object.keys(BOUND))
+    for (const destination of [hasNarrowQueue ? 'narrow' : 'amqp-queue', 'amqp-stream'])
       steps.push((done) =>
         client.bind({ source: 'amq.topic', destinationKind: 'queue', destination, routingKey: 't.#', arguments: [] }, done),
       );
@@ -201,7 +216,9 @@ class CrossingClient {
     const { model } = this.engine.amqp;
     if (!this.#isServing || !model.isReady || history.queues.isEnding) return;
     const { channel } = this.#connect();
-    const { source, exchange, routingKey, topic } = WAYS[this.#thread.random.below(WAYS.length)];
+    // A full queue may drop a dead letter that is not sent at least once.
+    const ways = this.#crowd.hasNarrowQueue ? WAYS.filter(({ exchange }) => exchange !== '') : WAYS;
+    const { source, exchange, routingKey, topic } = ways[this.#thread.random.below(ways.length)];
     const number = history.messages.length;
     const name = `${AMQP_CLIENT}-${number}`;
     const properties = encodeProperties({ deliveryMode: 2, headers: [['x-delay', longField(DELAY_SECONDS * 1000)]] });

@@ -35,4 +35,14 @@ export const CROSSING_MUTANTS: readonly BrokerMutant[] = [
     faults: ['kill-shard', 'pause-shard'],
     seed: 1,
   },
+  {
+    name: 'message that finds no room leaves its line',
+    rule: 3,
+    breaks: 'an acknowledged MQTT message never reaches a full queue',
+    file: `${RELAYS}/waiting-for-room.js`,
+    find: 'line.head -= 1;',
+    replace: 'line.head -= 0;',
+    faults: ['kill-process', 'end-lead'],
+    seed: 3,
+  },
 ];
