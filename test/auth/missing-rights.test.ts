@@ -50,10 +50,10 @@ test('missing rights: a denied subscription that is granted gets nothing until a
   await scene.publish('data/retained', true);
   const session = { clientId: 'viewer', clean: false, properties: { sessionExpiryInterval: 600 } };
   const viewer = await scene.mqtt('user', session);
-  for (const filter of ['free/#', 'data/#', '$share/g/jobs', '$SYS/#']) assert.equal(await subscribe(scene, viewer, filter), 1, filter);
-  for (const filter of ['$exclusive/data/a', '$replay/earliest/data/#', 'quick'])
+  for (const filter of ['free/#', 'data/#', '$SYS/#']) assert.equal(await subscribe(scene, viewer, filter), 1, filter);
+  for (const filter of ['$share/g/jobs', '$exclusive/data/a', '$replay/earliest/data/#', 'quick'])
     assert.equal(await subscribe(scene, viewer, filter), NOT_AUTHORIZED, filter);
-  for (const topic of ['data/live', 'jobs']) await scene.publish(topic);
+  await scene.publish('data/live');
   await caughtUp(scene, viewer);
   viewer.say({ cmd: 'disconnect' });
   await viewer.closed();

@@ -111,9 +111,10 @@ export function refusalOf(
   if (answer !== 'no') return 0;
   context.counts[COUNT.deniedSubscriptions] += 1;
   noteDenied(context.shard, session, 'subscribe', filter);
-  // An exclusive filter would lock others out, and a replay read the log for nothing. The check of each message does not know the QoS, so
-  // it would not keep to a rule that allows only another one.
-  const isSilent = grantsDenied && filter === given && EVERY_QOS.every((any) => rights.maySubscribe(filterToMatch(filter), any) === 'no');
+  // An exclusive filter would lock others out, a shared one discard their backlog, and a replay read the log for nothing. The check of each
+  // message does not know the QoS, so it would not keep to a rule that allows only another one.
+  const isPlain = filter === given && check !== 'shared';
+  const isSilent = grantsDenied && isPlain && EVERY_QOS.every((any) => rights.maySubscribe(filterToMatch(filter), any) === 'no');
   if (!isSilent) return context.limits.offer.denialCode;
   session.isGuarded = true;
   return 0;
