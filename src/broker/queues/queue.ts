@@ -128,8 +128,8 @@ export class Queue {
 
   /** Whether `append` would refuse some of these messages without keeping a dead letter, although it may take them later. */
   lacksRoom(count: number, bytes: number): boolean {
-    const { overflow, deadLetters, bytesMax } = this.options;
-    if (overflow === 'drop-head' || (overflow === 'reject-publish-dlx' && deadLetters !== null)) return false;
+    const { overflow, deadLetters, bytesMax, lengthMax } = this.options;
+    if (lengthMax === 0 || overflow === 'drop-head' || (overflow === 'reject-publish-dlx' && deadLetters !== null)) return false;
     const isTooLarge = count === 1 && bytes > (bytesMax ?? bytes);
     return !isTooLarge && this.#wouldExceed(this.#sum(({ length }) => length) + count, bytes);
   }

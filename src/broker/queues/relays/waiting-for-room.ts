@@ -20,6 +20,8 @@ const TABLE = 'relays-waiting';
 /** A queue's limit is there to protect the disk, so what waits beside it has one too. */
 const LINE_BYTES_MAX = 256 * 1024 * 1024;
 const LINES_MAX = 256;
+/** The lines that may move a page each in one step. */
+const STEP_LINES_MAX = 8;
 
 export interface WaitingParts {
   readonly context: Pick<ShardCore, 'journal' | 'leadership' | 'log' | 'nowMs' | 'features'>;
@@ -76,9 +78,9 @@ export class WaitingForRoom {
     }
   }
 
-  /** Moves up to a page of each line into its queue. The journal must be writable. @returns whether any message has moved. */
+  /** Moves up to a page of some lines into their queues. The journal must be writable. @returns whether any message has moved. */
   step(): boolean {
-    let hasMoved = false;
+    const moved: (readonly [QueueName, Waiting])[] = [];
     for (const [queue, waiting] of this.#byQueue) {
       const { line } = waiting;
       const { head } = line;
@@ -94,10 +96,10 @@ export class WaitingForRoom {
       if (status === 'damaged')
         this.#parts.context.log.error('relay.lost', 'a waiting message could not be read and was skipped', { group: this.#log.id });
       if (line.head === head && !line.isEmpty) continue;
-      hasMoved = true;
-      this.#save(queue, waiting);
+      if (moved.push([queue, waiting]) === STEP_LINES_MAX) break;
     }
-    return hasMoved;
+    for (const [queue, waiting] of moved) this.#save(queue, waiting);
+    return moved.length > 0;
   }
 
   #mustWait(queue: QueueName, bytes: number): boolean {
@@ -125,11 +127,15 @@ export class WaitingForRoom {
     return waiting;
   }
 
-  #save(queue: QueueName, { number, line }: Waiting): void {
-    if (line.isEmpty) {
-      this.#byQueue.delete(queue);
-      this.#table.delete(queue);
-    } else this.#table.put(queue, Buffer.from(`${number} ${line.head}`));
+  /** The line goes behind the others, so that each gets its step. */
+  #save(queue: QueueName, waiting: Waiting): void {
+    const { number, line } = waiting;
+    this.#byQueue.delete(queue);
+    if (line.isEmpty) this.#table.delete(queue);
+    else {
+      this.#byQueue.set(queue, waiting);
+      this.#table.put(queue, Buffer.from(`${number} ${line.head}`));
+    }
     line.discardTaken(this.#parts.context.leadership);
   }
 }

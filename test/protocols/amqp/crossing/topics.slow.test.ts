@@ -183,6 +183,18 @@ test('amq.topic: acknowledged messages wait for room in a full queue, and hold n
   assert.equal(await notRelayed(broker.node), before + 1);
 });
 
+test('amq.topic: many full queues all get their waiting messages, and none wait for a queue that can never have room', async (context) => {
+  const { broker, channel, client } = await stage(context);
+  const before = await notRelayed(broker.node);
+  const names = numbers(0, 20).map((number) => `short-${number}`);
+  for (const name of names) await boundQueue(channel, name, 'short.#', { 'x-max-length': 1, 'x-overflow': 'reject-publish' });
+  await boundQueue(channel, 'closed', 'short.#', { 'x-max-length': 0, 'x-overflow': 'reject-publish' });
+  await Promise.all(numbers(0, 5).map((body) => client.publishAsync('short/a', body, { qos: 1 })));
+  await eventually('the drops are counted', async () => (await notRelayed(broker.node)) === before + 5);
+  const readers = await Promise.all(names.map((name) => Received.from(channel, name)));
+  for (const reader of readers) assert.deepEqual(await reader.until(5), numbers(0, 5));
+});
+
 test('amq.topic: a flood of QoS 0 does not take the room for which acknowledged messages wait', async (context) => {
   const { channel, client } = await stage(context);
   await boundQueue(channel, 'flooded', 'flood.#', { 'x-max-length': 5, 'x-overflow': 'reject-publish' });
