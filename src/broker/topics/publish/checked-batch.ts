@@ -70,7 +70,7 @@ const RECODED_IN_TURN_BYTES_MAX = 64 * 1024;
 const RETAIN: Buffer = Buffer.from(HEADER.retain);
 
 const view = new BatchView();
-/** Of the batch that is looked at. Kafka's consumers get batches as they are stored, and would believe a forged origin. */
+/** The limits of the batch that is checked. Kafka's consumers get batches as they are stored, and would believe a forged origin. */
 const limits: { -readonly [Name in keyof BatchLimits]: BatchLimits[Name] } = {
   ...BATCH_LIMITS,
   reservedHeader: Buffer.from(HEADER.origin),

@@ -77,7 +77,7 @@ export class Outbound {
   /** Where messages are in the log, by slot; -1: in none. Made when the first of them is. */
   #groups: Int32Array | null = null;
   #places: Float64Array | null = null;
-  /** By packet id: the count of unfinished copies of its record, shared by all of them. Null until a record is sent in copies. */
+  /** Maps a packet id to the shared count of its record's unfinished copies. Null until a record is sent in copies. */
   #copies: Map<number, { unfinished: number }> | null = null;
   /** A message of the log is the client's. */
   onSettled: (group: number, sequence: number) => void = () => {};

@@ -38,7 +38,7 @@ export class StreamResolver {
   #tenants: ReadonlyMap<string, TenantStreams> = new Map();
   #hasMemoryStreams = false;
   readonly #sinkInputsOf: (tenant: string) => readonly RuleInput[];
-  /** By tenant, and filled on demand. Null for a tenant without sinks. */
+  /** The topics of each tenant's sinks, filled on demand. Null for a tenant without sinks. */
   readonly #sinks = new Map<string, SinkTopics | null>();
   /** The tenant that `logOf` was last asked about, with its streams and sinks. */
   #lastTenant: string | null = null;

@@ -3,7 +3,7 @@ const WINDOW_MINUTES = [1, 5, 15] as const;
 
 /** Exponential moving averages of how much some counters rise in a minute, as Mosquitto publishes them under `$SYS/broker/load`. */
 export class LoadAverages {
-  /** By the counter's name and the window, as in `messages/received/5min`. */
+  /** The keys are a counter's name and the window, as in `messages/received/5min`. */
   readonly perMinute: Map<string, number> = new Map();
   #totals: Readonly<Record<string, number>> = {};
   #atMs = 0;
