@@ -66,6 +66,10 @@ export class FilterSets<V> {
     }
   }
 
+  has(name: string): boolean {
+    return this.#filters.get(name) !== undefined;
+  }
+
   /** Drops the values of a filter, and adds or removes the filter. */
   change(name: string, exists: boolean): void {
     const filter = this.#filters.get(name);

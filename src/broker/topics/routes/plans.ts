@@ -1,6 +1,7 @@
 import { behindTopicOf, textOfRange, topicOffsetOf } from '../../../wire/frame/frame.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { filterOfShape } from '../filters/filter-shapes.js';
 import { isShared, partsOfShared } from '../shared/shared-keys.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { FilterSets } from './filter-sets.js';
@@ -77,9 +78,17 @@ export class ShardPlans implements Plans {
 
   #addFirst(routing: Uint8Array, from: number, to: number): CompiledPlan {
     const plan = this.#compile(routing, from, to);
-    if (plan.audience.shapes.length > 0) plan.variants = new Map();
+    const { shapes } = plan.audience;
+    if (shapes.length > 0 && !this.#areAllSubscribed(shapes, routing, from, to)) plan.variants = new Map();
     this.#sets.add(plan);
     return plan;
+  }
+
+  /** Whether each shape stands for a subscribed filter that is among those of the plan. All its topics then match that filter. */
+  #areAllSubscribed(shapes: readonly Uint8Array[], routing: Uint8Array, from: number, to: number): boolean {
+    if (this.#context.broker.filters.subscribedAmong(shapes, routing, from, to) !== 2 ** shapes.length - 1) return false;
+    const topic = textOfRange(routing, from, to);
+    return shapes.every((shape) => this.#sets.has(filterOfShape(textOfRange(shape, 0, shape.length), topic)));
   }
 
   #compile(routing: Uint8Array, from: number, to: number): CompiledPlan {
