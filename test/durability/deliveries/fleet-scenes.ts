@@ -29,6 +29,7 @@ export async function wideTopic(part: Part): Promise<void> {
     const created = await link.ask(CREATE_TOPICS, 5, { topics: [topic], timeoutMs: 30_000 });
     if (created?.topics[0].errorCode !== ERROR.none) throw new Error(`the topic was not created: ${JSON.stringify(created)}`);
     link.close();
+    await actor.sleep(SPREAD_MS); // The operator may ask another node, which must know the topic.
     await part.putStream(name, { filters: [`${name}/#`] });
   };
   const steps = [createTopic, () => reader.connect().then(() => reader.leave())];
