@@ -143,7 +143,7 @@ export const LEDGER_MUTANTS: readonly BrokerMutant[] = [
     find: 'later?.[1] ?? FIRST_SEQUENCE',
     replace: 'FIRST_SEQUENCE',
     faults: ['kill-shard'],
-    seed: 1,
+    seed: 337,
   },
   {
     name: 'the topics of a sink are stored without QoS 0',
