@@ -79,7 +79,9 @@ test('event stream: who reads again hears how many were left out', async (contex
   stream.end();
   await once(reader, 'end');
   const told = text.match(/^event: message$/gm)?.length ?? 0;
-  const count = Number(/^event: skipped\ndata: \{"count":(\d+),"of":"messages"\}$/m.exec(text)?.[1]);
+  // The kernel may take more bytes in between, and then there are several gaps.
+  const gaps = text.matchAll(/^event: skipped\ndata: \{"count":(\d+),"of":"messages"\}$/gm);
+  const count = gaps.reduce((sum, [, skipped]) => sum + Number(skipped), 0);
   assert.ok(count > 0);
   assert.equal(told + count, 1001);
 });
