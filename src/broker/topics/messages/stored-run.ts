@@ -31,7 +31,7 @@ export interface LogPlaces {
   readonly sequences: Float64Array;
 }
 
-/** What one or more subscriptions ask of a PUBLISH. */
+/** The options of a PUBLISH that follow from its matching subscriptions. */
 export interface PublishOptions {
   /** Granted. */
   readonly qos: 0 | 1 | 2;
