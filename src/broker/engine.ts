@@ -1,10 +1,10 @@
-import { finishSteps, runInSteps, type Steps } from '../base/steps.js';
+import { finishNow, runTask, type Task } from '../base/task.js';
 import { DEFAULT_TENANT, tenantOfFilter } from '../base/tenant-names.js';
 import type { CommitNumber, GroupId, GroupLog } from '../journal/ports.js';
 import type { PayloadCheckers } from '../schemas/ports.js';
 import type { LogTarget, ShardId } from './core/model.js';
 import { serveRoundTrips } from './core/peers/round-trip.js';
-import { coalesceRuns, StepQueue } from './core/step-queue.js';
+import { coalesceRuns, TaskQueue } from './core/task-queue.js';
 import { ShardWrites } from './core/writes/shard-writes.js';
 import { clearDelayed } from './operator/delayed.js';
 import { forgetOld } from './operator/follow.js';
@@ -115,7 +115,7 @@ export class BrokerEngine {
   #ticks = 0;
   /** Null until `load` has ended. */
   #retainedGroups: Map<GroupId, RetainedGroup> | null = null;
-  readonly #relocations = new StepQueue((run) => this.context.later(run));
+  readonly #relocations = new TaskQueue({ later: (run) => this.context.later(run) });
   readonly #tenantChanges: TenantChanges;
   readonly #replays: ReplayServer;
   readonly #readers: WaitingReaders;
@@ -208,7 +208,7 @@ export class BrokerEngine {
 
   /** Checks the connected clients again, within a turn. */
   onLoginRulesChanged(): void {
-    runInSteps(this.context, endUnwelcome(this.context));
+    runTask(this.context, endUnwelcome(this.context));
   }
 
   /** Within a turn. With a reason, all clients are disconnected and new ones are refused. Null lets them in again. */
@@ -265,7 +265,7 @@ export class BrokerEngine {
   }
 
   /** Reads the stored filters, sessions and retained messages. Each step runs within a turn, and no client or other shard may be served before `start`. */
-  *load(): Steps<Map<GroupId, RetainedGroup>> {
+  *load(): Task<Map<GroupId, RetainedGroup>> {
     if (this.#retainedGroups === null) {
       yield* this.context.broker.filters.indexed.load();
       yield* this.context.homes.load();
@@ -276,7 +276,7 @@ export class BrokerEngine {
 
   /** Opens what the groups of this shard have stored, and finishes `load` if the caller has not. It waits for no other shard. */
   start(): void {
-    const retainedGroups = finishSteps(this.load());
+    const retainedGroups = finishNow(this.load());
     const { context } = this;
     const { broker, peers } = context;
     this.#marks.onTick();

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.js';
 import { SYSTEM_LOOP, type Timer } from '../base/event-loop.js';
 import { SystemRandom } from '../base/random.js';
-import { finishSteps, type Steps } from '../base/steps.js';
+import { finishNow, type Task } from '../base/task.js';
 import type { StoreError, WritableSegment } from '../storage/ports.js';
 import { CommitGathering } from './commit-gathering.js';
 import type { DirectUploads } from './direct/ports.js';
@@ -89,7 +89,7 @@ export class ShardJournal implements Journal {
   isPaused = false;
 
   /** Like the constructor, for a thread that must not stand still meanwhile. No commit begins before the last step. */
-  static *open(options: ShardJournalOptions): Steps<ShardJournal> {
+  static *open(options: ShardJournalOptions): Task<ShardJournal> {
     const journal = new ShardJournal(options, false);
     yield* journal.#load();
     return journal;
@@ -123,10 +123,10 @@ export class ShardJournal implements Journal {
         onFault: (error) => this.#onFault(error),
       });
     });
-    if (loadsAtOnce) finishSteps(this.#load());
+    if (loadsAtOnce) finishNow(this.#load());
   }
 
-  *#load(): Steps {
+  *#load(): Task {
     const options = this.#options;
     const { shape, isDeleted = () => false, clock, log } = options;
     const unsealed: WritableSegment[][] = [];

@@ -1,8 +1,8 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assert } from '../base/assert.js';
 import type { Clock } from '../base/clock.js';
 import { BrokerError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';
+import { finishInTurns } from '../base/task.js';
 import { RaftDriver } from '../raft/driver/driver.js';
 import type { DriverLimits } from '../raft/driver/limits.js';
 import type { Entry, LogIndex, NodeId } from '../raft/messages.js';
@@ -224,7 +224,7 @@ export class MetadataNode {
   /** Decodes the stored snapshot in short turns, which `start` would otherwise do in one. @throws Error if the snapshot is no state. */
   async preload(): Promise<void> {
     const chunks = this.#driver.storedChunks();
-    if (chunks !== null) for (const _ of this.#catalogue.preload(chunks)) await nextTurn();
+    if (chunks !== null) await finishInTurns(this.#catalogue.preload(chunks));
   }
 
   start(): void {

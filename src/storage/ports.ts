@@ -1,5 +1,5 @@
 import type { FileName } from '../base/file-ranges.js';
-import type { Steps } from '../base/steps.js';
+import type { Task } from '../base/task.js';
 
 /*
   The storage port: where a lane of the journal keeps its segments. Backends: memory and LMDB. Remote stores have objects/ports.ts.
@@ -231,7 +231,7 @@ export interface SegmentStore {
   /** A sealed segment. @throws StoreError corrupt. */
   open(id: SegmentId): ReadableSegment;
   /** Checks the file of a sealed segment in steps, so that `open` need not do it in one. Damage is reported only by `open`. */
-  checkSealed?(id: SegmentId): Steps;
+  checkSealed?(id: SegmentId): Task;
   /** Offers a sealed segment for `link`. A replicated store has neither method. @throws StoreError. */
   share?(id: SegmentId): SharedSegment;
   /**

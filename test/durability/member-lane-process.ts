@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { writeSync } from 'node:fs';
-import { finishSteps } from '../../src/base/steps.js';
+import { finishNow } from '../../src/base/task.js';
 import { foundLane } from '../../src/journal/replication/founding.js';
 import { LaneReplica } from '../../src/journal/replication/lane-replica.js';
 import { REPLICA_LIMITS } from '../../src/journal/replication/limits.js';
@@ -68,6 +68,6 @@ const host: ReplicaHost = {
     return HOST.serve(store, () => {});
   },
 };
-const replica = new LaneReplica(host, finishSteps(readReplicaFiles(copyStore, logStore, version, host.limits)));
+const replica = new LaneReplica(host, finishNow(readReplicaFiles(copyStore, logStore, version, host.limits)));
 assert.ok(!replica.hasLostLog && !replica.damage.isFound, 'a crash is not taken for damage');
 setInterval(() => replica.onTick(), 10);

@@ -1,4 +1,4 @@
-import type { Steps } from '../../src/base/steps.js';
+import type { Task } from '../../src/base/task.js';
 import { Catalogue } from '../../src/metadata/catalogue/catalogue.js';
 import type { CommandOutcome } from '../../src/metadata/catalogue/commands.js';
 import type { CatalogueReader } from '../../src/metadata/ports.js';
@@ -72,7 +72,7 @@ export class CheckedMachine implements StateMachine<readonly CommandOutcome[]> {
     this.#truth.onState(this.#node, index, checksum);
   }
 
-  *preload(pieces: Iterable<Uint8Array>): Steps {
+  *preload(pieces: Iterable<Uint8Array>): Task {
     const chunks = wholeChunks(pieces);
     if (chunks.length > 0) yield* this.#catalogue.preload(chunks);
   }

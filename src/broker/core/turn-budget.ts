@@ -1,3 +1,4 @@
+import { runTask, type Task } from '../../base/task.js';
 import type { ShardCore } from './shard-core.js';
 
 /*
@@ -16,6 +17,11 @@ export function isTurnSpent({ clock, nowMs: turnBeganMs }: Pick<ShardCore, 'cloc
 export function whenTurnAllows(context: ShardCore, work: () => void): void {
   if (isTurnSpent(context)) context.later(work);
   else work();
+}
+
+/** Runs a task in this turn while there is time, then in later turns. */
+export function runInTurns<Result>(context: ShardCore, task: Task<Result>, done?: (result: Result) => void): void {
+  runTask(context, task, () => isTurnSpent(context), done);
 }
 
 /** Calls `step` until it returns false: in this turn while there is time, then in later turns. */

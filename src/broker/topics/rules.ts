@@ -1,4 +1,4 @@
-import { runInSteps, type Steps } from '../../base/steps.js';
+import { runTask, type Task } from '../../base/task.js';
 import { eachConnection, eachSession } from './clients/passes.js';
 import type { Session } from './clients/session.js';
 import type { ShardContext } from './context.js';
@@ -27,7 +27,7 @@ export function takeRules(context: ShardContext, { limits, quotas, overload, slo
   Object.assign(context.limits, limits);
   context.overload.take(overload);
   takeSlow(context, slow);
-  runInSteps(
+  runTask(
     context,
     eachSession(context, (session) => limitSession(context, session)),
   );
@@ -51,7 +51,7 @@ export function takeClientQuotas(context: ShardContext, quotas: readonly ClientQ
 /** Limits have changed: connected clients count by the new ones. */
 export function countAnew(context: ShardContext): void {
   resumeByMeter(context, Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
-  runInSteps(context, countConnections(context));
+  runTask(context, countConnections(context));
 }
 
 function takeSlow(context: ShardContext, slow: SlowSettings | null): void {
@@ -59,7 +59,7 @@ function takeSlow(context: ShardContext, slow: SlowSettings | null): void {
   else context.slow = slow === null ? null : new SlowSubscriptions(slow);
 }
 
-function countConnections(context: ShardContext): Steps {
+function countConnections(context: ShardContext): Task {
   return eachConnection(context, (connection) => {
     if (connection.phase !== 'connected') return;
     countAgain(context, connection);

@@ -1,7 +1,8 @@
+import type { Task } from '../../base/task.js';
 import type { Claim, GroupClaims, IndexReaders } from '../index-readers.js';
 import { streamOf } from '../partition-key.js';
 import type { Offset, RecordVisitor, Sequence } from '../ports.js';
-import { COST, eachEntry, Pace, type Work, whenRead } from './kept-work.js';
+import { COST, eachEntry, type Pace } from './kept-pace.js';
 import type { Partition } from './partition.js';
 
 /** The records of a partition that a size limit is about to remove. */
@@ -24,9 +25,15 @@ const SMALL_RECORD_BYTES_MAX = 64 * 1024;
 const SMALL_INDEX_ENTRIES_MAX = 256;
 
 /** Copies the records of a cut that readers wait for, as far as their budget allows it. */
-export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, readers: Pick<IndexReaders, 'isWanted' | 'admit'>): Work {
+export function* rescue(
+  partition: Partition,
+  cut: Cut,
+  claims: GroupClaims,
+  readers: Pick<IndexReaders, 'isWanted' | 'admit'>,
+  pace: Pace,
+): Task {
   const { group } = partition;
-  const marks = yield* markWanted(partition, cut, claims);
+  const marks = yield* markWanted(partition, cut, claims, pace);
   for (const [base, block] of [...marks].sort(([left], [right]) => left - right)) {
     const wanted: Sequence[] = [];
     for (let at = 0; at < BLOCK_SEQUENCES; at += 1) if (block[at] !== 0) wanted.push(base + at);
@@ -39,7 +46,7 @@ export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, rea
     };
     for (let at = 0; at < sequences.length;) {
       const to = Math.min(sequences.length, at + READ_RECORDS);
-      at += yield* whenRead(() =>
+      at += yield* pace.whenRead(() =>
         cut.isRemote ? group.readRecords(sequences, at, to, READ_BYTES, keep) : group.sampleRecords(sequences, at, to, READ_BYTES, keep),
       );
       yield;
@@ -48,9 +55,8 @@ export function* rescue(partition: Partition, cut: Cut, claims: GroupClaims, rea
 }
 
 /** Collects the entries of all indexes first, so that the log is read once and in order. @returns a mark for each sequence, in blocks. */
-function* markWanted({ group }: Partition, cut: Cut, { byIndex }: GroupClaims): Work<Map<Sequence, Uint8Array>> {
+function* markWanted({ group }: Partition, cut: Cut, { byIndex }: GroupClaims, pace: Pace): Task<Map<Sequence, Uint8Array>> {
   const marks = new Map<Sequence, Uint8Array>();
-  const pace = new Pace();
   const markAs = (mark: number) => (sequence: Sequence) => {
     const at = sequence % BLOCK_SEQUENCES;
     let block = marks.get(sequence - at);

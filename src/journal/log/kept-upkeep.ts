@@ -1,18 +1,18 @@
+import type { Task } from '../../base/task.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { firstEndOf, REMAINS_TABLE, Remains } from '../index/remains.js';
 import type { Claim, GroupClaims } from '../index-readers.js';
 import type { Sequence } from '../ports.js';
 import type { Group } from './group.js';
-import { COST, eachEntry, Pace, type Work } from './kept-work.js';
+import { COST, eachEntry, type Pace } from './kept-pace.js';
 
 /**
  * Moves the claimed entries of a segment that is about to be removed into the remains of their indexes.
  * @returns the key of the last row that was written, or null if there is none.
  */
-export function* retire(group: Group, segment: SegmentId, { byIndex }: GroupClaims): Work<string | null> {
+export function* retire(group: Group, segment: SegmentId, { byIndex }: GroupClaims, pace: Pace): Task<string | null> {
   const { indexes, kept } = group;
   const table = group.table(REMAINS_TABLE);
-  const pace = new Pace();
   let written: string | null = null;
   for (const key of byIndex?.keys() ?? indexes.keys()) {
     if (pace.spends(COST.index)) yield;
@@ -37,10 +37,9 @@ export function* retire(group: Group, segment: SegmentId, { byIndex }: GroupClai
 }
 
 /** Frees the kept records that nobody waits for or may have any more, and the remains that all readers have passed. */
-export function* sweep(group: Group, { end, byIndex }: GroupClaims): Work {
+export function* sweep(group: Group, { end, byIndex }: GroupClaims, pace: Pace): Task {
   if (byIndex === null) return;
   const { kept } = group;
-  const pace = new Pace();
   const wanted = yield* findWanted(group, byIndex, pace);
   const freed = new Set<Sequence>();
   for (const sequence of kept.sequences()) {
@@ -66,7 +65,7 @@ export function* sweep(group: Group, { end, byIndex }: GroupClaims): Work {
   }
 }
 
-function* findWanted({ kept, indexes }: Group, claims: ReadonlyMap<string, Claim>, pace: Pace): Work<ReadonlySet<Sequence>> {
+function* findWanted({ kept, indexes }: Group, claims: ReadonlyMap<string, Claim>, pace: Pace): Task<ReadonlySet<Sequence>> {
   const wanted = new Set<Sequence>();
   let end = 0;
   for (const sequence of kept.sequences()) {

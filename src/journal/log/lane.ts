@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.js';
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import {
   isBusy,
   refusedBefore,
@@ -145,7 +145,7 @@ export class Lane implements GroupHost {
   }
 
   /** Reads what the store has. Nothing else may be called before `begin`. @returns the segments that are not sealed. @throws StoreError. */
-  *load(): Steps<WritableSegment[]> {
+  *load(): Task<WritableSegment[]> {
     const { store, groups, groupCount, log } = this.#options;
     let rows = 0;
     for (const id of groups) {

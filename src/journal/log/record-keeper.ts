@@ -1,12 +1,14 @@
 import type { Clock } from '../../base/clock.js';
+import type { Task } from '../../base/task.js';
+import { ONE_STEP, runTask } from '../../base/task.js';
 import type { SegmentId } from '../../storage/ports.js';
 import { REMAINS_TABLE } from '../index/remains.js';
 import type { GroupClaims, IndexReaders } from '../index-readers.js';
 import type { GroupId, Offset, Sequence } from '../ports.js';
 import type { Group } from './group.js';
+import { Pace } from './kept-pace.js';
 import { type Cut, rescue } from './kept-rescue.js';
 import { retire, sweep } from './kept-upkeep.js';
-import type { Work } from './kept-work.js';
 import type { Lane } from './lane.js';
 import type { Partition } from './partition.js';
 
@@ -94,7 +96,8 @@ export class RecordKeeper {
       (areSettingsConfirmed && this.#isStale(FRESH.forSweep) && this.#groups.some(hasLeftovers));
     if (!needsSurvey && cuts.length + removals.length === 0) return;
     this.#isWorking = true;
-    const jobs = this.#jobs(readers, cuts, removals);
+    const pace = new Pace((resume) => this.#parts.whenReadable(() => this.#later(readers, resume)));
+    const jobs = this.#jobs(readers, pace, cuts, removals);
     if (!needsSurvey) {
       this.#run(readers, jobs);
       return;
@@ -102,7 +105,7 @@ export class RecordKeeper {
     const beganMs = this.#parts.clock.monotonicMs();
     readers.survey((claims) => {
       this.#claims = claims;
-      this.#run(readers, this.#sweepBefore(jobs, beganMs, areSettingsConfirmed ? this.#groups : []));
+      this.#run(readers, this.#sweepBefore(jobs, pace, beganMs, areSettingsConfirmed ? this.#groups : []));
     });
   }
 
@@ -130,27 +133,32 @@ export class RecordKeeper {
     return this.#claims.get(group.id) ?? { end: 0, byIndex: null };
   }
 
-  *#sweepBefore(jobs: Work, beganMs: number, groups: readonly Group[]): Work {
-    for (const group of groups) if (hasLeftovers(group)) yield* sweep(group, this.#claimsOf(group));
+  *#sweepBefore(jobs: Task, pace: Pace, beganMs: number, groups: readonly Group[]): Task {
+    for (const group of groups) if (hasLeftovers(group)) yield* sweep(group, this.#claimsOf(group), pace);
     this.#surveyedMs = this.#parts.clock.monotonicMs();
     this.#surveysTookMs = [this.#surveysTookMs[1], this.#surveyedMs - beganMs];
     yield* jobs;
   }
 
-  *#jobs(readers: IndexReaders, cuts: readonly (readonly [Partition, Cut])[], removals: readonly (readonly [Lane, SegmentId])[]): Work {
+  *#jobs(
+    readers: IndexReaders,
+    pace: Pace,
+    cuts: readonly (readonly [Partition, Cut])[],
+    removals: readonly (readonly [Lane, SegmentId])[],
+  ): Task {
     for (const [lane, segment] of removals) {
       const retired = this.#retired.get(lane);
       if (retired === undefined || retired.has(segment)) continue;
       const rows: (readonly [Group, string])[] = [];
       for (const group of lane.groups) {
-        const key = yield* retire(group, segment, this.#claimsOf(group));
+        const key = yield* retire(group, segment, this.#claimsOf(group), pace);
         if (key !== null) rows.push([group, key]);
       }
       if (lane.isSealed(segment)) retired.set(segment, rows);
     }
     let waitMs = BUSY_MS_MAX;
     for (const [partition, cut] of cuts.toSorted(([, left], [, right]) => Number(left.isRemote) - Number(right.isRemote))) {
-      const isRescued = yield* this.#rescue(readers, partition, cut, waitMs);
+      const isRescued = yield* this.#rescue(readers, pace, partition, cut, waitMs);
       // A cut that was not waited for comes back first, in case only the records of the other one cannot be read.
       const pauseMs = waitMs > 0 ? POSTPONED_MS : POSTPONED_MS / 2;
       // The remote store is probably down, and waiting for it once for each partition would hold up all other retention.
@@ -162,7 +170,7 @@ export class RecordKeeper {
   }
 
   /** @returns false if the records cannot be read now. */
-  *#rescue(readers: IndexReaders, partition: Partition, cut: Cut, waitMs: number): Work<boolean> {
+  *#rescue(readers: IndexReaders, pace: Pace, partition: Partition, cut: Cut, waitMs: number): Task<boolean> {
     const { clock, lanes } = this.#parts;
     let room = (lanes.find(({ groups }) => groups.includes(partition.group))?.store.freeBytes() ?? 0) / FREE_SPACE_PART;
     const admit: IndexReaders['admit'] = (stream, bytes, isSmall) => {
@@ -172,21 +180,26 @@ export class RecordKeeper {
     };
     const isWanted: IndexReaders['isWanted'] = (group, stream, batch) => readers.isWanted(group, stream, batch);
     let progressMs = clock.monotonicMs();
-    for (const step of rescue(partition, cut, this.#claimsOf(partition.group), { isWanted, admit })) {
-      if (step !== 'busy') progressMs = clock.monotonicMs();
+    for (const step of rescue(partition, cut, this.#claimsOf(partition.group), { isWanted, admit }, pace)) {
+      if (step === undefined) progressMs = clock.monotonicMs();
       else if (clock.monotonicMs() - progressMs >= waitMs) return false;
       yield step;
     }
     return true;
   }
 
-  #run(readers: IndexReaders, work: Work): void {
+  #run(readers: IndexReaders, task: Task): void {
+    const turns = { later: (run: () => void) => this.#later(readers, run) };
+    turns.later(() =>
+      runTask(turns, task, ONE_STEP, () => {
+        this.#isWorking = false;
+      }),
+    );
+  }
+
+  #later(readers: IndexReaders, run: () => void): void {
     readers.later(() => {
-      if (this.#isClosed) return;
-      const step = work.next();
-      if (step.done === true) this.#isWorking = false;
-      else if (step.value === 'busy') this.#parts.whenReadable(() => this.#run(readers, work));
-      else this.#run(readers, work);
+      if (!this.#isClosed) run();
     });
   }
 }

@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger.js';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import { type SegmentId, type SegmentStore, StoreError, type WritableSegment } from '../../storage/ports.js';
 import { WireViolation } from '../../wire/violation.js';
 import type { GroupId } from '../ports.js';
@@ -21,7 +21,7 @@ const STEP_INDEXES = 1024;
  * is corrupt is reported, set aside and never deleted.
  * @returns the segments that are not sealed, in order. @throws StoreError.
  */
-export function* recover(store: SegmentStore, segments: Segments, groups: readonly Group[], log: Logger): Steps<WritableSegment[]> {
+export function* recover(store: SegmentStore, segments: Segments, groups: readonly Group[], log: Logger): Task<WritableSegment[]> {
   const byId = new Map(groups.map((group) => [group.id, group]));
   const damaged = new Set<Group>();
   const unsealed: WritableSegment[] = [];
@@ -58,7 +58,7 @@ export function* recover(store: SegmentStore, segments: Segments, groups: readon
   return unsealed;
 }
 
-function* loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]): Steps {
+function* loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]): Task {
   yield;
   for (const group of groups) {
     const segment = segments.reader(id);
@@ -84,7 +84,7 @@ function* loadSealed(id: SegmentId, segments: Segments, groups: readonly Group[]
 
 type EntryKey = readonly [group: GroupId, index: number];
 
-function* replay(segment: WritableSegment, segments: Segments, groups: ReadonlyMap<number, Group>, damaged: Set<Group>): Steps {
+function* replay(segment: WritableSegment, segments: Segments, groups: ReadonlyMap<number, Group>, damaged: Set<Group>): Task {
   /** The entry at which the next step begins; null if the scan has reached the end. */
   let next = null as EntryKey | null;
   let stepBytes = 0;

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import { readWhole, WIDE_BYTES, writeWide } from '../../raft/wide-number.js';
 import type { ReadableSegment, SegmentId } from '../../storage/ports.js';
 import type { WireReader } from '../../wire/reader.js';
@@ -63,7 +63,7 @@ export function countEntry(extents: Map<GroupId, Extent>, group: GroupId, index:
 }
 
 /** Counts the entries of a segment. @throws StoreError. */
-export function* extentsOf(segment: ReadableSegment): Steps<Map<GroupId, Extent>> {
+export function* extentsOf(segment: ReadableSegment): Task<Map<GroupId, Extent>> {
   const extents = new Map<GroupId, Extent>();
   yield* scanInSteps<[]>(indexScanOf(segment), COUNT_STEP, (group, index) => {
     countEntry(extents, group, index);

@@ -1,4 +1,4 @@
-import { finishSteps, type Steps } from '../../base/steps.js';
+import { finishNow, type Task } from '../../base/task.js';
 import {
   type LentFile,
   type ReadableSegment,
@@ -89,7 +89,7 @@ export class LaneCopy {
   }
 
   /** Opens the unsealed segments ahead of their first use. One that cannot be read stays closed, and that use reports it. */
-  *openUnsealed(): Steps {
+  *openUnsealed(): Task {
     for (const [id, isSealed] of this.#isSealed) {
       try {
         if (!isSealed && !this.#unsealed.has(id)) yield* this.#openInSteps(id);
@@ -101,7 +101,7 @@ export class LaneCopy {
 
   /** A sealed segment is scanned for this. @throws StoreError. */
   extentsOf(id: SegmentId): Extents {
-    return this.isSealed(id) ? finishSteps(extentsOf(this.reader(id))) : this.#open(id).extents;
+    return this.isSealed(id) ? finishNow(extentsOf(this.reader(id))) : this.#open(id).extents;
   }
 
   has(id: SegmentId): boolean {
@@ -219,10 +219,10 @@ export class LaneCopy {
   }
 
   #open(id: SegmentId): Unsealed {
-    return this.#unsealed.get(id) ?? finishSteps(this.#openInSteps(id));
+    return this.#unsealed.get(id) ?? finishNow(this.#openInSteps(id));
   }
 
-  *#openInSteps(id: SegmentId): Steps<Unsealed> {
+  *#openInSteps(id: SegmentId): Task<Unsealed> {
     const segment = this.store.reopen(id);
     const unsealed = { segment, extents: yield* extentsOf(segment) };
     this.#unsealed.set(id, unsealed);

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import type { LogIndex } from '../../raft/messages.js';
 import {
   type ReadableSegment,
@@ -120,7 +120,7 @@ export class LeaderStore implements SegmentStore {
     return this.#handleOf(id);
   }
 
-  *checkSealed(id: SegmentId): Steps {
+  *checkSealed(id: SegmentId): Task {
     const { store } = this.#copy;
     if (this.#copy.isSealed(id) && store.checkSealed !== undefined) yield* store.checkSealed(id);
   }

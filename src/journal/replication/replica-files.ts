@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import type { SegmentStore, StoredVersion } from '../../storage/ports.js';
 import { LaneCopy } from './lane-copy.js';
 import type { ReplicaLimits } from './limits.js';
@@ -16,7 +16,7 @@ export function* readReplicaFiles(
   logStore: SegmentStore,
   logVersion: StoredVersion | null,
   limits: ReplicaLimits,
-): Steps<ReplicaFiles> {
+): Task<ReplicaFiles> {
   const copy = new LaneCopy(store);
   const log = new ReplicaLog(logStore, limits, logVersion, copy, true);
   yield* log.read();

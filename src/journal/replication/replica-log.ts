@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import { finishSteps, type Steps } from '../../base/steps.js';
+import { finishNow, type Task } from '../../base/task.js';
 import { snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import { NO_BYTES } from '../../raft/make-message.js';
 import {
@@ -120,11 +120,11 @@ export class ReplicaLog implements LogReader {
     this.#store = store;
     this.#limits = limits;
     this.#segments = new LogSegments(store, limits, lender);
-    if (!isReadLater) finishSteps(this.read());
+    if (!isReadLater) finishNow(this.read());
   }
 
   /** Reads the store once, before anything else uses the log. @throws StoreError. */
-  *read(): Steps {
+  *read(): Task {
     for (const { id, isSealed } of this.#store.list()) {
       if (isSealed) throw new StoreError('corrupt', `segment ${id} of the Raft log cannot be read`);
       yield* this.#load(this.#store.reopen(id));
@@ -374,7 +374,7 @@ export class ReplicaLog implements LogReader {
     this.onFault(error);
   }
 
-  *#load(segment: WritableSegment): Steps {
+  *#load(segment: WritableSegment): Task {
     this.#segments.add(segment);
     this.#operationLast = Math.max(this.#operationLast, segment.lastIndexOf(OPERATIONS));
     yield* scanInSteps(segment.scan.bind(segment), READ_STEP, (group, number, bytes) => {

@@ -1,10 +1,10 @@
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 
 type Visit<Rest extends unknown[]> = (group: number, index: number, ...rest: Rest) => boolean;
 type Scan<Rest extends unknown[]> = (visit: Visit<Rest>, fromGroup: number, fromIndex: number) => void;
 
 /** Scans a segment that nothing writes, and yields after every `count` entries. It ends when `visit` returns false. */
-export function* scanInSteps<Rest extends unknown[]>(scan: Scan<Rest>, count: number, visit: Visit<Rest>): Steps {
+export function* scanInSteps<Rest extends unknown[]>(scan: Scan<Rest>, count: number, visit: Visit<Rest>): Task {
   let [fromGroup, fromIndex] = [0, 0];
   for (;;) {
     let left = count;

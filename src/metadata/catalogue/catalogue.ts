@@ -1,4 +1,6 @@
 import { assert } from '../../base/assert.js';
+import type { Task } from '../../base/task.js';
+import { finishNow } from '../../base/task.js';
 import type { StateMachine } from '../../raft/driver/ports.js';
 import type { ConfigurationState, Entry, LogIndex } from '../../raft/messages.js';
 import { WireViolation } from '../../wire/violation.js';
@@ -136,7 +138,7 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
   }
 
   /** Decodes a snapshot in steps. The next `restore` must be of the same snapshot, and then has nothing left to read. */
-  *preload(chunks: Iterable<Uint8Array>): Generator<undefined, undefined> {
+  *preload(chunks: Iterable<Uint8Array>): Task {
     const restored = new Edit(new ResourceTables());
     const requests = new RequestMemory(this.#requestsRemembered);
     yield* decodeStateInSteps(chunks, {
@@ -158,7 +160,7 @@ export class Catalogue implements StateMachine<readonly CommandOutcome[]> {
 
   /** @throws WireViolation, NewerVersion: then the state is as it was. */
   restore(chunks: Iterable<Uint8Array>): void {
-    if (this.#preloaded === null) for (const _ of this.preload(chunks));
+    if (this.#preloaded === null) finishNow(this.preload(chunks));
     assert(this.#preloaded !== null, 'the snapshot has been decoded');
     const edit = this.#edit;
     edit.become(this.#preloaded.edit);

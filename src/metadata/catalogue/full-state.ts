@@ -1,6 +1,8 @@
 import { assert } from '../../base/assert.js';
 import type { MapEntry } from '../../base/shared-map.js';
 import { hasBlocks } from '../../base/stream-ids.js';
+import type { Task } from '../../base/task.js';
+import { finishNow } from '../../base/task.js';
 import { WireReader } from '../../wire/reader.js';
 import { WireViolation } from '../../wire/violation.js';
 import { WireWriter } from '../../wire/writer.js';
@@ -181,11 +183,11 @@ export interface StateSink {
 
 /** @throws WireViolation if the chunks are no state or not all of it, NewerVersion if a newer version wrote them. */
 export function decodeState(chunks: Iterable<Uint8Array>, sink: StateSink): void {
-  for (const _ of decodeStateInSteps(chunks, sink));
+  finishNow(decodeStateInSteps(chunks, sink));
 }
 
 /** Like `decodeState`, but pauses after each part. */
-export function* decodeStateInSteps(chunks: Iterable<Uint8Array>, sink: StateSink): Generator<undefined, undefined> {
+export function* decodeStateInSteps(chunks: Iterable<Uint8Array>, sink: StateSink): Task {
   let count = 0;
   let recordCount = 0;
   let isWhole = false;

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import { type StateTableStore, StoreError } from '../../storage/ports.js';
 import { crc32c } from '../../wire/crc32c.js';
 import { ROW, rowKey, SLOT_COUNT } from './rows.js';
@@ -27,7 +27,7 @@ export class ChunkSums {
 }
 
 /** Reads each slot up to its first missing or damaged chunk, one chunk in each step. */
-export function* sumSlots(table: StateTableStore): Steps<readonly ChunkSums[]> {
+export function* sumSlots(table: StateTableStore): Task<readonly ChunkSums[]> {
   const slots = Array.from({ length: SLOT_COUNT }, () => new ChunkSums());
   for (const [slot, sums] of slots.entries()) while (sums.readNext(table, slot)) yield;
   return slots;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { finishInTurns } from '../../base/steps.js';
+import { finishInTurns } from '../../base/task.js';
 import { checkStoreFiles } from '../../storage/lmdb/directory-check.js';
 import { openLmdbStore } from '../../storage/lmdb/lmdb-store.js';
 import { type SegmentStore, type StateTableStore, StoreError, type TableChange } from '../../storage/ports.js';

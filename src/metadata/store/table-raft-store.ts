@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import { finishSteps } from '../../base/steps.js';
+import { finishNow } from '../../base/task.js';
 import type { IncomingSnapshot, RaftStore, SnapshotMark, SnapshotWriter, StoreDone } from '../../raft/driver/ports.js';
 import { encodeMark, snapshotOf } from '../../raft/driver/snapshot-mark.js';
 import {
@@ -40,7 +40,7 @@ export class TableRaftStore implements RaftStore {
   #isAdopting = false;
 
   /** Reads what is there. @throws StoreError corrupt if the hard state is damaged: then nobody knows what this node promised. */
-  constructor(table: StateTableStore, queue: WriteQueue, sums: readonly ChunkSums[] = finishSteps(sumSlots(table))) {
+  constructor(table: StateTableStore, queue: WriteQueue, sums: readonly ChunkSums[] = finishNow(sumSlots(table))) {
     this.#queue = queue;
     this.#slots = new SnapshotSlots(table, this.#queue, sums);
     this.incoming = this.#slots;

@@ -1,5 +1,5 @@
 import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
-import { eachClientIn, runInSteps, type Steps } from '../../base/steps.js';
+import { eachClientIn, runTask, type Task } from '../../base/task.js';
 import { TimingWheel } from '../../base/timing-wheel.js';
 import type { ProtocolHost } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
@@ -111,14 +111,14 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
     this.#timers.advance(tick, (id) => this.#sockets.get(id)?.onDue());
     if (this.#sockets.size > 0 || this.alarm !== null) this.#watchAlarm();
     const refusal = this.#sockets.size > 0 ? this.parts.whyUnavailable() : null;
-    if (refusal !== null && !this.#isRefusing) runInSteps(this.host, this.#refuseAll(refusal));
+    if (refusal !== null && !this.#isRefusing) runTask(this.host, this.#refuseAll(refusal));
     this.parts.onTick();
     this.parts.model.flush();
   }
 
   beginDrain(): void {
     const endAll = this.#eachSocket((socket) => socket.end(SHUTDOWN));
-    runInSteps(this.host, endAll);
+    runTask(this.host, endAll);
   }
 
   schedule({ connection }: AmqpSocket, atMs: number): void {
@@ -156,17 +156,17 @@ export class AmqpEngine implements ProtocolEngine, SocketShard {
     if (alarm === this.alarm) return;
     this.alarm = alarm;
     const tellAll = this.#eachSocket((socket) => socket.onFlowChanged());
-    runInSteps(this.host, tellAll);
+    runTask(this.host, tellAll);
   }
 
-  *#refuseAll(reason: string): Steps {
+  *#refuseAll(reason: string): Task {
     this.#isRefusing = true;
     yield* this.#eachSocket((socket) => socket.close(reason));
     this.#isRefusing = false;
   }
 
   /** Visits the sockets, and flushes the model after each step. */
-  *#eachSocket(visit: (socket: AmqpSocket) => void): Steps {
+  *#eachSocket(visit: (socket: AmqpSocket) => void): Task {
     for (const _ of eachClientIn(this.#sockets, visit)) {
       this.parts.model.flush();
       yield;

@@ -1,6 +1,6 @@
 import { LOGIN_BYTES_MAX, LoginDeadlines } from '../../base/before-login.js';
 import { isTlsHandshake, READS_TOO_SLOWLY, RefusalLog, TLS_ON_PLAIN_PORT } from '../../base/refusal-log.js';
-import { eachClientIn, runInSteps } from '../../base/steps.js';
+import { eachClientIn, runTask } from '../../base/task.js';
 import type { Admission } from '../../broker/admission/ports.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import type { Shares } from '../../broker/queues/shares/ports.js';
@@ -131,7 +131,7 @@ export class KafkaEngine implements ProtocolEngine {
 
   beginDrain(): void {
     const closeAll = eachClientIn(this.#connections, (connection) => connection.close());
-    runInSteps(this.#context.broker, closeAll);
+    runTask(this.#context.broker, closeAll);
   }
 
   onRows(from: number, to: number): void {

@@ -1,3 +1,4 @@
+import { advance, type Task } from '../../base/task.js';
 import type { ShardContext } from '../../broker/topics/context.js';
 import type { Client } from './client.js';
 import type { Exchange } from './route.js';
@@ -7,7 +8,7 @@ import type { Draft, Fields } from './wire/fields.js';
 import { structureCodec } from './wire/structure.js';
 
 /*
-  A short request can ask about every topic of the node. Such requests are served by generators, a few milliseconds in each turn, so that
+  A short request can ask about every topic of the node. Such requests are served by tasks, a few milliseconds in each turn, so that
   the other clients of the shard do not wait for them.
 
   The requests of one connection run one after another, so each sees the changes of the one before. Requests that need more than one
@@ -15,12 +16,6 @@ import { structureCodec } from './wire/structure.js';
 */
 
 const SLICE_MS = 4;
-
-/** Yielded to suspend the work until `resume` is called. */
-type Wait = (resume: () => void) => void;
-
-/** Work that yields wherever other clients may be served. */
-export type Sliced<Result> = Generator<Wait | undefined, Result, undefined>;
 
 /** Runs one slice of a request. @returns whether the request wants another slice at once. */
 type Slice = () => boolean;
@@ -30,38 +25,24 @@ const ofClient = new WeakMap<Client, Slice[]>();
 /** The long requests of each shard; the first one is running. */
 const ofShard = new WeakMap<ShardContext, Slice[]>();
 
-export function answerInSlices<Response>({ kafka, client, answer }: Exchange<Response>, work: Sliced<Response>): void {
+export function answerInSlices<Response>({ kafka, client, answer }: Exchange<Response>, work: Task<Response>): void {
   const { broker } = kafka;
   const requests = ofClient.get(client) ?? [];
   const resume = (): void => broker.later(() => start(broker, requests[0]));
   const slice: Slice = () => {
     if (client.isClosing) return false;
     const endMs = broker.clock.monotonicMs() + SLICE_MS;
-    let step = work.next();
-    while (step.done !== true && step.value === undefined) {
-      if (broker.clock.monotonicMs() >= endMs) return true;
-      step = work.next();
-    }
+    const step = advance(work, () => broker.clock.monotonicMs() >= endMs);
     if (step.done === true) {
       requests.shift();
       if (requests.length > 0) resume();
       answer(step.value);
-    } else step.value?.(resume);
+    } else if (step.value === undefined) return true;
+    else step.value(resume);
     return false;
   };
   ofClient.set(client, requests);
   if (requests.push(slice) === 1) start(broker, slice);
-}
-
-/** Suspends the work until `begin` has called back. @returns what it passed. */
-export function* awaitResult<Result>(begin: (done: (result: Result) => void) => void): Sliced<Result> {
-  let result: Result | undefined;
-  yield (resume) =>
-    begin((given) => {
-      result = given;
-      resume();
-    });
-  return result as Result;
 }
 
 function start(broker: ShardContext, slice: Slice): void {

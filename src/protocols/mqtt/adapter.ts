@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import { eachInSteps, PASS_STEP, runInSteps } from '../../base/steps.js';
+import { eachInSteps, PASS_STEP, runTask } from '../../base/task.js';
 import type { Receiver } from '../../broker/core/model.js';
 import type { BrokerEngine } from '../../broker/engine.js';
 import { MS_PER_TICK } from '../../broker/topics/clients/keep-alive.js';
@@ -125,7 +125,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
     const endAll = eachInSteps(context.connections, PASS_STEP, (connection) => {
       if (connection !== null) endConnection(context, connection, reasonCode, sentence, serverReference);
     });
-    runInSteps(context.shard, endAll);
+    runTask(context.shard, endAll);
   }
 
   /** The deadline of a connection came up: it may have spoken since it was set. */

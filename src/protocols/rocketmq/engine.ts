@@ -1,7 +1,7 @@
 import type { Origin } from '../../auth/ports.js';
 import { LoginDeadlines } from '../../base/before-login.js';
 import { READS_TOO_SLOWLY, RefusalLog } from '../../base/refusal-log.js';
-import { eachClientIn, runInSteps } from '../../base/steps.js';
+import { eachClientIn, runTask } from '../../base/task.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, ConnectionOptions } from '../../transport/ports.js';
 import { CLOSE, EVENT, FRAMING, ROW_CONNECTION, ROW_INTS, ROW_KIND, ROW_LENGTH, ROW_NUMBER, ROW_OFFSET } from '../../transport/ports.js';
@@ -127,7 +127,7 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
   }
 
   #eachSocket(visit: (socket: RocketMqSocket) => void): void {
-    runInSteps(this.model.host, eachClientIn(this.#sockets, visit));
+    runTask(this.model.host, eachClientIn(this.#sockets, visit));
   }
 
   #releaseCompanion(id: ConnectionId): void {

@@ -1,5 +1,7 @@
 import type { Origin } from '../../auth/ports.js';
 import { LOGIN_BYTES_MAX, LOGIN_POOL_BYTES, type LoginDeadlines } from '../../base/before-login.js';
+import type { Task } from '../../base/task.js';
+import { wait } from '../../base/task.js';
 import type { Connection } from '../../broker/host/ports.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ConnectionId, PeerAddress } from '../../transport/ports.js';
@@ -8,8 +10,6 @@ import { Refusal } from './model/refusal.js';
 import type { SessionSocket } from './model/session.js';
 import { Session } from './model/session.js';
 import type { RocketMqModel } from './model/shard-model.js';
-import type { Task } from './model/task.js';
-import { wait } from './model/task.js';
 
 const MIB = 2 ** 20;
 /** Further requests wait while a socket has so many bytes of messages that are not stored yet, or of output that its client has not read. */

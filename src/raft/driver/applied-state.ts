@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.js';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import { decodeChange } from '../change-codec.js';
 import type { ConfigurationState, Entry, LogIndex, Term } from '../messages.js';
 import type { RaftNode } from '../raft-node.js';
@@ -41,7 +41,7 @@ export class AppliedState<Result> {
   }
 
   /** Like `restore`, but in steps if the state machine can take them. The state changes only in the last step. */
-  *restoreInSteps(): Steps {
+  *restoreInSteps(): Task {
     const chunks = this.storedChunks();
     if (chunks !== null && this.#machine.preload !== undefined) yield* this.#machine.preload(chunks);
     this.restore();

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.js';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
+import { takeSteps } from '../../base/task.js';
 import type { ConfigurationChange, ConfigurationState, LogIndex, Message, NodeId, Term } from '../messages.js';
 import type { RaftLog } from '../ports.js';
 import { RaftNode } from '../raft-node.js';
@@ -72,7 +73,7 @@ export class RaftDriver<Result> {
    * The restore of a leader's snapshot, which takes one step in each turn. The responses of its write and of all later ones wait for it in
    * their order. To the core that is a slow disk, so it hands out no entries to apply meanwhile.
    */
-  #restoring: { readonly steps: Steps; readonly responses: Message[] } | null = null;
+  #restoring: { readonly steps: Task; readonly responses: Message[] } | null = null;
   /** Bytes of the entries that the current turn has applied. */
   #turnBytes = 0;
   #commitAtStart: LogIndex = 0;
@@ -358,7 +359,7 @@ export class RaftDriver<Result> {
     const restoring = this.#restoring;
     if (restoring === null) return;
     try {
-      if (restoring.steps.next().done !== true) return;
+      if (takeSteps(restoring.steps).done !== true) return;
     } catch (error) {
       this.#fail(error instanceof Error ? error : new Error('the snapshot cannot be read', { cause: error }));
       return;

@@ -1,4 +1,4 @@
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import type { ConfigurationState, Entry, HardState, LogIndex, Message, NodeId } from '../messages.js';
 import type { LogReader } from '../ports.js';
 
@@ -97,7 +97,7 @@ export interface StateMachine<Result> {
   /** The state as it is now, in chunks of up to about 64 KiB, each a little work, while `apply` goes on. */
   capture(): IterableIterator<Uint8Array>;
   /** Decodes a snapshot in steps, and leaves the state as it is. `restore` follows with the same snapshot. @throws like `restore`. */
-  preload?(chunks: Iterable<Uint8Array>): Steps;
+  preload?(chunks: Iterable<Uint8Array>): Task;
   /** Replaces the state. @throws Error if the chunks are no state. */
   restore(chunks: Iterable<Uint8Array>): void;
 }

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import { type FileRole, isSealedFile, LmdbFile } from './file-check.js';
 import { SEGMENT_FILE, TABLE_FILE } from './names.js';
 
@@ -10,7 +10,7 @@ import { SEGMENT_FILE, TABLE_FILE } from './names.js';
  * A file that fails the check is left out of the result, so the store checks it again and reports the damage in its usual way.
  * @returns the names of the intact files, for the option `checkedFiles`.
  */
-export function* checkStoreFiles(directory: string): Steps<ReadonlySet<string>> {
+export function* checkStoreFiles(directory: string): Task<ReadonlySet<string>> {
   const intact = new Set<string>();
   for (const name of namesIn(directory)) {
     const path = join(directory, name);
@@ -38,7 +38,7 @@ function namesIn(directory: string): readonly string[] {
 }
 
 /** Checks a file that nothing writes. @returns false if it is damaged or cannot be read. */
-export function* isIntactFile(path: string, role: FileRole): Steps<boolean> {
+export function* isIntactFile(path: string, role: FileRole): Task<boolean> {
   let file: LmdbFile | undefined;
   try {
     file = new LmdbFile(path, role);

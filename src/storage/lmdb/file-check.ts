@@ -1,5 +1,5 @@
 import { closeSync } from 'node:fs';
-import { finishSteps, type Steps } from '../../base/steps.js';
+import { finishNow, type Task } from '../../base/task.js';
 import { isWhole, isWholeRow } from './checked-value.js';
 import { corrupt, type FileMeta, readMeta } from './file-meta.js';
 import { isThere, openFile } from './files.js';
@@ -38,16 +38,16 @@ export class LmdbFile {
 
   /** Checks and visits rows in order until `visit` returns false. @param after skips the keys up to this one. @throws StoreError corrupt. */
   walk(visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
-    if (this.meta !== null) finishSteps(this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after));
+    if (this.meta !== null) finishNow(this.#walkMain(new PageTrees(this.path, this.#file, this.meta), this.meta, visit, after));
   }
 
   /** Both trees, and that no page which is in use is in the free list: the next commit would write over it. @throws StoreError corrupt. */
   check(): void {
-    finishSteps(this.checkInSteps());
+    finishNow(this.checkInSteps());
   }
 
   /** Like `check`. Nothing may write the file between the steps. */
-  *checkInSteps(): Steps {
+  *checkInSteps(): Task {
     const { meta } = this;
     if (meta === null) return;
     const trees = new PageTrees(this.path, this.#file, meta);
@@ -72,7 +72,7 @@ export class LmdbFile {
     closeSync(this.#file);
   }
 
-  #walkMain(trees: PageTrees, meta: FileMeta, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Steps {
+  #walkMain(trees: PageTrees, meta: FileMeta, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Task {
     const visitChecked = (node: LeafNode): boolean => {
       this.#checkRow(node);
       return visit(node);

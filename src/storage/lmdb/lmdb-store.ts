@@ -2,7 +2,7 @@ import { linkSync, readdirSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '../../base/assert.js';
 import { SILENT_LOGGER } from '../../base/logger.js';
-import type { Steps } from '../../base/steps.js';
+import type { Task } from '../../base/task.js';
 import { DiskMeter } from '../disk-space.js';
 import {
   type ReadableSegment,
@@ -209,7 +209,7 @@ class LmdbStore implements SegmentStore {
     return this.#find(id);
   }
 
-  *checkSealed(id: SegmentId): Steps {
+  *checkSealed(id: SegmentId): Task {
     if (this.#checked.has(id) || this.#open.has(id)) return;
     const removals = this.#removals;
     // A segment that is removed meanwhile may come back from another node as a different file.

@@ -1,5 +1,5 @@
 import { readSync } from 'node:fs';
-import { finishSteps, type Steps } from '../../base/steps.js';
+import { finishNow, type Task } from '../../base/task.js';
 import { corrupt, type FileMeta, type TreeRoot } from './file-meta.js';
 import { type KeyOrder, type LeafNode, TreeWalk } from './tree-walk.js';
 
@@ -44,11 +44,11 @@ export class PageTrees {
 
   /** All nodes in order of their keys, or those after a key, until `visit` returns false. @throws StoreError corrupt. */
   walk(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): void {
-    finishSteps(this.walkInSteps(root, order, visit, after));
+    finishNow(this.walkInSteps(root, order, visit, after));
   }
 
   /** Like `walk`. Nothing may write the file between the steps. */
-  *walkInSteps(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Steps {
+  *walkInSteps(root: TreeRoot, order: KeyOrder, visit: (node: LeafNode) => boolean, after: Uint8Array | null = null): Task {
     if (root.depth === 0) return;
     const walk = new TreeWalk((page, length) => this.readOverflow(page, length), order, visit, after);
     if ((yield* this.#descend(root.page, root.depth, walk)) && after === null && walk.entries !== root.entries)
@@ -93,7 +93,7 @@ export class PageTrees {
   }
 
   /** @returns false if the visitor ended it. */
-  *#descend(number: number, depth: number, walk: TreeWalk): Steps<boolean> {
+  *#descend(number: number, depth: number, walk: TreeWalk): Task<boolean> {
     const page = this.#read(number, depth);
     const count = this.#checkHead(page, number, depth === 1 ? PAGE_FLAG_LEAF : PAGE_FLAG_BRANCH);
     if (depth === 1) return this.#leafPage(page, number, count, walk);

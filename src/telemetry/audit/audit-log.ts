@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, truncateSync } from 'node:fs';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BoundedQueue } from '../../base/bounded-queue.js';
 import type { Clock } from '../../base/clock.js';
 import { flushPath, makeDurableDirectory } from '../../base/durable-file.js';
 import { describeError } from '../../base/errors.js';
 import type { Logger } from '../../base/logger.js';
+import { finishInTurns, type Task, takeSteps } from '../../base/task.js';
 import { type AuditFault, type AuditLink, checkChain, lineOf } from './chain.js';
 import { END_MISSING, endPathOf, reachesEnd, readEnd, writeEnd } from './chain-end.js';
 import { checkFile } from './file-check.js';
@@ -45,7 +45,7 @@ export class AuditLog {
   #bytes = 0;
   #last: AuditLink | null = null;
   /** The remaining steps of the check of the newest file, or null if none are waiting. Nothing is written until the check ends. */
-  #resuming: Generator<undefined, undefined> | null = null;
+  #resuming: Task | null = null;
   /** The faults that the check has found. They are written before the records that were queued during the check. */
   readonly #findings: Waiting[] = [];
   #missing = 0;
@@ -62,12 +62,12 @@ export class AuditLog {
     makeDurableDirectory(options.directory, 0o700);
     this.#number = Math.max(1, ...auditFiles(options.directory).map(({ number }) => number));
     const resuming = this.#resume();
-    if (resuming.next().done !== true) this.#resuming = resuming;
+    if (takeSteps(resuming).done !== true) this.#resuming = resuming;
     if (this.#resuming !== null || this.#findings.length > 0) this.#writing = this.#write();
   }
 
   /** Finds the end of the chain. A line that a crash cut off is removed and reported. */
-  *#resume(): Generator<undefined, undefined> {
+  *#resume(): Task {
     const { directory, clock, log } = this.#options;
     const path = this.#path();
     const end = readEnd(directory);
@@ -91,10 +91,10 @@ export class AuditLog {
     this.#findings.push({ timeMs: clock.nowMs(), event: 'audit.damaged', fields: { file: path, ...fault } });
   }
 
-  async #finishResuming(resuming: Generator<undefined, undefined>): Promise<void> {
+  async #finishResuming(resuming: Task): Promise<void> {
     this.#resuming = null;
     try {
-      for (const _ of resuming) await nextTurn();
+      await finishInTurns(resuming);
     } catch (error) {
       const path = this.#path();
       this.#number += 1;

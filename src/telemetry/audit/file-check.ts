@@ -1,4 +1,5 @@
 import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import type { Task } from '../../base/task.js';
 import { type AuditFault, type AuditLink, checkChain } from './chain.js';
 
 /** About a thousand lines, which take some 20 ms to check. */
@@ -18,7 +19,7 @@ export interface FileCheck {
 }
 
 /** Checks the chain of one file of the audit log, and pauses after each step. A missing file counts as empty. */
-export function* checkFile(path: string): Generator<undefined, FileCheck> {
+export function* checkFile(path: string): Task<FileCheck> {
   let last: AuditLink | null = null;
   let fault: AuditFault | null = null;
   if (!existsSync(path)) return { last, fault, lines: 0, wholeBytes: 0, cutBytes: 0 };

@@ -4,7 +4,7 @@ import { SystemClock } from '../../../src/base/clock.js';
 import { SYSTEM_LOOP } from '../../../src/base/event-loop.js';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
 import { SeededRandom } from '../../../src/base/random.js';
-import { finishSteps } from '../../../src/base/steps.js';
+import { finishNow } from '../../../src/base/task.js';
 import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
 import { REPLICA_LIMITS } from '../../../src/journal/replication/limits.js';
 import { NO_MARK } from '../../../src/journal/replication/log-record.js';
@@ -59,7 +59,7 @@ function openReplica(logDisk: MemoryDisk, sent: Message[], told: number[] = []):
       serve: () => assert.fail('this copy does not lead'),
       onFault: (error) => assert.fail(error),
     },
-    finishSteps(readReplicaFiles(openMemoryStore(), openMemoryStore(logDisk), null, REPLICA_LIMITS)),
+    finishNow(readReplicaFiles(openMemoryStore(), openMemoryStore(logDisk), null, REPLICA_LIMITS)),
   );
 }
 

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { finishSteps } from '../../../src/base/steps.js';
+import { finishNow } from '../../../src/base/task.js';
 import { foundLane, releaseLane } from '../../../src/journal/replication/founding.js';
 import { LaneCopy } from '../../../src/journal/replication/lane-copy.js';
 import { LaneReplica } from '../../../src/journal/replication/lane-replica.js';
@@ -63,7 +63,7 @@ class LaneFiles {
   openReplica(host: ReplicaHost = HOST): LaneReplica {
     const replica = new LaneReplica(
       host,
-      finishSteps(readReplicaFiles(this.openStore(''), this.openStore('raft'), this.openVersion(), host.limits)),
+      finishNow(readReplicaFiles(this.openStore(''), this.openStore('raft'), this.openVersion(), host.limits)),
     );
     this.#open.push(replica);
     return replica;

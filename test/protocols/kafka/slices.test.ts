@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Task } from '../../../src/base/task.js';
 import type { Exchange } from '../../../src/protocols/kafka/route.js';
-import { answerInSlices, type Sliced } from '../../../src/protocols/kafka/slices.js';
+import { answerInSlices } from '../../../src/protocols/kafka/slices.js';
 
 /** A shard on which each step of work takes a millisecond. */
 class Shard {
@@ -12,12 +13,12 @@ class Shard {
   readonly #later: (() => void)[] = [];
   readonly #broker = { clock: { monotonicMs: () => this.#nowMs }, later: (run: () => void) => this.#later.push(run) };
 
-  ask(client: { isClosing: boolean }, work: Sliced<string>): void {
+  ask(client: { isClosing: boolean }, work: Task<string>): void {
     const exchange = { kafka: { broker: this.#broker }, client, answer: (response: string) => this.events.push(response) };
     this.#turn(() => answerInSlices(exchange as unknown as Exchange<string>, work));
   }
 
-  *work(name: string, steps: number): Sliced<string> {
+  *work(name: string, steps: number): Task<string> {
     for (let step = 0; step < steps; step += 1) {
       this.#nowMs += 1;
       yield;
@@ -55,7 +56,7 @@ test('kafka slices: a request that waits, or whose client is gone, does not hold
   const shard = new Shard();
   const gone = newClient();
   let resume = (): void => {};
-  function* waiting(): Sliced<string> {
+  function* waiting(): Task<string> {
     yield* shard.work('', 100);
     yield (done) => {
       resume = done;

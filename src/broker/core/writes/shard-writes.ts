@@ -1,5 +1,5 @@
 import type { Random } from '../../../base/random.js';
-import { runInSteps, type Steps } from '../../../base/steps.js';
+import { runTask, type Task } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { ShardCore } from '../shard-core.js';
 import { FrontWriter } from './front-writer.js';
@@ -42,12 +42,12 @@ export class ShardWrites implements Writes {
    * This front is cut off. Its clients continue on other nodes, so a late repetition would break their order.
    * @param disconnectAll ends the connections. Until it has finished, the clients that are left cannot write.
    */
-  abandon(disconnectAll: Steps): void {
-    runInSteps(this.#core, this.#refuseDuring(disconnectAll));
+  abandon(disconnectAll: Task): void {
+    runTask(this.#core, this.#refuseDuring(disconnectAll));
     for (const writer of this.#writers) writer.abandon();
   }
 
-  *#refuseDuring(steps: Steps): Steps {
+  *#refuseDuring(steps: Task): Task {
     this.#disconnectsRunning += 1;
     for (const writer of this.#writers) writer.isRefusing = true;
     yield* steps;

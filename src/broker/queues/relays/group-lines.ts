@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { GroupLog, Offset, StateTable, StreamId } from '../../../journal/ports.js';
 import type { DelayedEntry } from '../../core/observed.js';
 import type { ShardCore } from '../../core/shard-core.js';
@@ -132,7 +133,7 @@ export class GroupLines {
   }
 
   /** Lets the journal free the wheel's unwanted messages. Those that it keeps still become due. It yields after each page. */
-  *sweep(isUnwanted: (bytes: Uint8Array) => boolean): Generator<void> {
+  *sweep(isUnwanted: (bytes: Uint8Array) => boolean): Task {
     for (const { line } of [...this.#slots.values()]) {
       line.log.discard(0, line.log.logStart);
       yield* line.sweep((entry) => isUnwanted(entry.subarray(DUE_BYTES)));

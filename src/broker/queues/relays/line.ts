@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import { partitionKeyOf } from '../../../journal/partition-key.js';
 import type { GroupLog, JournalView, Offset, PartitionLog, PartitionSettings, StreamId } from '../../../journal/ports.js';
 import { unlessBusy } from '../../../storage/ports.js';
@@ -109,7 +110,7 @@ export class Line {
   }
 
   /** Discards the committed entries for which `isUnwanted` is true. It yields after each page, and entries may be taken meanwhile. */
-  *sweep(isUnwanted: (bytes: Uint8Array) => boolean): Generator<void> {
+  *sweep(isUnwanted: (bytes: Uint8Array) => boolean): Task {
     const { log } = this;
     const end = log.highWatermark;
     for (let from = Math.max(this.head, log.logStart); from < end; from = Math.max(from, this.head, log.logStart)) {

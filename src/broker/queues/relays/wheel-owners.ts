@@ -1,3 +1,4 @@
+import { type Task, takeSteps } from '../../../base/task.js';
 import type { GroupLog, StateTable, StreamId } from '../../../journal/ports.js';
 import type { ShardCore } from '../../core/shard-core.js';
 import { isTurnSpent } from '../../core/turn-budget.js';
@@ -36,7 +37,7 @@ export class WheelOwners {
   readonly #table: StateTable;
   /** The deleted owners that this lead has found. */
   readonly #deleted = new Set<StreamId>();
-  #sweep: Iterator<void> | 'committing' | null = null;
+  #sweep: Task | 'committing' | null = null;
   #ticks = 0;
 
   constructor(parts: WheelOwnersParts) {
@@ -70,7 +71,7 @@ export class WheelOwners {
     if (sweep === null && this.#table.size > 0 && this.#ticks % CHECK_TICKS === 0) this.#findDeleted();
     if (sweep === null || sweep === 'committing') return;
     for (let pages = 0; pages < SWEEP_PAGES_OF_TICK && this.#sweep !== null; pages += 1) {
-      if (sweep.next().done === true) this.#sweep = null;
+      if (takeSteps(sweep).done === true) this.#sweep = null;
       if (isTurnSpent(this.#parts.context)) return;
     }
   }
@@ -94,7 +95,7 @@ export class WheelOwners {
     context.leadership.whenCommitted(log, begin, () => {});
   }
 
-  *#sweepWheel(): Generator<void> {
+  *#sweepWheel(): Task {
     const absent = new Set(this.#deleted);
     yield* this.#parts.wheel.sweep((bytes) => {
       const owner = this.#deletedOwnerOf(bytes);

@@ -1,6 +1,6 @@
-import { eachInSteps } from '../../../base/steps.js';
+import { eachInSteps } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
-import { coalesceRuns } from '../../core/step-queue.js';
+import { coalesceRuns } from '../../core/task-queue.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { pull } from './pull.js';

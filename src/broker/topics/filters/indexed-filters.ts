@@ -1,5 +1,5 @@
 import { compactList } from '../../../base/compact-list.js';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Task } from '../../../base/task.js';
 import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { TopicTrie } from '../routes/topic-trie.js';
@@ -75,7 +75,7 @@ export class IndexedFilters {
   }
 
   /** Reads the rows of all groups. */
-  *load(): Steps {
+  *load(): Task {
     for (const log of this.#logs.values())
       yield* eachInSteps(filterRows(log), LOAD_STEP, ([filter]) => {
         if (this.#candidates.get(filter) === undefined) this.onWanted(filter);
@@ -127,7 +127,7 @@ export class IndexedFilters {
    * Drops the indexes that no filter or shape claims, and those of shapes whose records or subscribers are gone.
    * @param mayBeSubscribed whether a session may have this filter by a shape.
    */
-  *sweep(mayBeSubscribed: (filter: string) => boolean): Steps {
+  *sweep(mayBeSubscribed: (filter: string) => boolean): Task {
     const checksClaims = this.#mayHaveUnclaimed;
     this.#mayHaveUnclaimed = false;
     if (!checksClaims && this.#shapes.size === 0) return;

@@ -1,4 +1,4 @@
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import { isMemoryGroup } from '../../../journal/placement.js';
 import type { GroupId, Journal } from '../../../journal/ports.js';
 import { DurableInterest, type DurableInterestParts } from '../routes/durable-interest.js';
@@ -86,7 +86,7 @@ export class ShardFilters {
     return mask;
   }
 
-  sweepIndexes(): Steps {
+  sweepIndexes(): Task {
     return this.indexed.sweep((filter) => !this.#parts.knowsShapedFilters() || this.shaped.has(hashOfFilter(filter)));
   }
 

@@ -4,7 +4,7 @@ import type { GroupId, GroupLog, Journal } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import type { FrontRequests, GroupRequests, RequestKind } from '../../core/peers/ports.js';
-import { StepQueue } from '../../core/step-queue.js';
+import { TaskQueue } from '../../core/task-queue.js';
 import type { Homes } from '../homes/ports.js';
 import { DRAIN_PUSHES } from '../pushes/ports.js';
 import type { SharedQueueOwner } from '../shared/ports.js';
@@ -72,7 +72,7 @@ export class StreamChanges {
   readonly #context: Host;
   readonly #search: ActiveVersionSearch;
   #hasSwept = false;
-  readonly #indexSweeps: StepQueue;
+  readonly #indexSweeps: TaskQueue;
   #ticks = 0;
   /** Counts the returns of lanes. Each begins a new activation. */
   #returns = 0;
@@ -90,7 +90,7 @@ export class StreamChanges {
     this.#context = context;
     this.#homes = [...context.leadership.addLasting((log) => log, 'on-disk').values()];
     this.stalls = new Stalls(context);
-    this.#indexSweeps = new StepQueue((run) => context.later(run));
+    this.#indexSweeps = new TaskQueue(context);
     const { versions } = context.broker.filters;
     const isPrepared = (home: GroupLog): boolean =>
       readActive(home) === versions.revision && (!versions.hasWideStreams || hasWideRow(home));

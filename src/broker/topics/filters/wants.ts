@@ -1,5 +1,5 @@
 import { pack, unpack } from 'msgpackr';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Task } from '../../../base/task.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
 import type { ShardLimits } from '../limits.js';
@@ -110,7 +110,7 @@ export class Wants {
   }
 
   /** Reads the rows of a home whose lead begins. */
-  *load(home: GroupLog): Steps {
+  *load(home: GroupLog): Task {
     yield* eachInSteps(home.table(TABLE).entries(), LOAD_STEP, ([name, value]) => {
       const [id, since, sinceInMemory = []] = unpack(value) as WantRow; // Only this class writes the table.
       const want = this.#open(home, name);

@@ -1,4 +1,4 @@
-import { eachInSteps, PASS_STEP, runInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, PASS_STEP, runTask, type Task } from '../../../base/task.js';
 import { CAUSE } from '../cause.js';
 import { eachConnection } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
@@ -17,10 +17,10 @@ const SCAN_TICKS = 5;
 export function endStalledSessions(context: ShardContext): void {
   const { backlogs } = context.overload;
   if (backlogs.tick % SCAN_TICKS !== 0 || backlogs.usedBytes <= backlogs.bytesMax / 2 || backlogs.isScanning) return;
-  runInSteps(context, scan(context));
+  runTask(context, scan(context));
 }
 
-function* scan(context: ShardContext): Steps {
+function* scan(context: ShardContext): Task {
   const { backlogs } = context.overload;
   backlogs.isScanning = true;
   const stalled: Session[] = [];

@@ -1,7 +1,7 @@
 import { isClusterFront } from '../../../base/shard-numbers.js';
-import { eachInSteps, type Steps, siftInSteps } from '../../../base/steps.js';
+import { eachInSteps, siftInSteps, type Task } from '../../../base/task.js';
 import type { Call, Front, FrontRequests } from '../../core/peers/ports.js';
-import type { StepQueue } from '../../core/step-queue.js';
+import type { TaskQueue } from '../../core/task-queue.js';
 import { FrontTenures, INHERITED } from './front-tenures.js';
 import type { HolderRow, HomeRows } from './home-rows.js';
 import { REFUSED } from './ports.js';
@@ -41,7 +41,7 @@ export interface HoldersParts {
   readonly fronts: FrontRequests;
   readonly sleep: HomeSleep;
   /** Restores many sessions, a few in each turn. */
-  readonly restores: Pick<StepQueue, 'add'>;
+  readonly restores: Pick<TaskQueue, 'add'>;
   nowMs(): number;
   later(run: () => void): void;
   /** Calls back when no will of the session is on its way to its log, which may be at once. */
@@ -219,7 +219,7 @@ export class Holders {
     if (this.#tenures.endEarlier(front) && this.#holders.size > 0) this.#parts.restores.add(this.#restoreLost());
   }
 
-  #restoreLost(): Steps {
+  #restoreLost(): Task {
     return siftInSteps(this.#holders, RESTORE_STEP, ([key, holder]) => {
       if (!this.#tenures.isOver(holder)) return false;
       this.#holders.delete(key);

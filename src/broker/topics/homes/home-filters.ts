@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.js';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Task, takeSteps } from '../../../base/task.js';
 import { isMemoryGroup, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
@@ -69,7 +69,7 @@ export class HomeFilters {
   }
 
   /** Messages for the filters that are meant may go to other groups from now on. */
-  *relocate(isMeant: (filter: string) => boolean): Steps {
+  *relocate(isMeant: (filter: string) => boolean): Task {
     const { log, watches } = this.#parts;
     yield* eachInSteps(watches.wants.of(log.id), PLACE_STEP, (want) => {
       if (isMeant(want.pattern)) watches.renew(want);
@@ -79,7 +79,7 @@ export class HomeFilters {
       if (filters.length > 0) this.#place(key, filters);
     });
     for (let isDone = false; !isDone;) {
-      isDone = placing.next().done === true;
+      isDone = takeSteps(placing).done === true;
       watches.whenPlaced(() => this.#tellHolders());
       if (!isDone) yield;
     }

@@ -1,4 +1,4 @@
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { Front } from '../../core/peers/ports.js';
 
@@ -57,7 +57,7 @@ export interface Homes {
   /** Messages for the filters that are meant may go to other groups from now on. */
   relocate(isMeant: (filter: string) => boolean): void;
   /** Reads what the homes have stored. Nothing else may use the shard until `start`. */
-  load(): Steps;
+  load(): Task;
   /** @param mayBeAlive whether a front may have outlived the previous leader. */
   start(mayBeAlive: (front: Front) => boolean): void;
   onTick(nowMs: number): void;

@@ -1,9 +1,9 @@
 import { assert } from '../../../base/assert.js';
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Task } from '../../../base/task.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { Call, Front } from '../../core/peers/ports.js';
-import type { StepQueue } from '../../core/step-queue.js';
+import type { TaskQueue } from '../../core/task-queue.js';
 import type { ShardContext } from '../context.js';
 import { sessionRowOf } from '../sessions/rows.js';
 import { Holders, type HomeSleep } from './holders.js';
@@ -17,7 +17,7 @@ const LOAD_STEP = 256;
 
 export interface SharedByHomes {
   readonly sleepers: Sleepers;
-  readonly restores: StepQueue;
+  readonly restores: TaskQueue;
 }
 
 /** The sessions whose keys hash to one log group that this shard leads. requests.ts shows what fronts ask of it. */
@@ -62,11 +62,11 @@ export class SessionHome {
   }
 
   /** Reads the wants of the home. Those of all homes come before any session, so that the shard knows its shapes. */
-  loadWants(): Steps {
+  loadWants(): Task {
     return this.#context.watches.wants.load(this.#log);
   }
 
-  *loadSessions(): Steps {
+  *loadSessions(): Task {
     yield* eachInSteps(this.rows.keys(), LOAD_STEP, (key) => {
       const sleep = this.rows.sleepOf(key);
       if (sleep === null) {

@@ -1,9 +1,9 @@
 import { assert } from '../../../base/assert.js';
-import { eachInSteps, type Steps, siftInSteps } from '../../../base/steps.js';
+import { eachInSteps, siftInSteps, type Task } from '../../../base/task.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { Front } from '../../core/peers/ports.js';
-import { StepQueue } from '../../core/step-queue.js';
+import { TaskQueue } from '../../core/task-queue.js';
 import type { ShardContext } from '../context.js';
 import { countInTenant } from '../gate/connections.js';
 import type { Homes, StoredSession } from './ports.js';
@@ -21,15 +21,15 @@ export class SessionHomes implements Homes {
   readonly #homes: ReadonlyMap<GroupId, SessionHome>;
   readonly #shared: SharedByHomes;
   /** Follows changes of streams. It is a queue of its own, because publishes wait for it. */
-  readonly #relocations: StepQueue;
+  readonly #relocations: TaskQueue;
 
   constructor(context: ShardContext) {
     const { leadership, peers } = context;
     const later = (run: () => void): void => context.later(run);
     this.#context = context;
     this.sleeping = new Sleepers((tenant, gauge, amount) => countInTenant(context, tenant, gauge, amount));
-    this.#shared = { sleepers: this.sleeping, restores: new StepQueue(later) };
-    this.#relocations = new StepQueue(later);
+    this.#shared = { sleepers: this.sleeping, restores: new TaskQueue({ later }) };
+    this.#relocations = new TaskQueue({ later });
     this.#homes = leadership.addLasting((log) => new SessionHome(context, log, this.#shared), 'on-disk');
     peers.serve(CLAIM, (claim, call) => this.#of(call.log).holders.claim(claim, call));
     peers.serve(SAVE, (changes, call) => {
@@ -76,7 +76,7 @@ export class SessionHomes implements Homes {
     this.#relocations.after(() => this.#context.watches.whenAllCommitted(() => this.#of(log).filters.whenTold(done)));
   }
 
-  *load(): Steps {
+  *load(): Task {
     for (const home of this.#homes.values()) yield* home.loadWants();
     for (const home of this.#homes.values()) {
       yield* home.loadSessions();
@@ -110,7 +110,7 @@ export class SessionHomes implements Homes {
   }
 
   /** Restores the sleeping sessions of deleted tenants, which then end. */
-  #wakeEnded(): Steps {
+  #wakeEnded(): Task {
     return siftInSteps(this.sleeping.keys(), WAKE_STEP, (key) => {
       const home = this.#homeOf(key);
       const isOver = this.sleeping.isOver(key) || home?.isOfDeletedTenant(key) === true;

@@ -1,10 +1,11 @@
 import type { StreamIntake } from '../../../base/stream-intake.js';
+import type { Task } from '../../../base/task.js';
 import { BatchView } from '../../../journal/batch/batch-view.js';
 import { BatchWriter } from '../../../journal/batch/batch-writer.js';
 import { AT, ATTRIBUTE, CODEC } from '../../../journal/batch/layout.js';
 import { recodeBatchAsync, setAppendTime } from '../../../journal/batch/recode.js';
 import { sealBatch } from '../../../journal/batch/seal.js';
-import { stepInTurns } from '../../core/turn-budget.js';
+import { runInTurns } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
 import { readRecord } from '../messages/record-fields.js';
 import type { AcceptedBatch, CheckedBatch } from '../publish/checked-batch.js';
@@ -21,19 +22,14 @@ const REASONS_MAX = 100;
 /** See `Intake.sift`. */
 export function siftBatch(context: ShardContext, intake: StreamIntake, batch: AcceptedBatch, done: (sifted: CheckedBatch) => void): void {
   const { length } = batch.bytes;
-  const steps = sift(context, intake, { ...batch, bytes: new Uint8Array(batch.bytes) });
-  stepInTurns(context, () => {
-    const step = steps.next();
-    if (step.done !== true) return true;
-    const sifted = step.value;
+  runInTurns(context, sift(context, intake, { ...batch, bytes: new Uint8Array(batch.bytes) }), (sifted) => {
     if (sifted.fault !== null || sifted.bytes.length <= Math.max(length, PLAIN_BYTES_MAX)) done(sifted);
     else void recodeBatchAsync(sifted.bytes, CODEC.gzip, GZIP_LEVEL).then((bytes) => context.later(() => done({ ...sifted, bytes })));
-    return false;
   });
 }
 
 /** Yields after each record. */
-function* sift(context: ShardContext, intake: StreamIntake, batch: AcceptedBatch): Generator<void, CheckedBatch> {
+function* sift(context: ShardContext, intake: StreamIntake, batch: AcceptedBatch): Task<CheckedBatch> {
   const checks = intakeOn(context);
   const view = new BatchView();
   view.reset(batch.bytes, 0, batch.bytes.length);
@@ -67,7 +63,7 @@ function* sift(context: ShardContext, intake: StreamIntake, batch: AcceptedBatch
 }
 
 /** Writes an uncompressed batch of the same producer, which may be empty. @param bad the ascending indexes of the records to leave out. */
-function* without(view: BatchView, bad: readonly number[]): Generator<void, Uint8Array> {
+function* without(view: BatchView, bad: readonly number[]): Task<Uint8Array> {
   const writer = new BatchWriter();
   writer.begin(0, view.baseTimestamp);
   view.rewind();

@@ -1,5 +1,5 @@
 import { askAll } from '../../../base/ask-all.js';
-import { eachInSteps, runInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, runTask, type Task } from '../../../base/task.js';
 import type { GroupClaims } from '../../../journal/index-readers.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
@@ -49,7 +49,7 @@ export class ReaderSurvey {
     const { peers, journal } = this.#context;
     const homes = journal.allGroups.filter((group) => !journal.isVolatile(group)).length;
     const list = (leader: GroupId, settle: () => void): void => this.#list(leader, true, settle);
-    askAll(peers.leaders, list, () => runInSteps(this.#context, this.#addQueues(this.#homes === homes)));
+    askAll(peers.leaders, list, () => runTask(this.#context, this.#addQueues(this.#homes === homes)));
   }
 
   onTick(): void {
@@ -145,7 +145,7 @@ export class ReaderSurvey {
   }
 
   /** A shared queue applies its limits by itself, so all that it still has is wanted. */
-  *#addQueues(areSessionsComplete: boolean): Steps {
+  *#addQueues(areSessionsComplete: boolean): Task {
     yield* eachInSteps(this.#context.broker.queues.positions(), READERS_STEP, ({ log, filter, floor }) => {
       const index = log.index(filter);
       const stake = index === undefined ? null : stakeIn(log, index, floor);

@@ -1,4 +1,4 @@
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import { routingName } from '../../../base/tenant-names.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
@@ -67,7 +67,7 @@ export function deliverMissed(context: ShardContext, { group, sequence, tenant, 
 }
 
 /** Ends the connections of clean sessions that may have missed QoS 1 or 2 messages of a group. @returns how many. */
-export function* endReceiversOf(context: ShardContext, group: GroupId): Steps<number> {
+export function* endReceiversOf(context: ShardContext, group: GroupId): Task<number> {
   const { broker } = context;
   const mayMatch = (filter: string): boolean => /[+#]/.test(filter) || broker.compileRoute(filter).log?.group === group;
   const isOwed = (session: Session): boolean =>

@@ -1,4 +1,4 @@
-import { runInSteps, type Steps } from '../../../base/steps.js';
+import { runTask, type Task } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { frameLength, qosOf } from '../../../wire/frame/frame.js';
 import type { ShardId } from '../../core/model.js';
@@ -155,7 +155,7 @@ export class LivePushes {
     const lag = page.end - position.next;
     if (lag > 0 && lag <= BEHIND_RECORDS_MAX && nowMs - catchUp.answeredMs <= BEHIND_MS_MAX) return;
     position.mark(page.end, lag > 0 ? context.nowMs : position.markedAtMs);
-    if (lag > 0) runInSteps(context, this.#giveUp(group, catchUp, lag));
+    if (lag > 0) runTask(context, this.#giveUp(group, catchUp, lag));
     if (catchUp.isPaused) return;
     position.isBehind = false;
     this.#behind.delete(group);
@@ -163,7 +163,7 @@ export class LivePushes {
   }
 
   /** No subscriber may get a message from after the gap. If disconnecting them takes several turns, the front catches up on those afterwards. */
-  *#giveUp(group: GroupId, catchUp: CatchUp, records: number): Steps {
+  *#giveUp(group: GroupId, catchUp: CatchUp, records: number): Task {
     catchUp.isPaused = true;
     const connections = yield* endReceiversOf(this.#context, group);
     catchUp.isPaused = false;

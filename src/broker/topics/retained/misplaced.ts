@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupLog, Offset, RecordBatch } from '../../../journal/ports.js';
 import type { LogTarget, StoredMessage } from '../../core/model.js';
@@ -79,7 +80,7 @@ export class MisplacedRetained {
   }
 
   /** Ends the load of the log group. Messages that cannot move yet are served from here until they can. */
-  *onLoaded(): Generator<void> {
+  *onLoaded(): Task {
     if (this.#found.length === 0) return;
     const context = this.#context;
     if (this.#mayMove) {

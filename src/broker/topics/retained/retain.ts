@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.js';
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
@@ -9,7 +9,7 @@ import { mayAppend } from '../../core/outbox/may-append.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import type { Call, RequestKind } from '../../core/peers/ports.js';
-import { stepInTurns } from '../../core/turn-budget.js';
+import { runInTurns } from '../../core/turn-budget.js';
 import type { ShardContext } from '../context.js';
 import { describeRun, type RunView } from '../messages/run-view.js';
 import { ChangeBatchWriter, ChangeView, type RetainedChange } from './change-batch.js';
@@ -65,7 +65,7 @@ const HAS_ROOM: RequestKind<readonly [topic: string, frameBytes: number], boolea
 const view = new PublishView();
 
 /** Loads the retained messages of the groups that this shard leads. @param targets lists the partitions of their stream. */
-export function* loadRetained(context: ShardContext, targets: () => readonly LogTarget[]): Steps<Map<GroupId, RetainedGroup>> {
+export function* loadRetained(context: ShardContext, targets: () => readonly LogTarget[]): Task<Map<GroupId, RetainedGroup>> {
   const groups = context.leadership.addLasting((log) => new RetainedGroup(context, log, targets), 'on-disk');
   for (const group of groups.values()) yield* group.load();
   return new Map(groups);
@@ -80,8 +80,7 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
     outbox.whenSettled(log, broker.retained.inFlight.beginInherited());
     const group = loaded.get(log.id) ?? new RetainedGroup(context, log, targets);
     if (loaded.delete(log.id)) return group;
-    const reload = broker.retained.reload(log.id, group.load());
-    stepInTurns(context, () => reload.next().done !== true);
+    runInTurns(context, broker.retained.reload(log.id, group.load()));
     return group;
   };
   const groups = leadership.add(beginLead, 'on-disk');

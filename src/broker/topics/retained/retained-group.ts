@@ -1,4 +1,5 @@
 import { partitionOfKey } from '../../../base/murmur2.js';
+import type { Task } from '../../../base/task.js';
 import { DEFAULT_TENANT, tenantOf } from '../../../base/tenant-names.js';
 import type { GroupLog, OpenBatch, RecordBatch } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
@@ -49,7 +50,7 @@ export class RetainedGroup implements GroupRole {
   }
 
   /** Loads what the group has committed, and yields every few hundred records. The group must not be read or changed until it is done. */
-  *load(): Generator<void> {
+  *load(): Task {
     for (const target of this.#targets()) if (target.group === this.#log.id) yield* this.#loadPartition(target);
     yield* this.misplaced.onLoaded();
   }
@@ -144,7 +145,7 @@ export class RetainedGroup implements GroupRole {
     appendTombstone(this.#log.partition(stream, partition, settings).open(nowMs), Buffer.from(topic), nowMs, arrival);
   }
 
-  *#loadPartition(target: LogTarget): Generator<void> {
+  *#loadPartition(target: LogTarget): Task {
     const { stream, partition, settings } = target;
     const log = this.#log.partition(stream, partition, settings);
     const deferred = new Map<string, LoadedRecord>();

@@ -1,4 +1,4 @@
-import { finishSteps, type Steps } from '../../../base/steps.js';
+import { finishNow, type Task, takeSteps } from '../../../base/task.js';
 import { tenantOf } from '../../../base/tenant-names.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { LARGE_BYTES } from '../../../wire/frame/large-frames.js';
@@ -52,7 +52,7 @@ export class RetainedMessages {
   readonly #usage: RetainedUsage;
   readonly #nodeUsage: NodeUsage | null;
   /** The stores that load again after a lost commit. Until they have loaded, nothing may read, change or expire their messages. */
-  readonly #reloads = new Map<GroupId, Steps>();
+  readonly #reloads = new Map<GroupId, Task>();
   /** Requests wait here in order. Their senders limit how many they have open, and could only send a refused one again. */
   readonly #awaitingReloads: (() => void)[] = [];
   #limits: RetainedLimits;
@@ -86,20 +86,20 @@ export class RetainedMessages {
   }
 
   /** Hides the group's store while it loads. @returns the steps that the caller must take. They end early if the store is closed. */
-  reload(group: GroupId, load: Steps): Steps {
+  reload(group: GroupId, load: Task): Task {
     const steps = this.#reload(group, load);
     this.#reloads.set(group, steps);
     return steps;
   }
 
-  *#reload(group: GroupId, load: Steps): Steps {
+  *#reload(group: GroupId, load: Task): Task {
     yield* load;
     this.#reloads.delete(group);
     yield* this.#serveWaiting();
   }
 
   /** Each request is a step, because it may read a page. */
-  *#serveWaiting(): Steps {
+  *#serveWaiting(): Task {
     while (!this.isReloading && this.#awaitingReloads.length > 0) {
       this.#awaitingReloads.shift()?.();
       yield;
@@ -107,8 +107,8 @@ export class RetainedMessages {
   }
 
   /** Takes the remaining steps of the stores that are loading, and serves the requests that have waited for them. */
-  *finishReloads(): Steps {
-    for (const [group, reload] of this.#reloads) while (this.#reloads.get(group) === reload && reload.next().done !== true) yield;
+  *finishReloads(): Task {
+    for (const [group, reload] of this.#reloads) while (this.#reloads.get(group) === reload && takeSteps(reload).done !== true) yield;
     yield* this.#serveWaiting();
   }
 
@@ -215,7 +215,7 @@ export class RetainedMessages {
 
   /** The tenant is gone: the next one of its name begins with nothing. The caller then calls `purgeStep` until that returns false. */
   forgetTenant(tenant: string): void {
-    finishSteps(this.finishReloads()); // A store can only hide the messages that it has.
+    finishNow(this.finishReloads()); // A store can only hide the messages that it has.
     for (const { store } of this.#stores.values()) store.forgetTenant(tenant);
     this.#nodeUsage?.release(tenant);
   }

@@ -1,4 +1,4 @@
-import { runInSteps } from '../../../base/steps.js';
+import { runTask } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { CAUSE, LANE_DOWN } from '../cause.js';
 import { eachSession } from '../clients/passes.js';
@@ -14,7 +14,7 @@ export function followDownLanes(context: ShardContext): void {
   const down = new Set<GroupId>();
   peers.onDown((groups) => {
     for (const group of groups) down.add(group);
-    runInSteps(
+    runTask(
       context,
       eachSession(context, (session) => endIfLaneIsNeeded(context, session)),
     );
@@ -27,7 +27,7 @@ export function followDownLanes(context: ShardContext): void {
       const { versions } = context.broker.filters;
       context.homes.relocate((filter) => versions.groupsOf(filter).some((group) => returned.includes(group)));
       context.streamChanges.onLaneBack(returned);
-      runInSteps(
+      runTask(
         context,
         eachSession(context, (session) => resume(context, session)),
       );

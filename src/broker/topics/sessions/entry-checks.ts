@@ -1,6 +1,6 @@
 import { type Identity, identityIn, visitorIn } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import type { ConnectionId } from '../../../transport/ports.js';
 import { CAUSE } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
@@ -28,7 +28,7 @@ export function endExpired(context: ShardContext): void {
 }
 
 /** A ban was added: whoever it hits goes. */
-export function endBanned(context: ShardContext): Steps {
+export function endBanned(context: ShardContext): Task {
   return eachConnection(context, (connection) => {
     const identity = connection.session?.identity ?? connection.identity;
     if (identity === null || connection.phase !== 'connected') return;
@@ -50,7 +50,7 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
 }
 
 /** Disconnects the clients whose way of logging in is no longer allowed. */
-export function endUnwelcome(context: ShardContext): Steps {
+export function endUnwelcome(context: ShardContext): Task {
   return eachConnection(context, (connection) => {
     const identity = connection.session?.identity ?? connection.identity;
     if (identity !== null && connection.phase === 'connected')

@@ -1,4 +1,4 @@
-import { runInSteps, type Steps } from '../../../base/steps.js';
+import { runTask, type Task } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { SubscribeRequest } from '../../core/model.js';
@@ -76,10 +76,10 @@ export function serveExclusive(context: ShardContext): void {
     for (const home of homes.values()) home.sweep();
   });
   // While this front had no link, the home may have given its filters to other sessions.
-  peers.onNewLeader({ after: (groups) => peers.isClustered && runInSteps(context, claimAgain(context, groups)) });
+  peers.onNewLeader({ after: (groups) => peers.isClustered && runTask(context, claimAgain(context, groups)) });
 }
 
-function claimAgain(context: ShardContext, homes: readonly GroupId[]): Steps {
+function claimAgain(context: ShardContext, homes: readonly GroupId[]): Task {
   return eachSession(context, (session) => {
     if (session.claimedFilters === null) return;
     const requests = context.broker.subscriptionsOf(session).filter(({ filter }) => homes.includes(homeOf(context.journal, filter)));

@@ -1,4 +1,4 @@
-import { eachInSteps, type Steps } from '../../../base/steps.js';
+import { eachInSteps, type Task } from '../../../base/task.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
@@ -61,7 +61,7 @@ export function resumeFilters(
 }
 
 /** Groups in memory have begun anew, so the sessions need new positions there. */
-export function relocateFilters(context: ShardContext): Steps {
+export function relocateFilters(context: ShardContext): Task {
   return eachInSteps(context.sessions.values(), FOLLOW_STEP, (session) => {
     const { durable, holding } = session;
     // Requests to a home that is down would pile up. Its return causes another call.

@@ -1,4 +1,4 @@
-import { runInSteps, type Steps } from '../../../base/steps.js';
+import { runTask, type Task } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
@@ -30,7 +30,7 @@ export class HoldReports {
     this.#holdings = holdings;
     context.peers.onNewLeader({
       before: (groups, hasKeptMemory) => this.#begin(groups, hasKeptMemory),
-      after: () => runInSteps(context, this.#reportAll(this.latest)),
+      after: () => runTask(context, this.#reportAll(this.latest)),
     });
   }
 
@@ -48,7 +48,7 @@ export class HoldReports {
     this.#send(repeated.flatMap(({ key }) => this.#holdings.get(key) ?? []));
   }
 
-  *#reportAll(number: number): Steps {
+  *#reportAll(number: number): Task {
     const holdings = [...this.#holdings.values()];
     for (let from = 0; from < holdings.length; from += REPORT_STEP) {
       if (from > 0) yield;

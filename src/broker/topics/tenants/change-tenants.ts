@@ -1,5 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
-import { finishSteps, runInSteps, type Steps } from '../../../base/steps.js';
+import { finishNow, runTask, type Task } from '../../../base/task.js';
 import { stepInTurns } from '../../core/turn-budget.js';
 import { CAUSE } from '../cause.js';
 import { eachConnection, eachSession } from '../clients/passes.js';
@@ -14,7 +14,7 @@ export class TenantChanges {
   readonly #context: ShardContext;
   readonly #onDeleted: (tenant: string) => void;
   /** The running deletions, by the names of their tenants. */
-  readonly #deletions = new Map<ReadonlySet<string>, Steps>();
+  readonly #deletions = new Map<ReadonlySet<string>, Task>();
 
   /** @param onDeleted is called when no client of a deleted tenant is left. */
   constructor(context: ShardContext, onDeleted: (tenant: string) => void) {
@@ -42,7 +42,7 @@ export class TenantChanges {
     if (deleted.size > 0 || (isFirst && tenants.size > 0)) {
       const deletion = this.#delete(deleted);
       this.#deletions.set(deleted, deletion);
-      runInSteps(context, deletion);
+      runTask(context, deletion);
       this.#finishReused(tenants);
     }
     if (isNameReused) context.consumerGroups?.forgetPredecessors();
@@ -56,10 +56,10 @@ export class TenantChanges {
 
   /** No client of a deleted tenant may see a new tenant of that name, so in this rare case its deletion is finished at once. */
   #finishReused(tenants: ReadonlyMap<string, TenantFacts>): void {
-    for (const [names, deletion] of this.#deletions) if ([...names].some((name) => tenants.has(name))) finishSteps(deletion);
+    for (const [names, deletion] of this.#deletions) if ([...names].some((name) => tenants.has(name))) finishNow(deletion);
   }
 
-  *#delete(deleted: ReadonlySet<string>): Steps {
+  *#delete(deleted: ReadonlySet<string>): Task {
     const context = this.#context;
     const isGone = (tenant: string): boolean => deleted.has(tenant) || !context.tenants.facts.has(tenant);
     // The rules of a tenant are deleted with it, and a tenant without rules would allow everything to the clients that are left.
@@ -85,7 +85,7 @@ export class TenantChanges {
 }
 
 /** Connections without a session, such as Kafka's, would otherwise belong to the next tenant of that name. */
-function endConnectionsOf(context: ShardContext, tenants: ReadonlySet<string>): Steps {
+function endConnectionsOf(context: ShardContext, tenants: ReadonlySet<string>): Task {
   const isInOne = (identity: Identity | null | undefined): boolean => tenants.has(identity?.tenant ?? '');
   return eachConnection(context, (connection) => {
     if (connection.phase !== 'closing' && (isInOne(connection.identity) || isInOne(connection.deferred?.account)))

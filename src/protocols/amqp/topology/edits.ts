@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import type { Task } from '../../../base/task.js';
 import type { GroupLog, StateTable } from '../../../journal/ports.js';
 import { declarersAfter, type VhostFacts } from './declarations.js';
 import { type Few, itemsOf, withItem, withoutItem } from './few.js';
@@ -26,10 +27,10 @@ import {
 } from './rows.js';
 import { TopologyState } from './state.js';
 
-/** Work that may continue in a later turn wherever it yields. The rows are consistent at each of those points. */
-export type Steps<Result = void> = Generator<void, Result>;
-
-/** Writes the home's rows, together with the orders for the broker's queues. Its state includes what is not committed yet. */
+/**
+ * Writes the home's rows, together with the orders for the broker's queues. Its state includes what is not committed yet.
+ * The rows are consistent wherever a task pauses.
+ */
 export class Edits {
   readonly state: TopologyState = new TopologyState();
   readonly releases: Releases;
@@ -54,7 +55,7 @@ export class Edits {
   }
 
   /** Builds the state from the table. */
-  *restore(): Steps {
+  *restore(): Task {
     const ids: number[] = [];
     for (const [key] of this.#table.entries()) if (key !== REVISION_KEY) ids.push(Number(key));
     for (const id of Float64Array.from(ids).sort()) {
@@ -76,7 +77,7 @@ export class Edits {
   }
 
   /** @param change one that `judge` has found to be needed. */
-  *apply(vhost: VhostFacts, change: Change): Steps {
+  *apply(vhost: VhostFacts, change: Change): Task {
     const graph = this.state.graphOf(vhost.id);
     switch (change.kind) {
       case 'declare-exchange': {
@@ -115,7 +116,7 @@ export class Edits {
   }
 
   /** @param existsInBroker false if the broker has deleted its queue already. */
-  *deleteQueue(queue: Queue, existsInBroker = true): Steps {
+  *deleteQueue(queue: Queue, existsInBroker = true): Task {
     const { storage, type, owner } = queue.entry;
     yield* this.#unbind(itemsOf(queue.inbound));
     this.#delete(queue.id);
@@ -126,11 +127,11 @@ export class Edits {
     else this.owned.set(owner, others);
   }
 
-  *deleteExchange(exchange: Exchange): Steps {
+  *deleteExchange(exchange: Exchange): Task {
     yield* this.#unbind([], new Set([exchange]));
   }
 
-  *releaseOwner(owner: OwnerId): Steps {
+  *releaseOwner(owner: OwnerId): Task {
     for (const queue of itemsOf(this.owned.get(owner))) {
       yield* this.deleteQueue(queue);
       yield;
@@ -138,7 +139,7 @@ export class Edits {
   }
 
   /** Deletes the queues and exchanges that `isMeant` selects, with their bindings. */
-  *sweep(graph: Graph, isMeant: (entry: { readonly isDurable: boolean }) => boolean): Steps {
+  *sweep(graph: Graph, isMeant: (entry: { readonly isDurable: boolean }) => boolean): Task {
     for (const queue of graph.queues.values()) {
       if (isMeant(queue.entry)) yield* this.deleteQueue(queue);
       yield;
@@ -149,7 +150,7 @@ export class Edits {
     }
   }
 
-  *deleteVhost(graph: Graph): Steps {
+  *deleteVhost(graph: Graph): Task {
     yield* this.sweep(graph, () => true);
     for (const { id } of graph.policies.values()) {
       this.#delete(id);
@@ -158,7 +159,7 @@ export class Edits {
   }
 
   /** Rewrites the queues and exchanges whose rows do not agree with the vhost's policies. */
-  *applyPolicies(vhostId: number): Steps {
+  *applyPolicies(vhostId: number): Task {
     const graph = this.state.graphOf(vhostId);
     for (const queue of graph.queues.values()) {
       const { entry } = queue;
@@ -180,7 +181,7 @@ export class Edits {
     }
   }
 
-  *#declareQueue(vhostId: number, spec: NewQueue): Steps {
+  *#declareQueue(vhostId: number, spec: NewQueue): Task {
     const applied = yield* matchPolicies(this.state.graphOf(vhostId).policies.values(), typeIn(spec.arguments), spec.name);
     this.#skipUnavailableIds();
     const id = this.#put(NO_ROW, queueRow(vhostId, spec, applied));
@@ -193,7 +194,7 @@ export class Edits {
    * Deletes bindings and exchanges. An auto-delete exchange that loses its last binding joins the `doomed` ones, and the bindings to it may
    * doom others in turn.
    */
-  *#unbind(bindings: Iterable<Binding>, doomed: Set<Exchange> = new Set()): Steps {
+  *#unbind(bindings: Iterable<Binding>, doomed: Set<Exchange> = new Set()): Task {
     yield* this.#deleteBindings(bindings, doomed);
     for (const exchange of doomed) {
       yield* this.#deleteBindings(itemsOf(exchange.inbound), doomed);
@@ -202,7 +203,7 @@ export class Edits {
     }
   }
 
-  *#deleteBindings(bindings: Iterable<Binding>, doomed: Set<Exchange>): Steps {
+  *#deleteBindings(bindings: Iterable<Binding>, doomed: Set<Exchange>): Task {
     for (const { id, source } of bindings) {
       yield;
       this.#delete(id);

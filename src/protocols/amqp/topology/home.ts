@@ -1,3 +1,5 @@
+import type { Task } from '../../../base/task.js';
+import { takeSteps } from '../../../base/task.js';
 import type { GroupRole } from '../../../broker/core/leadership/ports.js';
 import type { Call, Front } from '../../../broker/core/peers/ports.js';
 import type { QueueName } from '../../../broker/queues/ports.js';
@@ -5,7 +7,7 @@ import type { GroupLog } from '../../../journal/ports.js';
 import { Refusal } from '../message/refusal.js';
 import { decodeTable } from '../wire/tables.js';
 import { judge, type Verdict, type VhostFacts } from './declarations.js';
-import { Edits, type Steps } from './edits.js';
+import { Edits } from './edits.js';
 import { itemsOf } from './few.js';
 import { JobLines } from './job-lines.js';
 import { checkRoom, LIMITS } from './limits.js';
@@ -31,7 +33,7 @@ const SWEEP_TICKS = 5;
 
 /** What follows when every front has the changes of a job. See `Releases.close`. */
 type Ending = readonly [kind: 'answer' | 'page', done: () => void] | undefined;
-type Job = Steps<Ending>;
+type Job = Task<Ending>;
 
 /** The id of the vhost whose rows a job may change. Jobs that change no rows share a line, and so does the recovery, which runs alone. */
 type Line = number | 'shared';
@@ -151,7 +153,7 @@ export class TopologyHome implements GroupRole {
         }
         steps += 1;
         servedLine = line;
-        const { done, value } = job.next();
+        const { done, value } = takeSteps(job);
         if (!done) continue;
         this.#jobs.delete(line, job);
         edits.releases.close(edits.revision, value?.[0] ?? 'step', value?.[1] ?? null);
@@ -211,7 +213,7 @@ export class TopologyHome implements GroupRole {
   }
 
   /** Makes way for a client whose node has died, and which declares its exclusive queue again on another node. */
-  *#maybeDeleteAbandoned(vhost: VhostFacts, change: Change): Steps {
+  *#maybeDeleteAbandoned(vhost: VhostFacts, change: Change): Task {
     if (change.kind !== 'declare-queue' || !change.queue.isExclusive || change.owner === null) return;
     const queue = this.#edits.state.graphs.get(vhost.id)?.queues.get(change.queue.name);
     if (queue === undefined || queue.entry.owner === null) return;

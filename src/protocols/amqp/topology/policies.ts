@@ -1,5 +1,6 @@
 import { ExpressionFault } from '../../../base/expression-syntax.js';
 import { NamePattern } from '../../../base/name-pattern.js';
+import type { Task } from '../../../base/task.js';
 import type { Refusal } from '../message/refusal.js';
 import type { PolicyDefinition, PolicySpec, QueueType } from './ports.js';
 import { DEAD_LETTER_STRATEGIES, LEADER_LOCATORS, MAX_AGE, OVERFLOWS, SEGMENT_BYTES_MAX } from './queue-arguments.js';
@@ -157,7 +158,7 @@ export class Policy {
 }
 
 /** Finds the policy and the operator policy of the highest priority. It yields after each pattern, so that the caller can end its turn. */
-export function* matchPolicies(policies: Iterable<Policy>, target: PolicyTarget, name: string): Generator<void, Applied> {
+export function* matchPolicies(policies: Iterable<Policy>, target: PolicyTarget, name: string): Task<Applied> {
   let policy: PolicySpec | undefined;
   let operator: PolicySpec | undefined;
   for (const candidate of policies) {

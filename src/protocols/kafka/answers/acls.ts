@@ -1,12 +1,13 @@
 import type { AccessAction } from '../../../base/access-actions.js';
 import { isClosingRule, thingOf } from '../../../base/access-actions.js';
+import { type Task, wait } from '../../../base/task.js';
 import { type CatalogueCommand, recordPages, type StoredAclRule } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR } from '../error-codes.js';
 import { CREATE_ACLS, DELETE_ACLS, DESCRIBE_ACLS } from '../messages/access.js';
 import { isSuperuser, nameOf } from '../rights.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
-import { answerInSlices, awaitResult, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { ANY, type Binding, bindingsOf, LITERAL, PREFIXED, ruleOf } from './acl-bindings.js';
 import { closingRulesFor, obsoleteClosingRules } from './closing-rules.js';
@@ -54,7 +55,7 @@ export const describeAclsRoute: Route = route(DESCRIBE_ACLS, (filter, exchange) 
   answerInSlices(exchange, describeAcls(filter, exchange)),
 );
 
-function* describeAcls(filter: Filter, { kafka, client, version }: Exchange<Described>): Sliced<Described> {
+function* describeAcls(filter: Filter, { kafka, client, version }: Exchange<Described>): Task<Described> {
   if (!isSuperuser(client))
     return { throttleTimeMs: 0, errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, resources: [] };
   const byPattern = new Map<string, Binding[]>();
@@ -83,15 +84,14 @@ function* describeAcls(filter: Filter, { kafka, client, version }: Exchange<Desc
 /** It is served like the long requests, so that it does not overtake one of them on its connection. */
 export const createAclsRoute: Route = route(CREATE_ACLS, (request, exchange) => answerInSlices(exchange, createAcls(request, exchange)));
 
-function* createAcls({ creations }: RequestOf<typeof CREATE_ACLS>, { kafka, client }: Exchange<Created>): Sliced<Created> {
+function* createAcls({ creations }: RequestOf<typeof CREATE_ACLS>, { kafka, client }: Exchange<Created>): Task<Created> {
   const planned = creations.map(({ resourcePatternType: patternType, ...binding }) =>
     isSuperuser(client) ? ruleOf(client.tenantName, { ...binding, patternType }) : NOT_ALLOWED,
   );
   const commands = planned.flatMap((value): CatalogueCommand[] =>
     typeof value === 'string' ? [] : [{ kind: 'put-acl-rule', value, expected: null }],
   );
-  const left =
-    commands.length === 0 ? [] : [...(yield* awaitResult<Faults>((done) => kafka.catalogue.change(commands, nameOf(client), done)))];
+  const left = commands.length === 0 ? [] : [...(yield* wait<Faults>((done) => kafka.catalogue.change(commands, nameOf(client), done)))];
   const results = planned.map((rule) => {
     const errorMessage = typeof rule === 'string' ? rule : (left.shift() ?? null);
     const errorCode = errorMessage === null ? ERROR.none : rule === NOT_ALLOWED ? ERROR.clusterAuthorizationFailed : ERROR.invalidRequest;
@@ -112,7 +112,7 @@ interface Removal {
   fault: string | null;
 }
 
-function* deleteAcls(filters: readonly Filter[], { kafka, client, version }: Exchange<Deleted>): Sliced<Deleted> {
+function* deleteAcls(filters: readonly Filter[], { kafka, client, version }: Exchange<Deleted>): Task<Deleted> {
   if (!isSuperuser(client)) {
     const refusal = { errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, matchingAcls: [] };
     return { throttleTimeMs: 0, filterResults: filters.map(() => refusal) };
@@ -155,9 +155,9 @@ function* removeInSteps(
   client: Client,
   removals: readonly Removal[],
   storedClosing: readonly KnownRule[],
-): Sliced<void> {
-  function* change(commands: readonly CatalogueCommand[]): Sliced<Faults> {
-    return commands.length === 0 ? [] : yield* awaitResult<Faults>((done) => catalogue.change(commands, nameOf(client), done));
+): Task<void> {
+  function* change(commands: readonly CatalogueCommand[]): Task<Faults> {
+    return commands.length === 0 ? [] : yield* wait<Faults>((done) => catalogue.change(commands, nameOf(client), done));
   }
   const written = new Set<string>();
   let hasClosedStreams = false;

@@ -1,9 +1,10 @@
+import type { Task } from '../../../base/task.js';
 import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_CONFIG_RESOURCES } from '../messages/configs.js';
 import { type Exchange, type Route, route } from '../route.js';
 import { configuredGroups } from '../shares/config-requests.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { ResponseOf } from '../wire/api.js';
 import { RESOURCE_TYPE } from './configs.js';
 
@@ -17,7 +18,7 @@ export const configResourcesRoute: Route = route(LIST_CONFIG_RESOURCES, ({ resou
   answerInSlices(exchange, listResources(resourceTypes, exchange)),
 );
 
-function* listResources(types: readonly number[], { kafka, client, version }: Exchange<Response>): Sliced<Response> {
+function* listResources(types: readonly number[], { kafka, client, version }: Exchange<Response>): Task<Response> {
   const isWanted = (type: number): boolean => version >= TYPES_VERSION && (types.length === 0 || types.includes(type));
   const configResources = encodedList(LIST_CONFIG_RESOURCES, LIST_CONFIG_RESOURCES.definition.response.configResources, version);
   for (const topic of isWanted(RESOURCE_TYPE.topic) ? kafka.topics.all(client.tenantName) : []) {

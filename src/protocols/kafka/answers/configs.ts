@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { ConfigChange, StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { admitToManage } from '../../../broker/topics/streams/rights.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
@@ -8,7 +9,7 @@ import type { KafkaBroker, KafkaCluster } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
 import { alterGroupConfigs, describeGroupConfigs } from '../shares/config-requests.js';
 import { GROUP_SETTINGS } from '../shares/share-configs.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import {
   changeTopics,
@@ -55,7 +56,7 @@ export const describeConfigsRoute: Route = route(DESCRIBE_CONFIGS, (request, exc
   answerInSlices(exchange, describeConfigs(request, exchange)),
 );
 
-function* describeConfigs({ resources, includeSynonyms }: Request, { kafka, client, version }: Exchange<Response>): Sliced<Response> {
+function* describeConfigs({ resources, includeSynonyms }: Request, { kafka, client, version }: Exchange<Response>): Task<Response> {
   const results = encodedList(DESCRIBE_CONFIGS, DESCRIBE_CONFIGS.definition.response.results, version);
   const cluster = kafka.node.clusterFor(client.listener);
   const keyOf = (resource: Resource): string | null => (resource.configurationKeys?.length ? null : resourceKeyOf(resource));
@@ -88,7 +89,7 @@ function* settingsOf(
   client: Client,
   cluster: KafkaCluster,
   { resourceType, resourceName }: Resource,
-): Sliced<readonly ShownSetting[] | Outcome> {
+): Task<readonly ShownSetting[] | Outcome> {
   if (resourceType === RESOURCE_TYPE.group) return yield* describeGroupConfigs(kafka, client, resourceName);
   if (resourceType === RESOURCE_TYPE.broker) {
     const broker = cluster.brokers.find(({ nodeId }) => String(nodeId) === (resourceName || String(cluster.self)));
@@ -173,7 +174,7 @@ function* alterConfigs(
   api: typeof ALTER_CONFIGS | typeof INCREMENTAL_ALTER_CONFIGS,
   { resources, validateOnly }: AlterRequest,
   { kafka, client, version }: Exchange<AlterResponse>,
-): Sliced<AlterResponse> {
+): Task<AlterResponse> {
   const replacesAll = api === ALTER_CONFIGS;
   const cluster = kafka.node.clusterFor(client.listener);
   const entries = yield* distinct(resources, resourceKeyOf);

@@ -1,9 +1,10 @@
+import type { Task } from '../../../base/task.js';
 import type { Partitions, StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { admitToManage } from '../../../broker/topics/streams/rights.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { DELETE_RECORDS } from '../messages/records.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';
-import { answerInSlices, type Sliced } from '../slices.js';
+import { answerInSlices } from '../slices.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { visibleTopic } from './topic-changes.js';
@@ -28,7 +29,7 @@ export const deleteRecordsRoute: Route = route(
   SPREAD,
 );
 
-function* deleteRecords(request: Request, exchange: Exchange<Response>): Sliced<Response> {
+function* deleteRecords(request: Request, exchange: Exchange<Response>): Task<Response> {
   const { kafka, client } = exchange;
   const topics: Response['topics'][number][] = [];
   const changed = new Set<Partitions>();

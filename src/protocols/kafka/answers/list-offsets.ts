@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { PartitionReader } from '../../../broker/topics/streams/ports.js';
 import { LEADER_EPOCH } from '../../../broker/topics/streams/ports.js';
 import { mayDescribe } from '../../../broker/topics/streams/rights.js';
@@ -5,7 +6,7 @@ import { unlessBusy, unlessNotLoaded } from '../../../storage/ports.js';
 import { ERROR } from '../error-codes.js';
 import { LIST_OFFSETS } from '../messages/records.js';
 import { type Exchange, type KafkaContext, type Route, route, type Spread } from '../route.js';
-import { answerInSlices, type Sliced } from '../slices.js';
+import { answerInSlices } from '../slices.js';
 import { toPartitions } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { COMMITTED } from './fetch.js';
@@ -35,7 +36,7 @@ type Response = ResponseOf<typeof LIST_OFFSETS>;
 type Wanted = Request['topics'][number]['partitions'][number];
 type Answer = Response['topics'][number]['partitions'][number];
 type Found = ReturnType<PartitionReader['offsetForTimestamp']>;
-type Search = (log: PartitionReader, timestampMs: number) => Sliced<Found | 'busy'>;
+type Search = (log: PartitionReader, timestampMs: number) => Task<Found | 'busy'>;
 
 const SPREAD: Spread<Request, Response> = toPartitions(
   ({ name }) => name,
@@ -49,7 +50,7 @@ export const listOffsetsRoute: Route = route(
   SPREAD,
 );
 
-function* listOffsets(request: Request, exchange: Exchange<Response>): Sliced<Response> {
+function* listOffsets(request: Request, exchange: Exchange<Response>): Task<Response> {
   /** Null: the partition is named more than once, which Kafka answers with one error. */
   const byTopic = new Map<string, Map<number, Wanted | null>>();
   for (const { name, partitions } of request.topics) {
@@ -78,7 +79,7 @@ function* answerOf(
   wanted: Wanted,
   isCommitted: boolean,
   search: Search,
-): Sliced<Answer> {
+): Task<Answer> {
   const { partitionIndex, timestamp, currentLeaderEpoch } = wanted;
   if (timestamp < 0 && version < (SINCE.get(timestamp) ?? Number.POSITIVE_INFINITY))
     return { partitionIndex, errorCode: ERROR.unsupportedVersion };
@@ -114,7 +115,7 @@ function searchUntil({ broker, topics }: KafkaContext, untilMs: number): Search 
 }
 
 /** The first of those with the highest timestamp. Each step halves what is left of the time in question. */
-function* newestOf(log: PartitionReader, search: Search): Sliced<Found | 'busy'> {
+function* newestOf(log: PartitionReader, search: Search): Task<Found | 'busy'> {
   let newest = yield* search(log, 0);
   let above = Number.MAX_SAFE_INTEGER;
   while (newest !== null && newest !== 'busy' && newest.timestampMs + 1 < above) {

@@ -1,9 +1,10 @@
+import type { Task } from '../../../base/task.js';
 import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_LOG_DIRS } from '../messages/cluster.js';
 import { type Exchange, type Route, route, type Spread } from '../route.js';
-import { answerInSlices, type Sliced } from '../slices.js';
+import { answerInSlices } from '../slices.js';
 import { joinTopics } from '../spreads.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 
@@ -30,7 +31,7 @@ export const logDirectoriesRoute: Route = route(
   SPREAD,
 );
 
-function* describeSizes({ topics: wanted }: Request, { kafka, client }: Exchange<Response>): Sliced<Response> {
+function* describeSizes({ topics: wanted }: Request, { kafka, client }: Exchange<Response>): Task<Response> {
   const { broker, topics: known } = kafka;
   const asked = new Map<StreamTopic, Set<number>>();
   for (const { topic: name, partitions } of wanted ?? []) {

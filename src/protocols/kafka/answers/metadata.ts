@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import { LEADER_EPOCH } from '../../../broker/topics/streams/ports.js';
 import { mayCreate, mayDescribe, mayManage, mayRead, mayWrite } from '../../../broker/topics/streams/rights.js';
@@ -7,7 +8,7 @@ import { ERROR, type ErrorCode } from '../error-codes.js';
 import { METADATA } from '../messages/topics.js';
 import { type KafkaCluster, NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type KafkaContext, type Route, route } from '../route.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { changeTopics, DONE, distinct, type Outcome, type Plan, refusal, refusalOfNewName, visibleTopic } from './topic-changes.js';
 
@@ -28,12 +29,12 @@ type Partition = Response['topics'][number]['partitions'][number];
 
 export const metadataRoute: Route = route(METADATA, (request, exchange) => answerInSlices(exchange, metadata(request, exchange)));
 
-function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Response> {
+function* metadata(request: Request, exchange: Exchange<Response>): Task<Response> {
   const { kafka, client, version } = exchange;
   const { topics: wanted, allowAutoTopicCreation, includeTopicAuthorizedOperations } = request;
   const topics = encodedList(METADATA, METADATA.definition.response.topics, version);
   const cluster = kafka.node.clusterFor(client.listener);
-  function* add(topic: StreamTopic): Sliced<void> {
+  function* add(topic: StreamTopic): Task<void> {
     const { name, topicId, isInternal } = topic;
     const hasRoom = topics.writer.position < PARTITION_BYTES_MAX;
     topics.add({
@@ -74,7 +75,7 @@ function* metadata(request: Request, exchange: Exchange<Response>): Sliced<Respo
   };
 }
 
-function createMissing({ kafka, client }: Exchange<Response>, entries: readonly { readonly entry: Wanted }[]): Sliced<readonly Outcome[]> {
+function createMissing({ kafka, client }: Exchange<Response>, entries: readonly { readonly entry: Wanted }[]): Task<readonly Outcome[]> {
   const { topics, broker, node } = kafka;
   const allowance = topics.allowanceOf(client.tenantName);
   const { defaultPartitions: partitionCount, prefersBlocks } = node.settings;
@@ -126,7 +127,7 @@ function* describePartitions(
   { partitionCount }: StreamTopic,
   describePartition: (index: number) => Partition,
   version: number,
-): Sliced<readonly Partition[]> {
+): Task<readonly Partition[]> {
   if (partitionCount <= PARTITIONS_PER_STEP) return Array.from({ length: partitionCount }, (_, index) => describePartition(index));
   const partitions = encodedList(METADATA, METADATA.definition.response.topics.list.partitions, version);
   for (let index = 0; index < partitionCount; index += 1) {

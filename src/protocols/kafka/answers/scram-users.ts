@@ -1,13 +1,14 @@
 import { rolesField } from '../../../base/client-roles.js';
 import { digestBytesOf, parseScramKeys, SCRAM_MECHANISMS, type ScramMechanism, scramKeysText } from '../../../base/scram-keys.js';
 import { withoutSecretKey } from '../../../base/secret-keys.js';
+import { type Task, wait } from '../../../base/task.js';
 import { type CatalogueCommand, type CatalogueReader, reachesOtherTenants, recordPages } from '../../../metadata/ports.js';
 import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { ALTER_USER_SCRAM_CREDENTIALS, DESCRIBE_USER_SCRAM_CREDENTIALS } from '../messages/access.js';
 import { isSuperuser, nameOf } from '../rights.js';
 import { type Exchange, type Route, route } from '../route.js';
-import { answerInSlices, awaitResult, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 
 /*
@@ -44,7 +45,7 @@ export const describeScramRoute: Route = route(DESCRIBE_USER_SCRAM_CREDENTIALS, 
   answerInSlices(exchange, describeUsers(request, exchange)),
 );
 
-function* describeUsers({ users }: DescribeRequest, { kafka, client, version }: Exchange<Described>): Sliced<Described> {
+function* describeUsers({ users }: DescribeRequest, { kafka, client, version }: Exchange<Described>): Task<Described> {
   if (!isSuperuser(client))
     return { throttleTimeMs: 0, errorCode: ERROR.clusterAuthorizationFailed, errorMessage: NOT_ALLOWED, results: [] };
   const { reader } = kafka.catalogue;
@@ -84,7 +85,7 @@ export const alterScramRoute: Route = route(ALTER_USER_SCRAM_CREDENTIALS, (reque
   answerInSlices(exchange, alterUsers(request, exchange)),
 );
 
-function* alterUsers(request: AlterRequest, { kafka, client }: Exchange<Altered>): Sliced<Altered> {
+function* alterUsers(request: AlterRequest, { kafka, client }: Exchange<Altered>): Task<Altered> {
   const users = [...request.deletions, ...request.upsertions].map(({ name }) => name);
   const names = [...new Set(users)];
   const planned = names.map((name): CatalogueCommand | Fault => {
@@ -96,7 +97,7 @@ function* alterUsers(request: AlterRequest, { kafka, client }: Exchange<Altered>
   });
   const commands = planned.filter((each) => 'kind' in each);
   const change = (done: (faults: readonly (string | null)[]) => void): void => kafka.catalogue.change(commands, nameOf(client), done);
-  const left = commands.length === 0 ? [] : [...(yield* awaitResult(change))];
+  const left = commands.length === 0 ? [] : [...(yield* wait(change))];
   const results = planned.map((each, at) => {
     if ('errorCode' in each) return { user: names[at], ...each };
     const errorMessage = left.shift() ?? null;

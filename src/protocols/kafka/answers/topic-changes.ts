@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import { heldTopics } from '../../../broker/topics/streams/held-topics.js';
 import type { StreamTopic, TopicChange, TopicFault } from '../../../broker/topics/streams/ports.js';
 import { mayDescribe } from '../../../broker/topics/streams/rights.js';
@@ -6,7 +7,6 @@ import type { Client } from '../client.js';
 import { ERROR, type ErrorCode } from '../error-codes.js';
 import { nameOf } from '../rights.js';
 import type { KafkaContext } from '../route.js';
-import type { Sliced } from '../slices.js';
 import { mayByName } from './named-topics.js';
 
 /* Checks and steps that are shared by the requests that create, change and delete topics. */
@@ -47,7 +47,7 @@ export interface Distinct<Entry> {
 }
 
 /** The first entry of each key, in order. Entries whose key is null or too long for a name are all kept. */
-export function* distinct<Entry>(entries: readonly Entry[], keyOf: (entry: Entry) => string | null): Sliced<readonly Distinct<Entry>[]> {
+export function* distinct<Entry>(entries: readonly Entry[], keyOf: (entry: Entry) => string | null): Task<readonly Distinct<Entry>[]> {
   const byKey = new Map<string, Distinct<Entry>>();
   const found: Distinct<Entry>[] = [];
   for (const entry of entries) {
@@ -81,7 +81,7 @@ export function* changeTopics<Entry>(
   entries: readonly Entry[],
   planOf: (entry: Entry) => Plan,
   invalidCode: ErrorCode,
-): Sliced<readonly Outcome[]> {
+): Task<readonly Outcome[]> {
   const codes: Record<TopicFault['kind'], ErrorCode> = {
     exists: ERROR.topicAlreadyExists,
     missing: ERROR.unknownTopicOrPartition,

@@ -1,9 +1,10 @@
+import type { Task } from '../../../base/task.js';
 import { mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { ERROR } from '../error-codes.js';
 import { DESCRIBE_TOPIC_PARTITIONS } from '../messages/topics.js';
 import { NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type Route, route } from '../route.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { authorizedOperations, lookUp, partitionsOf } from './metadata.js';
 import { distinct } from './topic-changes.js';
@@ -24,7 +25,7 @@ export const topicPagesRoute: Route = route(DESCRIBE_TOPIC_PARTITIONS, (request,
   answerInSlices(exchange, describePage(request, exchange)),
 );
 
-function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Request, exchange: Exchange<Response>): Sliced<Response> {
+function* describePage({ topics: wanted, responsePartitionLimit, cursor }: Request, exchange: Exchange<Response>): Task<Response> {
   const { kafka, client, version } = exchange;
   const topics = encodedList(DESCRIBE_TOPIC_PARTITIONS, DESCRIBE_TOPIC_PARTITIONS.definition.response.topics, version);
   const isCursorInvalid =

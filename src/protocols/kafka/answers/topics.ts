@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import type { Task } from '../../../base/task.js';
 import type { ConfigChange, TopicAllowance } from '../../../broker/topics/streams/ports.js';
 import { admitToManage, mayCreate, mayDescribe } from '../../../broker/topics/streams/rights.js';
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
@@ -6,7 +7,7 @@ import { ERROR } from '../error-codes.js';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS } from '../messages/topics.js';
 import { type KafkaCluster, NO_TOPIC_ID } from '../ports.js';
 import { type Exchange, type Route, route } from '../route.js';
-import { answerInSlices, encodedList, type Sliced } from '../slices.js';
+import { answerInSlices, encodedList } from '../slices.js';
 import type { RequestOf, ResponseOf } from '../wire/api.js';
 import { CONFIG_SOURCE, SETTINGS_BYTES_MAX } from './configs.js';
 import { mayByName } from './named-topics.js';
@@ -39,7 +40,7 @@ export const createTopicsRoute: Route = route(CREATE_TOPICS, (request, exchange)
   answerInSlices(exchange, createTopics(request, exchange)),
 );
 
-function* createTopics({ topics: wanted, validateOnly }: Request, exchange: Exchange<Response>): Sliced<Response> {
+function* createTopics({ topics: wanted, validateOnly }: Request, exchange: Exchange<Response>): Task<Response> {
   const { kafka, client, version } = exchange;
   const entries = yield* distinct(wanted, ({ name }) => name);
   const allowance = kafka.topics.allowanceOf(client.tenantName);
@@ -151,7 +152,7 @@ export const createPartitionsRoute: Route = route(CREATE_PARTITIONS, (request, e
   answerInSlices(exchange, createPartitions(request, exchange)),
 );
 
-function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exchange<GrowResponse>): Sliced<GrowResponse> {
+function* createPartitions({ topics, validateOnly }: GrowRequest, exchange: Exchange<GrowResponse>): Task<GrowResponse> {
   const { kafka, client, version } = exchange;
   const entries = yield* distinct(topics, ({ name }) => name);
   const allowance = kafka.topics.allowanceOf(client.tenantName);
@@ -194,7 +195,7 @@ export const deleteTopicsRoute: Route = route(DELETE_TOPICS, (request, exchange)
   answerInSlices(exchange, deleteTopics(request, exchange)),
 );
 
-function* deleteTopics({ topics, topicNames }: DeleteRequest, exchange: Exchange<DeleteResponse>): Sliced<DeleteResponse> {
+function* deleteTopics({ topics, topicNames }: DeleteRequest, exchange: Exchange<DeleteResponse>): Task<DeleteResponse> {
   const { kafka, client, version } = exchange;
   const wanted = topicNames.length > 0 ? topicNames.map((name) => ({ name, topicId: NO_TOPIC_ID })) : topics;
   const deletions: Deletion[] = [];

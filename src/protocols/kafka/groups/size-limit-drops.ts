@@ -1,4 +1,4 @@
-import { runInSteps, type Steps } from '../../../base/steps.js';
+import { runTask, type Task } from '../../../base/task.js';
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
 import type { ShardContext } from '../../../broker/topics/context.js';
 import type { GroupId, Offset, StreamId } from '../../../journal/ports.js';
@@ -38,10 +38,10 @@ export function countSizeLimitDrops(context: ShardContext, coordinators: Readonl
     if (unreported.length === 0) context.later(report);
     unreported.push([stream, partition, from, to]);
   };
-  peers.serve(SIZE_LIMIT_REACHED, (ranges) => runInSteps(context, countUncommitted(context, coordinators, ranges)));
+  peers.serve(SIZE_LIMIT_REACHED, (ranges) => runTask(context, countUncommitted(context, coordinators, ranges)));
 }
 
-function* countUncommitted(context: ShardContext, coordinators: ReadonlyMap<GroupId, Coordinator>, ranges: readonly DeletedRange[]): Steps {
+function* countUncommitted(context: ShardContext, coordinators: ReadonlyMap<GroupId, Coordinator>, ranges: readonly DeletedRange[]): Task {
   let compared = 0;
   for (const home of [...coordinators.keys()])
     for (const [stream, partition, from, to] of ranges)

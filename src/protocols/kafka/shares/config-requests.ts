@@ -1,4 +1,5 @@
 import { askAll } from '../../../base/ask-all.js';
+import type { Task } from '../../../base/task.js';
 import { sessionKey, splitSessionKey } from '../../../base/tenant-names.js';
 import { answerWhenCommitted, homeOf } from '../../../broker/core/leadership/ports.js';
 import type { RequestKind } from '../../../broker/core/peers/ports.js';
@@ -15,7 +16,6 @@ import { ERROR } from '../error-codes.js';
 import type { Coordinators } from '../groups/coordinators.js';
 import { OTHER_OWNER, useOf } from '../groups/own-names.js';
 import type { KafkaContext } from '../route.js';
-import type { Sliced } from '../slices.js';
 import { type ConfigValues, faultOfChange, GROUP_SETTINGS } from './share-configs.js';
 
 /* Clients send requests about the settings of groups to any broker, which asks the home of each group. */
@@ -64,7 +64,7 @@ export function serveGroupConfigs({ broker }: KafkaContext, coordinators: Coordi
   });
 }
 
-export function* describeGroupConfigs(kafka: KafkaContext, client: Client, group: string): Sliced<readonly ShownSetting[] | Outcome> {
+export function* describeGroupConfigs(kafka: KafkaContext, client: Client, group: string): Task<readonly ShownSetting[] | Outcome> {
   const refused = refusalOf(kafka, group, () => mayDescribeGroup(kafka.broker, client, group));
   if (refused !== null) return refused;
   const key = sessionKey(client.tenantName, group);
@@ -79,7 +79,7 @@ export function* describeGroupConfigs(kafka: KafkaContext, client: Client, group
 }
 
 /** When it returns, the reachable leaders of the group's partitions use the new settings. */
-export function* alterGroupConfigs(kafka: KafkaContext, client: Client, group: string, change: GroupConfigChange): Sliced<Outcome> {
+export function* alterGroupConfigs(kafka: KafkaContext, client: Client, group: string, change: GroupConfigChange): Task<Outcome> {
   const { broker, topics, shares } = kafka;
   const { tenantName: tenant } = client;
   const refused = refusalOf(kafka, group, () => mayManage(broker, client, 'delete-group', group));
@@ -104,7 +104,7 @@ export function* alterGroupConfigs(kafka: KafkaContext, client: Client, group: s
 }
 
 /** Lists the groups with settings that the client may describe. The groups of a lane that is down are missing. */
-export function* configuredGroups(kafka: KafkaContext, client: Client): Sliced<ReadonlySet<string>> {
+export function* configuredGroups(kafka: KafkaContext, client: Client): Task<ReadonlySet<string>> {
   const { broker } = kafka;
   const groups = new Set<string>();
   let leaders: readonly GroupId[] | null = null;
@@ -131,7 +131,7 @@ function* ask<Request, Answer>(
   kind: RequestKind<Request, Answer>,
   home: GroupId,
   request: Request,
-): Sliced<Answer | null> {
+): Task<Answer | null> {
   let response: Answer | null = null;
   yield (resume) =>
     broker.peers.ask(kind, home, request, (answer) => {

@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import type { PopRequest, ReceiptHandle } from '../model/pops.js';
@@ -13,8 +14,7 @@ import {
 } from '../model/pops.js';
 import { fetchMessages, ONE_MESSAGE } from '../model/reads.js';
 import { Refusal } from '../model/refusal.js';
-import type { Task } from '../model/task.js';
-import { settleEach, shareTurn } from '../model/task.js';
+import { settleEach } from '../model/request-tasks.js';
 import type { Topic } from '../model/topics.js';
 import { decodeMessage, type GrpcCall, millisecondsOf, OK, overallStatusOf, statusOf, timeOf } from './call.js';
 import {
@@ -81,7 +81,7 @@ export function* onReceiveMessage(call: GrpcCall, bytes: Buffer): Task<void> {
     call.write(ReceiveResponse, {
       message: toWireMessage(model, resource, one, formatHandle(session, { ...receipt, queue: address.partition }, leaseMs)),
     });
-    yield* shareTurn(model.host);
+    yield;
   }
   call.write(ReceiveResponse, { deliveryTime: timeOf(model.host.clock.nowMs()) });
 }

@@ -1,5 +1,5 @@
 import { Refusal } from '../model/refusal.js';
-import { runTask } from '../model/task.js';
+import { runRequest } from '../model/request-tasks.js';
 import { REQUEST_OVERHEAD_BYTES } from '../socket.js';
 import type { GrpcMethod } from './call.js';
 import { type GrpcCall, statusOf } from './call.js';
@@ -43,7 +43,7 @@ export function serveMessage(call: GrpcCall, method: GrpcMethod, message: Buffer
     if (call.cancellation.isCancelled) return;
     if (!socket.reserve(bytes)) finish(new Refusal('busy', 'too many requests are open; try again later'));
     else
-      runTask(method(call, message), (outcome) => {
+      runRequest(call.model.host, method(call, message), (outcome) => {
         socket.unreserve(bytes);
         finish(outcome);
       });

@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import { listingOf } from '../model/clients.js';
 import type { NewMessage } from '../model/message.js';
 import { messageTypeOf } from '../model/message.js';
@@ -5,9 +6,8 @@ import type { SendReceipt } from '../model/produce.js';
 import { endTransaction, produce, recall } from '../model/produce.js';
 import { PROPERTY } from '../model/properties.js';
 import { quoted, Refusal } from '../model/refusal.js';
+import { settleEach } from '../model/request-tasks.js';
 import { requireRetryWritable } from '../model/retries.js';
-import type { Task } from '../model/task.js';
-import { settleEach } from '../model/task.js';
 import { decodeMessage, type GrpcCall, OK, overallStatusOf, statusOf } from './call.js';
 import {
   EndTransactionRequest,

@@ -1,8 +1,8 @@
+import type { Task } from '../../../base/task.js';
 import type { LeaseReceipt } from '../../../broker/queues/leases/ports.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
+import { runRequest } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
-import { runTask, shareTurn } from '../model/task.js';
 import type { RocketMqSocket } from '../socket.js';
 
 export const RENEWED_LEASE_MS = 60_000;
@@ -49,7 +49,7 @@ export class Renewals {
   endWithin(delayMs: number, clientId: string | null): void {
     const ending = [...this.#leases.values()].filter((lease) => lease.clientId === (clientId ?? lease.clientId));
     for (const { group, address, receipt } of ending) this.remove(group, address, receipt);
-    runTask(this.#renew(ending, delayMs));
+    runRequest(this.#socket.model.host, this.#renew(ending, delayMs));
   }
 
   #arrangeCheck(): void {
@@ -65,7 +65,7 @@ export class Renewals {
         if (session.clients.has(clientId) && nowMs < sinceMs + HOLD_MS_MAX) due.push(lease);
         else this.remove(group, address, receipt);
       }
-      runTask(this.#renew(due, RENEWED_LEASE_MS));
+      runRequest(this.#socket.model.host, this.#renew(due, RENEWED_LEASE_MS));
       this.#isCheckArranged = false;
       this.#arrangeCheck();
     });
@@ -74,7 +74,7 @@ export class Renewals {
   *#renew(leases: readonly Renewal[], leaseMs: number): Task<void> {
     const { parts, host } = this.#socket.model;
     for (const lease of leases) {
-      yield* shareTurn(host);
+      yield;
       const { group, address, receipt } = lease;
       const untilMs = host.clock.nowMs() + leaseMs;
       lease.receipt = { ...receipt, untilMs };

@@ -1,8 +1,8 @@
+import type { Task } from '../../../base/task.js';
 import { CLIENT_ID_LENGTH_MAX } from '../model/clients.js';
 import { ANY_QUEUE } from '../model/pops.js';
 import { Refusal } from '../model/refusal.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
 import { PERMISSION, type Topic } from '../model/topics.js';
 import { decodeMessage, type GrpcCall, OK } from './call.js';
 import {

@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { PreparedRecord } from '../../../broker/queues/held/ports.js';
 import type { Position } from '../../../broker/streams/partitions/ports.js';
 import type { Membership } from '../groups/members.js';
@@ -8,7 +9,6 @@ import { INVISIBLE_MS_MAX, POP_MESSAGES_MAX } from '../model/pops.js';
 import { preparedMessageOf } from '../model/produce.js';
 import { Refusal } from '../model/refusal.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
 import { LANGUAGES, ROCKETMQ_VERSION } from '../remoting/codes.js';
 import { NO_BODY } from '../remoting/command.js';
 import { decodeMessage, type GrpcCall, OK, timeOf } from './call.js';

@@ -1,4 +1,6 @@
 import { authorityOf } from '../../../base/authority.js';
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { Front, FrontKind } from '../../../broker/core/peers/ports.js';
 import type { PreparedName, PreparedRecord } from '../../../broker/queues/held/ports.js';
 import type { Position } from '../../../broker/streams/partitions/ports.js';
@@ -7,9 +9,8 @@ import type { ClientFacts, Membership } from '../groups/members.js';
 import type { RocketMqParts } from '../ports.js';
 import { askEveryFront } from './fronts.js';
 import { quoted, Refusal } from './refusal.js';
+import { runRequest } from './request-tasks.js';
 import type { Session } from './session.js';
-import type { Task } from './task.js';
-import { runTask, shareTurn, wait } from './task.js';
 
 const CLIENTS_OF_SESSION_MAX = 256;
 export const CLIENT_ID_LENGTH_MAX = 255;
@@ -131,7 +132,7 @@ export class Clients {
     if (!this.byNumber.delete(client.number)) return;
     client.session.clients.delete(client.facts.clientId);
     for (const listing of client.listings) this.unlist(client, listing);
-    runTask(this.#leaveGroups(client));
+    runRequest(this.#parts.host, this.#leaveGroups(client));
   }
 
   /** The clients of the whole cluster that have the listing. */
@@ -198,8 +199,8 @@ export class Clients {
 
   *#leaveGroups(client: Client): Task<void> {
     for (const group of client.memberships.keys()) {
-      yield* shareTurn(this.#parts.host);
-      runTask(client.session.model.groups.leave(client, group));
+      yield;
+      runRequest(this.#parts.host, client.session.model.groups.leave(client, group));
     }
   }
 

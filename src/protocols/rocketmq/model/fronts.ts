@@ -1,7 +1,8 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { Front, FrontKind } from '../../../broker/core/peers/ports.js';
 import type { RocketMqParts } from '../ports.js';
-import type { Task } from './task.js';
-import { mapEach, wait } from './task.js';
+import { mapEach } from './request-tasks.js';
 
 /** @returns the answers of the fronts that have lived to give one. */
 export function* askEveryFront<Request, Answer>(

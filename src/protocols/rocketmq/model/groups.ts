@@ -1,3 +1,5 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import { type NameUse, nameUseOf } from '../../../broker/topics/groups/ports.js';
@@ -12,8 +14,6 @@ import type { RocketMqParts } from '../ports.js';
 import type { Client, Clients } from './clients.js';
 import { quoted, Refusal } from './refusal.js';
 import type { Session } from './session.js';
-import type { Task } from './task.js';
-import { shareTurn, wait } from './task.js';
 import type { Topic } from './topics.js';
 
 /** A front asks for the settings of a consumer group again when its copy is this old. */
@@ -109,13 +109,13 @@ export class Groups {
 
   /** The groups that the user may see. @param topic only those that have an offset in it. */
   *list(session: Session, topic: Topic | null): Task<ListedGroup[]> {
-    const { peers, journal, host } = this.#parts;
+    const { peers, journal } = this.#parts;
     const listed: ListedGroup[] = [];
     for (const home of journal.allGroups.filter((id) => !journal.isVolatile(id))) {
       const some = yield* wait<readonly ListedGroup[] | null>((resume) =>
         peers.ask(LIST_GROUPS, home, [session.tenant, topic?.stream.topicId ?? null], resume),
       );
-      yield* shareTurn(host);
+      yield;
       for (const one of some ?? []) if (session.may('describe-group', one.group)) listed.push(one);
     }
     return listed;

@@ -1,11 +1,11 @@
 import { timingSafeEqual } from 'node:crypto';
 import { assert } from '../../../base/assert.js';
 import { authorityOf } from '../../../base/authority.js';
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { LoginOutcome, LoginRefusal } from '../../../broker/admission/ports.js';
 import { Refusal } from './refusal.js';
 import type { Session, SessionSocket } from './session.js';
-import type { Task } from './task.js';
-import { wait } from './task.js';
 
 /*
   RocketMQ has no login: each request names its access key and its namespace, and is signed. Several clients of one process may share a

@@ -1,3 +1,5 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { LeaseChange, LeasedMessage, LeasePoll, LeaseReceipt, Polled } from '../../../broker/queues/leases/ports.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { GroupConfig } from '../groups/group-config.js';
@@ -5,10 +7,9 @@ import { requireConsuming } from '../groups/group-config.js';
 import type { StoredMessage } from './message.js';
 import { groupPrefixOf } from './names.js';
 import { QUEUE_DOWN, quoted, Refusal } from './refusal.js';
+import { type Cancellation, settleEach } from './request-tasks.js';
 import { requireReadable, sendBack } from './retries.js';
 import type { Session } from './session.js';
-import type { Task } from './task.js';
-import { type Cancellation, settleEach, wait } from './task.js';
 import type { Topic } from './topics.js';
 
 /** Clients ask for this queue to get messages of any. */

@@ -1,4 +1,6 @@
 import type { StreamIntake } from '../../../base/stream-intake.js';
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { DelayedName, HoldFault, PreparedRecord, Resolution } from '../../../broker/queues/held/ports.js';
 import type { AppendedRecord, PartitionAddress, Position } from '../../../broker/streams/partitions/ports.js';
 import type { NewRecord } from '../../../broker/streams/records/ports.js';
@@ -10,9 +12,8 @@ import { messageOf, recordOf, SENT_PROPERTIES_BYTES_MAX } from './message.js';
 import { checkGroupName, topicNameOf } from './names.js';
 import { PROPERTY, propertyText } from './properties.js';
 import { QUEUE_DOWN, quoted, Refusal } from './refusal.js';
+import { settleEach } from './request-tasks.js';
 import type { Session } from './session.js';
-import type { Task } from './task.js';
-import { settleEach, wait } from './task.js';
 import type { Topic } from './topics.js';
 
 /** The records port reads no more headers than about this. */

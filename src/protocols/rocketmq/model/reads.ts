@@ -1,3 +1,5 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type {
   FetchedMessages,
   FetchLimits,
@@ -14,8 +16,6 @@ import { QUEUE_DOWN, Refusal } from './refusal.js';
 import { requireReadable } from './retries.js';
 import type { Session } from './session.js';
 import type { RocketMqModel } from './shard-model.js';
-import type { Task } from './task.js';
-import { wait } from './task.js';
 import { missingTopic, type Topic } from './topics.js';
 
 export const ONE_MESSAGE: FetchLimits = { filter: ALL_MESSAGES, countMax: 1, bytesMax: 0 };

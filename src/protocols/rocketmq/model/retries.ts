@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { AppendedRecord } from '../../../broker/streams/partitions/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import type { NewMessage, StoredMessage } from './message.js';
@@ -6,7 +7,6 @@ import { DEAD_LETTER_PREFIX, findStreamName, RETRY_PREFIX, streamNameOf, without
 import { appendMessages, checkStorage, delayMessage, delayOfLevel } from './produce.js';
 import { PROPERTY, parseProperties, propertyIn } from './properties.js';
 import type { Session } from './session.js';
-import type { Task } from './task.js';
 import type { Topic } from './topics.js';
 
 /* A message that a consumer group has failed to consume is copied to the group's retry topic, and at last to its dead-letter topic. */

@@ -1,12 +1,12 @@
 import { DeadlineHeap } from '../../../base/deadline-heap.js';
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { ProtocolHost } from '../../../broker/host/ports.js';
 import { GroupHomes } from '../groups/group-homes.js';
 import type { RocketMqParts } from '../ports.js';
 import { Clients } from './clients.js';
 import type { FilteringCodec } from './filters.js';
 import { Groups } from './groups.js';
-import type { Task } from './task.js';
-import { wait } from './task.js';
 import { Topics } from './topics.js';
 import { Traffic } from './traffic.js';
 

@@ -1,3 +1,5 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { ConfigChange, Streams, StreamTopic, TopicChange, TopicFault } from '../../../broker/topics/streams/ports.js';
@@ -5,8 +7,6 @@ import { ROCKETMQ_DROP } from '../../../telemetry/metrics/drops.js';
 import { findStreamName, RETRY_PREFIX, streamNameOf, topicNameOf } from './names.js';
 import { quoted, Refusal } from './refusal.js';
 import type { Session } from './session.js';
-import type { Task } from './task.js';
-import { shareTurn, wait } from './task.js';
 
 /** The settings of a stream that only RocketMQ has. */
 export const TOPIC_CONFIG = {
@@ -96,7 +96,7 @@ export class Topics {
   *visibleTo(session: Session): Task<Topic[]> {
     const topics: Topic[] = [];
     for (const { name } of this.#streams.all(session.tenant)) {
-      yield* shareTurn(session.model.host);
+      yield;
       const topic = this.ofStream(session.tenant, name);
       if (topic === null) continue;
       const { retryGroup } = topic;

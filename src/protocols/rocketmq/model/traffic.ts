@@ -1,9 +1,9 @@
+import type { Task } from '../../../base/task.js';
 import type { FrontKind } from '../../../broker/core/peers/ports.js';
 import type { StreamTopic } from '../../../broker/topics/streams/ports.js';
 import type { RocketMqParts } from '../ports.js';
 import { askEveryFront } from './fronts.js';
 import { Meter, type Reading, SAMPLE_MS, sumOfReadings } from './meter.js';
-import type { Task } from './task.js';
 
 /** The meters of topics and consumer groups on one shard. Further ones count only in the broker's figures. */
 const METERS_MAX = 8192;

@@ -1,4 +1,4 @@
-import type { Task } from '../model/task.js';
+import type { Task } from '../../../base/task.js';
 import { DATA_VERSION } from './admin-topics.js';
 import type { Content } from './command.js';
 import type { RemotingRequest } from './request.js';

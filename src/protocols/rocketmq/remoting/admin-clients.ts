@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { ClientFacts, Subscription } from '../groups/members.js';
 import type { RelayedCommand } from '../model/clients.js';
 import { listingOf } from '../model/clients.js';
@@ -5,7 +6,6 @@ import { checkGroupName } from '../model/names.js';
 import { lookUp } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';
 import type { Session } from '../model/session.js';
-import { shareTurn, type Task } from '../model/task.js';
 import { groupOf } from './admin-groups.js';
 import type { Content } from './command.js';
 import { NO_BODY } from './command.js';
@@ -49,7 +49,7 @@ export function* onAllProducers(request: RemotingRequest): Task<Content> {
   const session = yield* request.logIn();
   const groups = new Map<string, unknown[]>();
   for (const { group, clientId, address, language, version, silentMs } of yield* clients.producersOf(session.tenant)) {
-    yield* shareTurn(host);
+    yield;
     if (!session.may('describe-transaction', group)) continue;
     const producers = groups.get(group) ?? [];
     const lastUpdateTimestamp = Math.round(host.clock.nowMs() - silentMs);

@@ -1,11 +1,12 @@
+import { type Task, wait } from '../../../base/task.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { PRODUCT_VERSION } from '../../../base/version.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import { type Reading, sumOfReadings, type WindowFigures } from '../model/meter.js';
 import { rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';
+import { runRequest, settleEach } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
-import { runTask, settleEach, type Task, wait } from '../model/task.js';
 import { groupMeterOf, STORE_TIMES, type TrafficDetails, type TrafficFigures } from '../model/traffic.js';
 import type { RocketMqParts } from '../ports.js';
 import { ROCKETMQ_VERSION } from './codes.js';
@@ -145,7 +146,7 @@ function* earliestStoreTime(request: RemotingRequest, session: Session): Task<nu
       resume();
     };
     const stopTimer = model.setTimer(SEARCH_MS, end);
-    runTask(settleEach(model.host, queues, search, SEARCHED_AT_ONCE), end);
+    runRequest(model.host, settleEach(model.host, queues, search, SEARCHED_AT_ONCE), end);
   });
   return timesMs.length === 0 ? -1 : Math.min(...timesMs);
 }

@@ -1,3 +1,5 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import type { GroupConfig } from '../groups/group-config.js';
@@ -6,9 +8,8 @@ import { RETRY_PREFIX, streamNameOf, topicNameOf } from '../model/names.js';
 import { INVISIBLE_MS_MAX } from '../model/pops.js';
 import { offsetAtTime, rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';
+import { mapEach } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
-import { mapEach, shareTurn, wait } from '../model/task.js';
 import type { Topic } from '../model/topics.js';
 import { groupMeterOf } from '../model/traffic.js';
 import { DATA_VERSION } from './admin-topics.js';
@@ -149,7 +150,7 @@ function* topicsOf(session: Session, group: string): Task<Topic[]> {
 }
 
 function* synchronize({ model }: Session, group: string, queues: readonly PartitionAddress[]): Task<void> {
-  yield* shareTurn(model.host);
+  yield;
   yield* mapEach(model.host, queues, (queue) => wait((resume) => model.parts.leases.synchronize(group, queue, resume)));
 }
 

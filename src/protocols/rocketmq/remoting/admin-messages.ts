@@ -1,12 +1,13 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { OffsetRange, PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import { keyFilter } from '../model/filters.js';
 import { sizeOfMessage } from '../model/message.js';
 import { PROPERTIES_BYTES_MAX } from '../model/properties.js';
 import { fetchMessages, lookUp, offsetAtTime } from '../model/reads.js';
 import { Refusal } from '../model/refusal.js';
+import { mapEach } from '../model/request-tasks.js';
 import { requireReadable } from '../model/retries.js';
-import type { Task } from '../model/task.js';
-import { mapEach, wait } from '../model/task.js';
 import type { Topic } from '../model/topics.js';
 import { RESPONSE } from './codes.js';
 import type { Content } from './command.js';

@@ -1,11 +1,11 @@
+import type { Task } from '../../../base/task.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { ConfigChange } from '../../../broker/topics/streams/ports.js';
 import { streamNameOf } from '../model/names.js';
 import { rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';
+import { mapEach } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
-import { mapEach } from '../model/task.js';
 import { PERMISSION, TOPIC_CONFIG, type Topic } from '../model/topics.js';
 import { REQUEST } from './codes.js';
 import type { Content } from './command.js';

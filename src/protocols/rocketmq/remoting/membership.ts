@@ -1,12 +1,13 @@
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { LockRequest } from '../groups/group-home.js';
 import type { Membership, Subscription } from '../groups/members.js';
 import { listingOf } from '../model/clients.js';
 import { checkGroupName, findStreamName, RETRY_PREFIX, topicNameOf } from '../model/names.js';
 import { ANY_QUEUE } from '../model/pops.js';
 import { quoted, Refusal } from '../model/refusal.js';
+import { mapEach, runRequest } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
-import { mapEach, runTask, wait } from '../model/task.js';
 import type { Content } from './command.js';
 import { Fields } from './fields.js';
 import { consumedBy } from './pulling.js';
@@ -134,7 +135,7 @@ function* joinGroup(request: RemotingRequest, clientId: string, consumer: Fields
   yield* groups.join(client, group, membership);
   // A consumer works without its retry topic, so a failure is left to the request that needs it.
   if (membership.subscriptions.some(({ topic }) => topic === RETRY_PREFIX + group))
-    yield* wait<unknown>((resume) => runTask(topics.ensure(session, RETRY_PREFIX + group, 1), resume));
+    yield* wait<unknown>((resume) => runRequest(session.model.host, topics.ensure(session, RETRY_PREFIX + group, 1), resume));
 }
 
 function subscriptionOf(session: Session, fields: Fields): Subscription {

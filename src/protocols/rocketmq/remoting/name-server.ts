@@ -1,6 +1,6 @@
+import type { Task } from '../../../base/task.js';
 import { findStreamName, namespaceIn, RETRY_PREFIX, TEMPLATE_TOPIC, withoutNamespace } from '../model/names.js';
 import type { RocketMqModel } from '../model/shard-model.js';
-import type { Task } from '../model/task.js';
 import { missingTopic, PERMISSION, type Topic } from '../model/topics.js';
 import type { RocketMqSettings } from '../ports.js';
 import type { Content } from './command.js';

@@ -1,8 +1,8 @@
+import type { Task } from '../../../base/task.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import { fetchMessages, ONE_MESSAGE, offsetAtTime, rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';
-import type { Task } from '../model/task.js';
 import type { Content } from './command.js';
 import { consumedBy, memberIn } from './pulling.js';
 import type { RemotingRequest } from './request.js';

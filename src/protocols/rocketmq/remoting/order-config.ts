@@ -1,6 +1,6 @@
+import type { Task } from '../../../base/task.js';
 import { findStreamName } from '../model/names.js';
 import { quoted, Refusal } from '../model/refusal.js';
-import type { Task } from '../model/task.js';
 import { missingTopic, TOPIC_CONFIG } from '../model/topics.js';
 import { REQUEST } from './codes.js';
 import type { Content } from './command.js';

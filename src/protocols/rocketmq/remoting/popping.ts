@@ -1,12 +1,12 @@
+import type { Task } from '../../../base/task.js';
 import type { LeaseChange, LeaseReceipt, Polled } from '../../../broker/queues/leases/ports.js';
 import type { StoredMessage } from '../model/message.js';
 import type { PopRequest } from '../model/pops.js';
 import { ANY_QUEUE, changeLeases, checkInvisibleTime, formatHandle, POP_MESSAGES_MAX, parseHandle, pop } from '../model/pops.js';
 import { PROPERTY, propertyText } from '../model/properties.js';
 import { Refusal } from '../model/refusal.js';
+import { mapEach } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
-import { mapEach } from '../model/task.js';
 import type { Topic } from '../model/topics.js';
 import { RESPONSE } from './codes.js';
 import type { Content } from './command.js';

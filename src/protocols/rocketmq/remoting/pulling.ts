@@ -1,3 +1,4 @@
+import type { Task } from '../../../base/task.js';
 import type { OffsetRange, PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Offset } from '../../../journal/ports.js';
 import { requireConsuming } from '../groups/group-config.js';
@@ -8,7 +9,6 @@ import { fetchMessages, lookUp, rangeOfQueue } from '../model/reads.js';
 import { quoted, Refusal } from '../model/refusal.js';
 import { requireReadable, sendBack } from '../model/retries.js';
 import type { Session } from '../model/session.js';
-import type { Task } from '../model/task.js';
 import { missingTopic, type Topic } from '../model/topics.js';
 import { groupMeterOf } from '../model/traffic.js';
 import { RESPONSE } from './codes.js';

@@ -7,7 +7,7 @@ import { offsetIdOf } from '../model/message.js';
 import { topicNameOf } from '../model/names.js';
 import { preparedMessageOf } from '../model/produce.js';
 import { Refusal } from '../model/refusal.js';
-import { Cancellation, runTask } from '../model/task.js';
+import { Cancellation, runRequest } from '../model/request-tasks.js';
 import type { Wire } from '../socket.js';
 import { REQUEST_OVERHEAD_BYTES, type RocketMqSocket } from '../socket.js';
 import { COMMAND_FLAG, REQUEST } from './codes.js';
@@ -119,7 +119,7 @@ export class RemotingWire implements Wire, RequestSource {
     if (route === undefined) this.#respond(command, new Refusal('unsupported', `request type ${command.code} not supported`));
     else if (!socket.reserve(bytes)) this.#respond(command, new Refusal('busy', 'too many requests are open; try again later'));
     else
-      runTask(route(new RemotingRequest(this, command)), (outcome) => {
+      runRequest(this.socket.model.host, route(new RemotingRequest(this, command)), (outcome) => {
         socket.unreserve(bytes);
         this.#respond(command, outcome);
       });

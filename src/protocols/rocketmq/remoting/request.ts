@@ -1,12 +1,13 @@
 import { createHmac } from 'node:crypto';
+import type { Task } from '../../../base/task.js';
 import type { PartitionAddress } from '../../../broker/streams/partitions/ports.js';
 import type { Client, ClientLink } from '../model/clients.js';
 import type { RequestCredentials } from '../model/logins.js';
 import { isSameSignature } from '../model/logins.js';
 import { namespaceIn, topicNameOf } from '../model/names.js';
+import type { Cancellation } from '../model/request-tasks.js';
 import type { Session } from '../model/session.js';
 import type { RocketMqModel } from '../model/shard-model.js';
-import type { Cancellation, Task } from '../model/task.js';
 import type { RocketMqSocket } from '../socket.js';
 import type { Command, Content } from './command.js';
 import { Fields } from './fields.js';

@@ -1,4 +1,6 @@
 import { authorityOf } from '../../../base/authority.js';
+import type { Task } from '../../../base/task.js';
+import { wait } from '../../../base/task.js';
 import type { PreparedRecord } from '../../../broker/queues/held/ports.js';
 import { CLIENT_ID_LENGTH_MAX, listingOf } from '../model/clients.js';
 import { mapBatch } from '../model/large-batches.js';
@@ -12,8 +14,6 @@ import { quoted, Refusal } from '../model/refusal.js';
 import { bury, requireRetryWritable } from '../model/retries.js';
 import type { Session } from '../model/session.js';
 import type { RocketMqModel } from '../model/shard-model.js';
-import type { Task } from '../model/task.js';
-import { wait } from '../model/task.js';
 import { missingTopic, type Topic } from '../model/topics.js';
 import type { BodyCodec } from '../ports.js';
 import { REQUEST, RESPONSE } from './codes.js';

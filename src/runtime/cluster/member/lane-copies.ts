@@ -1,5 +1,5 @@
 import type { Logger } from '../../../base/logger.js';
-import { finishSteps, type Steps } from '../../../base/steps.js';
+import { finishNow, type Task } from '../../../base/task.js';
 import { generationOfTerm } from '../../../journal/log/generation.js';
 import { hasLane, shapeOfPlan } from '../../../journal/placement.js';
 import { type CopyFacts, factsOf, isOutdated, recoverCopy } from '../../../journal/replication/forced-recovery.js';
@@ -75,7 +75,7 @@ export class LaneCopies {
   }
 
   /** Checks and reads the stored copies. It must end before the first tick, which starts their replicas. */
-  *load(): Steps {
+  *load(): Task {
     const { disks, limits } = this.#parts;
     for (const slot of this.#slots.values()) {
       if (!slot.isStored) continue;
@@ -230,7 +230,7 @@ export class LaneCopies {
     if (slot.replica !== null || slot.closing !== null || slot.unreadable !== null || this.#isClosed) return;
     if (clock.monotonicMs() < slot.notBeforeMs) return;
     if (slot.outdated !== undefined && !(slot.outdated.lastIndex > 0 && this.#fence.isChosen(slot.lane))) return;
-    const opened = slot.opened ?? finishSteps(openCopy(disks, slot.lane, limits));
+    const opened = slot.opened ?? finishNow(openCopy(disks, slot.lane, limits));
     slot.opened = null;
     slot.isStored = true;
     const fail = (error: StoreError, part: 'log' | 'copy'): void => {

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { flushPath } from '../../../base/durable-file.js';
 import type { Logger } from '../../../base/logger.js';
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import { checkEntry } from '../../../journal/log/entry.js';
 import { isIntact } from '../../../journal/replication/checked-bytes.js';
 import type { Settings } from '../../../settings/schema.js';
@@ -21,7 +21,7 @@ export interface LaneDisks {
   freeBytes(): number;
   has(lane: number): boolean;
   /** Checks the tables and unsealed segments of a closed copy and of its Raft log in steps, which makes the next opening of each quick. */
-  checkFiles?(lane: number): Steps;
+  checkFiles?(lane: number): Task;
   /** Both make the store if it is not there. @throws StoreError. */
   openCopy(lane: number): SegmentStore;
   openLog(lane: number): SegmentStore;
@@ -98,7 +98,7 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
     freeBytes: () => freeBytesOf(resolve(settings.data_path, 'journal')) ?? 0,
     staged: openStagedLanes(resolve(settings.data_path, 'journal'), openers),
     has: (lane) => existsSync(pathOf(lane, 'all')),
-    *checkFiles(lane): Steps {
+    *checkFiles(lane): Task {
       for (const directory of [pathOf(lane, 'all'), pathOf(lane, 'log')]) checked.set(directory, yield* checkStoreFiles(directory));
     },
     openCopy: (lane) => openers.openCopy(pathOf(lane, 'all')),

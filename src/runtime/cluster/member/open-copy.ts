@@ -1,4 +1,4 @@
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import type { ReplicaLimits } from '../../../journal/replication/limits.js';
 import { type ReplicaFiles, readReplicaFiles } from '../../../journal/replication/replica-files.js';
 import { type SegmentStore, type StoredVersion, StoreError } from '../../../storage/ports.js';
@@ -11,7 +11,7 @@ export type OpenedCopy = {
 } & ({ readonly files: ReplicaFiles; readonly logStore: SegmentStore } | { readonly error: StoreError; readonly part: 'log' | 'copy' });
 
 /** Opens and reads the stores of a copy, and makes them if they are not there. */
-export function* openCopy(disks: LaneDisks, lane: number, limits: ReplicaLimits): Steps<OpenedCopy> {
+export function* openCopy(disks: LaneDisks, lane: number, limits: ReplicaLimits): Task<OpenedCopy> {
   const stores: SegmentStore[] = [];
   let logVersion: StoredVersion | null = null;
   const close = (): Promise<unknown> => {

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BrokerError } from '../../../base/errors.js';
-import { finishInTurns, type Steps } from '../../../base/steps.js';
+import { finishInTurns, type Task } from '../../../base/task.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { RECORDS_MAX } from '../../../metadata/catalogue/limits.js';
@@ -37,7 +37,7 @@ function ownRecordsOf(catalogue: CatalogueReader, tenant: string): number {
   return COUNTED_KINDS.reduce((sum, kind) => sum + catalogue.countIn(kind, tenant), 0);
 }
 
-function* isLargeTenant(catalogue: CatalogueReader, tenant: string): Steps<boolean> {
+function* isLargeTenant(catalogue: CatalogueReader, tenant: string): Task<boolean> {
   if (!mayBeLargeTenant(catalogue, tenant)) return false;
   let count = ownRecordsOf(catalogue, tenant);
   for (const permissions of visitorPermissions(catalogue, tenant)) {

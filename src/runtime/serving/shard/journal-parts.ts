@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { BrokerError } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import type { StorageUse } from '../../../broker/topics/context.js';
 import { isOfCopies, settingsOfCopies } from '../../../broker/topics/publish/copies.js';
 import { RETAINED, type StreamDefinition } from '../../../broker/topics/streams/definition.js';
@@ -35,7 +35,7 @@ export function* openJournal(
   platform: ShardPlatform,
   log: Logger,
   spareTime: SpareTime,
-): Steps<ShardJournal> {
+): Task<ShardJournal> {
   const { journal } = settings;
   const shardCount = peers.length;
   // A data directory that was made with more shards gives each of them several lanes, which share its memory.
@@ -82,7 +82,7 @@ export function openLaneJournal(
   platform: ShardPlatform,
   log: Logger,
   led: { readonly lane: number; readonly store: SegmentStore } | null,
-): Steps<ShardJournal> {
+): Task<ShardJournal> {
   const shardCount = shape.groupLanes;
   const limits = laneLimits(settings, peers.length, Math.ceil(shardCount / peers.length));
   const lanes =

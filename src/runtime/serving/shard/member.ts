@@ -2,7 +2,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { levelHas } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import { frontNumber } from '../../../base/shard-numbers.js';
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
 import type { ShardId } from '../../../broker/core/model.js';
 import type { EventWants } from '../../../broker/topics/observe/live-events.js';
 import { isLaterLayout, type LaneLayout, shapeOfPlan } from '../../../journal/placement.js';
@@ -157,7 +157,7 @@ export class Member implements ClusterDirectory {
   }
 
   /** Checks and reads this thread's copies of lanes. It must end before `start`. */
-  load(): Steps {
+  load(): Task {
     return this.#copies.load();
   }
 

@@ -19,8 +19,8 @@ import { inflateRecords } from '../../../journal/batch/inflate.js';
 import { CODEC } from '../../../journal/batch/layout.js';
 import { RocketMqEngine } from '../../../protocols/rocketmq/engine.js';
 import { FilteringCodec } from '../../../protocols/rocketmq/model/filters.js';
+import { runRequest } from '../../../protocols/rocketmq/model/request-tasks.js';
 import { RocketMqModel } from '../../../protocols/rocketmq/model/shard-model.js';
-import { runTask } from '../../../protocols/rocketmq/model/task.js';
 import type { BodyCodec, BrokerAddress, RocketMqParts, RocketMqSettings } from '../../../protocols/rocketmq/ports.js';
 import type { Settings } from '../../../settings/schema.js';
 import type { ConnectionId } from '../../../transport/ports.js';
@@ -84,7 +84,7 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     get checksMax(): number {
       return settings().transactionChecksMax;
     },
-    check: (name, position, done) => runTask(model.clients.check(name, position), (wasAsked) => done(wasAsked === true)),
+    check: (name, position, done) => runRequest(model.host, model.clients.check(name, position), (wasAsked) => done(wasAsked === true)),
   };
   const parts: RocketMqParts = {
     host,

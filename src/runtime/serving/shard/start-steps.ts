@@ -1,7 +1,8 @@
 import type { Clock } from '../../../base/clock.js';
 import type { EventLoop } from '../../../base/event-loop.js';
 import type { Logger } from '../../../base/logger.js';
-import type { Steps } from '../../../base/steps.js';
+import type { Task } from '../../../base/task.js';
+import { takeSteps } from '../../../base/task.js';
 
 /** The thread returns to its event loop after this time. */
 const SLICE_MS = 50;
@@ -21,12 +22,12 @@ export interface StepSite {
 export class SlicedWork<Result> {
   readonly #site: StepSite;
   readonly #what: string;
-  readonly #steps: Steps<Result>;
+  readonly #steps: Task<Result>;
   readonly #beganMs: number;
   #reportedMs: number;
   #stepCount = 0;
 
-  constructor(site: StepSite, what: string, steps: Steps<Result>) {
+  constructor(site: StepSite, what: string, steps: Task<Result>) {
     this.#site = site;
     this.#what = what;
     this.#steps = steps;
@@ -35,7 +36,7 @@ export class SlicedWork<Result> {
   }
 
   /** Runs one slice. */
-  advance(): IteratorResult<void, Result> {
+  advance(): IteratorResult<unknown, Result> {
     const { clock, log, sliceMs = SLICE_MS } = this.#site;
     const startMs = clock.monotonicMs();
     if (startMs - this.#reportedMs >= REPORT_MS) {
@@ -43,12 +44,12 @@ export class SlicedWork<Result> {
       const seconds = Math.round((startMs - this.#beganMs) / 1000);
       log.info('shard.loading', 'a shard is still loading its stored data', { what: this.#what, seconds, steps: this.#stepCount });
     }
-    for (;;) {
-      const step = this.#steps.next();
+    this.#site.beat();
+    return takeSteps(this.#steps, () => {
       this.#stepCount += 1;
       this.#site.beat();
-      if (step.done === true || clock.monotonicMs() - startMs >= sliceMs) return step;
-    }
+      return clock.monotonicMs() - startMs >= sliceMs;
+    });
   }
 
   /** Gives up the remaining steps, and lets them release what they hold, such as an open file. */
@@ -59,7 +60,7 @@ export class SlicedWork<Result> {
   /** @param inSlice wraps each slice, for example in a turn. */
   async finish(inSlice: (run: () => void) => void = (run) => run()): Promise<Result> {
     for (;;) {
-      let step = { done: false, value: undefined } as IteratorResult<void, Result>;
+      let step = { done: false, value: undefined } as IteratorResult<unknown, Result>;
       inSlice(() => {
         step = this.advance();
       });

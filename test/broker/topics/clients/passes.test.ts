@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PASS_STEP, runInSteps } from '../../../../src/base/steps.js';
-import { coalesceRuns } from '../../../../src/broker/core/step-queue.js';
+import { PASS_STEP, runTask } from '../../../../src/base/task.js';
+import { coalesceRuns } from '../../../../src/broker/core/task-queue.js';
 import type { Connection } from '../../../../src/broker/topics/clients/connection.js';
 import { eachConnection } from '../../../../src/broker/topics/clients/passes.js';
 
@@ -17,7 +17,7 @@ function openShard() {
 test('a pass takes several turns, and leaves out connections that were opened meanwhile', () => {
   const shard = openShard();
   const visited: number[] = [];
-  runInSteps(
+  runTask(
     shard,
     eachConnection(shard, ({ id }) => visited.push(id)),
   );

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishSteps } from '../../../../src/base/steps.js';
+import { finishNow } from '../../../../src/base/task.js';
 import { Leadership } from '../../../../src/broker/core/leadership/leadership.js';
 import { Peers } from '../../../../src/broker/core/peers/peers.js';
 import { CATCH_UP } from '../../../../src/broker/topics/catch-up.js';
@@ -96,7 +96,7 @@ class FilterRig {
       repeat();
     };
     this.rig.endTurn = () => leadership.endTurn();
-    finishSteps(this.filters.indexed.load());
+    finishNow(this.filters.indexed.load());
   }
 
   /** Starts with restored sessions that have these filters. */
@@ -310,7 +310,7 @@ test('shapes: a further device needs no commit, and a restarted home knows its s
   }
   assert.deepEqual(committed, [false, true]);
   const restarted = new FilterRig(disk, BEFORE, 16);
-  finishSteps(restarted.watches.wants.load(restarted.home));
+  finishNow(restarted.watches.wants.load(restarted.home));
   assert.deepEqual(restarted.want('d/++/#').since, rig.want('d/++/#').since);
   assert.equal(restarted.watches.add(restarted.home, 'd/3/#').name, 'd/++/#');
 });
@@ -334,7 +334,7 @@ test('shapes: the row goes with its last user, and a sweep drops the indexes tha
   await rig.settle();
   const log = rig.rig.journal.groups[1];
   log.openIndex('d/7/#');
-  finishSteps(rig.filters.sweepIndexes());
+  finishNow(rig.filters.sweepIndexes());
   assert.deepEqual([...log.indexKeys()], []);
   rig.watches.remove(rig.want('d/++/#'));
   await rig.settle();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { finishSteps, type Steps } from '../../../../src/base/steps.js';
+import { finishNow, type Task } from '../../../../src/base/task.js';
 import type { Front, FrontRequests } from '../../../../src/broker/core/peers/ports.js';
 import { Holders } from '../../../../src/broker/topics/homes/holders.js';
 import { REFUSED } from '../../../../src/broker/topics/homes/ports.js';
@@ -28,7 +28,7 @@ class HomeRig {
   /** Set while a will is on its way. */
   behindWill: (() => void)[] | null = null;
   /** Set while the queue of restores is busy. */
-  queuedRestores: Steps[] | null = null;
+  queuedRestores: Task[] | null = null;
   areRowsReadable = true;
   nowMs = 1_000_000;
   readonly #later: (() => void)[] = [];
@@ -49,7 +49,7 @@ class HomeRig {
       },
       fronts: { self: 0, fronts: this.linked, askFront } as unknown as FrontRequests,
       sleep: { has: () => false, mayResume: () => false, wake: () => assert.fail('no session sleeps') },
-      restores: { add: (steps) => void (this.queuedRestores?.push(steps) ?? finishSteps(steps)) },
+      restores: { add: (steps) => void (this.queuedRestores?.push(steps) ?? finishNow(steps)) },
       nowMs: () => this.nowMs,
       later: (run) => void this.#later.push(run),
       whenWillsArrived: (_key, done) => void (this.behindWill?.push(done) ?? done()),
@@ -271,7 +271,7 @@ test('holders: a front loses all sessions at once, although they are restored in
   const [steps] = rig.queuedRestores;
   steps.next();
   assert.ok(rig.restored.length < 20);
-  finishSteps(steps);
+  finishNow(steps);
   assert.deepEqual(
     rig.restored.map(({ key }) => key),
     keys,

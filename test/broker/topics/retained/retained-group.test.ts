@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { generate } from 'mqtt-packet';
-import { eachInSteps, finishSteps } from '../../../../src/base/steps.js';
+import { eachInSteps, finishNow } from '../../../../src/base/task.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { ChangeBatchWriter, ChangeView } from '../../../../src/broker/topics/retained/change-batch.js';
 import { RetainedGroup } from '../../../../src/broker/topics/retained/retained-group.js';
@@ -72,12 +72,12 @@ test('retained messages: a store that loads again is neither read nor expired un
   });
   retained.close(0);
   const steps = reload();
-  finishSteps(abandoned);
+  finishNow(abandoned);
   retained.onTick(START_MS + 1000);
   const { messages, more } = retained.first('t');
   assert.deepEqual([messages, more.length, wasCalled], [[], 1, false]);
 
-  finishSteps(steps);
+  finishNow(steps);
   assert.ok(wasCalled);
   assert.match(Buffer.from(retained.page('t', more[0]).messages[0].frame).toString(), /new$/);
 });
@@ -103,6 +103,6 @@ test('retained messages: requests that waited for a store are served one in each
   retained.forgetTenant('plant');
   assert.deepEqual(served, [1, 2, 3, 4], 'no waiting write may bring back a message of the deleted tenant');
   request(5);
-  finishSteps(steps);
+  finishNow(steps);
   assert.deepEqual(served, [1, 2, 3, 4, 5]);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RulesBook } from '../../../../src/auth/acl/rules-book.js';
-import { PASS_STEP } from '../../../../src/base/steps.js';
+import { PASS_STEP } from '../../../../src/base/task.js';
 import type { ShardContext } from '../../../../src/broker/topics/context.js';
 import { TenantChanges } from '../../../../src/broker/topics/tenants/change-tenants.js';
 import type { TenantFacts } from '../../../../src/broker/topics/tenants/tenants.js';

@@ -3,7 +3,8 @@ import { AMQP_BINDING_ADD, AMQP_EXCHANGE_DECLARE, AMQP_POLICY_PUT } from '../../
 import { SINKS, SOURCES } from '../../../../admin/questions/connectors.js';
 import { USER_PUT } from '../../../../admin/questions/mqtt-access.js';
 import { BrokerError } from '../../../../base/errors.js';
-import type { Steps } from '../../../../base/steps.js';
+import type { Task } from '../../../../base/task.js';
+import { takeSteps } from '../../../../base/task.js';
 import { CATCH_ALL } from '../../../../broker/topics/streams/definition.js';
 import { CatalogueVhosts } from '../../../../protocols/amqp/access/vhosts.js';
 import { Refusal } from '../../../../protocols/amqp/message/refusal.js';
@@ -57,7 +58,7 @@ export class Rehearsal {
   readonly #answer: AnswerQuestion;
   readonly #vhosts = new Map<string, VhostRehearsal>();
   /** The remaining steps of copying the catalogue, or null when the copy is complete. */
-  #copying: Steps | null;
+  #copying: Task | null;
 
   constructor(node: AskedNode, answer: AnswerQuestion) {
     this.#real = node;
@@ -75,7 +76,7 @@ export class Rehearsal {
 
   /** Copies the next page of users or rules. @returns `isReady`. */
   copySome(): boolean {
-    if (this.#copying?.next().done === true) this.#copying = null;
+    if (this.#copying !== null && takeSteps(this.#copying).done === true) this.#copying = null;
     return this.isReady;
   }
 

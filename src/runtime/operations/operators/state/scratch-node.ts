@@ -1,5 +1,5 @@
-import type { Steps } from '../../../../base/steps.js';
 import { counterOfStream } from '../../../../base/stream-ids.js';
+import type { Task } from '../../../../base/task.js';
 import type { StreamDefinition } from '../../../../broker/topics/streams/definition.js';
 import type { NodeConnectors } from '../../../../connectors/control/ports.js';
 import type { Command, CommandOutcome } from '../../../../metadata/catalogue/commands.js';
@@ -38,7 +38,7 @@ class ScratchCatalogue {
     }
   }
 
-  *copyLargeKinds(original: CatalogueReader): Steps {
+  *copyLargeKinds(original: CatalogueReader): Task {
     for (const kind of LARGE_KINDS)
       for (const page of recordPages(original, kind, '')) {
         for (const record of page) this.reader.put(kind, record);
@@ -67,7 +67,7 @@ class ScratchCatalogue {
  * Returns a node whose changes of the catalogue go to a copy, and the steps that complete this copy. Its shards are the real ones, so an answer
  * that changes them must not get it.
  */
-export function scratchNodeOf(node: AskedNode): { readonly scratch: AskedNode; readonly copying: Steps } {
+export function scratchNodeOf(node: AskedNode): { readonly scratch: AskedNode; readonly copying: Task } {
   const catalogue = new ScratchCatalogue(node.catalogue);
   const { journal, storage } = node.about().settings;
   const propose: AskedNode['changeCatalogue'] = async (commands) => commands.map((command) => catalogue.apply(command));

@@ -1,8 +1,6 @@
+import type { Task, Wait } from '../../base/task.js';
 import { isBusy } from '../../storage/ports.js';
 import type { Sequence } from '../ports.js';
-
-/** Background work of the keeper. It yields `busy` to wait for the store, and otherwise to let the thread do something else. */
-export type Work<Result = void> = Generator<'busy' | undefined, Result, void>;
 
 /** The cost of one step, in entries of an index. Other work is converted to that unit. */
 const STEP_COST = 16_384;
@@ -10,9 +8,14 @@ export const COST = { index: 4, read: 256, row: 64 } as const;
 const PAGE_SEQUENCES = 4096;
 const page = new Float64Array(PAGE_SEQUENCES);
 
-/** Divides work into steps of about a millisecond. */
+/** Divides the keeper's work into steps of about a millisecond. */
 export class Pace {
+  readonly #untilReadable: Wait;
   #cost = 0;
+
+  constructor(untilReadable: Wait) {
+    this.#untilReadable = untilReadable;
+  }
 
   /** @returns whether the caller should yield now. */
   spends(cost: number): boolean {
@@ -21,17 +24,17 @@ export class Pace {
     this.#cost = 0;
     return true;
   }
-}
 
-/** Repeats a read until the store is no longer busy. */
-export function* whenRead<Result>(read: () => Result): Work<Result> {
-  for (;;) {
-    try {
-      return read();
-    } catch (error) {
-      if (!isBusy(error)) throw error;
+  /** Repeats a read until the store is no longer busy. */
+  *whenRead<Result>(read: () => Result): Task<Result> {
+    for (;;) {
+      try {
+        return read();
+      } catch (error) {
+        if (!isBusy(error)) throw error;
+      }
+      yield this.#untilReadable;
     }
-    yield 'busy';
   }
 }
 
@@ -42,10 +45,10 @@ export function* eachEntry(
   pace: Pace,
   cost: number,
   visit: (sequence: Sequence) => void,
-): Work {
+): Task {
   // Most indexes have a few entries, and a long read would go on through all their segments.
   for (let next = from, length = 16; next < to; length = Math.min(PAGE_SEQUENCES, length * 4)) {
-    const count = yield* whenRead(() => index.read(next, page.subarray(0, length)));
+    const count = yield* pace.whenRead(() => index.read(next, page.subarray(0, length)));
     for (let at = 0; at < count && page[at] < to; at += 1) visit(page[at]);
     next = count < length ? to : page[count - 1] + 1;
     if (pace.spends(COST.read + count * cost)) yield;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { eachClientIn, finishSteps, PASS_STEP, siftInSteps } from '../../src/base/steps.js';
+import { eachClientIn, finishNow, PASS_STEP, siftInSteps } from '../../src/base/task.js';
 
-test('steps: a pass over clients skips those that have left, and those that came after it began', () => {
+test('task: a pass over clients skips those that have left, and those that came after it began', () => {
   const clients = new Map(Array.from({ length: PASS_STEP + 3 }, (_, id) => [id, `first ${id}`]));
   const visited: string[] = [];
   const pass = eachClientIn(clients, (client) => visited.push(client));
@@ -10,11 +10,11 @@ test('steps: a pass over clients skips those that have left, and those that came
   assert.equal(visited.length, PASS_STEP);
   clients.delete(PASS_STEP);
   clients.set(PASS_STEP + 1, 'a new client with a reused id').set(PASS_STEP + 3, 'a new client');
-  finishSteps(pass);
+  finishNow(pass);
   assert.deepEqual(visited.slice(PASS_STEP), [`first ${PASS_STEP + 2}`]);
 });
 
-test('steps: a sifting pass pauses often only where its items need work', () => {
+test('task: a sifting pass pauses often only where its items need work', () => {
   const pausesOf = (needsWork: boolean): number => [...siftInSteps(new Array(8192).keys(), 16, () => needsWork)].length;
   assert.deepEqual([pausesOf(true), pausesOf(false)], [512, 2]);
 });
