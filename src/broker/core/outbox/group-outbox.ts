@@ -1,4 +1,5 @@
 import { pack } from 'msgpackr';
+import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import type { Random } from '../../../base/random.js';
 import { GENERATION_SPAN } from '../../../journal/log/generation.js';
@@ -126,13 +127,7 @@ export class GroupOutbox implements GroupRole {
 
   whenSettled(done: () => void): void {
     const busy = [...this.#lines.values()].filter((line) => (line.isStalled ? line.committed : line.delivered) < line.written);
-    let open = busy.length;
-    if (open === 0) done();
-    const onOutcome = (): void => {
-      open -= 1;
-      if (open === 0) done();
-    };
-    for (const line of busy) line.waiting.push({ number: line.written, done: onOutcome });
+    askAll(busy, (line, settle) => line.waiting.push({ number: line.written, done: settle }), done);
   }
 
   *undelivered(): Generator<Uint8Array> {

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { ShardCore } from '../../core/shard-core.js';
 import type { QueueName, Queues } from '../ports.js';
 import { type Room, roomOf } from '../target-rooms.js';
@@ -57,14 +58,12 @@ export class Mover {
 
   #askTargets(): void {
     const rooms: (readonly [QueueName, Room])[] = [];
-    let open = this.#targets.size;
-    if (open === 0) this.#send(rooms);
-    for (const target of [...this.#targets])
+    const ask = (target: QueueName, settle: () => void): void =>
       this.#queues.describe(target, (state) => {
         if (typeof state !== 'string') rooms.push([target, roomOf(state)]);
-        open -= 1;
-        if (open === 0) this.#send(rooms);
+        settle();
       });
+    askAll([...this.#targets], ask, () => this.#send(rooms));
   }
 
   #finish(end: MoveEnd): void {

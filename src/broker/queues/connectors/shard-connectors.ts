@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import { decodeHold, encodeHold, HOLDS_TABLE } from '../../../journal/log/retention-holds.js';
 import { partitionKeyOf } from '../../../journal/partition-key.js';
@@ -93,19 +94,15 @@ function portOf({ context: { peers, journal }, topics, streams }: ConnectorParts
     const answers = request.places.map((): Answer | null => null);
     const shares = peers.byLeader(request.places.keys(), (at) => groupOf(request.places[at]));
     const { leaders } = peers;
-    let open = shares.length;
-    if (open === 0) done(answers);
-    for (const share of shares) {
+    const askLeader = (share: readonly number[], settle: () => void): void => {
       const places = share.map((at) => request.places[at]);
       peers.ask(kind, groupOf(places[0]), { ...request, places }, (ofLeader) => {
         for (const [index, at] of share.entries()) answers[at] = ofLeader?.[index] ?? null;
-        open -= 1;
-        if (open > 0) return;
-        // After a split, a leader no longer has all the places that it was asked about.
-        if (peers.leaders === leaders) done(answers);
-        else gather(kind, request, done);
+        settle();
       });
-    }
+    };
+    // After a split, a leader no longer has all the places that it was asked about.
+    askAll(shares, askLeader, () => (peers.leaders === leaders ? done(answers) : gather(kind, request, done)));
   }
 
   return {

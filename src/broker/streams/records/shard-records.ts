@@ -1,4 +1,5 @@
 import type { Identity } from '../../../auth/ports.js';
+import { askAll } from '../../../base/ask-all.js';
 import { partitionOfKey } from '../../../base/murmur2.js';
 import { routingName } from '../../../base/tenant-names.js';
 import type { Writes } from '../../core/writes/ports.js';
@@ -158,23 +159,21 @@ export class ShardRecords implements Records, RecordPlaces {
   }
 
   count(tenant: string, stream: string, done: (records: number) => void): void {
-    let open = this.#streams.find(tenant, stream)?.partitionCount ?? 0;
+    const partitions = Array(this.#streams.find(tenant, stream)?.partitionCount ?? 0).keys();
     let sum = 0;
-    if (open === 0) done(0);
-    for (let partition = open - 1; partition >= 0; partition -= 1) {
+    const countIn = (partition: number, settle: () => void): void => {
       const target = this.#streams.logOf(tenant, { name: stream }, partition);
-      if (target === null) return;
-      this.#context.peers.ask(
-        { ...LOCATE, failsWhenDown: true },
-        target.group,
-        { tenant, stream, streamId: target.stream, partition, start: 'first' },
-        (located) => {
-          sum += located?.count ?? 0;
-          open -= 1;
-          if (open === 0) done(sum);
-        },
-      );
-    }
+      if (target === null) {
+        settle();
+        return;
+      }
+      const request = { tenant, stream, streamId: target.stream, partition, start: 'first' as const };
+      this.#context.peers.ask({ ...LOCATE, failsWhenDown: true }, target.group, request, (located) => {
+        sum += located?.count ?? 0;
+        settle();
+      });
+    };
+    askAll(partitions, countIn, () => done(sum));
   }
 
   read(tenant: string, name: string, partition: number | null, start: ReadStart, events: ReaderEvents): RecordReader | null {

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import { afterHomeHasAnswered } from '../../core/peers/round-trip.js';
@@ -75,8 +76,7 @@ export function releaseReceived(
   const known = durable.receivedGroups.get(packetId);
   durable.receivedGroups.delete(packetId);
   const groups = known === undefined ? journal.allGroups : [known];
-  let open = groups.length;
-  const release = (group: GroupId): void => {
+  const release = (group: GroupId, settle: () => void): void => {
     const onReleased = (isReleased: true | null): void => {
       if (isReleased === null && peers.isDown(group)) {
         if (session.connection === connection) durable.postponedReleases = (durable.postponedReleases ?? new Set<number>()).add(packetId);
@@ -84,13 +84,12 @@ export function releaseReceived(
       }
       // In a cluster the client may have gone on through another node, and a late repetition would release its next message.
       if (isReleased === null)
-        afterHomeHasAnswered(peers, session.holding?.home, () => session.connection === connection && release(group));
-      else open -= 1;
-      if (open === 0) done();
+        afterHomeHasAnswered(peers, session.holding?.home, () => session.connection === connection && release(group, settle));
+      else settle();
     };
     peers.ask(RELEASE_RECEIVED, group, { session: durable.uid, packetId }, onReleased, () => !peers.isClustered);
   };
-  for (const group of groups) release(group);
+  askAll(groups, release, done);
 }
 
 export function serveReleases(context: ShardContext): void {

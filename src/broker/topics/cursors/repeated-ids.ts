@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { RequestKind } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
@@ -91,12 +92,13 @@ function ask({ peers, journal }: ShardContext, searches: readonly Search[]): voi
   const ids = searches.map(({ id }) => id);
   const found = new Set<number>();
   const down: GroupId[] = [];
-  let open = journal.allGroups.length;
-  for (const group of journal.allGroups)
-    peers.ask(FIND_RECEIVED, group, ids, (places) => {
+  const askGroup = (group: GroupId, settle: () => void): void =>
+    void peers.ask(FIND_RECEIVED, group, ids, (places) => {
       for (const at of places ?? []) found.add(at);
       if (places === null && peers.isDown(group)) down.push(group);
-      open -= 1;
-      if (open === 0) for (const [at, { done }] of searches.entries()) done(found.has(at), down);
+      settle();
     });
+  askAll(journal.allGroups, askGroup, () => {
+    for (const [at, { done }] of searches.entries()) done(found.has(at), down);
+  });
 }

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Call } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
@@ -53,13 +54,9 @@ function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Cal
     call.answer({ positions, kept, isCommitted, leadBeganMs });
     return;
   }
-  let open = logs.length;
-  const settle = (): void => {
-    open -= 1;
-    if (open === 0) call.answer({ positions, kept, isCommitted: true, leadBeganMs });
-  };
   // Only the loss of the group on disk repeats the request. Nothing of its sibling is promised to last.
-  for (const one of logs) leadership.whenCommitted(one, settle, one === log ? askedAgain : settle);
+  const awaitCommit = (one: GroupLog, settle: () => void): void => leadership.whenCommitted(one, settle, one === log ? askedAgain : settle);
+  askAll(logs, awaitCommit, () => call.answer({ positions, kept, isCommitted: true, leadBeganMs }));
 }
 
 function locate(filtersOfShard: IndexedFilters, { groups, filters }: Locate, call: Call<Located>): Omit<Located, 'leadBeganMs'> {

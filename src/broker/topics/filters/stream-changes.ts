@@ -260,19 +260,17 @@ export class StreamChanges {
     const { broker, peers } = this.#context;
     const { versions, groupsOnDisk: homes } = broker.filters;
     const { revision } = versions;
-    let open = homes.length;
     let latest = revision;
     let areAllPrepared = true;
-    const ask = (home: GroupId): number =>
+    const ask = (home: GroupId, settle: () => void): number =>
       peers.ask(PREPARE, home, { revision }, (prepared) => {
         latest = Math.max(latest, prepared ?? revision);
         areAllPrepared &&= prepared !== null;
-        open -= 1;
-        // A home that began with a later revision has never prepared ours. What differs between the two must count as moving first.
-        if (open === 0) this.#whenHeard(latest, () => done(areAllPrepared));
+        settle();
       });
-    if (open === 0) done(true);
-    for (const home of homes) ask(home);
+    if (homes.length === 0) done(true);
+    // A home that began with a later revision has never prepared ours. What differs between the two must count as moving first.
+    else askAll(homes, ask, () => this.#whenHeard(latest, () => done(areAllPrepared)));
   }
 
   #whenHeard(revision: number, run: () => void): void {

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import type { Features } from '../../../base/features.js';
 import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
@@ -187,14 +188,7 @@ export class Watches {
   /** `done` when every watch up to now is committed. */
   whenAllCommitted(done: () => void): void {
     this.send();
-    let open = this.#inFlight.size;
-    if (open === 0) done();
-    else
-      for (const round of this.#inFlight)
-        round.onCommitted.push(() => {
-          open -= 1;
-          if (open === 0) done();
-        });
+    askAll(this.#inFlight, (round, settle) => round.onCommitted.push(settle), done);
   }
 
   /** Sends the collected watches now. Otherwise they leave together, soon after this turn. */

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { Call, FrontRequests, GroupRequests } from '../../core/peers/ports.js';
 import { AWAIT_CATCH_UP, DRAIN_PUSHES } from './ports.js';
@@ -32,15 +33,11 @@ export class PushDrain {
     const calls = this.#waiting;
     this.#waiting = [];
     this.#isAsking = true;
-    const { fronts } = peers;
-    let open = fronts.length;
-    const settle = (): void => {
-      open -= 1;
-      if (open > 0) return;
+    const askFront = (front: number, settle: () => void): void => void peers.askFront(AWAIT_CATCH_UP, front, this.#groups, settle);
+    askAll(peers.fronts, askFront, () => {
       for (const call of calls) call.answer(true);
       if (this.#waiting.length > 0) this.#askFronts();
       else this.#isAsking = false;
-    };
-    for (const front of fronts) peers.askFront(AWAIT_CATCH_UP, front, this.#groups, settle);
+    });
   }
 }

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import { runTask, type Task } from '../../../base/task.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
@@ -111,16 +112,16 @@ export function claimExclusive(
     for (const filter of filters) claiming.splice(claiming.indexOf(filter), 1);
   };
   const isInTime = awaitRows(context, finish, CLAIM_MS_MAX);
-  let open = claimed.length;
-  for (const request of claimed)
-    context.peers.ask(CLAIM, homeOf(context.journal, request.filter), [request.filter, session.key], (isGranted) => {
+  const claimOne = (request: SubscribeRequest, settle: () => void): void =>
+    void context.peers.ask(CLAIM, homeOf(context.journal, request.filter), [request.filter, session.key], (isGranted) => {
       if (isGranted === true) refused.delete(request);
-      open -= 1;
-      if (open > 0) return;
-      const isWanted = isInTime();
-      if (isWanted) finish();
-      if (!isWanted || session.hasEnded) for (const filter of filters) release(context, filter);
+      settle();
     });
+  askAll(claimed, claimOne, () => {
+    const isWanted = isInTime();
+    if (isWanted) finish();
+    if (!isWanted || session.hasEnded) for (const filter of filters) release(context, filter);
+  });
 }
 
 /** The session is here with what it held, after a restart or from another shard. Its row may be older than another session's claim. */

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { GroupId, GroupLog, RecordBatch } from '../../../journal/ports.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import { PUBLISH_DUPLICATE } from '../../../wire/frame/constants.js';
@@ -80,17 +81,12 @@ export class SessionQueueHost implements SharedQueueHost {
 
   whenCommitted(logs: readonly GroupLog[], done: (lost: readonly GroupId[]) => void): void {
     const lost: GroupId[] = [];
-    let open = logs.length;
-    const settle = (): void => {
-      open -= 1;
-      if (open === 0) done(lost);
-    };
-    if (open === 0) done(lost);
-    for (const log of logs)
+    const awaitCommit = (log: GroupLog, settle: () => void): void =>
       this.#context.leadership.whenCommitted(log, settle, () => {
         lost.push(log.id);
         settle();
       });
+    askAll(logs, awaitCommit, () => done(lost));
   }
 
   extend(parts: readonly MissingPart[], done: () => void): void {

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { FrontKind } from '../../../broker/core/peers/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { decodePlaces, lengthOfBatches } from '../../../wire/batch-places.js';
@@ -50,21 +51,20 @@ export function readPlaces({ broker, node }: KafkaContext, response: Part, done:
     const responses = response.responses.map((topic) => ({ ...topic, partitions: topic.partitions.map((one) => filled.get(one) ?? one) }));
     done({ ...response, responses });
   };
-  let open = lanes.length;
-  if (open === 0) done(response);
-  for (const partitions of lanes) {
+  const readLane = (partitions: (typeof lanes)[number], settle: () => void): void => {
     const onBatches = (batches: Uint8Array | null): void => {
       let from = 0;
       for (const { answer, length } of partitions) {
         if (batches !== null) filled.set(answer, { ...answer, records: batches.subarray(from, from + length) });
         from += length;
       }
-      open -= 1;
-      if (open === 0) finish();
+      settle();
     };
     const front = node.zoneReads?.frontOf(partitions[0].group) ?? null;
     if (front === null) onBatches(null);
     else
       peers.askFront<Uint8Array, Uint8Array | null>(READ_COPY, front, Buffer.concat(partitions.map(({ encoded }) => encoded)), onBatches);
-  }
+  };
+  if (lanes.length === 0) done(response);
+  else askAll(lanes, readLane, finish);
 }

@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import { assert } from '../../../base/assert.js';
 import { homeOf } from '../../../broker/core/leadership/ports.js';
 import type { ShareHomes, ShareSettings } from '../../../broker/queues/shares/ports.js';
@@ -103,15 +104,13 @@ export class Coordinators implements ConsumerGroups, ShareHomes {
 
   whenCommitted(ids: readonly string[], done: (isCommitted: boolean) => void): void {
     const coordinators = new Set(ids.map((id) => this.of(id)));
-    let open = coordinators.size;
     let areAllCommitted = true;
-    if (open === 0) done(true);
-    for (const coordinator of coordinators)
+    const awaitCommit = (coordinator: Coordinator, settle: () => void): void =>
       coordinator.whenCommitted((isCommitted) => {
         areAllCommitted &&= isCommitted;
-        open -= 1;
-        if (open === 0) done(areAllCommitted);
+        settle();
       });
+    askAll(coordinators, awaitCommit, () => done(areAllCommitted));
   }
 
   onTick(): void {

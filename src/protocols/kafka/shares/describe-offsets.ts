@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import { sessionKey } from '../../../base/tenant-names.js';
 import { isGroupId } from '../../../broker/topics/groups/group-offsets.js';
 import { mayDescribe, mayDescribeGroup } from '../../../broker/topics/streams/rights.js';
@@ -111,12 +112,8 @@ class Description {
   #inspectAndAnswer(response: Response): void {
     const { kafka, answer } = this.#exchange;
     const inspections = this.#inspections.splice(-INSPECTIONS_AT_ONCE);
-    let open = inspections.length;
-    if (open === 0) answer(response);
-    for (const inspect of inspections)
-      inspect(() => {
-        open -= 1;
-        if (open === 0) kafka.broker.later(() => this.#inspectAndAnswer(response));
-      });
+    const goOn = (): void => kafka.broker.later(() => this.#inspectAndAnswer(response));
+    if (inspections.length === 0) answer(response);
+    else askAll(inspections, (inspect, settle) => inspect(settle), goOn);
   }
 }

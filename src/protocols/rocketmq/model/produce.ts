@@ -1,3 +1,4 @@
+import { askAll } from '../../../base/ask-all.js';
 import type { StreamIntake } from '../../../base/stream-intake.js';
 import type { Task } from '../../../base/task.js';
 import { wait } from '../../../base/task.js';
@@ -122,25 +123,19 @@ export function appendMessages(session: Session, address: PartitionAddress, mess
 
 function* appendRecords({ model }: Session, address: PartitionAddress, records: readonly NewRecord[]): Task<AppendedRecord[]> {
   const receipts: AppendedRecord[] = [];
-  let open = records.length;
   let failed = 0;
-  yield* wait((resume) => {
-    const settle = (): void => {
-      open -= 1;
-      if (open === 0) resume();
-    };
-    const onFailed = (): void => {
-      failed += 1;
-      settle();
-    };
-    for (let at = 0; at < records.length; at += 1) {
-      const onStored = (offset: number, position: Position): void => {
+  const append = (record: NewRecord, settle: () => void, at: number): void =>
+    model.parts.partitions.append(address, record, {
+      onStored: (offset, position) => {
         receipts[at] = { offset, position };
         settle();
-      };
-      model.parts.partitions.append(address, records[at], { onStored, onFailed });
-    }
-  });
+      },
+      onFailed: () => {
+        failed += 1;
+        settle();
+      },
+    });
+  yield (resume) => askAll(records, append, resume);
   if (failed > 0) throw notStored('unknown');
   return receipts;
 }
