@@ -107,7 +107,7 @@ const ENTRIES = [
 const LONG_PART_PROGRAMS = ['test/churn/run.ts', 'test/rehearsal/run.ts', 'test/interop/mosquitto-bridge/run.ts'];
 
 /** How many files of the broker other than `ports.ts` the first protocols import. The numbers may only fall; a new protocol has none. */
-const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 18, 'protocols/mqtt': 47 };
+const INNER_BROKER_FILES: Readonly<Record<string, number>> = { 'protocols/kafka': 18, 'protocols/mqtt': 46 };
 
 const SOURCES: readonly Source[] = [
   ...['src', 'workers', 'bench', 'test'].flatMap((folder) => listFiles(folder, '.ts')),

@@ -17,3 +17,8 @@ export function askAll<Target>(
   }
   settle();
 }
+
+/** Starts each step, and calls `done` when all have called `settle`. */
+export function awaitEach(steps: Iterable<(settle: () => void) => void>, done: () => void): void {
+  askAll(steps, (step, settle) => step(settle), done);
+}

@@ -30,11 +30,14 @@ export interface Turns {
 export const PASS_STEP = 256;
 const SIFT_STEP = 4096;
 
-/** Waits until `start` has called back. @returns what it passed. */
+/** Waits until `start` has called back. Only the first call counts, so several events may race. @returns what it passed. */
 export function* wait<Value = void>(start: (resume: (value: Value) => void) => void): Task<Value> {
   let value: Value | undefined;
+  let isOver = false;
   yield (resume) =>
     start((given) => {
+      if (isOver) return;
+      isOver = true;
       value = given;
       resume();
     });

@@ -29,10 +29,7 @@ import { publishDue } from './topics/delayed/publish-due.js';
 import { serveDelays } from './topics/delayed/serve-delay.js';
 import { openFeatures } from './topics/features.js';
 import { serveWatches } from './topics/filters/serve-watches.js';
-import { answerLate } from './topics/flow/patience.js';
-import { releaseMetered } from './topics/flow/release.js';
 import { watchOverload } from './topics/flow/shedding.js';
-import { releaseJournal, releaseStalled } from './topics/flow/throttle.js';
 import { shareLimitsInCluster } from './topics/gate/cluster-limits.js';
 import { ClusterStorage } from './topics/gate/cluster-storage.js';
 import { countInTenant, countTenant, releaseTenants } from './topics/gate/connections.js';
@@ -372,12 +369,12 @@ export class BrokerEngine {
     context.leadership.onCommitted();
     context.outbox.onCommitted();
     this.#replays.onCommitted();
-    releaseJournal(context);
+    context.throttle.releaseJournal();
   }
 
   /** A commit was lost, so its bytes no longer hold publishers back. */
   onCommitFailed(_commit: CommitNumber): void {
-    releaseJournal(this.context);
+    this.context.throttle.releaseJournal();
   }
 
   /** These groups have dropped what was not durable. Their leads end, and begin again from their tables. */
@@ -389,7 +386,7 @@ export class BrokerEngine {
     const repeatCalls = peers.endLeads(logs);
     leadership.reopen(logs);
     for (const call of [repeatCalls, ...callbacks]) call();
-    releaseJournal(context);
+    context.throttle.releaseJournal();
   }
 
   /** See `PeerLinks.onPeerReplaced`. @param hasKeptMemory the new link leads to the same leader of a lane as the one before. */
@@ -431,7 +428,7 @@ export class BrokerEngine {
     releaseRuns(context);
     context.waiting.releaseFinished();
     context.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.
-    releaseStalled(context);
+    context.throttle.releaseStalled();
     watchOverload(context);
     context.largeDeliveries.onTick();
     context.largeLoads.onTick();
@@ -440,8 +437,8 @@ export class BrokerEngine {
     context.slow?.onTick(nowMs);
     if (context.follows !== null) forgetOld(context);
     endExpired(context);
-    answerLate(context);
-    releaseMetered(context);
+    context.patience.onTick();
+    context.throttle.releaseMetered();
     context.lateProgress.onTick(context.holder.saves);
     context.routes.onTick();
     context.endedSessions.onTick();

@@ -3,7 +3,6 @@ import { assert } from '../../base/assert.js';
 import type { Connection } from '../topics/clients/connection.js';
 import type { ActivityLog } from '../topics/clients/ports.js';
 import type { ShardContext } from '../topics/context.js';
-import { pauseByMeter } from '../topics/flow/throttle.js';
 import type { DeferredEntry, LoginRefusal } from './ports.js';
 
 /** The steps that a deferred entry shares with every login. */
@@ -79,7 +78,7 @@ export class ConnectionEntry implements DeferredEntry {
   }
 
   #pauseFor(waitMs: number): void {
-    if (waitMs > 0 && this.#connection.phase === 'connected') pauseByMeter(this.#context, this.#connection, waitMs);
+    if (waitMs > 0 && this.#connection.phase === 'connected') this.#context.throttle.holdForRate(this.#connection, waitMs);
   }
 }
 

@@ -125,8 +125,7 @@ async function listSessions({ context }: SessionSite, { ask }: { readonly ask: S
     const { durable } = view.session;
     const backlog = context.survey.ofSleeping(key);
     if (durable !== null && backlog !== undefined) {
-      durable.waitingInLogs = backlog.waiting;
-      durable.oldestInLogsMs = backlog.oldestMs;
+      durable.noteSurvey(backlog.waiting, backlog.oldestMs);
     }
     return { ...summaryOf(context, view), rank: rankOf(context, view.session, sort) };
   });

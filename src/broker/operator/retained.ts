@@ -1,7 +1,6 @@
 import { decodePublishProperties, PublishView } from '../../wire/frame/frame-view.js';
 import type { RetainedPlace, StoredMessage } from '../core/model.js';
 import type { ShardContext } from '../topics/context.js';
-import { awaitRows } from '../topics/flow/patience.js';
 import { afterCollected, retainDirectly } from '../topics/retained/retain.js';
 import { FirstKeys, firstRows } from './first-keys.js';
 
@@ -84,7 +83,7 @@ async function deleteRetained(context: ShardContext, { filter }: { readonly filt
 /** Waits for the messages that leaders are still collecting. A leader that does not answer delays a reader by only a second. */
 async function awaitCollected(context: ShardContext, filter: string): Promise<void> {
   await new Promise<void>((resolve) => {
-    const stopWaiting = awaitRows(context, resolve, 0);
+    const stopWaiting = context.patience.awaitRows(resolve, 0);
     afterCollected(context, filter, () => {
       stopWaiting();
       resolve();

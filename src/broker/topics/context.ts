@@ -37,6 +37,8 @@ import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
 import { Overload, type OverloadLimits } from './flow/overload.js';
+import { Patience } from './flow/patience.js';
+import { Throttle } from './flow/throttle.js';
 import type { Gate } from './gate/ports.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
@@ -72,7 +74,6 @@ import type { Share } from './shared/shares.js';
 import type { Partitions } from './streams/ports.js';
 import type { StreamResolver } from './streams/stream-resolver.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
-import type { PatientAnswer } from './waiting.js';
 
 /** Where an open connection came from. Makes objects and asks the kernel: once for each connection, not more. */
 export type OriginOf = (connection: ConnectionId) => Origin;
@@ -217,20 +218,12 @@ export class ShardContext implements ShardCore {
   readonly deadlines: DeadlineHeap<Session> = new DeadlineHeap();
   /** Where the look at credentials that end goes on: a number of a connection. */
   expiryAt = 0;
-  /** Sessions whose publishers are held back. */
-  readonly throttling: Set<Session> = new Set();
+  readonly throttle: Throttle = new Throttle(this);
   readonly linkWaiters: LinkThrottle;
   readonly direct: DirectAppends;
-  /** Connections held back by their rates, and when they are read again. */
-  readonly meterWaiters: DeadlineHeap<Connection> = new DeadlineHeap();
-  /** Sessions whose queue waits for their rate. */
-  readonly slowedSessions: Set<Session> = new Set();
-  /** Connections held back until the journal has caught up. */
-  readonly journalWaiters: ConnectionId[] = [];
   /** Sessions whose progress is written now and then. */
   readonly lateProgress: LateProgress = new LateProgress();
-  /** Answers to clients that wait for the disk, the oldest first. */
-  readonly lateAnswers: Set<PatientAnswer> = new Set();
+  readonly patience: Patience = new Patience(this);
   /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
   readonly leadership: Leadership;
   readonly peers: Peers;

@@ -3,7 +3,6 @@ import { eachConnection, eachSession } from './clients/passes.js';
 import type { Session } from './clients/session.js';
 import type { ShardContext } from './context.js';
 import type { OverloadLimits } from './flow/overload.js';
-import { resumeByMeter } from './flow/throttle.js';
 import { countAgain } from './gate/connections.js';
 import type { ShardLimits } from './limits.js';
 import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptions.js';
@@ -39,7 +38,7 @@ export function takeRules(context: ShardContext, { limits, quotas, overload, slo
 function limitSession({ limits, slow }: ShardContext, session: Session): void {
   session.queue?.limit(limits.queueMessagesMax, limits.queueBytesMax);
   session.outbound?.resize(Math.min(limits.inflightMax, session.connection?.receiveMaximum ?? limits.inflightMax));
-  if (slow === null) session.marks = null;
+  if (slow === null) session.closeMarks();
 }
 
 /** Within a turn: quotas of users and clients, all there are. */
@@ -50,7 +49,7 @@ export function takeClientQuotas(context: ShardContext, quotas: readonly ClientQ
 
 /** Limits have changed: connected clients count by the new ones. */
 export function countAnew(context: ShardContext): void {
-  resumeByMeter(context, Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
+  context.throttle.releaseRated(Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
   runTask(context, countConnections(context));
 }
 
@@ -65,7 +64,7 @@ function countConnections(context: ShardContext): Task {
     countAgain(context, connection);
     const { session, meter } = connection;
     if (session === null || session.isSpecial || meter?.limitsOutput !== true) return;
-    session.isSpecial = true; // Only messages that are delivered one by one are metered.
+    session.makeSpecial();
     context.plans.onSessionChanged(session);
   });
 }

@@ -1,5 +1,6 @@
+import { type Task, wait } from '../../base/task.js';
 import { routingFilter } from '../../base/tenant-names.js';
-import type { SubscribeRequest, SubscriptionOptions } from '../../broker/core/model.js';
+import type { SubscribeRequest, SubscribeResult, SubscriptionOptions } from '../../broker/core/model.js';
 import { subscriptionsLeft } from '../../broker/topics/gate/connections.js';
 import { fillPlaceholders } from '../../broker/topics/names/placeholders.js';
 import { fullFilter } from '../../broker/topics/names/topic-syntax.js';
@@ -7,7 +8,7 @@ import { isReplay } from '../../broker/topics/replay/replay-filter.js';
 import { replayRetained, subscribeInOrder } from '../../broker/topics/retained/retained-replay.js';
 import { namesOf } from '../../broker/topics/rewrite/rewrite-names.js';
 import { isExclusive } from '../../broker/topics/sessions/exclusive.js';
-import { addFilters } from '../../broker/topics/sessions/life.js';
+import { addFilters } from '../../broker/topics/sessions/kept-filters.js';
 import { tellSubscribed } from './client-events.js';
 import { REASON } from './constants.js';
 import type { MqttContext } from './context.js';
@@ -26,8 +27,8 @@ export interface AutoSubscription {
   readonly retainHandling: number;
 }
 
-/** What is left to do when the client has its CONNACK; null: nothing was subscribed. */
-export type AfterConnack = (() => void) | null;
+/** What is left to do when the client has its CONNACK or has gone. Null if nothing was subscribed. */
+export type AfterConnack = ((isOnline: boolean) => void) | null;
 
 /*
   Subscriptions that clients get without asking, before their CONNACK: what is published after it reaches them. A session that is resumed gets those that
@@ -35,25 +36,23 @@ export type AfterConnack = (() => void) | null;
   subject to its rights and limits like its own; what is refused is left out, and keeps nobody from connecting. Filters are the real names: no rule of
   topic rewrite is applied to them.
 */
-export function autoSubscribe(context: MqttContext, session: MqttSession, done: (then: AfterConnack) => void): void {
+export function* autoSubscribe(context: MqttContext, session: MqttSession): Task<AfterConnack> {
   const rules = context.autoSubscriptions.get(session.tenant);
   const requests = rules === undefined ? [] : requestsFor(context, session, rules);
-  if (requests.length === 0) {
-    done(null);
-    return;
-  }
-  subscribeInOrder(context.shard, session, requests, (results, end) => {
-    if (session.hasEnded) return;
-    const granted = requests.filter((_, i) => results[i].status === 'granted');
-    const then = (): void => {
-      for (const [i, request] of requests.entries()) {
-        if (results[i].status === 'granted') tellSubscribed(context, session, request, results[i].isNew);
-        replayRetained(context.shard, session, request, results[i]);
-      }
-      end();
-    };
-    addFilters(context.shard, session, granted, () => done(then));
-  });
+  if (requests.length === 0) return null;
+  const { results, end } = yield* wait<{ results: readonly SubscribeResult[]; end: () => void }>((resume) =>
+    subscribeInOrder(context.shard, session, requests, (results, end) => resume({ results, end })),
+  );
+  if (session.hasEnded) return null;
+  const granted = requests.filter((_, i) => results[i].status === 'granted');
+  yield* wait((resume) => addFilters(context.shard, session, granted, resume));
+  return (isOnline) => {
+    for (const [i, request] of isOnline ? requests.entries() : []) {
+      if (results[i].status === 'granted') tellSubscribed(context, session, request, results[i].isNew);
+      replayRetained(context.shard, session, request, results[i]);
+    }
+    end();
+  };
 }
 
 /** By tenant, in the order of their names. */

@@ -1,5 +1,5 @@
 import { leaveQuotas } from '../../broker/topics/gate/connections.js';
-import { detachSession } from '../../broker/topics/sessions/attach.js';
+import { detachSession } from '../../broker/topics/sessions/disconnect.js';
 import { COUNT } from '../../telemetry/metrics/slots.js';
 import type { ProtocolViolation } from '../../wire/frame/violation.js';
 import { abandonAuthentication } from './authenticate.js';

@@ -2,7 +2,6 @@ import type { Session } from '../../broker/topics/clients/session.js';
 import { keepArrival, PUSH, takePush } from '../../broker/topics/cursors/pull.js';
 import { holdPublishes } from '../../broker/topics/cursors/turn.js';
 import { mayDeliver } from '../../broker/topics/flow/output.js';
-import { throttle } from '../../broker/topics/flow/throttle.js';
 import { NO_SPACE, type RunView } from '../../broker/topics/messages/run-view.js';
 import type { Delivery } from '../../broker/topics/messages/stored-run.js';
 import { dropFor } from '../../broker/topics/observe/drop-for.js';
@@ -84,7 +83,7 @@ function queueBatch(context: MqttContext, group: Group, batch: RunBatchView, ses
   }
   if (rest.length > 0) batch.eachRun(() => deliverAcknowledged(context, group, context.run, rest, lagging));
   else if (lagging.length * 2 > group.sessions.length)
-    batch.eachPublisher((count) => throttle(shard, context.run.connection, lagging[lagging.length - 1], count));
+    batch.eachPublisher((count) => shard.throttle.holdForReceiver(context.run.connection, lagging[lagging.length - 1], count));
 }
 
 /** @returns the sessions that cannot take the batch as a whole. */
@@ -103,7 +102,7 @@ function sendBatch(context: MqttContext, group: Group, batch: RunBatchView): Mqt
     }
     const outbound = session.openOutbound(context.limits);
     const first = outbound.open(whole.count, qos);
-    if (outbound.inFlight === whole.count) session.silentSinceMs = shard.nowMs;
+    if (outbound.inFlight === whole.count) session.onFirstInFlight(shard.nowMs);
     if (outbound.keepsMessages) {
       kept ??= keptDeliveriesOf(shard, batch, qos, group);
       keepBatch(session, outbound, batch, kept, first);
@@ -209,7 +208,7 @@ function deliverAcknowledged(
       if (outbound.room(count) === count && (!isLarge || hasRoomForLarge(context, session, run))) {
         if (block === NO_BLOCK && !isLarge) block = buildBlock(context, group, run, qos);
         const first = outbound.open(count, qos);
-        if (outbound.inFlight === count) session.silentSinceMs = context.shard.nowMs;
+        if (outbound.inFlight === count) session.onFirstInFlight(context.shard.nowMs);
         if (outbound.keepsMessages) {
           delivery ??= deliveryOf(context.shard, qos, group);
           outbound.keepRun(first, delivery, 0, count);
@@ -236,7 +235,7 @@ function deliverAcknowledged(
     context.counts[COUNT.messagesSent + qos] += sent * count; // `sendSingly` has counted the payloads.
   else countBlocks(context, run, qos, sent);
   // If most receivers of the topic lag, so do most of some class. `throttle` counts all of them before it holds the publisher.
-  if (heldBy !== null && held * 2 > group.sessions.length) throttle(context.shard, run.connection, heldBy, count);
+  if (heldBy !== null && held * 2 > group.sessions.length) context.shard.throttle.holdForReceiver(run.connection, heldBy, count);
 }
 
 function hasRoomForLarge({ shard }: MqttContext, session: MqttSession, { frames, count, version }: RunView): boolean {

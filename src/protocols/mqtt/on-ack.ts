@@ -95,12 +95,9 @@ function onFinished(
     resendMore(context, session);
   }
   if (finished > 0) {
-    session.acknowledged += finished;
-    session.silentSinceMs = context.shard.nowMs;
+    session.onDelivered(finished, context.shard.nowMs);
     context.shard.follows?.onAcknowledged(session, firstPacketId, count);
     context.shard.slow?.onAcknowledged(session, ((firstPacketId + count - 2) % PACKET_IDS) + 1, context.shard.nowMs);
-    session.isStalled = false;
-    if (session.durable?.hasFlightsBesideCursors) session.durable.isProgressDirty = true;
     if (session.durable?.isProgressDirty) context.shard.lateProgress.add(session);
   }
   if (finished < count && isAnyInFlight(outbound, firstPacketId, count)) refuseKind(context, connection);
@@ -113,8 +110,7 @@ function onPubrec(context: MqttContext, connection: MqttConnection, session: Mqt
   const outbound = session.outbound;
   if (connection.phase !== 'connected') return; // It was ended for the one before.
   if (outbound?.receive(packetId)) {
-    session.acknowledged += 1;
-    session.silentSinceMs = context.shard.nowMs;
+    session.onAcknowledged(1, context.shard.nowMs);
     forgetUnsent(session, packetId, 1);
     if (session.durable === null) context.commands.ack(connection.id, FIRST_BYTE.pubrel, packetId);
     else holdRelease(context.shard, session, packetId);

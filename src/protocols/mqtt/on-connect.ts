@@ -1,45 +1,28 @@
-import { type ConnectFacts, type Identity, type Origin, visitorIn } from '../../auth/ports.js';
+import { type ConnectFacts, type Identity, visitorIn } from '../../auth/ports.js';
 import { assert } from '../../base/assert.js';
 import { sessionKey } from '../../base/tenant-names.js';
 import { homeOf } from '../../broker/core/leadership/ports.js';
-import { silenceTicksOf } from '../../broker/topics/clients/keep-alive.js';
-import { EXPIRY_NEVER } from '../../broker/topics/clients/session.js';
 import { topicToAsk } from '../../broker/topics/delayed/delayed-topic.js';
 import { SHED } from '../../broker/topics/flow/overload.js';
-import { enterByIdentity, enterByOrigin, mayOpenSession } from '../../broker/topics/gate/connections.js';
-import { REFUSED } from '../../broker/topics/homes/ports.js';
+import { enterByIdentity, enterByOrigin } from '../../broker/topics/gate/connections.js';
 import { rewriteWill } from '../../broker/topics/rewrite/rewrite-names.js';
-import { attachSession, bringOnline, claimSession, endIfUnwelcome, whenReady } from '../../broker/topics/sessions/attach.js';
-import { decodeSessionState, restoreSubscriptions } from '../../broker/topics/sessions/session-state.js';
+import { connectSession } from '../../broker/topics/sessions/connect.js';
 import { chooseTenant, chooseVhost, type MqttTenantChoice } from '../../broker/topics/tenants/tenant-choice.js';
 import type { Refusal } from './authenticate.js';
 import { authenticate, beginExchange, type Outcome } from './authenticate.js';
-import { type AfterConnack, autoSubscribe } from './auto-subscribe.js';
-import { tellConnected } from './client-events.js';
-import { closeConnection, refuseConnect } from './close.js';
+import { refuseConnect } from './close.js';
 import type { MqttConnection } from './connection.js';
 import { REASON } from './constants.js';
 import type { MqttContext } from './context.js';
-import { type ConnackProperties, encodeConnack } from './encode.js';
+import { type Entrant, MqttEntrance } from './entrance.js';
 import { reasonForCause } from './errors.js';
-import { offerProperties, redirectionOf, willRefusal } from './offer.js';
+import { redirectionOf, willRefusal } from './offer.js';
 import { OutboundAliases } from './outbound-aliases.js';
 import type { ConnectPacket } from './packets.js';
-import { resend } from './resend.js';
-import { say } from './say.js';
-import { asMqtt, MqttSession } from './session.js';
 import { storesEvents } from './stored-events.js';
 
-const NOTHING_MORE = (): void => {};
 /** A held login keeps its CONNECT in memory before the client has proved anything, so longer ones are not held. */
 const HELD_CONNECT_BYTES_MAX = 4096;
-
-/** Who was let in, and with what last word of an enhanced authentication. */
-interface Entrant extends Pick<ConnectFacts, 'tenant' | 'clientId' | 'userName' | 'address'> {
-  readonly origin: Origin;
-  readonly identity: Identity;
-  readonly data: Uint8Array | null;
-}
 
 /*
   CONNECT, MQTT 5.0 §3.1. The connection is `claiming` from here until no other connection has the session any more; what the client
@@ -181,10 +164,7 @@ function enter(context: MqttContext, connection: MqttConnection, packet: Connect
   connection.will = isDenied ? null : will;
   connection.deniedWill = isDenied ? will : null;
   context.silence.cancel(connection.id);
-  claimSession(context.shard, connection, sessionKey(entrant.tenant, entrant.clientId), identity, packet.cleanStart, (outcome) => {
-    if (outcome === REFUSED) refuseConnect(context, connection, REASON.notAuthorized, 'the session belongs to another user');
-    else onClaimed(context, connection, packet, entrant, outcome);
-  });
+  connectSession(context.shard, connection, new MqttEntrance(context, connection, packet, entrant));
 }
 
 /** Draws a client identifier of 96 random bits, preferably one whose session can be stored now. */
@@ -194,152 +174,4 @@ function assignClientId(context: MqttContext, tenant: string, triesLeft = 16): s
   const clientId = `auto-${word()}${word()}${word()}`;
   const isDown = peers.isDown(homeOf(journal, sessionKey(tenant, clientId)));
   return isDown && triesLeft > 0 ? assignClientId(context, tenant, triesLeft - 1) : clientId;
-}
-
-/** The session is ours alone: resume it or make a new one, and say so. */
-function onClaimed(
-  context: MqttContext,
-  connection: MqttConnection,
-  packet: ConnectPacket,
-  entrant: Entrant,
-  state: Uint8Array | null,
-): void {
-  const key = sessionKey(entrant.tenant, entrant.clientId);
-  const known = context.shard.sessions.get(key);
-  const existing = known === undefined ? null : asMqtt(known);
-  assert(existing === null || !packet.cleanStart, 'a clean start ended the earlier session');
-  if (existing === null && state !== null) {
-    // Subscriptions are known on every shard before the client hears from us.
-    const moved = decodeSessionState(context.shard, key, state);
-    const session = asMqtt(moved.session);
-    attach(context, connection, session, packet, entrant.identity);
-    restoreSubscriptions(context.shard, moved, () => {
-      welcome(context, connection, session, packet, true, entrant);
-    });
-    return;
-  }
-  if (existing === null && !mayOpenSession(context.shard, context.shard.tenantOf(entrant.tenant))) {
-    refuseConnect(context, connection, REASON.quotaExceeded, 'the tenant has reached its quota of sessions');
-    return;
-  }
-  const session = existing ?? new MqttSession(key, context);
-  attach(context, connection, session, packet, entrant.identity);
-  welcome(context, connection, session, packet, existing !== null, entrant);
-}
-
-/** Before CONNACK: the session is as it was, and the client has the subscriptions that it gets without asking. */
-function welcome(
-  context: MqttContext,
-  connection: MqttConnection,
-  session: MqttSession,
-  packet: ConnectPacket,
-  isPresent: boolean,
-  entrant: Entrant,
-): void {
-  let then: AfterConnack = NOTHING_MORE;
-  const prepare = (done: () => void): void =>
-    autoSubscribe(context, session, (more) => {
-      then = more;
-      done();
-    });
-  whenReady(context.shard, connection, session, prepare, () => {
-    admit(context, connection, session, packet, isPresent, entrant);
-    // The check of all connected clients may have run while this one claimed its session.
-    if (connection.phase === 'connected') endIfUnwelcome(context.shard, connection, entrant.origin, entrant.identity);
-    if (connection.session === session) then?.();
-  });
-}
-
-function attach(context: MqttContext, connection: MqttConnection, session: MqttSession, packet: ConnectPacket, identity: Identity): void {
-  session.version = packet.version === 5 ? 5 : 4;
-  // What is limited on its way out is counted one by one.
-  session.isSpecial = connection.packetBytesMax > 0 || connection.outboundAliases !== null || connection.meter?.limitsOutput === true;
-  connection.receivedBefore = session.received?.count ?? 0;
-  attachSession(context.shard, connection, session, identity, grantedExpiry(context, packet));
-}
-
-/** Seconds the session outlives its connection. MQTT 3 sessions that are not clean have no expiry of their own: they get the server's. */
-function grantedExpiry(context: MqttContext, packet: ConnectPacket): number {
-  const maximum = context.limits.sessionExpiryMaxSeconds;
-  if (packet.version !== 5) return packet.cleanStart ? 0 : maximum;
-  return packet.sessionExpirySeconds === EXPIRY_NEVER ? maximum : Math.min(packet.sessionExpirySeconds, maximum);
-}
-
-function admit(
-  context: MqttContext,
-  connection: MqttConnection,
-  session: MqttSession,
-  packet: ConnectPacket,
-  isPresent: boolean,
-  entrant: Entrant,
-): void {
-  const keepAliveSeconds = grantedKeepAlive(context, packet);
-  connection.silenceTicksMax = silenceTicksOf(keepAliveSeconds);
-  if (connection.silenceTicksMax > 0) context.silence.schedule(connection.id, context.transport.now() + connection.silenceTicksMax);
-  connection.phase = 'connected';
-  connection.stranger = null;
-  connection.attempt = null;
-  session.slot = connection.id;
-  context.shard.plans.onSessionChanged(session);
-  connection.terms = context.terms; // As CONNACK says them.
-  const properties = connackProperties(context, session, packet, keepAliveSeconds, entrant);
-  const maxBytes = connection.packetBytesMax;
-  const connack = encodeConnack({
-    version: connection.version,
-    sessionPresent: isPresent,
-    reasonCode: REASON.success,
-    properties,
-    maxBytes,
-  });
-  if (connack.length === 0) {
-    closeConnection(context, connection, false, 'the Maximum Packet Size of the client is too small for CONNACK', REASON.packetTooLarge); // The client takes no packet as long as a CONNACK.
-    return;
-  }
-  say(context, connection, connack);
-  context.commands.admit(connection.id, session.version, context.limits.packetBytesMax);
-  if (context.log.isEnabled('debug')) {
-    const { version } = connection;
-    context.log.debug('client.connected', 'client connected', {
-      client: session.clientId,
-      connection: connection.id,
-      version,
-      keepAliveSeconds,
-      clean: packet.cleanStart,
-    });
-  }
-  context.shard.accessEvents.connected(session.tenant, session.clientId);
-  tellConnected(context, connection, session, packet.cleanStart, keepAliveSeconds);
-  bringOnline(context.shard, session, isPresent ? () => resend(context, session) : null);
-}
-
-function grantedKeepAlive(context: MqttContext, packet: ConnectPacket): number {
-  const maximum = context.limits.keepAliveMaxSeconds;
-  // Only MQTT 5 clients can be told another keep-alive than theirs (§3.2.2.3.14).
-  if (maximum === 0 || packet.version !== 5) return packet.keepAliveSeconds;
-  return packet.keepAliveSeconds === 0 ? maximum : Math.min(packet.keepAliveSeconds, maximum);
-}
-
-/** What we grant, where it differs from what the client asked for or from what silence would mean (§3.2.2.3). */
-function connackProperties(
-  context: MqttContext,
-  session: MqttSession,
-  packet: ConnectPacket,
-  keepAliveSeconds: number,
-  entrant: Entrant,
-): ConnackProperties {
-  if (packet.version !== 5) return {};
-  const { limits } = context;
-  const asked = packet.sessionExpirySeconds;
-  const properties: { -readonly [Name in keyof ConnackProperties]: ConnackProperties[Name] } = {};
-  if (limits.receiveMax < 65535) properties.receiveMaximum = limits.receiveMax;
-  // Paho for Python refuses a CONNACK that announces more, although a packet may be five bytes longer.
-  properties.maximumPacketSize = Math.min(limits.packetBytesMax, 268_435_455);
-  Object.assign(properties, offerProperties(limits.offer, packet, entrant.clientId, entrant.identity.user));
-  if (limits.topicAliasMax > 0) properties.topicAliasMaximum = limits.topicAliasMax;
-  if (session.expirySeconds !== asked) properties.sessionExpiryInterval = session.expirySeconds;
-  if (keepAliveSeconds !== packet.keepAliveSeconds) properties.serverKeepAlive = keepAliveSeconds;
-  if (packet.clientId === '') properties.assignedClientIdentifier = session.clientId;
-  if (packet.authenticationMethod !== null) properties.authenticationMethod = packet.authenticationMethod;
-  if (entrant.data !== null) properties.authenticationData = Buffer.from(entrant.data);
-  return properties;
 }

@@ -14,7 +14,7 @@ export function onDisconnect(context: MqttContext, connection: MqttConnection, p
       return;
     }
     const maximum = context.limits.sessionExpiryMaxSeconds;
-    session.expirySeconds = packet.sessionExpirySeconds === EXPIRY_NEVER ? maximum : Math.min(packet.sessionExpirySeconds, maximum);
+    session.changeExpiry(packet.sessionExpirySeconds === EXPIRY_NEVER ? maximum : Math.min(packet.sessionExpirySeconds, maximum));
   }
   closeConnection(context, connection, packet.reasonCode !== REASON.success, 'the client disconnected', REASON.success);
 }

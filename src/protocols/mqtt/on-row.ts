@@ -122,17 +122,13 @@ function faultSentence(connection: MqttConnection, fault: number, packetBytes: n
 }
 
 export function onCongested(connection: MqttConnection): void {
-  const session = connection.session;
-  if (session === null) return;
-  session.isCongested = true;
-  session.updateReady();
+  connection.session?.onCongested();
 }
 
 export function onRelieved(connection: MqttConnection): void {
   const session = connection.session;
   if (session === null) return;
-  session.isCongested = false;
-  session.isStalled = false;
+  session.onRelieved();
   session.drain();
 }
 

@@ -98,7 +98,7 @@ export function refusalOf(
 ): number {
   const replay = isReplay(given) ? parseReplay(given, context.shard.nowMs) : null;
   if (isReplay(given) && (replay === null || context.limits.replaysMax === 0)) return REASON.topicFilterInvalid;
-  if (replay !== null && (session.replays?.length ?? 0) >= context.limits.replaysMax) return REASON.quotaExceeded;
+  if (replay !== null && (session.replays?.all.length ?? 0) >= context.limits.replaysMax) return REASON.quotaExceeded;
   const filter = replay === null ? withoutExclusive(given) : replay.filter;
   if (isExclusive(given) && (!context.limits.allowsExclusive || isExclusive(filter))) return REASON.topicFilterInvalid;
   const check = checkFilter(filter, context.limits.topicLevelsMax);
@@ -107,7 +107,7 @@ export function refusalOf(
   if (isRoutingName(filterToMatch(filter))) return context.limits.offer.denialCode;
   const rights = rightsOf(context.shard, session);
   const answer = rights.maySubscribe(filterToMatch(filter), qos);
-  if (answer === 'guarded') session.isGuarded = true;
+  if (answer === 'guarded') session.guard();
   if (answer !== 'no') return 0;
   context.counts[COUNT.deniedSubscriptions] += 1;
   noteDenied(context.shard, session, 'subscribe', filter);
@@ -116,7 +116,7 @@ export function refusalOf(
   const isPlain = filter === given && check !== 'shared';
   const isSilent = grantsDenied && isPlain && EVERY_QOS.every((any) => rights.maySubscribe(filterToMatch(filter), any) === 'no');
   if (!isSilent) return context.limits.offer.denialCode;
-  session.isGuarded = true;
+  session.guard();
   return 0;
 }
 

@@ -1,4 +1,3 @@
-import { throttleByAnswers } from '../../broker/topics/flow/throttle.js';
 import { endConnection } from './close.js';
 import type { MqttConnection } from './connection.js';
 import { REASON } from './constants.js';
@@ -24,6 +23,6 @@ export function breachReceiveMaximum(context: MqttContext, connection: MqttConne
     endConnection(context, connection, REASON.receiveMaximumExceeded, 'far more unacknowledged publishes than the Receive Maximum allows');
     return true;
   }
-  if (unacknowledged.length > receiveMax) throttleByAnswers(context.shard, connection);
+  if (unacknowledged.length > receiveMax) context.shard.throttle.holdForAnswers(connection);
   return false;
 }

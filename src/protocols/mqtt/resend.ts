@@ -79,10 +79,10 @@ export function resend(context: MqttContext, session: MqttSession): void {
   }
   // The client was let in on a full disk. It must hear of no step of QoS 2 that a crash could take back, and new messages wait behind these.
   session.unsent = null;
-  durable.heldCommits += 1;
+  durable.beginHeldCommit();
   noteProgress(context.shard, session);
   whenSaved(context.shard, session, () => {
-    durable.heldCommits -= 1;
+    durable.endHeldCommit();
     if (session.connection === connection) sendAgain(context, session, inFlight);
   });
 }

@@ -8,7 +8,6 @@ import type { Receipt } from '../../../src/broker/topics/clients/receipts.js';
 import { Session } from '../../../src/broker/topics/clients/session.js';
 import { TopicConnection } from '../../../src/broker/topics/clients/topic-connection.js';
 import type { ShardContext } from '../../../src/broker/topics/context.js';
-import { REFUSED } from '../../../src/broker/topics/homes/ports.js';
 import type { Delivery } from '../../../src/broker/topics/messages/stored-run.js';
 import { APPENDED } from '../../../src/broker/topics/publish/appended.js';
 import { publishRun } from '../../../src/broker/topics/publish/publish.js';
@@ -16,8 +15,9 @@ import { publishBatch } from '../../../src/broker/topics/publish/publish-batch.j
 import { takeFrame } from '../../../src/broker/topics/publish/spread.js';
 import { replayRetained } from '../../../src/broker/topics/retained/retained-replay.js';
 import { routeOf } from '../../../src/broker/topics/routes/route.js';
-import { attachSession, bringOnline, claimSession, detachSession, whenReady } from '../../../src/broker/topics/sessions/attach.js';
+import { connectSession } from '../../../src/broker/topics/sessions/connect.js';
 import { FanOutByQueue } from '../../../src/broker/topics/sessions/deliver.js';
+import { detachSession } from '../../../src/broker/topics/sessions/disconnect.js';
 import { drainSession } from '../../../src/broker/topics/sessions/drain.js';
 import { AWAITS_PUBACK } from '../../../src/broker/topics/sessions/outbound.js';
 import { subscribeSession } from '../../../src/broker/topics/sessions/subscribe.js';
@@ -70,7 +70,6 @@ class LineSession extends Session {
     super(key);
     this.#context = context;
     this.protocol = protocol;
-    this.version = 5;
   }
 
   drain(): void {
@@ -240,23 +239,18 @@ export class LineEngine implements ProtocolEngine, Protocol {
     };
     const key = sessionKey(DEFAULT_TENANT, `line-${name}`);
     connection.tenant = context.tenantOf(DEFAULT_TENANT);
-    claimSession(context, connection, key, identity, false, (outcome) => {
-      const known = context.sessions.get(key);
-      if (outcome !== null || (known !== undefined && !(known instanceof LineSession))) {
-        connection.end(outcome === REFUSED ? CAUSE.notAuthorized : CAUSE.notStored); // One shard is enough for it: sessions do not move.
-        return;
-      }
-      const session = known ?? new LineSession(key, context, this);
-      attachSession(context, connection, session, identity, EXPIRY_SECONDS);
-      const nothingMore = (done: () => void): void => done();
-      whenReady(context, connection, session, nothingMore, () => {
-        connection.phase = 'connected';
-        session.slot = connection.id;
-        context.plans.onSessionChanged(session);
-        connection.say('ok');
-        const again = (): void => session.outbound?.forEach((id) => void session.resend(id));
-        bringOnline(context, session, known === undefined ? null : again);
-      });
+    connectSession(context, connection, {
+      protocol: this,
+      key,
+      identity,
+      origin: context.originOf(connection.id),
+      discard: false,
+      refuse: () => connection.end(CAUSE.notAuthorized),
+      attach: () => ({ version: 5, isSpecial: false, expirySeconds: EXPIRY_SECONDS }),
+      *prepare() {},
+      admit: () => connection.say('ok'),
+      resend: ({ outbound }) => outbound?.forEach((id) => void connection.session?.resend(id)),
+      finish() {},
     });
   }
 

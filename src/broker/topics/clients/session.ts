@@ -1,16 +1,19 @@
-import { type Identity, type Rights, UNLIMITED } from '../../../auth/ports.js';
+import { type Identity, type Rights, UNLIMITED, USERS_SOURCE } from '../../../auth/ports.js';
+import { assert } from '../../../base/assert.js';
+import { hashOfText } from '../../../base/fnv.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import { type BacklogBudget, NEVER_ACKNOWLEDGED } from '../flow/backlog-budget.js';
 import { keptBytesMaxOf, type ShardLimits } from '../limits.js';
 import { MessageQueue } from '../messages/message-queue.js';
 import type { Delivery } from '../messages/stored-run.js';
-import type { DeliveryMarks } from '../observe/delivery-marks.js';
-import type { SessionDrops } from '../observe/session-drops.js';
-import type { SessionRefusals } from '../observe/session-refusals.js';
-import type { Replay } from '../replay/replay-state.js';
-import type { OpenRetained, RetainedReplay } from '../retained/retained-rest.js';
+import { DeliveryMarks } from '../observe/delivery-marks.js';
+import { SessionDrops } from '../observe/session-drops.js';
+import { SessionRefusals } from '../observe/session-refusals.js';
+import { Replays } from '../replay/replay-state.js';
+import type { OpenRetained } from '../retained/retained-rest.js';
 import type { DurableSession } from '../sessions/durable-session.js';
 import type { Holding } from '../sessions/holding.js';
+import type { OpenSubscribes } from '../sessions/open-subscribes.js';
 import { Outbound } from '../sessions/outbound.js';
 import type { PublishMemory } from '../sessions/publish-memory.js';
 import { ReceivedIds } from '../sessions/received.js';
@@ -35,98 +38,122 @@ export interface Overflow {
   end(): void;
 }
 
+/*
+  new ──> offline <──> connecting ──> online ──> offline
+             │
+             ├──> ended    its rows are deleted
+             └──> left     it goes on at another front, or sleeps in its rows
+
+  A new session is not known to its shard. A connecting one has a connection whose client has not been admitted yet.
+*/
+export type SessionState = 'new' | 'offline' | 'connecting' | 'online' | 'ended' | 'left';
+
+/** The user of a session, as its rows store it. */
+export type SessionOwner = Pick<Session, 'owner' | 'isOwnerStored' | 'isSuperuser' | 'sourceRoles'>;
+
+/** What a connection has been granted. */
+export type SessionTerms = Pick<Session, 'version' | 'isSpecial' | 'expirySeconds'>;
+
+/** The state that one feature keeps for a session. */
+interface SessionPart {
+  /** Whether the session may leave the memory, as far as this part is concerned. */
+  readonly canSleep: boolean;
+}
+
+/** No version of the access rules. */
+const RIGHTS_STALE = 0;
+
 /**
  * What a client and we owe each other (MQTT 5 §4.1). It outlives the connection if its expiry says so. Its subscriptions are kept by the
- * broker. Queues and in-flight state are made when first needed: an idle client costs this object alone.
+ * broker. Its parts are made when first needed, so an idle client costs this object alone.
+ *
+ * The fields are plain, because the hot path reads them. Other folders change them only through the methods (test/tidy-sessions.test.ts).
  */
 export abstract class Session {
   /** By which the broker and the tables know it (base/tenant-names.ts). */
   readonly key: string;
   readonly tenant: string;
   readonly clientId: string;
-  /** The connection it has now, or null. `slot` repeats its number for the hot path; -1 while offline. */
+
+  state: SessionState = 'new';
+  /** Set exactly while it is connecting or online. */
   connection: TopicConnection | null = null;
+  /** The number of its connection while it is online, and -1 otherwise. */
   slot = -1;
+  /** The right of this front to the session. Null while it is new, and once this front has given it up or lost it. */
+  holding: Holding<Session> | null = null;
+  /** When a connection last took the session, in milliseconds since the epoch. It rises with each one. */
+  claimedAtMs = 0;
+  /** Seconds the session lives after its connection; 0: it ends with it. */
+  expirySeconds = 0;
+  /** When it expires, in milliseconds since the epoch, or Infinity. It is 0 while the session has a connection. */
+  endsAtMs = 0;
+  /** A will that waits for its delay, and when it is due. Null while the session has a connection. */
+  pendingWill: Will | null = null;
+  pendingWillAtMs = 0;
+
   /** True while a delivery may go straight to the connection: online, not congested, nothing queued. */
   isReady = false;
   /** The connection's output is above its high mark. */
   isCongested = false;
-  /** Congested, and nothing moved since the last look: its publishers are not held back for its sake. */
+  /** Its client took nothing for a whole tick, so publishers are not held back for its sake. */
   isStalled = false;
-  /** What it gets is encoded one by one. */
+  /** Its messages are encoded one by one. */
   isSpecial = false;
   /** 5: its client takes properties of messages. 4: it does not. */
   version: 4 | 5 = 4;
-  /** The user that opened it: it is nobody else's. Null: an earlier version kept it without. */
+  /** The number of acknowledgements that its client has ever sent. */
+  acknowledged = 0;
+  /** While something is in flight: since when the client has acknowledged nothing. Milliseconds since the epoch. */
+  silentSinceMs = 0;
+  /** The client's QoS 2 publishes whose commit is in flight. */
+  pendingQos2 = 0;
+
+  /** The user that opened it. Null if its row does not name one. */
   owner: string | null = null;
   /** The owner logged in as a user of the catalogue, so the session is free for others once that user is deleted. */
   isOwnerStored = false;
   isSuperuser = false;
   /** The roles that the owner's source gave. They are stored, because the will needs them after a restart. */
   sourceRoles: readonly string[] | undefined = undefined;
-  /** Of its connection, or its last one in this process. */
+  /** The identity of its connection, or of its last one in this process. */
   identity: Identity | null = null;
-  /** What the client may do, as of `rightsVersion`: read it by `rightsOf` (rights.ts). */
+  /** What the client may do, as of `rightsVersion`: read it by `rightsOf` (sessions/rights.ts). */
   rights: Rights = UNLIMITED;
-  rightsVersion = 0;
-  /** One of its filters matches topics that it may not receive: each topic is looked at. */
+  rightsVersion = RIGHTS_STALE;
+  /** One of its filters matches topics that it may not receive, so each topic is checked. */
   isGuarded = false;
   publishMemory: PublishMemory | null = null;
-  /** When a connection had the session last, or has it now: since the epoch, rising. */
-  claimedAtMs = 0;
-  /** Seconds the session lives after its connection; 0: it ends with it. */
-  expirySeconds = 0;
-  /** Milliseconds since the epoch when an offline session ends; 0 while online; Infinity: never. */
-  endsAtMs = 0;
+
   /** What the journal has of it; null if it ends with its connection. */
   durable: DurableSession | null = null;
-  /** Null once this front has given the session up or lost it. */
-  holding: Holding<Session> | null = null;
   outbound: Outbound | null = null;
   queue: MessageQueue | null = null;
-  /** Messages that wait in the log behind the queue of a clean session; null if there are none. */
+  /** Messages that wait in the log behind the queue of a clean session. */
   overflow: Overflow | null = null;
-  /** Retained messages that are still to be asked for, and whether that is under way; null: none. */
-  retainedReplays: RetainedReplay[] | null = null;
-  isAskingRetained = false;
-  /** The exclusive filters whose claims are under way. Null if it has never claimed one. */
-  claimedFilters: string[] | null = null;
+  received: ReceivedIds | null = null;
   /** Null unless it has subscribed, and its client may not have all retained messages yet. */
   retainedDelivery: OpenRetained<Session> | null = null;
-  /** Of its connection; null: none. */
-  replays: Replay[] | null = null;
-  received: ReceivedIds | null = null;
   /** Null until it has a shared subscription. */
   shares: Shares | null = null;
-  /** QoS 2 publishes of the client whose commit is under way, and answers to repetitions that wait for them. */
-  pendingQos2 = 0;
-  readonly repeated: Receipt[] = [];
-  /** A will that waits for its delay while the client is away, and when it is due. */
-  pendingWill: Will | null = null;
-  pendingWillAtMs = 0;
-  hasEnded = false;
-  /** Times of what is in flight; null: nobody measures them. */
+  /** The replays of its connection. */
+  replays: Replays | null = null;
+  /** Null unless a SUBSCRIBE is unanswered. */
+  openSubscribes: OpenSubscribes | null = null;
+  /** The exclusive filters whose claims are in flight. Null if it has never claimed one. */
+  claimedFilters: string[] | null = null;
+  /** The times of its deliveries in flight; null unless they are measured. */
   marks: DeliveryMarks | null = null;
-  /** What it did not get, and why; null: nothing was dropped. */
+  /** What it did not get, and why. */
   drops: SessionDrops | null = null;
-  /** What its client wanted to publish and subscribe to, and could not; null: nothing was refused. */
+  /** What its client was not allowed to publish and subscribe to. */
   refusals: SessionRefusals | null = null;
-  /** It goes on at another front, so its end here changes no rows. */
-  isMoving = false;
-  /** It came from another shard, and its filters are not all here: what has to wait for them. Null: they are. */
-  whenArrived: (() => void)[] | null = null;
-  /** Publishers (connections) that we stopped reading until this session catches up; null if none. */
-  waiters: number[] | null = null;
-  /** Counts the messages that were queued for it by publishers that were then held. */
-  queuedByHeld = 0;
 
-  /** Acknowledgements the client ever sent, and where `releaseStalled` last saw it. */
-  acknowledged = 0;
-  /** While something is in flight: since when the client has acknowledged nothing. Milliseconds since the epoch. */
-  silentSinceMs = 0;
-  /** Of its client identifier; 0 until somebody asks (shared/member-choice.ts). */
-  publisherHash = 0;
-  progress = 0;
+  /** Repeated QoS 2 publishes, whose answers wait for `pendingQos2`. */
+  #repeated: Receipt[] | null = null;
+  /** The callbacks that wait until all its filters are on this front. Null if they are. */
+  #awaitingArrival: (() => void)[] | null = null;
+  #publisherHash = 0;
   #backlogs: BacklogBudget | null = null;
 
   /** The protocol that it speaks. */
@@ -157,6 +184,205 @@ export abstract class Session {
 
   /** Publish with this id, of QoS 2, is done with: its owner has forgotten it. */
   abstract onReceivedReleased(packetId: number): void;
+
+  /** Whether it is over on this front. */
+  get hasEnded(): boolean {
+    return this.state === 'ended' || this.state === 'left';
+  }
+
+  /** This front holds the session from now on. */
+  becomeHeld(holding: Holding<Session>): void {
+    this.holding = holding;
+    this.#become('offline', this.state === 'new');
+  }
+
+  /** @param inflightMax the server's limit of deliveries in flight. */
+  becomeConnecting(connection: TopicConnection, terms: SessionTerms, inflightMax: number, nowMs: number): void {
+    this.connection = connection;
+    this.version = terms.version;
+    this.isSpecial = terms.isSpecial;
+    this.expirySeconds = terms.expirySeconds;
+    this.claimedAtMs = Math.max(nowMs, this.claimedAtMs + 1);
+    this.silentSinceMs = nowMs;
+    this.endsAtMs = 0;
+    this.pendingWill = null; // The client came back in time (MQTT-3.1.3-9).
+    this.outbound?.resize(Math.min(inflightMax, connection.receiveMaximum));
+    this.#become('connecting', this.state === 'offline' && this.holding !== null);
+  }
+
+  /** It is not ready before `updateReady`, so that no delivery overtakes the answer to its client. */
+  becomeOnline(): void {
+    this.slot = this.connection?.id ?? -1;
+    this.#become('online', this.state === 'connecting');
+  }
+
+  becomeOffline(): void {
+    this.connection = null;
+    this.slot = -1;
+    this.isCongested = false;
+    this.isReady = false;
+    this.#become('offline', this.state === 'connecting' || this.state === 'online');
+  }
+
+  /** The session ends if this front holds it. Otherwise only this copy does. */
+  becomeOver(): void {
+    this.#become(this.holding === null ? 'left' : 'ended', this.state === 'offline');
+    this.chargeTo(null);
+  }
+
+  #become(state: SessionState, isAllowed: boolean): void {
+    assert(isAllowed, 'a session changes its state only as the drawing shows');
+    this.state = state;
+    const hasConnection = state === 'connecting' || state === 'online';
+    assert(hasConnection === (this.connection !== null), 'a session has a connection exactly while it is connecting or online');
+    assert((state === 'online') === this.slot >= 0, 'a session has a slot exactly while it is online');
+    assert(!hasConnection || (this.endsAtMs === 0 && this.pendingWill === null), 'a session with a connection has no deadline');
+  }
+
+  /** This front no longer holds the session, so nothing of it is saved any more. */
+  loseHolding(): void {
+    this.holding = null;
+  }
+
+  /** Whether the session has filters from another front or from its rows that are not routed here yet. */
+  get isArriving(): boolean {
+    return this.#awaitingArrival !== null;
+  }
+
+  beginArrival(): void {
+    assert(this.#awaitingArrival === null, 'a session arrives once');
+    this.#awaitingArrival = [];
+  }
+
+  /** @returns the callbacks that have waited, for the caller to run. */
+  endArrival(): readonly (() => void)[] {
+    const waiting = this.#awaitingArrival ?? [];
+    this.#awaitingArrival = null;
+    return waiting;
+  }
+
+  /** Calls back when the session is no longer arriving, which may be at once. */
+  whenArrived(done: () => void): void {
+    if (this.#awaitingArrival === null) done();
+    else this.#awaitingArrival.push(done);
+  }
+
+  /** Whether the session waits for a response that comes soon. */
+  get isBusy(): boolean {
+    return this.isArriving || this.openSubscribes !== null || (this.durable?.following ?? 0) > 0;
+  }
+
+  /** Whether no part of the session needs it in memory. */
+  get canSleep(): boolean {
+    const parts: readonly (SessionPart | null)[] = [this.queue, this.received, this.retainedDelivery, this.shares, this.replays];
+    return this.pendingQos2 === 0 && this.claimedFilters === null && parts.every((part) => part === null || part.canSleep);
+  }
+
+  /** The client has asked for another expiry as it leaves. */
+  changeExpiry(expirySeconds: number): void {
+    this.expirySeconds = expirySeconds;
+  }
+
+  expireAt(endsAtMs: number): void {
+    assert(this.connection === null, 'only a session without a connection expires');
+    this.endsAtMs = endsAtMs;
+  }
+
+  delayWill(will: Will, dueAtMs: number): void {
+    assert(this.connection === null, 'a will waits only while its client is away');
+    this.pendingWill = will;
+    this.pendingWillAtMs = dueAtMs;
+  }
+
+  /** Removes the will that waits, if there is one. */
+  takeWill(): Will | null {
+    const will = this.pendingWill;
+    this.pendingWill = null;
+    return will;
+  }
+
+  takeOwner({ owner, isOwnerStored, isSuperuser, sourceRoles }: SessionOwner): void {
+    this.owner = owner;
+    this.isOwnerStored = isOwnerStored;
+    this.isSuperuser = isSuperuser;
+    this.sourceRoles = sourceRoles;
+  }
+
+  /** The session's client is this principal from now on. */
+  takeIdentity(identity: Identity): void {
+    const { user: owner, source, isSuperuser, roles: sourceRoles } = identity;
+    this.takeOwner({ owner, isOwnerStored: source === USERS_SOURCE, isSuperuser, sourceRoles });
+    this.identity = identity;
+    this.rightsVersion = RIGHTS_STALE;
+  }
+
+  /** A new filter matches topics that the client may not receive. */
+  guard(): void {
+    this.isGuarded = true;
+  }
+
+  /** A limit on its output has been added, and only messages that are delivered one by one are metered. */
+  makeSpecial(): void {
+    this.isSpecial = true;
+  }
+
+  onCongested(): void {
+    this.isCongested = true;
+    this.isReady = false;
+  }
+
+  /** The caller drains the session, which makes it ready again. */
+  onRelieved(): void {
+    this.isCongested = false;
+    this.isStalled = false;
+  }
+
+  onStalled(): void {
+    this.isStalled = true;
+  }
+
+  /** A delivery is in flight, and no earlier one is. */
+  onFirstInFlight(nowMs: number): void {
+    this.silentSinceMs = nowMs;
+  }
+
+  /** The client has acknowledged a step of this many deliveries. */
+  onAcknowledged(count: number, nowMs: number): void {
+    this.acknowledged += count;
+    this.silentSinceMs = nowMs;
+  }
+
+  /** The client has finished this many deliveries. */
+  onDelivered(count: number, nowMs: number): void {
+    this.onAcknowledged(count, nowMs);
+    this.isStalled = false;
+    if (this.durable?.hasFlightsBesideCursors === true) this.durable.noteProgress();
+  }
+
+  beginQos2(): void {
+    this.pendingQos2 += 1;
+  }
+
+  /** Keeps the answer to a repeated QoS 2 publish until all pending ones are settled. */
+  holdRepeated(receipt: Receipt): void {
+    this.#repeated ??= [];
+    this.#repeated.push(receipt);
+  }
+
+  /** A QoS 2 publish is durable or refused. @returns the repeated publishes that may be answered now, or null. */
+  endQos2(): readonly Receipt[] | null {
+    this.pendingQos2 -= 1;
+    if (this.pendingQos2 > 0) return null;
+    const repeated = this.#repeated;
+    this.#repeated = null;
+    return repeated;
+  }
+
+  /** A hash of its client identifier, which is never 0. */
+  get publisherHash(): number {
+    this.#publisherHash ||= hashOfText(this.clientId) || 1;
+    return this.#publisherHash;
+  }
 
   /** In-flight state, made at first use with the connection's window. */
   openOutbound(limits: ShardLimits): Outbound {
@@ -211,7 +437,7 @@ export abstract class Session {
   settle(place: number, sequence: number): void {
     if (isShared(place)) {
       this.shares?.settle(place, sequence);
-      if (this.durable !== null) this.durable.isProgressDirty = true;
+      if (this.durable !== null) this.durable.noteProgress();
     } else this.durable?.settle(place, sequence);
   }
 
@@ -232,12 +458,44 @@ export abstract class Session {
     return this.received;
   }
 
-  /** Call after anything that `isReady` depends on has changed. */
+  useRetainedDelivery(delivery: OpenRetained<Session> | null): void {
+    this.retainedDelivery = delivery;
+  }
+
+  openReplays(): Replays {
+    this.replays ??= new Replays();
+    return this.replays;
+  }
+
+  closeReplays(): void {
+    this.replays = null;
+  }
+
+  openMarks(): DeliveryMarks {
+    this.marks ??= new DeliveryMarks();
+    return this.marks;
+  }
+
+  closeMarks(): void {
+    this.marks = null;
+  }
+
+  openDrops(): SessionDrops {
+    this.drops ??= new SessionDrops();
+    return this.drops;
+  }
+
+  openRefusals(): SessionRefusals {
+    this.refusals ??= new SessionRefusals();
+    return this.refusals;
+  }
+
   /** What it gets with QoS 0 may have to wait behind what the log has for it (cursors/downgraded.ts). */
   get hasDowngraded(): boolean {
     return this.durable !== null && this.durable.downgraded !== null;
   }
 
+  /** Call after anything that `isReady` depends on has changed. */
   updateReady(): void {
     this.isReady = this.slot >= 0 && !this.isCongested && this.overflow === null && (this.queue === null || this.queue.isEmpty);
   }

@@ -75,7 +75,7 @@ export function countBacklog(context: ShardContext, session: Session): void {
         // An answer for fewer filters would move the cursor past the messages of a new subscription.
         else if (durable.openedCount === openedCount) cursor.catchUp(end);
       }
-      durable.isProgressDirty = true;
+      durable.noteProgress();
     },
   });
 }
@@ -115,7 +115,7 @@ function askLeaders<Request, Answer>(
     return;
   }
   const backlog: Backlog = { awaited: batches.length, messages: 0, bytes: 0, weighed: round.weighed };
-  durable.backlog = backlog;
+  durable.useBacklog(backlog);
   for (const cursors of batches) {
     const groups = cursors.map(({ group }) => group);
     context.pulls.ask(durable, round.kind, groups, round.requestOf(cursors), (answer) => {
@@ -181,7 +181,7 @@ function meanBytes(log: GroupLog, filters: FilterPositions, start: number): numb
 }
 
 function onAllAnswered(context: ShardContext, session: Session, durable: DurableSession, backlog: Backlog): void {
-  durable.backlog = null;
+  durable.useBacklog(null);
   const limits = limitsOf(context, session);
   const { queueMessagesMax, queueBytesMax } = limits;
   const mayBeTooMuch = backlog.messages > queueMessagesMax || backlog.bytes > queueBytesMax * DOUBTFUL_SHARE;
@@ -191,7 +191,7 @@ function onAllAnswered(context: ShardContext, session: Session, durable: Durable
   }
   if (backlog.weighed !== null && !fitsSinceLeft(backlog.weighed, limits)) {
     if (context.limits.queueDropsOldest) begin(context, session, durable, backlog.weighed);
-    else durable.room = new QueueRoom(false, queueMessagesMax, queueBytesMax);
+    else durable.limitTo(new QueueRoom(false, queueMessagesMax, queueBytesMax));
   }
   // If every group is empty, no pull follows, so the session must become live here.
   mergeArrivals(context, session, durable);
@@ -231,9 +231,9 @@ function begin(context: ShardContext, session: Session, durable: DurableSession,
     dropped += Math.max(0, older - (cursor.countFrom(cursor.next) - taken));
     if (older > 0) cursor.skipTo(start);
   }
-  durable.room = new QueueRoom(true, messages - queueMessagesMax, bytes - queueBytesMax);
+  durable.limitTo(new QueueRoom(true, messages - queueMessagesMax, bytes - queueBytesMax));
   if (dropped === 0) return;
-  durable.gap += dropped;
+  durable.noteGap(dropped);
   dropFor(context, session, DROP.queueFull, dropped);
   noteProgress(context, session);
 }

@@ -22,5 +22,5 @@ export function isOfDowngraded(context: ShardContext, session: Session, bytes: U
 export function dropDowngraded(context: ShardContext, session: Session, durable: DurableSession): void {
   for (const filter of durable.downgraded ?? []) if (durable.filters.delete(filter)) noteRecord(context, session);
   if (durable.downgraded !== null) context.plans.onSessionChanged(session);
-  durable.downgraded = null;
+  durable.forgetDowngraded();
 }

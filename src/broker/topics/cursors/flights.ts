@@ -174,7 +174,7 @@ function fetchRetained(
 function restore(context: ShardContext, session: Session, durable: DurableSession, found: Found, { expired }: Misses): void {
   const { restored } = durable;
   if (restored === null) return;
-  durable.restored = null;
+  durable.forgetRestored();
   const { flights, nextPacketId } = restored;
   const inFlight: InFlight[] = [];
   const gone: (readonly [place: number, sequence: number])[] = [];
@@ -195,7 +195,7 @@ function restore(context: ShardContext, session: Session, durable: DurableSessio
   for (const [group, sequence] of gone) if (!open.has(`${group} ${sequence}`)) session.settle(group, sequence);
   const lost = Math.max(0, missing - expired);
   dropFor(context, session, DROP.retention, lost);
-  durable.gap += lost;
+  durable.noteGap(lost);
   const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));
   session.useOutbound(outbound);
   outbound.restore(nextPacketId, inFlight);

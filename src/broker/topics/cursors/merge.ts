@@ -34,8 +34,7 @@ export function mergeArrivals(context: ShardContext, session: Session, durable: 
       } else if (of < until) until = of;
     }
     if (first === null) {
-      durable.isLive = true;
-      durable.room = null;
+      durable.becomeLive();
       return;
     }
     moveSome(context, session, durable, first, until);
@@ -58,7 +57,7 @@ function moveSome(context: ShardContext, session: Session, durable: DurableSessi
       arrivals.shift(1, length);
       memory?.release(1);
       cursor.passTo(sequences[frame] + 1);
-      durable.gap += 1;
+      durable.noteGap(1);
       dropFor(context, session, DROP.queueFull, 1);
       return;
     }

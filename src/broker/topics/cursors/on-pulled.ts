@@ -42,7 +42,7 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
     const gaps = message.losses?.find(([other]) => other === group)?.[1] ?? NO_GAPS;
     const lost = cursor.countLosses(gaps, gaps.length === 0 ? NO_SEQUENCES : reader.nextSequences(count));
     dropFor(context, session, DROP.retention, lost);
-    durable.gap += lost;
+    durable.noteGap(lost);
     reader.take(cursor, count);
     cursor.fetchedTo(next);
     if (isCaughtUp) cursor.isLive = true;
@@ -51,7 +51,7 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
   reader.end();
   mergeArrivals(context, session, durable);
   session.updateReady();
-  durable.isProgressDirty = true;
+  durable.noteProgress();
   context.lateProgress.add(session);
   session.drain();
 }

@@ -85,7 +85,7 @@ function goOnWithout(context: ShardContext, session: Session, durable: DurableSe
 /** The client went away: answers that are under way are not waited for. */
 export function forgetPulls(context: ShardContext, durable: DurableSession): void {
   context.pulls.forget(durable);
-  durable.backlog = null;
+  durable.useBacklog(null);
 }
 
 /** The logged run in `context.run` is not for this session, which published it itself: it is not pulled after a reconnect either. */
@@ -94,7 +94,7 @@ export function passesOver(context: ShardContext, session: Session, durable: Dur
   const cursor = durable.cursors.get(logGroup);
   if (cursor === undefined || !durable.isLive) return;
   cursor.passTo(sequence + count);
-  durable.isProgressDirty = true;
+  durable.noteProgress();
   context.lateProgress.add(session);
 }
 
@@ -120,7 +120,7 @@ export function takePush(context: ShardContext, session: Session, durable: Durab
     return PUSH.left;
   }
   if (session.slot < 0 || session.isFullForNow || (session.queue !== null && session.queue.length >= LIVE_QUEUE_MAX)) {
-    durable.isLive = false;
+    durable.becomeBehind();
     cursor.isLive = false;
     return PUSH.left;
   }

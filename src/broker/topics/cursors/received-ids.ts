@@ -79,7 +79,7 @@ export function releaseReceived(
   const release = (group: GroupId, settle: () => void): void => {
     const onReleased = (isReleased: true | null): void => {
       if (isReleased === null && peers.isDown(group)) {
-        if (session.connection === connection) durable.postponedReleases = (durable.postponedReleases ?? new Set<number>()).add(packetId);
+        if (session.connection === connection) durable.postponeRelease(packetId);
         return;
       }
       // In a cluster the client may have gone on through another node, and a late repetition would release its next message.
@@ -133,9 +133,8 @@ export function onDurablePubrel(context: ShardContext, session: Session, durable
 /** A lane is back, so the PUBRELs that waited for it are served again. */
 export function resumeReleases(context: ShardContext, session: Session): void {
   const { durable, connection } = session;
-  const packetIds = durable?.postponedReleases ?? null;
+  const packetIds = durable?.takePostponedReleases() ?? null;
   if (durable === null || packetIds === null) return;
-  durable.postponedReleases = null;
   afterHomeHasAnswered(context.peers, session.holding?.home, () => {
     if (session.connection === connection) for (const packetId of packetIds) onDurablePubrel(context, session, durable, packetId);
   });

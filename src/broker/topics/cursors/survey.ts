@@ -109,7 +109,7 @@ export class BacklogSurvey {
   *#candidates({ sessions, homes }: SurveyHost): Iterator<Surveyed | null> {
     for (const { durable } of sessions.values()) {
       const isBehind = durable !== null && !durable.isLive && durable.filters.size > 0;
-      if (durable !== null && !isBehind) durable.waitingInLogs = 0;
+      if (durable !== null && !isBehind) durable.noteSurvey(0, 0);
       yield isBehind ? { durable, sleepingKey: null } : null;
     }
     for (const key of homes.sleeping.keys()) {
@@ -170,8 +170,7 @@ export class BacklogSurvey {
     if (awaited > 0) return;
     this.#batch = null;
     for (const [at, { durable, sleepingKey }] of sessions.entries()) {
-      durable.waitingInLogs = waiting[at];
-      durable.oldestInLogsMs = oldestMs[at];
+      durable.noteSurvey(waiting[at], oldestMs[at]);
       if (sleepingKey !== null) this.#noteSleeping(host, sleepingKey, durable);
     }
     if (this.#left !== null) {

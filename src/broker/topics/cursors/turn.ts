@@ -6,7 +6,7 @@ import type { DurableSession } from '../sessions/durable-session.js';
 export function noteRecord(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null || session.hasEnded) return;
-  durable.isRecordDirty = true;
+  durable.noteRecord();
   context.holder.saves.noteChanged(session);
 }
 
@@ -14,7 +14,7 @@ export function noteRecord(context: ShardContext, session: Session): void {
 export function noteProgress(context: ShardContext, session: Session): void {
   const { durable } = session;
   if (durable === null || session.hasEnded) return;
-  durable.isProgressDirty = true;
+  durable.noteProgress();
   context.holder.saves.noteChanged(session);
 }
 
@@ -29,7 +29,7 @@ export function holdPublishes(context: ShardContext, session: Session, firstPack
   const { durable } = session;
   if (durable === null) return;
   for (let i = 0; i < count; i += 1) durable.heldPublishes.push(((firstPacketId - 1 + i) % 65535) + 1);
-  durable.isProgressDirty = true;
+  durable.noteProgress();
   context.holder.saves.noteChanged(session);
 }
 
@@ -37,7 +37,7 @@ export function holdRelease(context: ShardContext, session: Session, packetId: n
   const { durable } = session;
   if (durable === null) return;
   durable.heldReleases.push(packetId);
-  durable.isProgressDirty = true;
+  durable.noteProgress();
   context.holder.saves.noteChanged(session);
 }
 
@@ -51,15 +51,14 @@ export function takeHeld(session: Session, durable: DurableSession): (() => void
   const { heldPublishes: publishes, heldReleases: releases } = durable;
   if (publishes.length === 0 && releases.length === 0) return null;
   const connection = session.slot;
-  durable.heldCommits += 1;
-  durable.heldPublishes = [];
-  durable.heldReleases = [];
+  durable.beginHeldCommit();
+  durable.clearHeld();
   return () => sendHeld(session, connection, publishes, releases);
 }
 
 /** @param connection the session's connection when the packets were held. */
 function sendHeld(session: Session, connection: number, publishes: readonly number[], releases: readonly number[]): void {
-  if (session.durable !== null) session.durable.heldCommits -= 1;
+  session.durable?.endHeldCommit();
   // The client came back meanwhile: all of it was sent again.
   if (session.slot < 0 || session.slot !== connection) return;
   session.sendHeld(publishes, releases);

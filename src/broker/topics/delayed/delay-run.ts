@@ -12,7 +12,6 @@ import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { watchRepeated } from '../cursors/repeated-ids.js';
-import { throttleByJournal } from '../flow/throttle.js';
 import { originFor } from '../intake/frame-checks.js';
 import { intakeOn } from '../intake/ports.js';
 import { acknowledgeRepeated, lineUp } from '../publish/answer-run.js';
@@ -46,7 +45,7 @@ export function delayRun(context: ShardContext, connection: TopicConnection, ses
     takeFrame(context, connection, session, delayed.topic, dueMs, position, length);
     position += length;
   }
-  if (context.journal.pendingBytes > context.limits.journalPendingBytesMax) throttleByJournal(context, connection);
+  if (context.journal.pendingBytes > context.limits.journalPendingBytesMax) context.throttle.holdForJournal(connection);
   return CAUSE.none;
 }
 
@@ -172,7 +171,7 @@ function line(context: ShardContext, connection: TopicConnection, session: Sessi
   const receipt = lineUp(context, connection, offset, length, 1);
   receipt.session = session;
   receipt.isPendingQos2 = receipt.ackQos === 2;
-  if (receipt.isPendingQos2) session.pendingQos2 += 1;
+  if (receipt.isPendingQos2) session.beginQos2();
   return receipt;
 }
 

@@ -1,7 +1,6 @@
 import { AT, BATCH_HEAD_BYTES, LENGTH_EXCLUDES, readI32 } from '../../../journal/batch/layout.js';
 import type { Connection } from '../clients/connection.js';
 import type { ShardContext } from '../context.js';
-import { pauseByMeter } from './throttle.js';
 
 /*
   Rates of clients whose messages come and go as whole batches. They are always taken and given, and the client is not read until that is due,
@@ -36,6 +35,6 @@ export function meterBatches(
   }
   if (bytes === 0) return 0;
   const waitMs = direction === 'in' ? meter.takeInput(records, bytes, context.nowMs) : meter.takeOutput(records, bytes, context.nowMs);
-  if (waitMs > 0) pauseByMeter(context, connection, waitMs);
+  if (waitMs > 0) context.throttle.holdForRate(connection, waitMs);
   return waitMs;
 }

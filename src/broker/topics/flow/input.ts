@@ -4,7 +4,6 @@ import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import type { RunView } from '../messages/run-view.js';
 import type { ConnectionMeter } from './meter.js';
-import { pauseByMeter } from './throttle.js';
 
 /*
   Rates. What a client sends beyond its own is
@@ -22,7 +21,7 @@ export function mayFlow(context: ShardContext, connection: TopicConnection, mete
   if (waitMs === 0) return true;
   switch (context.quotas.onExcess) {
     case 'pause':
-      pauseByMeter(context, connection, waitMs);
+      context.throttle.holdForRate(connection, waitMs);
       return true;
     case 'reject':
       meter.takeInput(-run.count, -run.length, context.nowMs);

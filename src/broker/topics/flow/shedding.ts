@@ -4,7 +4,6 @@ import type { ShardContext } from '../context.js';
 import type { RunView } from '../messages/run-view.js';
 import { SHED } from './overload.js';
 import { endStalledSessions } from './stalled-sessions.js';
-import { pauseByMeter } from './throttle.js';
 
 const MS_PER_TICK = 100;
 
@@ -30,7 +29,7 @@ export function isShed(context: ShardContext, connection: Connection, run: RunVi
     context.counts[DROP.overloaded] += run.count;
     return true;
   }
-  if (context.overload.level === SHED.publishers) pauseByMeter(context, connection, MS_PER_TICK);
+  if (context.overload.level === SHED.publishers) context.throttle.holdForRate(connection, MS_PER_TICK);
   return false;
 }
 

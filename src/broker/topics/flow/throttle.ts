@@ -1,9 +1,13 @@
+import type { Clock } from '../../../base/clock.js';
+import { DeadlineHeap } from '../../../base/deadline-heap.js';
+import type { JournalView } from '../../../journal/ports.js';
 import { COUNT } from '../../../telemetry/metrics/slots.js';
-import type { ConnectionId } from '../../../transport/ports.js';
+import type { CommandSink, ConnectionId, Transport } from '../../../transport/ports.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import { type TopicConnection, topicConnectionAt } from '../clients/topic-connection.js';
-import type { ShardContext } from '../context.js';
+import type { ShardLimits } from '../limits.js';
+import type { ReceiverLag } from '../routes/ports.js';
 
 /*
   Holding publishers back. A publisher's bytes stay in the kernel while most receivers of its topic lag, or while the ring to
@@ -18,169 +22,221 @@ const SHRINK_TICKS = 5;
 /** A hold lasts at most this share of `silenceTicksMax`, which is half of the keep-alive, so that the client gets its PINGRESP in time. */
 const SILENCE_SHARE = 1 / 3;
 
-/**
- * `session` lags in the topic of `context.run`. If most receivers of that topic do, this stops reading the publisher until `session` has
- * caught up, stalls or goes.
- */
-export function throttle(context: ShardContext, publisher: ConnectionId, session: Session, messages: number): void {
-  if (publisher < 0) {
-    throttleRemote(context, session);
-    return;
-  }
-  const connection = topicConnectionAt(context.connections, publisher);
-  if (connection === null || (connection.heldBy === null && !context.receiverLag.isMajority(session))) return;
-  session.queuedByHeld += messages;
-  if (connection.heldBy !== null) return;
-  connection.heldBy = session;
-  connection.heldTicks = 0;
-  connection.heldAtLength = Number.POSITIVE_INFINITY;
-  session.waiters ??= [];
-  session.waiters.push(publisher);
-  session.progress = progressOf(context, session);
-  context.throttling.add(session);
-  context.counts[COUNT.publishersPaused] += 1;
-  pause(context, connection);
+export interface PauseHost {
+  readonly clock: Clock;
+  readonly commands: CommandSink;
 }
 
-/** The publisher is on another shard, or is no client of MQTT. A persistent session leaves a long queue to the log instead. */
-function throttleRemote(context: ShardContext, session: Session): void {
-  const { queue, durable } = session;
-  const { queueMessagesMax, queueBytesMax } = context.limits;
-  if (queue === null || durable !== null) return;
-  if (queue.length < queueMessagesMax * LAGGING_SHARE && queue.bytes < queueBytesMax * LAGGING_SHARE) return;
-  if (!context.receiverLag.announce(session)) return;
-  if (session.waiters === null) {
-    session.waiters = [];
-    session.progress = Number.NaN; // It has a whole tick to show progress.
-    context.throttling.add(session);
-  }
+interface Host extends PauseHost {
+  readonly nowMs: number;
+  readonly connections: readonly (Connection | null)[];
+  readonly counts: Float64Array;
+  readonly limits: ShardLimits;
+  readonly journal: Pick<JournalView, 'pendingBytes'>;
+  readonly transport: Pick<Transport, 'outputBytesOf'>;
+  readonly receiverLag: ReceiverLag;
 }
 
-/** Reads the publishers again that waited for this session. */
-export function releaseWaiters(context: ShardContext, session: Session): void {
-  const waiters = session.waiters;
-  if (waiters === null) return;
-  session.waiters = null;
-  context.throttling.delete(session);
-  context.receiverLag.onCaughtUp(session);
-  for (const publisher of waiters) {
-    const connection = topicConnectionAt(context.connections, publisher);
-    if (connection === null || connection.heldBy !== session) continue;
-    connection.heldBy = null;
-    resume(context, connection);
-  }
+/** A session that lags, and the publishers of this shard that wait for it. */
+interface Hold {
+  publishers: ConnectionId[];
+  /** The value of `#progressOf` at the last tick. */
+  progress: number;
+  /** The messages that held publishers have queued for it. */
+  queuedByHeld: number;
 }
 
-/** Each tick: sessions that did not move since the last one count as stalled and hold nobody. */
-export function releaseStalled(context: ShardContext): void {
-  for (const session of context.throttling) {
-    const progress = progressOf(context, session);
-    if (progress !== session.progress) {
-      session.progress = progress;
-      releaseOverdue(context, session);
-      continue;
+/** The connections that are not read for now, and the sessions that wait for their rate. */
+export class Throttle {
+  readonly #host: Host;
+  readonly #holds = new Map<Session, Hold>();
+  readonly #awaitingJournal: ConnectionId[] = [];
+  /** By the time at which they are read again. */
+  readonly #awaitingRate = new DeadlineHeap<Connection>();
+  readonly #slowed = new Set<Session>();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /**
+   * `session` lags in the topic of the current run. If most receivers of that topic do, this stops reading the publisher until `session` has
+   * caught up, stalls or goes.
+   */
+  holdForReceiver(publisher: ConnectionId, session: Session, messages: number): void {
+    if (publisher < 0) {
+      this.#holdRemote(session);
+      return;
     }
-    session.isStalled = true;
-    releaseWaiters(context, session);
-  }
-}
-
-/** Reads those publishers again that must not wait for the session any longer. Their next publish may hold them again. */
-function releaseOverdue(context: ShardContext, session: Session): void {
-  if (session.waiters === null || session.waiters.length === 0) return;
-  const backlog = backlogOf(session) - session.queuedByHeld;
-  session.waiters = session.waiters.filter((publisher) => {
-    const connection = topicConnectionAt(context.connections, publisher);
-    if (connection === null || connection.heldBy !== session) return false;
-    connection.heldTicks += 1;
-    let isOverdue = connection.silenceTicksMax > 0 && connection.heldTicks >= connection.silenceTicksMax * SILENCE_SHARE;
-    if (connection.heldTicks % SHRINK_TICKS === 0) {
-      isOverdue ||= backlog > connection.heldAtLength;
-      connection.heldAtLength = backlog;
+    const connection = topicConnectionAt(this.#host.connections, publisher);
+    if (connection === null) return;
+    let hold = this.#holds.get(session);
+    if (connection.heldBy === null) {
+      if (!this.#host.receiverLag.isMajority(session)) return;
+      connection.heldBy = session;
+      connection.heldTicks = 0;
+      connection.heldAtLength = Number.POSITIVE_INFINITY;
+      hold ??= this.#openHold(session);
+      hold.publishers.push(publisher);
+      hold.progress = this.#progressOf(session);
+      this.#pause(connection);
     }
-    if (!isOverdue) return true;
-    connection.heldBy = null;
-    resume(context, connection);
-    return false;
-  });
-}
-
-function backlogOf({ queue, overflow }: Session): number {
-  return (queue?.length ?? 0) + (overflow?.length ?? 0);
-}
-
-/** Stops reading a publisher until the journal has caught up. */
-export function throttleByJournal(context: ShardContext, connection: TopicConnection): void {
-  if (connection.isHeldByJournal) return;
-  connection.isHeldByJournal = true;
-  context.journalWaiters.push(connection.id);
-  context.counts[COUNT.publishersPaused] += 1;
-  pause(context, connection);
-}
-
-/** After a commit: half of what is allowed is left. */
-export function releaseJournal(context: ShardContext): void {
-  if (context.journalWaiters.length === 0 || context.journal.pendingBytes * 2 > context.limits.journalPendingBytesMax) return;
-  for (const id of context.journalWaiters.splice(0)) {
-    const connection = topicConnectionAt(context.connections, id);
-    if (connection === null || !connection.isHeldByJournal) continue;
-    connection.isHeldByJournal = false;
-    resume(context, connection);
+    if (hold !== undefined) hold.queuedByHeld += messages;
   }
-}
 
-/** Stops reading a publisher until it has been answered. */
-export function throttleByAnswers(context: ShardContext, connection: TopicConnection): void {
-  if (connection.isHeldByAnswers) return;
-  connection.isHeldByAnswers = true;
-  context.counts[COUNT.publishersPaused] += 1;
-  pause(context, connection);
-}
+  /** The publisher is on another shard, or is no client of MQTT. A persistent session leaves a long queue to the log instead. */
+  #holdRemote(session: Session): void {
+    const { queue, durable } = session;
+    const { queueMessagesMax, queueBytesMax } = this.#host.limits;
+    if (queue === null || durable !== null) return;
+    if (queue.length < queueMessagesMax * LAGGING_SHARE && queue.bytes < queueBytesMax * LAGGING_SHARE) return;
+    if (this.#host.receiverLag.announce(session) && !this.#holds.has(session)) this.#openHold(session);
+  }
 
-/** It was answered: half of our Receive Maximum is left. */
-export function releaseByAnswers(context: ShardContext, connection: TopicConnection): void {
-  if (!connection.isHeldByAnswers || connection.unacknowledged.length * 2 > connection.receiveMax) return;
-  connection.isHeldByAnswers = false;
-  resume(context, connection);
-}
+  /** The session has a whole tick to show progress. */
+  #openHold(session: Session): Hold {
+    const hold: Hold = { publishers: [], progress: Number.NaN, queuedByHeld: 0 };
+    this.#holds.set(session, hold);
+    return hold;
+  }
 
-/** Stops reading a publisher for so long. */
-export function pauseByMeter(context: ShardContext, connection: Connection, waitMs: number): void {
-  if (connection.isHeldByMeter) return;
-  connection.isHeldByMeter = true;
-  context.meterWaiters.set(connection, context.nowMs + waitMs);
-  context.counts[COUNT.publishersPaused] += 1;
-  pause(context, connection);
-}
+  /** Reads the publishers again that waited for this session. */
+  releasePublishersOf(session: Session): void {
+    const hold = this.#holds.size === 0 ? undefined : this.#holds.get(session);
+    if (hold === undefined) return;
+    this.#holds.delete(session);
+    this.#host.receiverLag.onCaughtUp(session);
+    for (const publisher of hold.publishers) {
+      const connection = topicConnectionAt(this.#host.connections, publisher);
+      if (connection === null || connection.heldBy !== session) continue;
+      connection.heldBy = null;
+      resume(this.#host, connection);
+    }
+  }
 
-/** Reads those again that may send by then. */
-export function resumeByMeter(context: ShardContext, untilMs: number): void {
-  context.meterWaiters.advance(untilMs, (connection) => {
-    if (!connection.isHeldByMeter) return;
-    connection.isHeldByMeter = false;
-    resume(context, connection);
-    connection.onMeterChanged();
-  });
+  /** Each tick: sessions that did not move since the last one count as stalled, and hold no publisher. */
+  releaseStalled(): void {
+    for (const [session, hold] of this.#holds) {
+      const progress = this.#progressOf(session);
+      if (progress !== hold.progress) {
+        hold.progress = progress;
+        this.#releaseOverdue(session, hold);
+        continue;
+      }
+      session.onStalled();
+      this.releasePublishersOf(session);
+    }
+  }
+
+  /** Reads those publishers again that must not wait for the session any longer. Their next publish may hold them again. */
+  #releaseOverdue(session: Session, hold: Hold): void {
+    const backlog = (session.queue?.length ?? 0) + (session.overflow?.length ?? 0) - hold.queuedByHeld;
+    hold.publishers = hold.publishers.filter((publisher) => {
+      const connection = topicConnectionAt(this.#host.connections, publisher);
+      if (connection === null || connection.heldBy !== session) return false;
+      connection.heldTicks += 1;
+      let isOverdue = connection.silenceTicksMax > 0 && connection.heldTicks >= connection.silenceTicksMax * SILENCE_SHARE;
+      if (connection.heldTicks % SHRINK_TICKS === 0) {
+        isOverdue ||= backlog > connection.heldAtLength;
+        connection.heldAtLength = backlog;
+      }
+      if (!isOverdue) return true;
+      connection.heldBy = null;
+      resume(this.#host, connection);
+      return false;
+    });
+  }
+
+  /** A number that changes whenever the session's client took or acknowledged something. */
+  #progressOf(session: Session): number {
+    if (session.slot < 0) return -1;
+    return session.acknowledged * 2 ** 24 - this.#host.transport.outputBytesOf(session.slot);
+  }
+
+  /** Stops reading a publisher until the journal has caught up. */
+  holdForJournal(connection: TopicConnection): void {
+    if (connection.isHeldByJournal) return;
+    connection.isHeldByJournal = true;
+    this.#awaitingJournal.push(connection.id);
+    this.#pause(connection);
+  }
+
+  /** After a commit: reads the publishers again if half of the journal's limit is free. */
+  releaseJournal(): void {
+    const { journal, limits, connections } = this.#host;
+    if (this.#awaitingJournal.length === 0 || journal.pendingBytes * 2 > limits.journalPendingBytesMax) return;
+    for (const id of this.#awaitingJournal.splice(0)) {
+      const connection = topicConnectionAt(connections, id);
+      if (connection === null || !connection.isHeldByJournal) continue;
+      connection.isHeldByJournal = false;
+      resume(this.#host, connection);
+    }
+  }
+
+  /** Stops reading a publisher until it has been answered. */
+  holdForAnswers(connection: TopicConnection): void {
+    if (connection.isHeldByAnswers) return;
+    connection.isHeldByAnswers = true;
+    this.#pause(connection);
+  }
+
+  /** After an answer: reads the publisher again if half of our Receive Maximum is free. */
+  releaseAnswered(connection: TopicConnection): void {
+    if (!connection.isHeldByAnswers || connection.unacknowledged.length * 2 > connection.receiveMax) return;
+    connection.isHeldByAnswers = false;
+    resume(this.#host, connection);
+  }
+
+  /** Stops reading a publisher that has exceeded its rate. */
+  holdForRate(connection: Connection, waitMs: number): void {
+    if (connection.isHeldByMeter) return;
+    connection.isHeldByMeter = true;
+    this.#awaitingRate.set(connection, this.#host.nowMs + waitMs);
+    this.#pause(connection);
+  }
+
+  /** Reads the publishers again whose rates allow it by this time. */
+  releaseRated(untilMs: number): void {
+    this.#awaitingRate.advance(untilMs, (connection) => {
+      if (!connection.isHeldByMeter) return;
+      connection.isHeldByMeter = false;
+      resume(this.#host, connection);
+      connection.onMeterChanged();
+    });
+  }
+
+  /** The session's queue waits for its client's rate, and is drained again at the next tick. */
+  slow(session: Session): void {
+    this.#slowed.add(session);
+  }
+
+  /** Each tick: the publishers and sessions that waited for their rates go on. */
+  releaseMetered(): void {
+    this.releaseRated(this.#host.nowMs);
+    if (this.#slowed.size === 0) return;
+    const sessions = [...this.#slowed];
+    this.#slowed.clear();
+    for (const session of sessions) if (session.slot >= 0 && !session.isCongested) session.drain();
+  }
+
+  #pause(connection: Connection): void {
+    this.#host.counts[COUNT.publishersPaused] += 1;
+    pause(this.#host, connection);
+  }
 }
 
 /** A connection may be held back when it has already closed. Its `id` may be another connection's by then. */
-export function pause(context: ShardContext, connection: Connection): void {
+export function pause(context: PauseHost, connection: Connection): void {
   connection.pauses += 1;
   if (connection.pauses > 1 || connection.phase === 'closing') return;
   connection.pausedAtMs = context.clock.monotonicMs();
   context.commands.pauseReading(connection.id);
 }
 
-export function resume(context: ShardContext, connection: Connection): void {
+export function resume(context: PauseHost, connection: Connection): void {
   connection.pauses -= 1;
   if (connection.pauses > 0 || connection.phase === 'closing') return;
   connection.resumedAtMs = context.clock.monotonicMs();
   connection.earlierPausesMs += connection.resumedAtMs - connection.pausedAtMs;
   context.commands.resumeReading(connection.id);
-}
-
-/** A number that changes whenever the session's client took or acknowledged something. */
-function progressOf(context: ShardContext, session: Session): number {
-  if (session.slot < 0) return -1;
-  return session.acknowledged * 2 ** 24 - context.transport.outputBytesOf(session.slot);
 }

@@ -29,8 +29,7 @@ export function sendFormerWills(context: ShardContext, log: GroupLog, send: (key
     const row = sessionRowOf(value);
     assert(row !== null, 'the migration has read the row');
     const session = context.makeSession(laneAndKey.slice(laneAndKey.indexOf('.') + 1), row.protocol);
-    session.owner = row.owner ?? null;
-    session.isSuperuser = row.isSuperuser ?? false;
+    session.takeOwner({ owner: row.owner ?? null, isOwnerStored: false, isSuperuser: row.isSuperuser ?? false, sourceRoles: undefined });
     const frame = row.will === null ? null : frameOfWill(context, session, row.will);
     if (frame !== null) send(session.key, frame);
   });

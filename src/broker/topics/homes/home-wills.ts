@@ -5,7 +5,6 @@ import { frameLength, topicBytesOf } from '../../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import { delayWill } from '../delayed/delay-run.js';
 import { isDelayedTopic } from '../delayed/delayed-topic.js';
-import { awaitRows } from '../flow/patience.js';
 import { mayPassUnstored } from '../intake/frame-checks.js';
 import { groupOfTopic, PUBLISH } from '../publish/publish-in-group.js';
 import { spreadFrame } from '../publish/spread.js';
@@ -62,7 +61,7 @@ export class HomeWills {
   whenArrived(key: string, done: () => void): void {
     const fences = this.#fences;
     if (fences.has(key)) {
-      const stopWaiting = awaitRows(this.#context, () => fences.lift(key), FENCE_MS_MAX);
+      const stopWaiting = this.#context.patience.awaitRows(() => fences.lift(key), FENCE_MS_MAX);
       fences.after(key, stopWaiting);
     }
     fences.after(key, done);

@@ -50,6 +50,11 @@ export class MessageQueue {
     for (const entry of entries) this.#charge(entry);
   }
 
+  /** No row has the messages of a queue. */
+  get canSleep(): boolean {
+    return this.isEmpty;
+  }
+
   get isEmpty(): boolean {
     return this.#messages === 0;
   }

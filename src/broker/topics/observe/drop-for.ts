@@ -2,7 +2,6 @@ import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { ConnectionId } from '../../../transport/ports.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { SessionDrops } from './session-drops.js';
 
 /** Messages of a session are dropped: counted for the shard, and for the session. Allocates once for a session. */
 export function dropFor(context: ShardContext, session: Session, slot: number, count: number): void {
@@ -18,6 +17,5 @@ export function passedOver(context: ShardContext, connection: ConnectionId, coun
 }
 
 function noteDrop(context: ShardContext, session: Session, slot: number, count: number): void {
-  session.drops ??= new SessionDrops();
-  session.drops.add(slot, count, context.nowMs);
+  session.openDrops().add(slot, count, context.nowMs);
 }

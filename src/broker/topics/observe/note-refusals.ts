@@ -2,13 +2,12 @@ import type { DropName } from '../../../telemetry/metrics/drops.js';
 import type { Connection } from '../clients/connection.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { SessionRefusals, type SubscribeRefusal } from './session-refusals.js';
+import type { SubscribeRefusal } from './session-refusals.js';
 
 /** Remembers that publishes of a client were refused, for `explain`. */
 export function notePublishRefused(context: ShardContext, { session }: Connection, topic: string, why: DropName, count: number): void {
   if (session === null) return;
-  session.refusals ??= new SessionRefusals();
-  session.refusals.publishes.note(topic, why, count, context.nowMs);
+  session.openRefusals().publishes.note(topic, why, count, context.nowMs);
 }
 
 /** Remembers what a SUBSCRIBE came to. @param refusal null: the filter was granted. */
@@ -17,7 +16,6 @@ export function noteSubscribeAnswer(context: ShardContext, session: Session, fil
     session.refusals?.filters.forget(filter);
     return;
   }
-  session.refusals ??= new SessionRefusals();
-  session.refusals.filters.note(filter, refusal, 1, context.nowMs);
+  session.openRefusals().filters.note(filter, refusal, 1, context.nowMs);
   context.recentEvents.note(session.key, 'subscription-refused', `${filter}: ${refusal}`, context.nowMs);
 }

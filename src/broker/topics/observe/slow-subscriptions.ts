@@ -1,5 +1,5 @@
 import { topicOfFrame } from '../../../wire/frame/frame.js';
-import { DeliveryMarks, type TopicSource } from './delivery-marks.js';
+import type { DeliveryMarks, TopicSource } from './delivery-marks.js';
 
 /*
   Who takes long for its messages: the slowest pairs of session and topic of this shard, by the longest time that a delivery took. Three spans can be
@@ -40,7 +40,8 @@ export interface MeasuredSession {
   readonly key: string;
   readonly clientId: string;
   readonly tenant: string;
-  marks: DeliveryMarks | null;
+  readonly marks: DeliveryMarks | null;
+  openMarks(): DeliveryMarks;
 }
 
 export class SlowSubscriptions {
@@ -58,8 +59,7 @@ export class SlowSubscriptions {
 
   /** A delivery is in flight from now on. @param publishedMs when the broker took it up. */
   onSent(session: MeasuredSession, firstPacketId: number, count: number, publishedMs: number, nowMs: number, topic: TopicSource): void {
-    session.marks ??= new DeliveryMarks();
-    session.marks.note(firstPacketId, count, publishedMs, nowMs, topic);
+    session.openMarks().note(firstPacketId, count, publishedMs, nowMs, topic);
   }
 
   /** @param lastPacketId of those that the client acknowledged together. */

@@ -35,7 +35,7 @@ export function acknowledgeRepeated(
 ): void {
   const receipt = lineUp(context, connection, offset, length, 1);
   receipt.session = session;
-  if (session.pendingQos2 > 0) session.repeated.push(receipt);
+  if (session.pendingQos2 > 0) session.holdRepeated(receipt);
   else settle(context, receipt);
 }
 

@@ -9,7 +9,6 @@ import { isDirect } from '../direct/ports.js';
 import { type HeldRun, RunBatch } from '../direct/run-batch.js';
 import { indexesMaxOf, openIndexes } from '../filters/filter-indexes.js';
 import { isShape } from '../filters/filter-shapes.js';
-import { throttleByJournal } from '../flow/throttle.js';
 import { DivertedWriter, divertedFrame } from '../intake/diverted-records.js';
 import { intakeOn } from '../intake/ports.js';
 import { mayBeInvalid } from '../intake/verdicts.js';
@@ -245,7 +244,7 @@ export class GroupAppends implements RunAppends {
     if (receipt !== null) {
       const { connection } = receipt;
       if (connection === null) receipt.recordOffset = batch.baseOffset + recordIndex;
-      else if (journal.pendingBytes > limits.journalPendingBytesMax) throttleByJournal(context, connection);
+      else if (journal.pendingBytes > limits.journalPendingBytesMax) context.throttle.holdForJournal(connection);
       if (isEarly) receipt.users += 1;
     }
     if (isEarly) endWait(context, page, row, 0);

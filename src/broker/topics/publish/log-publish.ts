@@ -9,7 +9,6 @@ import type { ShardContext } from '../context.js';
 import { isDirect } from '../direct/ports.js';
 import type { RunNote } from '../intake/verdicts.js';
 import { isFrameMoving } from '../routes/route.js';
-import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
 import { acknowledgeRepeated } from './answer-run.js';
 import type { Appended } from './appended.js';
@@ -149,7 +148,7 @@ function logStretch(
   run.note = note;
   run.orderUs = context.arrivals.next();
   run.publisher = connection.id;
-  run.publisherHash = publisherHashOf(session);
+  run.publisherHash = session.publisherHash;
   if (qos === 2) run.sessionUid = session.durable?.uid ?? 0;
   const isForOwn = plan.own?.get(session);
   if (isForOwn !== undefined) {
@@ -213,7 +212,7 @@ function beginReceipt(
   if (qos > 0) connection.unacknowledged.push(receipt);
   if (qos === 2 && session !== null) {
     receipt.isPendingQos2 = true;
-    session.pendingQos2 += 1;
+    session.beginQos2();
   }
   context.receipts.open = receipt;
 }

@@ -6,7 +6,6 @@ import type { Session } from '../clients/session.js';
 import type { TopicConnection } from '../clients/topic-connection.js';
 import type { ShardContext } from '../context.js';
 import { mayRefuse } from '../cursors/received-ids.js';
-import { releaseByAnswers } from '../flow/throttle.js';
 import { notePublishRefused } from '../observe/note-refusals.js';
 import { OWN_FRONT } from '../ports.js';
 import { APPENDED, type Appended, isStored } from './appended.js';
@@ -86,9 +85,8 @@ function onSettled(context: ShardContext, receipt: Receipt): void {
 
 /** QoS 2 runs of the session are durable or refused. With the last of them, those that came again meanwhile have their answer too. */
 function settleQos2(context: ShardContext, session: Session): void {
-  session.pendingQos2 -= 1;
-  if (session.pendingQos2 > 0 || session.repeated.length === 0) return;
-  for (const repeated of session.repeated.splice(0)) settle(context, repeated);
+  const repeated = session.endQos2();
+  if (repeated !== null) for (const receipt of repeated) settle(context, receipt);
 }
 
 /** Acknowledgements leave in the order of the publishes, whatever the order of their commits (MQTT-4.6.0-2, MQTT-4.6.0-3). */
@@ -99,7 +97,7 @@ function acknowledgeInOrder(context: ShardContext, connection: TopicConnection):
     else answerInParts(context, connection, receipt, receipt.exceptions);
     drop(context, receipt);
   }
-  releaseByAnswers(context, connection);
+  context.throttle.releaseAnswered(connection);
 }
 
 /** Answers the exceptions and the frames between them in their order. The receipt is narrowed to each part in turn. */

@@ -14,7 +14,6 @@ import { UNNUMBERED } from '../routes/cluster/topic-cache.js';
 import { NO_SHARDS } from '../routes/interest.js';
 import type { Plan } from '../routes/ports.js';
 import { mayReceiveFrame } from '../sessions/rights.js';
-import { publisherHashOf } from '../shared/member-choice.js';
 import type { Tenant } from '../tenants/tenants.js';
 import type { WaitingPage } from './waiting-runs.js';
 
@@ -99,7 +98,7 @@ export function isLeftToQueues(logGroup: number, sequence: number, { shared }: P
 
 /** The run is durable, and in the indexes of the queues. */
 function noteQueues({ run }: ShardContext, { queues }: Plan): void {
-  const publisherHash = run.session === null ? run.publisherHash : publisherHashOf(run.session);
+  const publisherHash = run.session === null ? run.publisherHash : run.session.publisherHash;
   for (const queue of queues) queue.note(run.logGroup, run.sequence, run.count, publisherHash);
 }
 
@@ -112,7 +111,7 @@ function spreadShared(context: ShardContext, connection: TopicConnection | null,
     run.bytes,
     run.offset,
     topicHashOf(run.bytes, run.offset),
-    run.session === null ? run.publisherHash : publisherHashOf(run.session),
+    run.session === null ? run.publisherHash : run.session.publisherHash,
     run.qos,
   );
   const { space, bytes, offset, length, count, version, connection: publisher, session, publisherFront, publisher: remote } = run;

@@ -23,3 +23,26 @@ export interface Replay {
   readonly sinceMs: number;
   parts: readonly ReplayPart[];
 }
+
+/** The replays of one connection. */
+export class Replays {
+  /** Replays end with their connection, and no row has them. */
+  readonly canSleep = false;
+  #all: readonly Replay[] = [];
+
+  /** A later change leaves this list as it is. */
+  get all(): readonly Replay[] {
+    return this.#all;
+  }
+
+  add(replay: Replay): void {
+    this.#all = [...this.#all, replay];
+  }
+
+  /** Removes the replay of this subscription, if there is one. */
+  take(text: string): Replay | undefined {
+    const replay = this.#all.find((one) => one.text === text);
+    this.#all = this.#all.filter((one) => one !== replay);
+    return replay;
+  }
+}

@@ -35,9 +35,8 @@ export function startReplay(
   const parsed = parseReplay(fields.filter, context.nowMs);
   if (parsed === null) return;
   endReplay(context, session, fields.filter);
-  session.replays ??= [];
   context.replaying.add(session);
-  session.replays.push({
+  session.openReplays().add({
     text: fields.filter,
     filter: parsed.filter,
     qos: fields.qos,
@@ -53,11 +52,12 @@ export function startReplay(
 
 /** @returns whether there was one. */
 export function endReplay(context: ShardContext, session: Session, text: string): boolean {
-  const ended = session.replays?.find((replay) => replay.text === text);
+  const ended = session.replays?.take(text);
   if (ended === undefined) return false;
-  const left = (session.replays ?? []).filter((replay) => replay !== ended);
-  session.replays = left.length === 0 ? null : left;
-  if (left.length === 0) context.replaying.delete(session);
+  if (session.replays?.all.length === 0) {
+    session.closeReplays();
+    context.replaying.delete(session);
+  }
   for (const { groups, asked } of ended.parts) {
     if (asked === null) continue;
     context.peers.forget(asked.ticket);
@@ -69,7 +69,7 @@ export function endReplay(context: ShardContext, session: Session, text: string)
 /** The lanes have split, so each part of a replay is divided among the new leaders of its groups. */
 export function divideReplays(context: ShardContext): void {
   for (const session of context.replaying) {
-    for (const replay of session.replays ?? []) replay.parts = replay.parts.flatMap((part) => divide(context, part));
+    for (const replay of session.replays?.all ?? []) replay.parts = replay.parts.flatMap((part) => divide(context, part));
     goOnWithReplays(context, session);
   }
 }
@@ -86,14 +86,14 @@ function divide({ peers, journal }: ShardContext, part: ReplayPart): ReplayPart[
 
 /** The connection is gone. */
 export function endReplays(context: ShardContext, session: Session): void {
-  for (const { text } of session.replays ?? []) endReplay(context, session, text);
+  for (const { text } of session.replays?.all ?? []) endReplay(context, session, text);
 }
 
 /** Asks for more where nothing is under way, if little waits for the session. */
 export function goOnWithReplays(context: ShardContext, session: Session): void {
   if (session.replays === null || session.slot < 0 || session.isCongested) return;
   if (session.queue !== null && session.queue.length >= QUEUE_LOW) return;
-  for (const replay of session.replays) for (const part of replay.parts) if (part.asked === null) ask(context, session, replay, part);
+  for (const replay of session.replays.all) for (const part of replay.parts) if (part.asked === null) ask(context, session, replay, part);
 }
 
 function ask(context: ShardContext, session: Session, replay: Replay, part: ReplayPart): void {

@@ -7,7 +7,7 @@ import type { RunView } from '../messages/run-view.js';
 import type { StoredRun } from '../messages/stored-run.js';
 import { FanOutByQueue } from '../sessions/deliver.js';
 import { retainedOf } from './retain.js';
-import type { OpenRetained } from './retained-rest.js';
+import type { OpenRetained, RetainedReplay } from './retained-rest.js';
 
 /** The memory for the live messages of one session. Beyond it no further topics are noted. */
 const LIVE_BYTES_MAX = 4 * 1024 * 1024;
@@ -29,6 +29,11 @@ interface LiveMessage {
  *   it comes while the retained one is in the queue          it waits in the queue too, even with QoS 0
  */
 export class RetainedDelivery implements OpenRetained<Session> {
+  /** The rows have neither the places of the unread pages nor the live messages. */
+  readonly canSleep = false;
+  unread: RetainedReplay[] = [];
+  /** A page has been asked for, or is about to be. */
+  isAsking = false;
   /** The subscriptions whose first page has not come yet. */
   subscribing = 0;
   readonly unfinished: Set<string> = new Set();
@@ -52,7 +57,7 @@ export class RetainedDelivery implements OpenRetained<Session> {
 
   /** Whether more retained messages may come from the stores. */
   get isReading(): boolean {
-    return this.subscribing > 0 || this.#session.retainedReplays !== null;
+    return this.subscribing > 0 || this.unread.length > 0;
   }
 
   /** Whether all retained messages have left the queue, and a persistent session's are acknowledged. */
@@ -69,8 +74,13 @@ export class RetainedDelivery implements OpenRetained<Session> {
   }
 
   onUnsubscribe(filter: string): void {
+    this.dropUnread(({ request }) => request.filter === filter);
     this.#since.delete(filter);
     this.unfinished.delete(filter);
+  }
+
+  dropUnread(isDropped: (replay: RetainedReplay) => boolean): void {
+    this.unread = this.unread.filter((replay) => !isDropped(replay));
   }
 
   onQueued(run: StoredRun): void {

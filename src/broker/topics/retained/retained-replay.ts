@@ -44,7 +44,7 @@ export function subscribeInOrder(
       // A repeated subscription is owed all retained messages again, and replaces the reading that a restart began.
       if (delivery.unfinished.has(filter)) {
         session.durable.forgetSentRetained();
-        keepReplays(session, ({ request }) => request.filter !== filter || !isRestarted(request));
+        delivery.dropUnread(({ request }) => request.filter === filter && isRestarted(request));
       }
       delivery.unfinished.add(filter);
     }
@@ -60,9 +60,9 @@ export function restartRetained(context: ShardContext, session: Session, request
   if (requests.length === 0 || !context.limits.retainsMessages) return;
   const { journal } = context;
   const groups = journal.allGroups.filter((group) => !journal.isVolatile(group));
-  session.retainedReplays = requests.map((request) => ({ request, places: groups.map((group) => ({ group, epoch: 0, node: 0 })) }));
-  const { unfinished } = openDelivery(context, session);
-  for (const { filter } of requests) unfinished.add(filter);
+  const delivery = openDelivery(context, session);
+  delivery.unread = requests.map((request) => ({ request, places: groups.map((group) => ({ group, epoch: 0, node: 0 })) }));
+  for (const { filter } of requests) delivery.unfinished.add(filter);
 }
 
 /** Restored subscriptions have Retain Handling 2, with which a client's own SUBSCRIBE reads no retained messages. */
@@ -75,16 +75,18 @@ export function resumeRetained(
   context: ShardContext,
   session: Session,
   unfinished: readonly string[],
+  unread: readonly RetainedReplay[],
   deliveries: readonly Delivery[],
 ): void {
   const delivery = openDelivery(context, session);
+  delivery.unread = [...unread];
   for (const filter of unfinished) delivery.unfinished.add(filter);
   for (const { run, retain, log } of deliveries) if (retain === 1 && log === null) delivery.onQueued(run);
 }
 
 function openDelivery(context: ShardContext, session: Session): RetainedDelivery {
   const delivery = deliveryOf(session) ?? new RetainedDelivery(context, session);
-  session.retainedDelivery = delivery;
+  session.useRetainedDelivery(delivery);
   return delivery;
 }
 
@@ -100,18 +102,15 @@ function maybeEndDelivery(context: ShardContext, session: Session): void {
   session.durable?.forgetSentRetained();
   // Live messages of QoS 0 may wait in the queue, and later ones must stay behind them.
   if (delivery.isInPlan && session.queue?.isEmpty === false) return;
-  session.retainedDelivery = null;
+  session.useRetainedDelivery(null);
   if (delivery.isInPlan) context.plans.onSessionChanged(session);
 }
 
 export function replayRetained(context: ShardContext, session: Session, request: SubscribeRequest, result: SubscribeResult): void {
   if (!context.limits.retainsMessages) return;
-  if (result.more.length > 0) {
-    session.retainedReplays ??= [];
-    session.retainedReplays.push({ request, places: [...result.more] });
-  }
+  if (result.more.length > 0) openDelivery(context, session).unread.push({ request, places: [...result.more] });
   const isOfServer = request.filter.startsWith('$SYS/') && offerCurrentValues(context, session, request, result.isNew);
-  if (!isOfServer && result.retained.length === 0 && session.retainedReplays === null) return;
+  if (!isOfServer && result.retained.length === 0 && (session.retainedDelivery?.unread.length ?? 0) === 0) return;
   enqueueRetained(context, session, request, result.retained);
   session.drain();
 }
@@ -119,44 +118,38 @@ export function replayRetained(context: ShardContext, session: Session, request:
 /** Asks for the next page, if it is time. Called when the queue got shorter, or the client has acknowledged something. */
 export function goOnWithRetained(context: ShardContext, session: Session): void {
   maybeEndDelivery(context, session);
-  if (session.retainedReplays === null || session.isAskingRetained || session.slot < 0 || session.isCongested) return;
+  const delivery = deliveryOf(session);
+  if (delivery === null || delivery.unread.length === 0 || delivery.isAsking || session.slot < 0 || session.isCongested) return;
   if (session.queue !== null && (session.queue.length >= QUEUE_LOW || session.queue.bytes >= QUEUE_LOW_BYTES)) return;
-  session.isAskingRetained = true;
-  context.later(() => askNext(context, session));
+  delivery.isAsking = true;
+  context.later(() => askNext(context, session, delivery));
 }
 
 /** The filter was unsubscribed. */
 export function dropRetainedReplay(session: Session, filter: string): void {
-  keepReplays(session, ({ request }) => request.filter !== filter);
   if (session.retainedDelivery?.unfinished.has(filter) === true) session.durable?.forgetSentRetained();
   deliveryOf(session)?.onUnsubscribe(filter);
 }
 
-function keepReplays(session: Session, isKept: (replay: RetainedReplay) => boolean): void {
-  if (session.retainedReplays === null) return;
-  const left = session.retainedReplays.filter(isKept);
-  session.retainedReplays = left.length === 0 ? null : left;
-}
-
-function askNext(context: ShardContext, session: Session): void {
-  session.isAskingRetained = false;
+function askNext(context: ShardContext, session: Session, delivery: RetainedDelivery): void {
+  delivery.isAsking = false;
   // The pages of a lane that is down follow when it is back.
   const isReadable = ({ group }: RetainedPlace): boolean => !context.peers.isDown(group);
-  const replay = session.retainedReplays?.find(({ places }) => places.some(isReadable));
+  const replay = delivery.unread.find(({ places }) => places.some(isReadable));
   if (replay === undefined || session.hasEnded || session.slot < 0 || session.isCongested) return; // When it is back, or relieved, it goes on.
-  session.isAskingRetained = true;
+  delivery.isAsking = true;
   const at = replay.places.findIndex(isReadable);
   readRetainedPage(context, replay.request.filter, replay.places[at], ({ messages, next }) => {
-    session.isAskingRetained = false;
+    delivery.isAsking = false;
     // It was unsubscribed; or the session is on another shard, which asks for the same page: its place was kept until now.
     if (session.hasEnded) return;
-    if (!session.retainedReplays?.includes(replay)) {
+    if (!delivery.unread.includes(replay)) {
       goOnWithRetained(context, session);
       return;
     }
     replay.places.splice(at, 1);
     if (next !== null) replay.places.push(next);
-    if (replay.places.length === 0) keepReplays(session, (other) => other !== replay);
+    if (replay.places.length === 0) delivery.dropUnread((other) => other === replay);
     enqueueRetained(context, session, replay.request, messages);
     session.drain();
   });

@@ -9,6 +9,9 @@ export interface RetainedReplay {
 
 /** What plans and rows need of a session whose client may not have all retained messages yet (retained-delivery.ts). */
 export interface OpenRetained<Subscriber> {
+  readonly canSleep: boolean;
+  /** The pages that are still to be read. */
+  readonly unread: readonly RetainedReplay[];
   /** The filters that a restart has to read again. They are in the session's row. */
   readonly unfinished: ReadonlySet<string>;
   /** Notes a run of retained messages that is queued or in flight. The filters stay unfinished until it is acknowledged. */

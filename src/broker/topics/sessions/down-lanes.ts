@@ -41,7 +41,7 @@ function endIfLaneIsNeeded(context: ShardContext, session: Session): void {
 
 function resume(context: ShardContext, session: Session): void {
   resumeReleases(context, session);
-  if (session.retainedReplays !== null) goOnWithRetained(context, session);
+  if (session.retainedDelivery !== null) goOnWithRetained(context, session);
 }
 
 /** A clean session without a will stores nothing in its home, so its client can stay. */

@@ -8,7 +8,6 @@ import { dropDowngraded } from '../cursors/downgraded.js';
 import { pull } from '../cursors/pull.js';
 import { holdPublishes } from '../cursors/turn.js';
 import { drained, mayDrain } from '../flow/output.js';
-import { releaseWaiters } from '../flow/throttle.js';
 import type { MessageQueue, QueueEntry } from '../messages/message-queue.js';
 import { agedFrame } from '../messages/stored-run.js';
 import { dropFor } from '../observe/drop-for.js';
@@ -58,7 +57,7 @@ export function drainSession(context: ShardContext, session: Session): void {
   }
   if (session.retainedDelivery !== null) goOnWithRetained(context, session);
   if (session.replays !== null) goOnWithReplays(context, session);
-  if (session.isReady && session.waiters !== null) releaseWaiters(context, session);
+  if (session.isReady) context.throttle.releasePublishersOf(session);
 }
 
 /** @returns bytes sent, or -1 if the window is full or a large message has to wait. */
@@ -121,7 +120,7 @@ function openIds(context: ShardContext, session: Session, outbound: Outbound, en
   const { run, qos, log } = entry.delivery;
   assert(qos > 0, 'QoS 0 has no id');
   const first = outbound.open(count, qos as 1 | 2);
-  if (outbound.inFlight === count) session.silentSinceMs = context.nowMs;
+  if (outbound.inFlight === count) session.onFirstInFlight(context.nowMs);
   if (outbound.keepsMessages) outbound.keepRun(first, entry.delivery, entry.offset, count, entry.frame);
   else if (log !== null && isShared(log.group)) outbound.placeRun(first, log, count, entry.frame);
   if (session.durable !== null && session.retainedDelivery?.hasRun(run) === true) {

@@ -143,8 +143,85 @@ export class DurableSession {
     return this.#isLive;
   }
 
-  set isLive(isLive: boolean) {
-    this.#isLive = isLive;
+  /** The session has caught up in every group, so the limits of its queue no longer select among the waiting messages. */
+  becomeLive(): void {
+    this.#isLive = true;
+    this.room = null;
+  }
+
+  /** Some group has records that the session must pull. */
+  becomeBehind(): void {
+    this.#isLive = false;
+  }
+
+  noteRecord(): void {
+    this.isRecordDirty = true;
+  }
+
+  noteProgress(): void {
+    this.isProgressDirty = true;
+  }
+
+  noteGap(messages: number): void {
+    this.gap += messages;
+  }
+
+  noteSurvey(waiting: number, oldestMs: number): void {
+    this.waitingInLogs = waiting;
+    this.oldestInLogsMs = oldestMs;
+  }
+
+  /** @param backlog null ends the count. */
+  useBacklog(backlog: Backlog | null): void {
+    this.backlog = backlog;
+  }
+
+  limitTo(room: QueueRoom): void {
+    this.room = room;
+  }
+
+  /** The deliveries of the earlier process are in `Session.outbound` now. */
+  forgetRestored(): void {
+    this.restored = null;
+  }
+
+  takeComing(): DurableSession['coming'] {
+    const { coming } = this;
+    this.coming = [];
+    return coming;
+  }
+
+  postponeRelease(packetId: number): void {
+    this.postponedReleases ??= new Set();
+    this.postponedReleases.add(packetId);
+  }
+
+  takePostponedReleases(): ReadonlySet<number> | null {
+    const packetIds = this.postponedReleases;
+    this.postponedReleases = null;
+    return packetIds;
+  }
+
+  /** Packets wait for a commit, and so does all that follows them, until `endHeldCommit`. */
+  beginHeldCommit(): void {
+    this.heldCommits += 1;
+  }
+
+  endHeldCommit(): void {
+    this.heldCommits -= 1;
+  }
+
+  /** Forgets the held packet ids, which the caller sends or which are sent again at the next connection. */
+  clearHeld(): void {
+    this.heldPublishes = [];
+    this.heldReleases = [];
+  }
+
+  onClientLeft(nowMs: number): void {
+    this.leftAtMs = nowMs;
+    this.goBehind();
+    this.clearHeld();
+    this.postponedReleases = null;
   }
 
   /** A shard holds the session from now on, and the gaps after this one concern it. Later calls change nothing. */
@@ -245,6 +322,10 @@ export class DurableSession {
     this.downgraded.add(filter);
   }
 
+  forgetDowngraded(): void {
+    this.downgraded = null;
+  }
+
   /** What the owners of logs have to know of its filters. */
   positions(): FilterPositions {
     const positions: (readonly [string, readonly (readonly [GroupId, Sequence])[]])[] = [];
@@ -277,7 +358,7 @@ export class DurableSession {
 
   /** The client went away: nothing is pushed, and what was read and not taken is read again. */
   goBehind(): void {
-    this.isLive = false;
+    this.#isLive = false;
     this.room = null;
     for (const cursor of this.cursors.values()) {
       cursor.isLive = false;
@@ -294,7 +375,7 @@ export class DurableSession {
   giveBack({ group, sequences }: LogPlaces, from: number): void {
     const cursor = this.cursors.get(group);
     if (cursor === undefined) return;
-    this.isLive = false;
+    this.#isLive = false;
     for (let i = sequences.length - 1; i >= from; i -= 1) cursor.giveBack(sequences[i]);
   }
 }

@@ -1,4 +1,4 @@
-import { type Identity, identityIn, visitorIn } from '../../../auth/ports.js';
+import { type Identity, identityIn, type Origin, visitorIn } from '../../../auth/ports.js';
 import { assert } from '../../../base/assert.js';
 import type { Task } from '../../../base/task.js';
 import type { ConnectionId } from '../../../transport/ports.js';
@@ -6,9 +6,8 @@ import { CAUSE } from '../cause.js';
 import type { Connection } from '../clients/connection.js';
 import { eachConnection } from '../clients/passes.js';
 import type { ShardContext } from '../context.js';
-import { endIfUnwelcome } from './attach.js';
-import { storeSessionRow } from './life.js';
 import { takeIdentity } from './rights.js';
+import { storeSessionRow } from './rows.js';
 
 /* What let a client in may end while it is here: its credentials expire, its source knows it no more, or it is banned. */
 
@@ -47,6 +46,12 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
   const { tenant, clientId } = identity;
   connection.identity = identity.account === undefined ? { ...account, clientId } : identityIn(tenant, account, clientId);
   deferred.onChanged();
+}
+
+/** Disconnects a client whose way of logging in is no longer allowed. */
+export function endIfUnwelcome(context: ShardContext, connection: Connection, origin: Origin, identity: Identity): void {
+  const why = origin.internal === undefined ? context.authenticator.whyUnwelcome(origin, identity) : null;
+  if (why !== null) connection.end(CAUSE.notAuthorized, why);
 }
 
 /** Disconnects the clients whose way of logging in is no longer allowed. */

@@ -8,9 +8,8 @@ import { eachSession } from '../clients/passes.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord } from '../cursors/turn.js';
-import { awaitRows } from '../flow/patience.js';
 import { ExclusiveFilters, type ExclusiveParts } from './exclusive-filters.js';
-import { dropFilter } from './life.js';
+import { dropFilter } from './kept-filters.js';
 import { sessionRowOf } from './rows.js';
 
 /*
@@ -111,7 +110,7 @@ export function claimExclusive(
     if (!session.hasEnded) done((request) => refused.has(request));
     for (const filter of filters) claiming.splice(claiming.indexOf(filter), 1);
   };
-  const isInTime = awaitRows(context, finish, CLAIM_MS_MAX);
+  const isInTime = context.patience.awaitRows(finish, CLAIM_MS_MAX);
   const claimOne = (request: SubscribeRequest, settle: () => void): void =>
     void context.peers.ask(CLAIM, homeOf(context.journal, request.filter), [request.filter, session.key], (isGranted) => {
       if (isGranted === true) refused.delete(request);

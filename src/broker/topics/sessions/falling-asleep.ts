@@ -8,9 +8,8 @@ import { dropCountOf } from '../observe/session-drops.js';
 import { type DurableSession, UNPLACED } from './durable-session.js';
 import { followAgain } from './follow.js';
 import type { OfflineSessions } from './ports.js';
+import { endSession } from './session-end.js';
 import { flightsToStore } from './stored-flights.js';
-import { hasOpenSubscribes } from './subscribe.js';
-import { dropCopy } from './take-over.js';
 
 /** While this many offline sessions wait for their time, further ones fall asleep at once. */
 const WAITING_MAX = 64;
@@ -71,7 +70,7 @@ export class FallingAsleep implements OfflineSessions {
       }
       left -= 1;
       this.#due.delete(session);
-      if (session.durable !== null && session.connection === null && session.holding !== null) this.#maybeSleep(session, session.durable);
+      if (session.durable !== null && session.state === 'offline' && session.holding !== null) this.#maybeSleep(session, session.durable);
     }
   }
 
@@ -86,7 +85,7 @@ export class FallingAsleep implements OfflineSessions {
     const context = this.#context;
     const keptMs = durable.awakeUntilMs - context.clock.monotonicMs();
     if (keptMs > 0) this.#postpone(session, keptMs);
-    else if (session.whenArrived !== null || durable.following > 0 || hasOpenSubscribes(session)) this.#postpone(session, BUSY_RETRY_MS);
+    else if (session.isBusy) this.#postpone(session, BUSY_RETRY_MS);
     else if (!context.features.has('sleeping-sessions') || needsMemory(context, session, durable)) this.#postpone(session, HELD_RETRY_MS);
     else if (durable.placedRevision === UNPLACED) {
       this.#postpone(session, HELD_RETRY_MS);
@@ -101,10 +100,8 @@ export class FallingAsleep implements OfflineSessions {
 
 /** Whether the session has something that its rows cannot keep, or a task that needs it in memory. */
 function needsMemory(context: ShardContext, session: Session, durable: DurableSession): boolean {
-  const { queue, received, holding } = session;
-  if (session.protocol.name !== DEFAULT_PROTOCOL || session.shares !== null || session.claimedFilters !== null) return true;
-  if (queue?.isEmpty === false || session.retainedDelivery !== null || session.retainedReplays !== null) return true;
-  if (session.pendingQos2 > 0 || (received?.count ?? 0) > 0) return true;
+  const { holding } = session;
+  if (session.protocol.name !== DEFAULT_PROTOCOL || !session.canSleep) return true;
   if (dueMsOf(session) - context.nowMs <= SLOT_MS || holding === null || context.peers.isDown(holding.home)) return true;
   const flights = [...flightsToStore(context, session), ...(durable.restored?.flights ?? [])];
   return flights.some(({ group, shared }) => group < 0 || shared !== undefined) || readsMemoryStream(context, durable);
@@ -124,8 +121,8 @@ function dueMsOf({ pendingWill, pendingWillAtMs, endsAtMs }: Session): number {
 }
 
 function putToSleep(context: ShardContext, session: Session, durable: DurableSession): void {
-  durable.isRecordDirty = true;
-  durable.isProgressDirty = true;
+  durable.noteRecord();
+  durable.noteProgress();
   context.holder.giveUp(session, 'leaves', {
     dueMs: dueMsOf(session),
     subscriptions: context.broker.subscriptionsOf(session).length,
@@ -133,5 +130,5 @@ function putToSleep(context: ShardContext, session: Session, durable: DurableSes
     drops: dropCountOf(session),
     placedRevision: durable.placedRevision,
   });
-  dropCopy(context, session);
+  endSession(context, session);
 }

@@ -21,8 +21,8 @@ export function withSession<Result>(
     context.homes.whenAwake(key, () => {
       const session = context.sessions.get(key);
       if (session !== undefined) context.holder.offline.keepAwake(session);
-      if (session === undefined || session.whenArrived === null || session.connection !== null) answer();
-      else session.whenArrived.push(answer);
+      if (session === undefined || session.connection !== null) answer();
+      else session.whenArrived(answer);
     });
   });
 }

@@ -97,7 +97,7 @@ function takeStarts(context: ShardContext, session: Session, starts: GroupPositi
   const missing = starts.filter(([group]) => durable?.cursors.has(group) === false);
   if (durable === null || missing.length === 0) return;
   for (const [group, first] of missing) durable.cursorAt(group, first);
-  durable.isLive = false;
+  durable.becomeBehind();
   noteProgress(context, session);
   if (session.slot >= 0) pull(context, session);
 }

@@ -13,13 +13,24 @@ import { restoreCounters } from './stored-counters.js';
 /** Stands for the login in a row from before format 22. */
 const UNKNOWN_LOGIN: WillLogin = { address: '', source: '', rules: null };
 
-/** Makes the objects of a persistent session from its rows. The shard does not know the session yet. @throws if the progress is damaged. */
-export function sessionOfRows(context: ShardContext, key: string, row: SessionRow, stored: Uint8Array | null): Session {
+/**
+ * Makes a new persistent session from its rows.
+ * @param placedRevision null unless the session has slept.
+ * @throws if the progress is damaged.
+ */
+export function sessionOfRows(
+  context: ShardContext,
+  key: string,
+  row: SessionRow,
+  stored: Uint8Array | null,
+  placedRevision: number | null = null,
+): Session {
   const session = context.makeSession(key, row.protocol);
   const durable = new DurableSession(row.uid);
   session.durable = durable;
   // A session that was online when its holder died has lost its client just now.
   if (Number.isFinite(row.endsAtMs)) durable.leftAtMs = row.endsAtMs === 0 ? context.nowMs : row.endsAtMs - row.expirySeconds * 1000;
+  durable.placedRevision = placedRevision ?? Number.POSITIVE_INFINITY;
   durable.queueLimits = row.queueLimits ?? null;
   session.claimedAtMs = row.claimedAtMs;
   session.version = row.version;
@@ -61,10 +72,7 @@ export function takeOwner(session: Session, row: SessionRow): void {
   const { tenant, clientId } = session;
   if (will !== null)
     session.identity = { tenant, user: owner ?? ANONYMOUS, clientId, isSuperuser, expiresAtMs: 0, ...willLogin, ...rolesField(roles) };
-  session.owner = owner;
-  session.isOwnerStored = isOwnerStored === true;
-  session.isSuperuser = isSuperuser;
-  session.sourceRoles = roles;
+  session.takeOwner({ owner, isOwnerStored: isOwnerStored === true, isSuperuser, sourceRoles: roles });
 }
 
 /** A session and its subscriptions. The routing tables do not have the subscriptions of a sleeping session. */
@@ -80,7 +88,7 @@ export function viewOfSleeping(context: ShardContext, key: string): SessionView 
   if (stored === null || row === null) return null;
   const session = sessionOfRows(context, key, row, stored.progress);
   const { durable } = session;
-  session.endsAtMs = row.endsAtMs;
+  session.expireAt(row.endsAtMs);
   for (const [filter, since] of durable?.coming ?? []) durable?.filters.set(filter, new Map(since));
   return { session, subscriptions: row.subscriptions };
 }

@@ -27,7 +27,7 @@ export class SessionHolder implements Holder {
     this.reports = new HoldReports(context, this.#holdings);
   }
 
-  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome | 'unavailable') => void): void {
+  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome) => void): void {
     const { peers, journal } = this.#context;
     const { key } = claim;
     const onGrant = (grant: Grant | typeof REFUSED | null): void => {
@@ -55,7 +55,7 @@ export class SessionHolder implements Holder {
     const holding = this.#holdings.get(session.key);
     assert(holding !== undefined, 'a session is claimed before it is kept');
     holding.session = session;
-    session.holding = holding;
+    session.becomeHeld(holding);
   }
 
   find({ key, epoch }: Hold): Holding<Session> | undefined {
@@ -106,6 +106,6 @@ export class SessionHolder implements Holder {
 
   #forget(holding: Holding<Session>): void {
     this.#holdings.delete(holding.key);
-    if (holding.session !== null) holding.session.holding = null;
+    holding.session?.loseHolding();
   }
 }

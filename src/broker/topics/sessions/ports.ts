@@ -6,7 +6,7 @@ import type { Change, Claim, Hold } from '../homes/requests.js';
 import type { Holding, Unsaved } from './holding.js';
 
 /** The state of an earlier session that another front held; null if there is none, or if it is here already. */
-export type ClaimOutcome = Uint8Array | null | typeof REFUSED;
+export type ClaimOutcome = Uint8Array | null | typeof REFUSED | 'unavailable';
 
 /** Sends the changes of sessions to their homes. */
 export interface SessionSaves {
@@ -50,7 +50,7 @@ export interface Holder {
    * @param isWanted if this is false when the home's leader is replaced, the claim ends without a call of `done`.
    * @param done gets `unavailable` if the lane of the home is down.
    */
-  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome | 'unavailable') => void): void;
+  claim(claim: Claim, isWanted: () => boolean, done: (outcome: ClaimOutcome) => void): void;
   /** The home has given this front a session. An earlier epoch of it is over. */
   take(hold: Hold, hasRows: boolean): void;
   /** The protocol has made the session that was claimed or restored. */

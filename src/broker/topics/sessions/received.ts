@@ -37,4 +37,9 @@ export class ReceivedIds {
     for (let id = 1; id < 65536; id += 1) if (this.has(id)) ids.push(id);
     return ids;
   }
+
+  /** A session that wakes knows no packet ids. */
+  get canSleep(): boolean {
+    return this.count === 0;
+  }
 }

@@ -1,4 +1,4 @@
-import { type Identity, USERS_SOURCE } from '../../../auth/ports.js';
+import type { Identity } from '../../../auth/ports.js';
 import { plainFilter } from '../../../base/tenant-names.js';
 import { DROP } from '../../../telemetry/metrics/drops.js';
 import type { TopicId } from '../../../transport/ports.js';
@@ -26,17 +26,9 @@ import type { Will } from './will.js';
   Rules that change make all of it stale at once: the version of the book is compared wherever something remembered is used.
 */
 
-/** No version of the book. */
-const RIGHTS_STALE = 0;
-
 /** The connection of the session is this principal's from now on. */
 export function takeIdentity(context: ShardContext, connection: Connection, session: Session, identity: Identity): void {
-  session.identity = identity;
-  session.owner = identity.user;
-  session.isOwnerStored = identity.source === USERS_SOURCE;
-  session.isSuperuser = identity.isSuperuser;
-  session.sourceRoles = identity.roles;
-  session.rightsVersion = RIGHTS_STALE;
+  session.takeIdentity(identity);
   connection.expiresAtMs = identity.expiresAtMs;
   context.authenticator.keep(connection.id, identity.loggedInAs ?? identity);
   context.plans.onSessionChanged(session);
@@ -62,7 +54,7 @@ function isPartlyForbidden(context: ShardContext, session: Session): boolean {
 
 /** Replays are no subscriptions of the broker: only the session knows of them. */
 function isReplayPartlyForbidden({ replays, rights }: Session): boolean {
-  return replays?.some(({ filter, qos }) => rights.maySubscribe(filter, qos) !== 'yes') ?? false;
+  return replays?.all.some(({ filter, qos }) => rights.maySubscribe(filter, qos) !== 'yes') ?? false;
 }
 
 /**

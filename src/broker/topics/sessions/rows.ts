@@ -7,6 +7,7 @@ import { DEFAULT_PROTOCOL } from '../clients/protocol.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/taken-sequences.js';
+import { noteRecord } from '../cursors/turn.js';
 import { NOT_LOGGED } from '../ports.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
 import type { DurableSession, RestoredFlight } from './durable-session.js';
@@ -215,5 +216,15 @@ export function floorsOf(progress: Uint8Array): GroupPositions {
     return progressRowOf(progress).cursors.map(([group, floor]) => [group, floor]);
   } catch {
     return [];
+  }
+}
+
+/** Stores the row of a session that is durable or has a will. */
+export function storeSessionRow(context: ShardContext, session: Session): void {
+  const will = session.connection?.will ?? null;
+  if (session.durable !== null) noteRecord(context, session);
+  else if (will !== null) {
+    const unsaved = context.holder.unsavedOf(session);
+    if (unsaved !== null) unsaved.transientRow = encodeTransient(context, session, will);
   }
 }

@@ -81,7 +81,7 @@ function sendAcknowledged(context: ShardContext, session: Session, { delivery, o
   const { run, qos, log } = delivery;
   const { durable } = session;
   const outbound = session.openOutbound(context.limits);
-  if (outbound.inFlight === 0) session.silentSinceMs = context.nowMs;
+  if (outbound.inFlight === 0) session.onFirstInFlight(context.nowMs);
   const packetIds = copies.map((copy) => outbound.openCopy(copy.qos as 1 | 2));
   if (outbound.keepsMessages) {
     run.memory?.use(copies.length - 1); // Each copy releases it.

@@ -3,12 +3,12 @@ import { COUNT } from '../../../telemetry/metrics/slots.js';
 import { CAUSE } from '../cause.js';
 import { EXPIRY_NEVER, type Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
+import { forgetPulls } from '../cursors/pull.js';
+import { forgetReceivedOf } from '../cursors/received-ids.js';
 import { noteRecord } from '../cursors/turn.js';
-import { releaseWaiters } from '../flow/throttle.js';
 import { countInTenant } from '../gate/connections.js';
 import { endShared } from '../shared/membership.js';
 import { leaveExclusive } from './exclusive.js';
-import { endDurable } from './life.js';
 import { AWAITS_PUBCOMP } from './outbound.js';
 import { publishWill } from './publish-will.js';
 import type { Will } from './will.js';
@@ -20,18 +20,17 @@ export function scheduleWill(context: ShardContext, session: Session, will: Will
     publishWill(context, session, will);
     return;
   }
-  session.pendingWill = will;
-  session.pendingWillAtMs = context.nowMs + delaySeconds * 1000;
+  session.delayWill(will, context.nowMs + delaySeconds * 1000);
   setDeadline(context, session);
 }
 
 /** The session is off line: it ends when its expiry has passed (§3.1.2.11.2). */
 export function scheduleExpiry(context: ShardContext, session: Session): void {
   if (session.expirySeconds === EXPIRY_NEVER) {
-    session.endsAtMs = Number.POSITIVE_INFINITY;
+    session.expireAt(Number.POSITIVE_INFINITY);
     return;
   }
-  session.endsAtMs = context.nowMs + session.expirySeconds * 1000;
+  session.expireAt(context.nowMs + session.expirySeconds * 1000);
   setDeadline(context, session);
 }
 
@@ -46,13 +45,12 @@ export function setDeadline({ deadlines }: ShardContext, session: Session, after
 /** A deadline of a session came up. What it was for may have gone: the client came back. */
 export function onDeadline(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
-  if (session.pendingWill !== null && session.pendingWillAtMs <= context.nowMs) {
-    const will = session.pendingWill;
-    session.pendingWill = null;
+  const will = session.pendingWillAtMs <= context.nowMs ? session.takeWill() : null;
+  if (will !== null) {
     publishWill(context, session, will);
     noteRecord(context, session);
   }
-  const hasExpired = session.slot < 0 && session.endsAtMs > 0 && session.endsAtMs <= context.nowMs;
+  const hasExpired = session.endsAtMs > 0 && session.endsAtMs <= context.nowMs;
   if (hasExpired && !context.isDraining) {
     context.counts[COUNT.sessionsExpired] += 1;
     endSession(context, session);
@@ -78,17 +76,19 @@ function unreceivedOf({ outbound, durable }: Session): number {
   return restored + sent;
 }
 
-/** The session and all it holds are gone. A will that still waited is due now. */
+/**
+ * Ends an offline session with all that it holds. A will that still waited is due now. If this front has given the session up or lost it,
+ * only the copy ends: that changes no rows and sends no will.
+ */
 export function endSession(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
-  session.hasEnded = true;
-  session.chargeTo(null);
+  session.becomeOver();
   context.deadlines.delete(session);
-  releaseWaiters(context, session);
+  context.throttle.releasePublishersOf(session);
   session.overflow?.end();
   endShared(context, session);
   // What moves to another shard is not lost, and what came from a shared queue has just gone back to it.
-  if (!session.isMoving) context.counts[DROP.sessionEnded] += (session.queue?.length ?? 0) + unreceivedOf(session);
+  if (session.state === 'ended') context.counts[DROP.sessionEnded] += (session.queue?.length ?? 0) + unreceivedOf(session);
   leaveExclusive(context, session);
   context.broker.forget(session);
   endDurable(context, session);
@@ -96,16 +96,26 @@ export function endSession(context: ShardContext, session: Session): void {
     context.sessions.delete(session.key);
     countInTenant(context, session.tenant, 'sessions', -1);
   }
-  const will = session.pendingWill;
-  session.pendingWill = null;
+  const will = session.takeWill();
   if (will !== null) publishWill(context, session, will);
   context.holder.giveUp(session, 'ends');
+}
+
+function endDurable(context: ShardContext, session: Session): void {
+  const { durable } = session;
+  if (durable === null) return;
+  forgetPulls(context, durable);
+  durable.goBehind();
+  if (session.state === 'ended') context.leftoverCounts.add(durable);
+  durable.filters.clear();
+  context.holder.offline.delete(session);
+  if (session.state === 'ended') forgetReceivedOf(context, durable);
 }
 
 /** The tenant of the session is gone: so are its client, its will and what it kept. */
 export function endByTenant(context: ShardContext, session: Session): void {
   const { connection } = session;
-  session.pendingWill = null;
+  session.takeWill();
   session.holding?.unsaved?.wills.splice(0);
   if (connection !== null) {
     connection.will = null;

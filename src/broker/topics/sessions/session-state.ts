@@ -1,5 +1,4 @@
 import { pack, Unpackr } from 'msgpackr';
-import { assert } from '../../../base/assert.js';
 import { rolesField } from '../../../base/client-roles.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import { frameLength } from '../../../wire/frame/frame.js';
@@ -7,7 +6,6 @@ import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { SettledStretch } from '../cursors/taken-sequences.js';
-import { noteRows } from '../cursors/turn.js';
 import type { PackedWoken } from '../homes/requests.js';
 import { keptBytesMaxOf } from '../limits.js';
 import { MessageQueue, type QueueEntry } from '../messages/message-queue.js';
@@ -15,20 +13,14 @@ import type { Delivery } from '../messages/stored-run.js';
 import { resumeRetained } from '../retained/retained-replay.js';
 import type { RetainedReplay } from '../retained/retained-rest.js';
 import { SentRetained } from '../retained/sent-retained.js';
-import { joinShared } from '../shared/membership.js';
 import { handedOver, isShared } from '../shared/places.js';
+import type { Arrival } from './arrival.js';
 import { DurableSession } from './durable-session.js';
-import { restoreExclusive } from './exclusive.js';
-import { resumeFilters } from './follow.js';
-import { sessionOfRows } from './from-rows.js';
 import { flightsByReference } from './large-moves.js';
 import { type InFlight, Outbound } from './outbound.js';
-import { sessionRowOf } from './rows.js';
 
-/*
-  A session on its way to another shard of this node. Written and read by the same program, never stored; frames stay binary.
-*/
-interface SessionState {
+/** A session on its way to another front. It crosses between nodes, but is never stored. Frames stay binary. */
+interface MovedState {
   readonly protocol: string;
   readonly owner: string | null;
   readonly isOwnerStored?: boolean;
@@ -77,7 +69,7 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
     const { delivery, offset } = flight;
     return { ...flight, delivery: delivery === null ? null : alone(delivery, offset), offset: 0 };
   });
-  const state: SessionState = {
+  const state: MovedState = {
     protocol: session.protocol.name,
     owner: session.owner,
     isOwnerStored: session.isOwnerStored,
@@ -89,7 +81,7 @@ export function encodeSessionState(context: ShardContext, session: Session): Uin
     nextPacketId: outbound?.nextPacketId ?? 1,
     inFlight,
     queue: session.queue?.entries() ?? [],
-    retained: session.retainedReplays ?? [],
+    retained: session.retainedDelivery?.unread ?? [],
     unfinishedRetained: session.retainedDelivery === null ? null : [...session.retainedDelivery.unfinished],
     received: session.received?.toArray() ?? [],
     durable: session.durable === null ? null : encodeDurable(session.durable, referred),
@@ -147,24 +139,17 @@ function asOwn(entry: InFlight): InFlight {
   return isShared(entry.group) ? { ...entry, group: handedOver(entry.group) } : entry;
 }
 
-/** A session that came here, and the subscriptions it had: `restoreSubscriptions` gives them back. */
-export interface MovedSession {
-  readonly session: Session;
-  readonly subscriptions: readonly SubscribeRequest[];
-  /** It comes from its rows, so these need not be written before it changes. */
-  readonly hasSlept: boolean;
+/** A grant has the memory of the earlier holder, or the rows of a session that has slept. */
+export function unpackGranted(bytes: Uint8Array): MovedState | PackedWoken {
+  return UNPACKR.unpack(bytes) as MovedState | PackedWoken; // Another thread of the broker has written them.
 }
 
-export function decodeSessionState(context: ShardContext, clientId: string, bytes: Uint8Array): MovedSession {
-  const state = UNPACKR.unpack(bytes) as SessionState | PackedWoken; // Another thread of the broker has written them.
-  if (!('protocol' in state)) return decodeWoken(context, clientId, state);
-  const session = context.makeSession(clientId, state.protocol);
+export function decodeMoved(context: ShardContext, key: string, state: MovedState): Arrival {
+  const session = context.makeSession(key, state.protocol);
   // The holders of a run were counted in the budget of the other shard.
   for (const { delivery } of state.queue) delivery.run.holders = 0;
-  session.owner = state.owner;
-  session.isOwnerStored = state.isOwnerStored === true;
-  session.isSuperuser = state.isSuperuser;
-  session.sourceRoles = state.roles;
+  const { owner, isOwnerStored = false, isSuperuser, roles: sourceRoles } = state;
+  session.takeOwner({ owner, isOwnerStored, isSuperuser, sourceRoles });
   session.claimedAtMs = state.claimedAtMs;
   session.expirySeconds = state.expirySeconds;
   if (state.durable !== null) session.durable = decodeDurable(state.durable);
@@ -178,60 +163,13 @@ export function decodeSessionState(context: ShardContext, clientId: string, byte
     session.queue = new MessageQueue(context.limits.queueMessagesMax, context.limits.queueBytesMax);
     for (const { delivery, frame, offset, remaining } of state.queue) session.queue.append(delivery, offset, remaining, frame);
   }
-  if (state.retained.length > 0) session.retainedReplays = [...state.retained];
   if (state.unfinishedRetained !== null) {
     const deliveries = [...state.inFlight, ...state.queue].flatMap(({ delivery }) => delivery ?? []);
-    resumeRetained(context, session, state.unfinishedRetained, deliveries);
+    resumeRetained(context, session, state.unfinishedRetained, state.retained, deliveries);
   }
   if (state.received.length > 0) {
     const received = session.openReceived();
     for (const packetId of state.received) received.add(packetId);
   }
   return { session, subscriptions: state.subscriptions, hasSlept: false };
-}
-
-function decodeWoken(context: ShardContext, key: string, [stored, progress, placedRevision]: PackedWoken): MovedSession {
-  const row = sessionRowOf(stored);
-  assert(row !== null, 'the home has read the row');
-  const session = sessionOfRows(context, key, row, progress);
-  if (session.durable !== null) session.durable.placedRevision = placedRevision ?? Number.POSITIVE_INFINITY;
-  // A connection that attaches cancels these.
-  session.endsAtMs = row.endsAtMs;
-  session.pendingWill = row.will;
-  session.pendingWillAtMs = row.willAtMs;
-  return { session, subscriptions: row.subscriptions, hasSlept: true };
-}
-
-/**
- * Subscribes for a session that moved here; its retained messages were sent long ago. `done` when every shard routes to it. Not called if it
- * was taken further meanwhile, or has ended.
- */
-export function restoreSubscriptions(context: ShardContext, { session, subscriptions, hasSlept }: MovedSession, done: () => void): void {
-  const requests = subscriptions.map(({ filter, options }) => ({ filter, options: { ...options, retainHandling: 2 as const } }));
-  restoreExclusive(context, session, requests);
-  if (!hasSlept) noteRows(context, session);
-  arrive(context, session, requests, done);
-}
-
-/** Gives a session that is new on this front its subscriptions, its queues and the positions of the filters in `coming`. */
-export function arrive(context: ShardContext, session: Session, requests: readonly SubscribeRequest[], done: () => void): void {
-  const { durable } = session;
-  const waiting: (() => void)[] = [];
-  session.whenArrived = waiting;
-  let open = 3;
-  const settle = (): void => {
-    open -= 1;
-    if (open > 0) return;
-    session.whenArrived = null;
-    if (!session.hasEnded) done();
-    for (const goOn of waiting) goOn();
-  };
-  context.broker.subscribe(session, requests, settle);
-  joinShared(context, session, requests, settle);
-  if (durable === null) settle();
-  else {
-    const { coming } = durable;
-    durable.coming = [];
-    resumeFilters(context, session, durable, coming, settle);
-  }
 }

@@ -1,7 +1,7 @@
 import { DROP, type DropName } from '../../../telemetry/metrics/drops.js';
 import type { Session } from '../clients/session.js';
-import { dropsOf, SessionDrops } from '../observe/session-drops.js';
-import { SessionRefusals, type StoredRefusals, type SubscribeRefusal } from '../observe/session-refusals.js';
+import { dropsOf } from '../observe/session-drops.js';
+import type { StoredRefusals, SubscribeRefusal } from '../observe/session-refusals.js';
 
 /** The counters that operators see for a session. The progress row stores them while the session sleeps (format 19). */
 export type StoredCounters = readonly [
@@ -20,12 +20,9 @@ export function countersOf(session: Session): StoredCounters {
 export function restoreCounters(session: Session, [acknowledged, gap, drops, refusals]: StoredCounters): void {
   session.acknowledged = acknowledged;
   if (session.durable !== null) session.durable.gap = gap;
-  for (const [name, count, lastAtMs] of drops) {
-    session.drops ??= new SessionDrops();
-    if (name in DROP) session.drops.add(DROP[name], count, lastAtMs);
-  }
+  for (const [name, count, lastAtMs] of drops) if (name in DROP) session.openDrops().add(DROP[name], count, lastAtMs);
   if (refusals === null) return;
-  session.refusals = new SessionRefusals();
-  session.refusals.publishes.restore(refusals[0]);
-  session.refusals.filters.restore(refusals[1]);
+  const { publishes, filters } = session.openRefusals();
+  publishes.restore(refusals[0]);
+  filters.restore(refusals[1]);
 }

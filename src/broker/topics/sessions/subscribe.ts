@@ -2,21 +2,13 @@ import type { SubscribeRequest, SubscribeResult } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import { noteRecord, whenSaved } from '../cursors/turn.js';
-import { awaitRows } from '../flow/patience.js';
 import { dropRetainedReplay, subscribeInOrder } from '../retained/retained-replay.js';
 import { leaveShared } from '../shared/membership.js';
 import { claimExclusive, releaseExclusive } from './exclusive.js';
-import { addFilters, announceFilters, dropFilter } from './life.js';
+import { addFilters, announceFilters, dropFilter } from './kept-filters.js';
 import { OpenSubscribes } from './open-subscribes.js';
 
 const NOT_GRANTED: SubscribeResult = { status: 'quota-exceeded', isNew: false, retained: [], more: [] };
-
-/** Only sessions with an unanswered SUBSCRIBE have an entry. */
-const openSubscribes = new WeakMap<Session, OpenSubscribes>();
-
-export function hasOpenSubscribes(session: Session): boolean {
-  return openSubscribes.has(session);
-}
 
 /**
  * Subscribes a session to filters that its protocol has checked and its rights allow. `done` when every shard routes by them, and the rows of a session
@@ -44,13 +36,13 @@ function subscribeFree(
   requests: readonly SubscribeRequest[],
   done: (results: readonly SubscribeResult[]) => void,
 ): void {
-  const open = openSubscribes.get(session) ?? new OpenSubscribes();
-  openSubscribes.set(session, open);
+  session.openSubscribes ??= new OpenSubscribes();
+  const open = session.openSubscribes;
   for (const { filter } of requests) open.begin(filter);
   /** @returns the filters that the session must give up. */
   const close = (isGranted: boolean): string[] => {
     const fresh = requests.map(({ filter }) => filter).filter((filter) => open.end(filter, isGranted));
-    if (open.isEmpty) openSubscribes.delete(session);
+    if (open.isEmpty && session.openSubscribes === open) session.openSubscribes = null;
     return fresh;
   };
   announceFilters(session, requests);
@@ -72,7 +64,7 @@ function subscribeFree(
       end();
     };
     let isRefused = false;
-    const isInTime = awaitRows(context, refuse);
+    const isInTime = context.patience.awaitRows(refuse);
     const endWait = context.streamChanges.stalls.wait(refuse, () => !session.hasEnded);
     const grant = (): void => {
       endWait();

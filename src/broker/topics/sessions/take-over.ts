@@ -5,16 +5,15 @@ import { afterLinksFlushed } from '../../core/peers/round-trip.js';
 import { CAUSE } from '../cause.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { noteRecord } from '../cursors/turn.js';
 import { REFUSED } from '../homes/ports.js';
 import { type Claim, KEEP_AWAKE, PLACE, RESTORE, REVOKE, SURRENDER, type Surrender, type Surrendered } from '../homes/requests.js';
 import { TAKEN_OVER } from '../observe/turned-away.js';
 import { NO_NUMBER } from '../tenants/tenants.js';
 import { onPlaced } from './follow.js';
 import { carriesLargeMessage } from './large-moves.js';
-import { restoreSession } from './restore.js';
-import { endByTenant, endSession, keepSession, scheduleExpiry, setDeadline } from './session-end.js';
-import { decodeSessionState, encodeSessionState, restoreSubscriptions } from './session-state.js';
+import { endByTenant, endSession } from './session-end.js';
+import { encodeSessionState } from './session-state.js';
+import { restoreSession } from './waking.js';
 
 const LINK_LOST = 'this node lost its link to the node that stores the session; connect again';
 
@@ -63,8 +62,7 @@ function onSurrender(context: ShardContext, surrender: Surrender, answer: (outco
   if (session.hasEnded) answer('gone');
   else if (!surrender.isOwn) whenQos2Arrived(context, session, () => moveAway(context, session, answer));
   // Without its filters it would take what waits for messages that are not its own.
-  else if (session.whenArrived === null) answer(keep(context, session));
-  else session.whenArrived.push(() => answer(keep(context, session)));
+  else session.whenArrived(() => answer(keep(context, session)));
 }
 
 /**
@@ -86,6 +84,11 @@ function keep({ holder }: ShardContext, session: Session): Surrendered {
 
 function moveAway(context: ShardContext, session: Session, answer: (outcome: Surrendered) => void): void {
   const move = (): number => {
+    // The home has got a new leader meanwhile, which has given the session to a connection here.
+    if (session.connection !== null) {
+      answer(REFUSED);
+      return 0;
+    }
     const state = session.holding === null ? null : giveAway(context, session);
     answer(state ?? 'gone');
     return state?.length ?? 0;
@@ -99,7 +102,7 @@ function giveAway(context: ShardContext, session: Session): Uint8Array {
   const state = encodeSessionState(context, session);
   // The rows keep a will that waits for its delay, in case the client does not arrive.
   context.holder.giveUp(session, 'leaves');
-  dropCopy(context, session);
+  endSession(context, session);
   return state;
 }
 
@@ -109,30 +112,10 @@ function dropFenced(context: ShardContext, session: Session, isTakenBack: boolea
     clientId: session.key,
     why: 'the session has a later holder',
   });
-  session.isMoving = true;
   // Many clients do not come back after they were taken over.
   if (isTakenBack && context.peers.isClustered) session.connection?.end(CAUSE.unavailable, LINK_LOST);
   else session.connection?.end(CAUSE.takenOver, TAKEN_OVER);
-  dropCopy(context, session);
-}
-
-/** The session goes on elsewhere, so its end here changes no rows and sends no will. */
-export function dropCopy(context: ShardContext, session: Session): void {
-  session.isMoving = true;
-  session.pendingWill = null;
   endSession(context, session);
-}
-
-/** Its new connection went away while the session moved: it waits here for the next one. */
-export function keepOrphan(context: ShardContext, key: string, state: Uint8Array): Session {
-  const moved = decodeSessionState(context, key, state);
-  keepSession(context, moved.session);
-  restoreSubscriptions(context, moved, () => {});
-  if (moved.hasSlept) setDeadline(context, moved.session);
-  else scheduleExpiry(context, moved.session);
-  noteRecord(context, moved.session);
-  context.holder.offline.add(moved.session);
-  return moved.session;
 }
 
 /**

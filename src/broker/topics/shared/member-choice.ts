@@ -1,4 +1,3 @@
-import { hashOfText } from '../../../base/fnv.js';
 import { topicOfFrame } from '../../../wire/frame/frame.js';
 import type { Receiver } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
@@ -66,10 +65,4 @@ export class MemberChoice implements SharedChoice<Session> {
     if (this.#topic === null) this.#topic = this.#bytes === null ? '' : topicOfFrame(this.#bytes, this.#offset);
     return this.#topic;
   }
-}
-
-/** Of the client that a session is of; worked out once. */
-export function publisherHashOf(session: Session): number {
-  if (session.publisherHash === 0) session.publisherHash = hashOfText(session.clientId) || 1;
-  return session.publisherHash;
 }

@@ -5,7 +5,6 @@ import { askAllLeaders } from '../../core/peers/all-leaders.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
 import type { LogPlaces } from '../messages/stored-run.js';
-import { publisherHashOf } from './member-choice.js';
 import { refillSeat, seatOf } from './member-seats.js';
 import { evenWindowOf } from './member-windows.js';
 import { groupOfPlace, isShared, shareOf } from './places.js';
@@ -69,7 +68,7 @@ function joinOf(context: ShardContext, session: Session, share: Share): SharedQu
   const { member, key, options, seat } = share;
   const name = session.durable === null ? null : ([session.key, session.durable.uid] as const);
   const window = evenWindowOf(context, session, share);
-  return { kind: 'shared-join', member, key, session: name, qos: options.qos, window, hash: publisherHashOf(session), seat };
+  return { kind: 'shared-join', member, key, session: name, qos: options.qos, window, hash: session.publisherHash, seat };
 }
 
 /** UNSUBSCRIBE. What the client has in hand it may finish; what waits for it goes back. */

@@ -36,6 +36,8 @@ function pastShare(index: number, key: string): Share {
 
 /** The shared subscriptions of a session. */
 export class Shares {
+  /** A sleeping session could not answer the queues of which it is a member. */
+  readonly canSleep = false;
   readonly #lines: DoneLines;
   readonly #byIndex: (Share | null)[] = [];
   readonly #byKey = new Map<string, Share>();

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SeededRandom } from '../../../../src/base/random.js';
 import { DeliveryMarks } from '../../../../src/broker/topics/observe/delivery-marks.js';
 import { type SlowSettings, SlowSubscriptions } from '../../../../src/broker/topics/observe/slow-subscriptions.js';
+import { BareSession } from '../sessions/bare-session.js';
 
 function acknowledged(marks: DeliveryMarks, lastPacketId: number): string[] {
   const seen: string[] = [];
@@ -62,7 +63,7 @@ const SETTINGS: SlowSettings = { thresholdMs: 100, span: 'whole', entriesMax: 2,
 
 /** Sends one message at 0, published at `publishedMs` before, and acknowledges it. */
 function take(slow: SlowSubscriptions, clientId: string, publishedMs: number, sentMs: number, ackedMs: number): void {
-  const session = { key: clientId, clientId, tenant: 'default', marks: null };
+  const session = new BareSession(clientId);
   slow.onSent(session, 1, 1, publishedMs, sentMs, 't');
   slow.onAcknowledged(session, 1, ackedMs);
 }

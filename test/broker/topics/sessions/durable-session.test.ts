@@ -65,7 +65,7 @@ function liveSession(lastGap: PushGap): DurableSession {
   durable.cursorAt(3, 10).isLive = true;
   durable.cursorAt(4, 10).isLive = true;
   durable.setSince('a/#', 4, 20);
-  durable.isLive = true;
+  durable.becomeLive();
   return durable;
 }
 
@@ -76,7 +76,7 @@ test('a session is behind in the groups of a push gap as soon as it is used', ()
   assert.equal(first.isLive, false);
   assert.equal(second.cursors.get(3)?.isLive, false);
   assert.equal(second.cursors.get(4)?.isLive, true);
-  second.isLive = true;
+  second.becomeLive();
   assert.equal(second.isLive, true, 'a gap is applied once');
   assert.equal(liveSession(start.next).isLive, true, 'a later session has missed nothing');
 });

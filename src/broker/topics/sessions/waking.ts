@@ -1,17 +1,32 @@
+import { assert } from '../../../base/assert.js';
 import { splitSessionKey } from '../../../base/tenant-names.js';
 import { setAside, takeUp } from '../../core/set-aside.js';
 import type { Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { noteRows } from '../cursors/turn.js';
 import { countInTenant } from '../gate/connections.js';
-import type { Restore } from '../homes/requests.js';
+import type { PackedWoken, Restore } from '../homes/requests.js';
 import { restartRetained } from '../retained/retained-replay.js';
-import { restoreExclusive } from './exclusive.js';
+import { type Arrival, asRestored, restoreSubscriptions } from './arrival.js';
 import { sessionOfRows, takeOwner } from './from-rows.js';
 import { publishWill } from './publish-will.js';
 import { type SessionRow, sessionRowOf, TRANSIENT } from './rows.js';
 import { keepSession, onDeadline, scheduleExpiry, scheduleWill, setDeadline } from './session-end.js';
-import { arrive } from './session-state.js';
+
+/*
+  A session without a holder is only its rows. Its home wakes it in one of two ways:
+
+    wakeForClient     its client connects, and the grant has the rows. connect.ts goes on from there
+    restoreSession    a deadline, an operator or another user needs it, or its holder has died. It is offline on the home's own shard
+*/
+
+export function wakeForClient(context: ShardContext, key: string, [stored, progress, placedRevision]: PackedWoken): Arrival {
+  const row = sessionRowOf(stored);
+  assert(row !== null, 'the home has read the row');
+  const session = sessionOfRows(context, key, row, progress, placedRevision);
+  // The connection cancels these, unless it has gone.
+  resumeDeadlines(session, row);
+  return { session, subscriptions: row.subscriptions, hasSlept: true };
+}
 
 /**
  * The home has no holder for a session: this front holds it from now on, offline, as its rows have it.
@@ -41,8 +56,7 @@ export function restoreSession(context: ShardContext, restore: Restore): boolean
 function forgetHalfRestored(context: ShardContext, key: string): void {
   const session = context.sessions.get(key);
   if (session === undefined) return;
-  session.hasEnded = true;
-  session.chargeTo(null);
+  if (!session.hasEnded) session.becomeOver();
   context.holder.offline.delete(session);
   context.sessions.delete(key);
   countInTenant(context, session.tenant, 'sessions', -1);
@@ -56,43 +70,32 @@ function endStored(context: ShardContext, key: string, row: SessionRow): void {
   takeOwner(session, row);
   context.holder.bind(session);
   if (row.uid === TRANSIENT && row.will !== null) publishWill(context, session, row.will);
-  session.hasEnded = true;
+  session.becomeOver();
   context.holder.giveUp(session, 'ends');
 }
 
 function restoreDurable(context: ShardContext, { key, progress, placedRevision }: Restore, row: SessionRow): void {
-  const session = sessionOfRows(context, key, row, progress);
+  const session = sessionOfRows(context, key, row, progress, placedRevision);
+  const { subscriptions, will } = row;
   const hasSlept = placedRevision !== undefined;
-  if (session.durable !== null) session.durable.placedRevision = placedRevision ?? Number.POSITIVE_INFINITY;
   keepSession(context, session);
-  const requests = row.subscriptions.map(({ filter, options }) => ({ filter, options: { ...options, retainHandling: 2 as const } }));
-  restoreExclusive(context, session, requests);
-  arrive(context, session, requests, () => {});
+  restoreSubscriptions(context, { session, subscriptions, hasSlept }, () => {});
   const unfinished = new Set(row.unfinishedRetained);
-  restartRetained(
-    context,
-    session,
-    requests.filter(({ filter }) => unfinished.has(filter)),
-  );
-  restoreDeadlines(context, session, row);
+  restartRetained(context, session, subscriptions.filter(({ filter }) => unfinished.has(filter)).map(asRestored));
+  if (row.endsAtMs === 0) {
+    // It was online when its holder died, so its connection has ended now.
+    if (will !== null) takeUp(context, 'will', key, () => scheduleWill(context, session, will));
+    scheduleExpiry(context, session);
+  } else {
+    resumeDeadlines(session, row);
+    setDeadline(context, session);
+  }
   context.holder.offline.add(session);
   // A client must not resume a session that has expired in its sleep.
   if (hasSlept) onDeadline(context, session);
-  else noteRows(context, session);
 }
 
-/** If it was online when its holder died, its connection ended now. */
-function restoreDeadlines(context: ShardContext, session: Session, row: SessionRow): void {
-  if (row.endsAtMs === 0) {
-    const { will } = row;
-    if (will !== null) takeUp(context, 'will', session.key, () => scheduleWill(context, session, will));
-    scheduleExpiry(context, session);
-  } else {
-    session.endsAtMs = row.endsAtMs;
-    if (row.will !== null && row.willAtMs > 0) {
-      session.pendingWill = row.will;
-      session.pendingWillAtMs = row.willAtMs;
-    }
-    setDeadline(context, session);
-  }
+function resumeDeadlines(session: Session, { endsAtMs, will, willAtMs }: SessionRow): void {
+  session.expireAt(endsAtMs);
+  if (will !== null && willAtMs > 0) session.delayWill(will, willAtMs);
 }
