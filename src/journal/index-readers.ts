@@ -22,8 +22,6 @@ export interface GroupClaims {
 
 /** The readers of the indexes, for whom retention keeps records. */
 export interface IndexReaders {
-  /** False while the data format has no kept records. Retention then waits for nobody. */
-  readonly mayKeep: boolean;
   /** Finds the claims on all groups of the journal. It must call back even if some readers cannot be asked. */
   survey(done: (claims: ReadonlyMap<GroupId, GroupClaims>) => void): void;
   /** False for a claimed record that is only in a shared index, and that no reader has subscribed to. @param batch stands at it. */

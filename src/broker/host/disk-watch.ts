@@ -3,7 +3,7 @@ import type { Clock } from '../../base/clock.js';
 import type { GroupId, JournalView } from '../../journal/ports.js';
 import type { GroupRequests, RequestKind } from '../core/peers/ports.js';
 
-const IS_DISK_FULL: RequestKind<null, boolean> = { name: 'is-disk-full', feature: 'amqp', whenLeadEnds: 'unknown', failsWhenDown: true };
+const IS_DISK_FULL: RequestKind<null, boolean> = { name: 'is-disk-full', whenLeadEnds: 'unknown', failsWhenDown: true };
 const INTERVAL_MS = 1000;
 
 interface DiskWatchParts {

@@ -28,8 +28,7 @@ export interface AccessAnswer extends Decision {
   /** As rewrite makes it; empty: rewrite refuses it, whatever the rules say. */
   readonly topic: string;
   readonly isOfSession: boolean;
-  /** Nodes before version 0.10 do not send it. */
-  readonly roles?: readonly string[];
+  readonly roles: readonly string[];
 }
 
 function testAccess(

@@ -38,7 +38,7 @@ export interface ClientPart {
   /** The rights on the stream that was asked about, once for each distinct answer: the connections may belong to several users. */
   readonly mayRead: Permission[];
   readonly mayWrite: Permission[];
-  /** Its open consumers. A shard of an earlier version sends neither. */
+  /** Its open consumers. */
   queues?: (readonly [queue: string, unacknowledged: number])[];
   positions?: StreamPosition[];
 }

@@ -32,7 +32,7 @@ export interface SessionPosition {
 export interface Backlog {
   readonly count: number;
   readonly isMore: boolean;
-  /** The messages that have left the logs, and that the session will count as dropped when it reads on. Earlier releases omit this. */
+  /** The messages that have left the logs, and that the session will count as dropped when it reads on. */
   readonly lost?: number;
 }
 

@@ -11,9 +11,9 @@ export interface LogInAsk {
   readonly credentials: { readonly userName: string; readonly password: string } | null;
   /** A user who may not log in from this address, whatever its password is. */
   readonly refusedUser: string | null;
-  /** Asks for `bannedIn`. Earlier versions neither send nor read it. */
+  /** Asks for `bannedIn`. */
   readonly listsBans?: true;
-  /** The caller understands `Unchecked`. Earlier versions neither send nor read it. */
+  /** The caller understands `Unchecked`. */
   readonly takesUnchecked?: true;
 }
 

@@ -27,7 +27,7 @@ export interface OperatorMessage {
   /** Empty: none. */
   readonly contentType: string;
   readonly userProperties: readonly (readonly [name: string, value: string])[];
-  /** Earlier versions do not send it, and would not understand a refusal by a quota. */
+  /** Checks the tenant's quotas before the message is published. */
   readonly takesQuotas?: true;
 }
 

@@ -41,8 +41,7 @@ export interface RuleImpact {
   readonly examples: readonly (readonly [key: string, client: AffectedClient])[];
   /** Keys of the clients without a session that have done something here: they are not idle, whatever other shards say. */
   readonly active: Set<string>;
-  /** Nodes before version 0.10 do not send it. */
-  readonly queues?: QueueImpact;
+  readonly queues: QueueImpact;
 }
 
 async function predictRuleImpact(context: ShardContext, { tenant, deleted, written, limit }: RuleImpactAsk): Promise<RuleImpact> {

@@ -21,5 +21,4 @@ function readShareProgress(
   return Promise.all(places.map(read));
 }
 
-/** Only nodes with feature level 6 get this query, because no share group exists below that level. */
 export const SHARE_PROGRESS_QUERIES = [{ name: 'share-progress', on: 'lanes', isRepeatable: true, run: readShareProgress }] as const;

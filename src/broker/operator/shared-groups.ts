@@ -16,7 +16,7 @@ export interface SharedGroupsAsk {
   readonly group: string;
   readonly filter: string;
   readonly tenant: string;
-  /** Asks for the drops of the shared subscriptions with these keys, in place of a page. Earlier releases ignore this. */
+  /** Asks for the drops of the shared subscriptions with these keys, in place of a page. */
   readonly dropsOf?: readonly string[];
 }
 

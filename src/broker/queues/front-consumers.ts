@@ -38,6 +38,6 @@ export class FrontConsumers implements ConsumerRegistry {
   }
 
   mayResume(): boolean {
-    return isClusterFront(this.#context.peers.self) && this.#context.features.has('stored-consumers');
+    return isClusterFront(this.#context.peers.self);
   }
 }

@@ -33,7 +33,6 @@ const ROUTE_RETRY_MS = 500;
 /** The queues of one log group and their consumers, for one lead. */
 export class GroupQueues implements GroupRole, QueueHost {
   readonly commits: Commits;
-  readonly mayShare: () => boolean;
   readonly consumers: GroupConsumers;
   readonly #context: ShardCore;
   readonly #log: GroupLog;
@@ -49,8 +48,7 @@ export class GroupQueues implements GroupRole, QueueHost {
   #hasEnded = false;
   #isStopping = false;
 
-  constructor(context: ShardCore, log: GroupLog, routeDeadLetter: DeadLetterRouter, mayShare: () => boolean) {
-    this.mayShare = mayShare;
+  constructor(context: ShardCore, log: GroupLog, routeDeadLetter: DeadLetterRouter) {
     this.#context = context;
     this.#log = log;
     this.#rooms = new TargetRooms(context, log, (queue) => {

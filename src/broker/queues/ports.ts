@@ -73,7 +73,7 @@ export interface QueueMessage extends QueueRecord {
   readonly priority: number;
   /** The lesser of this and the queue's `messageTtlMs` applies. With 0 the message expires unless a consumer can take it at once. */
   readonly ttlMs: number | null;
-  /** Other queues probably get the same value. From feature level 6, a large one is then stored once in each lane. */
+  /** Other queues probably get the same value. A large one is then stored once in each lane. */
   readonly isShared?: boolean;
 }
 
@@ -102,7 +102,7 @@ export const QUEUE_DELETED: OutboxKind<{ readonly queue: QueueName }> = { name: 
 
 /**
  * `stored`: the message is durable. `refused`: the queue is at its limit. `unknown`: it may be stored.
- * `no-room`: the log group has no partition left for the priority, or the disk is full below feature level 6.
+ * `no-room`: the log group has no partition left for the priority.
  */
 export type PublishOutcome = 'stored' | 'refused' | 'no-queue' | 'too-large' | 'no-room' | 'unknown';
 

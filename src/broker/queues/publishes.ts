@@ -5,7 +5,7 @@ import type { ArrivedWrite, Writer, Writes } from '../core/writes/ports.js';
 import type { GroupQueues } from './group-queues.js';
 import { ShortMessages, unpackMessages } from './packing.js';
 import type { BatchOutcome, PublishOutcome, QueueName } from './ports.js';
-import { groupOfQueue, PUBLISH } from './requests.js';
+import { groupOfQueue } from './requests.js';
 import { publishIn } from './serve-queues.js';
 
 /** The nodes of a cluster exchange this shape. packing.ts has the layout of the messages. */
@@ -14,13 +14,11 @@ type QueueWrite = readonly [queue: QueueName, messages: Uint8Array, isShared: bo
 /** Carries batches of messages from this front to their queues, and appends those for the queues that this shard leads. */
 export class Publishes {
   readonly #context: ShardCore;
-  readonly #writes: Writes;
   readonly #groups: ReadonlyMap<GroupId, GroupQueues>;
   readonly #writer: Writer<QueueWrite, BatchOutcome>;
 
   constructor(context: ShardCore, writes: Writes, groups: ReadonlyMap<GroupId, GroupQueues>) {
     this.#context = context;
-    this.#writes = writes;
     this.#groups = groups;
     this.#writer = writes.open<QueueWrite, BatchOutcome>({
       name: 'queue-writes',
@@ -36,15 +34,8 @@ export class Publishes {
 
   /** @param messages packed bytes from the pool, which this call takes over. */
   add(queue: QueueName, messages: Uint8Array, isShared: boolean, done: (outcome: BatchOutcome) => void): void {
-    const { peers, journal, buffers } = this.#context;
-    const group = groupOfQueue(journal, queue);
-    if (this.#writes.isEnabled)
-      this.#writer.add(group, '', [queue, messages, isShared], messages.length, (result) => done(result === 'failed' ? 'unknown' : result));
-    else {
-      peers.ask(PUBLISH, group, { queue, messages }, (outcome) => done(outcome ?? 'unknown'));
-      // A link has copied the bytes. A leader on this shard has released them already.
-      if (!peers.isLedHere(group)) buffers.release(messages);
-    }
+    const group = groupOfQueue(this.#context.journal, queue);
+    this.#writer.add(group, '', [queue, messages, isShared], messages.length, (result) => done(result === 'failed' ? 'unknown' : result));
   }
 
   flush(): void {

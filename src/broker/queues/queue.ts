@@ -21,8 +21,6 @@ export interface QueueHost {
   readonly nowMs: number;
   readonly isTurnSpent: boolean;
   readonly buffers: BufferPool;
-  /** Whether all nodes can read shared values. */
-  mayShare(): boolean;
   /** Whether the outbox takes another dead letter. */
   readonly mayBury: boolean;
   allocate(queue: QueueName, priority: number): OwnedPartition | null;
@@ -158,7 +156,7 @@ export class Queue {
       level = this.addLevel(partition, new Map());
     }
     const ttlMs = message.ttlMs === null ? messageTtlMs : Math.min(message.ttlMs, messageTtlMs ?? message.ttlMs);
-    level.append(message, host.nowMs, ttlMs, isWorthSharing(message) && host.mayShare());
+    level.append(message, host.nowMs, ttlMs, isWorthSharing(message));
     if (
       overflow !== 'drop-head' &&
       waiting < STEP_MESSAGES_MAX &&

@@ -6,7 +6,6 @@ import type {
   ConsumerEnd,
   ConsumerOptions,
   DeleteConditions,
-  PublishOutcome,
   QueueMessage,
   QueueName,
   QueueOptions,
@@ -40,36 +39,17 @@ interface AboutQueue {
 
 export const DECLARE: RequestKind<AboutQueue & { readonly options: QueueOptions }, QueueState | 'no-room'> = {
   name: 'queue-declare',
-  feature: 'amqp',
   whenLeadEnds: 'ask-again',
 };
 export const DESCRIBE: RequestKind<AboutQueue & { readonly isUse: boolean }, QueueState | 'no-queue'> = {
   name: 'queue-describe',
-  feature: 'amqp',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
-/** It is used below feature level 6. The messages are packed (packing.ts). A single outcome is that of all messages. */
-export const PUBLISH: RequestKind<
-  AboutQueue & { readonly messages: readonly QueueMessage[] | Uint8Array },
-  PublishOutcome | readonly PublishOutcome[]
-> = {
-  name: 'queue-publish',
-  feature: 'amqp',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-  isBulk: true,
-};
 /** Repeating one of these two could remove messages that were published after it. */
-export const PURGE: RequestKind<AboutQueue, number | 'no-queue'> = {
-  name: 'queue-purge',
-  feature: 'amqp',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-};
+export const PURGE: RequestKind<AboutQueue, number | 'no-queue'> = { name: 'queue-purge', whenLeadEnds: 'unknown', failsWhenDown: true };
 export const DELETE: RequestKind<AboutQueue & DeleteConditions, number | 'no-queue' | 'in-use' | 'not-empty'> = {
   name: 'queue-delete',
-  feature: 'amqp',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
@@ -78,7 +58,7 @@ export interface Attach extends AboutQueue {
   readonly attachment: number;
   readonly options: ConsumerOptions;
   readonly credit: number;
-  /** The leader stores the new attachment with its holds. This field and the next need feature level 6. */
+  /** The leader stores the new attachment with its holds. */
   readonly isResumable?: boolean;
   /** Continues a stored attachment. The answer is `detached` if the leader does not have it. */
   readonly resumes?: Resumption;
@@ -110,31 +90,22 @@ export type CommandAnswer = number | 'done' | 'stale' | 'detached';
 
 export const ATTACH: RequestKind<Attach, 'attached' | 'detached' | ConsumerEnd> = {
   name: 'queue-attach',
-  feature: 'amqp',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
 export const COMMAND: RequestKind<{ readonly attachment: number; readonly command: Command }, CommandAnswer> = {
   name: 'queue-command',
-  feature: 'amqp',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
 /** The deliveries are packed (packing.ts). `isUncommitted`: the disk is full, so their holds may not be stored. */
 export const DELIVER: FrontKind<{ readonly attachment: number; readonly packed: Uint8Array; readonly isUncommitted?: boolean }, true> = {
   name: 'queue-deliver',
-  feature: 'amqp',
   isBulk: true,
 };
-export const DETACH: FrontKind<{ readonly attachment: number; readonly why: ConsumerEnd | 'lead-ended' }, never> = {
-  name: 'queue-detach',
-  feature: 'amqp',
-};
+export const DETACH: FrontKind<{ readonly attachment: number; readonly why: ConsumerEnd | 'lead-ended' }, never> = { name: 'queue-detach' };
 /** Asks a front whether it still has each of these resumable attachments, by their ids. */
-export const FIND_CONSUMERS: FrontKind<readonly number[], readonly boolean[]> = {
-  name: 'queue-find-consumers',
-  feature: 'stored-consumers',
-};
+export const FIND_CONSUMERS: FrontKind<readonly number[], readonly boolean[]> = { name: 'queue-find-consumers' };
 
 export const ORDER: OutboxKind<QueueOrder> = { name: 'queue-order' };
 export const DEAD_LETTER: OutboxKind<AboutQueue & { readonly message: QueueMessage; readonly isGuaranteed: boolean }> = {

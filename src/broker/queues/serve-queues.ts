@@ -6,32 +6,15 @@ import type { Call } from '../core/peers/ports.js';
 import type { ShardCore } from '../core/shard-core.js';
 import type { Attached } from './group-consumers.js';
 import { GroupQueues } from './group-queues.js';
-import { unpackMessages } from './packing.js';
 import { type DeadLetterRouter, MESSAGE_BYTES_MAX, type PublishOutcome, type QueueMessage } from './ports.js';
 import type { Queue } from './queue.js';
 import { sizeOf } from './records.js';
-import {
-  ATTACH,
-  COMMAND,
-  type Command,
-  type CommandAnswer,
-  DEAD_LETTER,
-  DECLARE,
-  DELETE,
-  DESCRIBE,
-  ORDER,
-  PUBLISH,
-  PURGE,
-} from './requests.js';
+import { ATTACH, COMMAND, type Command, type CommandAnswer, DEAD_LETTER, DECLARE, DELETE, DESCRIBE, ORDER, PURGE } from './requests.js';
 
 /** Restores the queues of the groups that this shard leads, and serves the requests about them. */
-export function serveQueues(
-  context: ShardCore,
-  routeDeadLetter: DeadLetterRouter,
-  mayShare: () => boolean,
-): ReadonlyMap<GroupId, GroupQueues> {
+export function serveQueues(context: ShardCore, routeDeadLetter: DeadLetterRouter): ReadonlyMap<GroupId, GroupQueues> {
   const { peers, outbox, journal } = context;
-  const groups = context.leadership.add((log) => new GroupQueues(context, log, routeDeadLetter, mayShare), 'on-disk');
+  const groups = context.leadership.add((log) => new GroupQueues(context, log, routeDeadLetter), 'on-disk');
   const groupOf = ({ id }: GroupLog): GroupQueues => {
     const group = groups.get(id);
     assert(group !== undefined, 'queues live in groups on the disk');
@@ -62,15 +45,6 @@ export function serveQueues(
       if (queue !== undefined && queue.nextStepMs <= context.nowMs) group.step(queue);
       call.answer(queue?.state ?? 'no-queue');
     });
-  });
-
-  peers.serve(PUBLISH, ({ queue: name, messages }, call) => {
-    const group = groupOf(call.log);
-    const isPacked = messages instanceof Uint8Array;
-    const outcomes = publishIn(context, group, name, isPacked ? unpackMessages(messages) : messages);
-    if (isPacked) context.buffers.release(messages);
-    const answer = outcomes.every((outcome) => outcome === 'stored') ? 'stored' : outcomes;
-    (outcomes.includes('stored') ? answerDurably : answerCurrent)(call, answer);
   });
 
   peers.serve(PURGE, ({ queue: name }, call) => {

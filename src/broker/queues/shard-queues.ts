@@ -43,12 +43,7 @@ export class ShardQueues implements Queues {
 
   constructor(context: ShardCore, writes: Writes) {
     this.#context = context;
-    // Shared values need the same feature level as ordered writes.
-    this.#groups = serveQueues(
-      context,
-      (letter) => this.routeDeadLetter(letter),
-      () => writes.isEnabled,
-    );
+    this.#groups = serveQueues(context, (letter) => this.routeDeadLetter(letter));
     this.#publishes = new Publishes(context, writes, this.#groups);
     this.admin = new ShardQueueAdmin(context, this, this.#groups);
     this.#consumers = new FrontConsumers(context);

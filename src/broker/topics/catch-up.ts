@@ -1,11 +1,10 @@
 import { askAll } from '../../base/ask-all.js';
 import type { Front, FrontKind, FrontRequests } from '../core/peers/ports.js';
 
-/** Earlier releases ignore `awaitsCounts`. They do not count the messages of ended sessions either. */
 type CatchUp = { readonly awaitsCounts: true } | null;
 
 /** The answer proves that the front has read what was sent to it before, and has given back the shared messages that it could not use. */
-export const CATCH_UP: FrontKind<CatchUp, true> = { name: 'shared-catch-up', feature: 'one-broker' };
+export const CATCH_UP: FrontKind<CatchUp, true> = { name: 'shared-catch-up' };
 
 interface CatchingUpFront {
   readonly peers: FrontRequests;

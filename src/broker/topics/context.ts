@@ -5,7 +5,7 @@ import { BufferPool } from '../../base/buffer-pool.js';
 import type { Clock } from '../../base/clock.js';
 import { DeadlineHeap } from '../../base/deadline-heap.js';
 import { describeError } from '../../base/errors.js';
-import { type Features, LEVEL_MAX } from '../../base/features.js';
+import type { Features } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import { RateLimitedLog } from '../../base/rate-limited-log.js';
@@ -107,8 +107,7 @@ export interface BrokerParts {
   readonly delayed: Delayed;
   readonly replayLogs: ReplayLogs;
   readonly storageUse: StorageUse;
-  /** `possibleLevel`: see `PeersParts`. */
-  readonly features: Features & { readonly possibleLevel?: number };
+  readonly features: Features;
   /** Where the retained message of a topic is kept, and all those places. */
   readonly retained: RetainedStream;
   readonly limits: ShardLimits;
@@ -322,10 +321,9 @@ export class ShardContext implements ShardCore {
       journal,
       send: (to, message) => broker.sendRequestMessage(to, message),
       takeTicket: () => this.takeTicket(),
-      possibleLevel: () => parts.features.possibleLevel ?? LEVEL_MAX,
       onUnknownKind: (name, from) => parts.log.error('shard.unknown-request', 'a request of an unknown kind was refused', { name, from }),
     });
-    this.doneLines = new DoneLines(this.peers, parts.features);
+    this.doneLines = new DoneLines(this.peers);
     this.endedSessions = new EndedSessions(this.peers);
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
@@ -337,7 +335,6 @@ export class ShardContext implements ShardCore {
       peers: this.peers,
       inFlight,
       limits: parts.limits,
-      features: parts.features,
     });
     this.routes = new ClusterRoutes({
       peers: this.peers,
@@ -348,7 +345,6 @@ export class ShardContext implements ShardCore {
       clock,
       topicsMax: parts.transport.topicsMax,
       topicGenerations: parts.transport.topicGenerations,
-      features: parts.features,
       onUnheard: (count) => {
         this.counts[DROP.noSubscriber] += count;
       },

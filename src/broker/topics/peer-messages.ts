@@ -28,7 +28,7 @@ export type PeerMessage =
   | {
       readonly kind: 'shared-loads';
       readonly loads: readonly (readonly [group: number, free: number, load: number])[];
-      /** All filters whose receivers lag at the sender. It is not a kind of its own, because version 0.9 refuses unknown kinds. */
+      /** All filters whose receivers lag at the sender. */
       readonly lagging?: readonly string[];
       /** Changes of the filters that the sender watches by shapes. They use this kind because version 0.11 ignores them here. */
       readonly shaped?: ShapedChanges;
@@ -36,10 +36,10 @@ export type PeerMessage =
   /** The sender has told all its interest from before: at its start, or to the successor of a shard. */
   | {
       readonly kind: 'interest-told';
-      /** From feature level 6 on, the revision of the streams by which the sender chose the filters. */
+      /** In a cluster, the revision of the streams by which the sender chose the filters. */
       readonly revision?: number;
     }
-  /** From feature level 6 on, several messages about filters (routes/interest-batches.ts). */
+  /** Several messages about filters (routes/interest-batches.ts). */
   | { readonly kind: 'interest-batch'; readonly messages: readonly PeerMessage[] }
   | DurableInterestMessage
   | PeerRequestMessage;

@@ -1,5 +1,4 @@
 import type { Appended } from './publish/appended.js';
-import type { OtherShards } from './retained/retained-usage.js';
 
 /*
   What the protocols and the runtime see of the broker. One broker per shard; it is called on its shard's thread only.
@@ -154,8 +153,6 @@ export interface Broker<S> {
   readonly subscriptionCount: number;
   readonly retainedCount: number;
   retainedBytesOf(tenant: string): number;
-  /** From now on the limits of retained messages are not divided, but hold for this shard and the others together. */
-  countRetainedWith(others: OtherShards): void;
   /** Expires retained messages and unwanted queues. */
   onTick(nowMs: number): void;
 }

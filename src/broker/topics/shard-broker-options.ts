@@ -34,9 +34,9 @@ export interface ShardBrokerOptions {
   readonly durableLogs?: DurableLogs;
   /** What single tenants may retain. */
   readonly retainedLimitsOf?: RetainedLimitsOf;
-  /** Where the shards count their retained messages together. The lanes of a cluster share no memory, and divide the limits instead. */
+  /** Where the shards count their retained messages together. The lanes of a cluster share no memory, and report their counts instead. */
   readonly quotaRows?: QuotaRows | null;
-  /** Messages about filters travel in batches from the start, so each turn must end with `endTurn`. A cluster waits for its feature level. */
+  /** Messages about filters travel in batches from the start, so each turn must end with `endTurn`. A cluster begins with `useScope`. */
   readonly batchesInterest?: boolean;
   /** How shared subscriptions choose; by turns if not given. */
   readonly sharedPolicies?: SharedPolicies;

@@ -1,14 +1,11 @@
 import { assert } from '../../base/assert.js';
 import { SILENT_LOGGER } from '../../base/logger.js';
-import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import type { LogTarget, Receiver, RetainedPlace, ShardId, StoredMessage, SubscribeRequest, SubscribeResult } from '../core/model.js';
 import type { PeerRequestMessage } from '../core/peers/ports.js';
 import { ShardFilters, type ShardFiltersParts } from './filters/shard-filters.js';
 import type { PeerMessage } from './peer-messages.js';
 import type { Audience, Broker, PeerLinks, Route } from './ports.js';
-import type { RetainedLimits } from './retained/retained.js';
 import { RetainedMessages } from './retained/retained-messages.js';
-import type { OtherShards } from './retained/retained-usage.js';
 import { Announcements } from './routes/announcements.js';
 import { FilterPlaces } from './routes/filter-places.js';
 import { Interest, NO_SHARDS, unionOf } from './routes/interest.js';
@@ -23,7 +20,6 @@ import type { BrokerLimits, ShardBrokerOptions } from './shard-broker-options.js
 import type { SharedChoice } from './shared/ports.js';
 import { isShared, partsOfShared } from './shared/shared-keys.js';
 import { SharedQueues } from './shared/shared-queues.js';
-import { RETAINED } from './streams/definition.js';
 
 const NOTHING_RETAINED: readonly StoredMessage[] = [];
 const NO_PLACES: readonly RetainedPlace[] = [];
@@ -45,9 +41,6 @@ export class ShardBroker<S> implements Broker<S> {
   onPeerSubscribed: Broker<S>['onPeerSubscribed'] = () => {};
   onLaneSkipped: Broker<S>['onLaneSkipped'] = () => {};
   onRequestMessage: Broker<S>['onRequestMessage'] = () => assert(false, 'the engine sets it');
-  /** The limits of retained messages are divided by this: 1 if the shards count together, or else the shards that can store any. */
-  #retainedShares: () => number;
-  #retainedLimits: RetainedLimits;
   readonly #links: PeerLinks;
   readonly #clock: ShardBrokerOptions['clock'];
   readonly #groups: SharedGroups<S>;
@@ -79,17 +72,8 @@ export class ShardBroker<S> implements Broker<S> {
 
     this.#lagging = new Interest(hashSeed);
     const post = (to: ShardId, message: PeerMessage): void => this.#post(to, message);
-    const { quotaRows = null } = options;
-    this.#retainedShares = () =>
-      quotaRows === null
-        ? Math.min(links.shardCount, durableLogs?.resolver.find(DEFAULT_TENANT, RETAINED)?.partitions ?? links.shardCount)
-        : 1;
-    this.#retainedLimits = limits.retained;
-    const retainedLimitsOf = (tenant: string): RetainedLimits | null => {
-      const own = options.retainedLimitsOf?.(tenant) ?? null;
-      return own === null ? null : shareOf(own, this.#retainedShares());
-    };
-    this.retained = new RetainedMessages(clock, shareOf(limits.retained, this.#retainedShares()), retainedLimitsOf, hashSeed, quotaRows);
+    const { quotaRows = null, retainedLimitsOf = () => null } = options;
+    this.retained = new RetainedMessages(clock, limits.retained, retainedLimitsOf, hashSeed, quotaRows);
     this.#rounds = new SubscribeRounds({
       self,
       shardsOf: (filter) => this.#announcements.shardsOf(filter),
@@ -123,15 +107,8 @@ export class ShardBroker<S> implements Broker<S> {
   /** Other limits from now on, and other policies of shared subscriptions: those that the runtime gave are asked again. */
   takeRules({ subscriptionsMax, retained }: BrokerLimits): void {
     this.#subscriptions.limit = subscriptionsMax;
-    this.#retainedLimits = retained;
-    this.retained.take(shareOf(retained, this.#retainedShares()));
+    this.retained.take(retained);
     for (const asked of [this.#groups, this.queues]) asked.onPoliciesChanged();
-  }
-
-  countRetainedWith(others: OtherShards): void {
-    this.#retainedShares = () => 1;
-    this.retained.countWith(others);
-    this.retained.take(this.#retainedLimits);
   }
 
   useScope(scope: InterestScope): void {
@@ -471,9 +448,4 @@ export class ShardBroker<S> implements Broker<S> {
   #noteLiveInterest(): void {
     if (this.#interest.untold.every((shard) => this.#links.isDown?.(shard) === true)) this.#lacksLiveInterest = false;
   }
-}
-
-/** Returns one of several equal shares of the limits. */
-function shareOf({ messagesMax, bytesMax, payloadBytesMax, expiryMs }: RetainedLimits, shardCount: number): RetainedLimits {
-  return { messagesMax: Math.ceil(messagesMax / shardCount), bytesMax: Math.ceil(bytesMax / shardCount), payloadBytesMax, expiryMs };
 }

@@ -12,8 +12,6 @@ import { SPANS_TABLE, spansOf } from './spans.js';
 
 /** How a lane reaches those that were split from it. */
 export interface OtherLanes {
-  /** False if it is certain that the lanes have never split. */
-  mayHaveSplit(): boolean;
   /** Asks the leader of the group for `JournalTiering.hasGathered`. `done` gets false if it cannot be asked, and may be called at once. */
   askGathered(group: GroupId, laneCount: number, done: (hasGathered: boolean) => void): void;
 }
@@ -36,7 +34,7 @@ export class SharedFolder {
   /** Whether the floor may rise. If not, this asks the other lanes. Call it once a second. */
   confirmExclusive(others: OtherLanes): boolean {
     const noted = this.#epochs.laneCount;
-    if (noted === this.#laneCount || (noted === null && !others.mayHaveSplit())) return true;
+    if (noted === this.#laneCount) return true;
     this.#awaited ??= Array.from({ length: this.#laneCount }, (_, lane) => lane).filter(
       (lane) => lane > this.#lane && (lane - this.#lane) % (noted ?? 1) === 0,
     );

@@ -59,7 +59,7 @@ export class RecordKeeper {
 
   /** A size limit asks for a new start. @returns the start that the partition may have now, which can be its present one. */
   allowedStart(partition: Partition, start: Offset): Offset {
-    if (this.readers?.mayKeep !== true || partition.group.indexCount === 0) return start;
+    if (this.readers === null || partition.group.indexCount === 0) return start;
     const rescued = this.#rescued.get(partition) ?? 0;
     if (this.#isPostponed(partition)) return this.#parts.isDiskFull() ? start : Math.min(start, rescued);
     if (rescued < start) this.#cuts.set(partition, cutOf(partition, Math.max(rescued, partition.logStart), start));
@@ -68,7 +68,7 @@ export class RecordKeeper {
 
   /** Whether a segment without live records may be removed now. Until the remains are saved, only its indexes lead to the kept records. */
   mayRemove(lane: Lane, segment: SegmentId): boolean {
-    if (this.readers?.mayKeep !== true || lane.groups.every(({ indexCount }) => indexCount === 0)) return true;
+    if (this.readers === null || lane.groups.every(({ indexCount }) => indexCount === 0)) return true;
     const rows = this.#retired.get(lane)?.get(segment);
     if (rows === undefined) this.#removals.get(lane)?.add(segment);
     return rows?.every(([group, key]) => group.isSaved(REMAINS_TABLE, key)) === true;
@@ -81,7 +81,7 @@ export class RecordKeeper {
   /** @param areSettingsConfirmed false keeps the copies that seem too old, because their limit of age may have been raised. */
   onTick(areSettingsConfirmed: boolean): void {
     const { readers } = this;
-    if (readers === null || this.#isWorking || !readers.mayKeep) return;
+    if (readers === null || this.#isWorking) return;
     const cuts = [...this.#cuts].filter(
       ([partition, { below }]) => below > (this.#rescued.get(partition) ?? 0) && !this.#isPostponed(partition),
     );

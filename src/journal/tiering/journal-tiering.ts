@@ -23,7 +23,7 @@ const ROUND_MS = 1000;
 /** Moves the records of tiered streams to the remote store, and off the local disk. See README.md. */
 export class JournalTiering implements Tiering {
   /** Until the shard sets this, a lane keeps all direct objects that others may need. */
-  otherLanes: OtherLanes = { mayHaveSplit: () => true, askGathered: (_group, _laneCount, done) => done(false) };
+  otherLanes: OtherLanes = { askGathered: (_group, _laneCount, done) => done(false) };
   readonly #tools: TieringTools;
   readonly #groups: readonly Group[];
   readonly #uploader: Uploader;

@@ -36,22 +36,17 @@ interface Part {
   readonly clientId: string;
   readonly client: { readonly identity: Identity | null; readonly address: string; readonly listener: number };
   readonly request: Uint8Array;
-  /** When the request was forwarded, in milliseconds since the epoch. Earlier releases omit it. */
-  readonly askedMs?: number;
+  /** When the request was forwarded, in milliseconds since the epoch. */
+  readonly askedMs: number;
 }
 
 /**
  * The answer is the response, or null if the connection is to be ended. Then the client tries again. In a cluster, where leads move all the
  * time, the front sends the part to the next leader itself. That is safe, because a client would do the same.
  */
-const PART: RequestKind<Part, Uint8Array | null> = {
-  name: 'kafka-part',
-  feature: 'one-broker',
-  whenLeadEnds: 'stay-open',
-  failsWhenDown: true,
-};
+const PART: RequestKind<Part, Uint8Array | null> = { name: 'kafka-part', whenLeadEnds: 'stay-open', failsWhenDown: true };
 /** Another leader has answered its part, so this one is wanted as it is. */
-const HURRY: RequestKind<Part['id'], never> = { name: 'kafka-hurry', feature: 'one-broker', whenLeadEnds: 'unknown' };
+const HURRY: RequestKind<Part['id'], never> = { name: 'kafka-hurry', whenLeadEnds: 'unknown' };
 
 /** A request that outlasts so many leaders may be what ends them. */
 const REPEATS_MAX = 3;

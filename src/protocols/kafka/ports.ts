@@ -80,7 +80,7 @@ export interface ZoneReads {
 export interface KafkaNode {
   /** Only a member of a cluster has it. */
   readonly zoneReads?: ZoneReads | undefined;
-  /** Shards with the same number can open each other's files. It is missing in a cluster below feature level 6. */
+  /** Shards with the same number can open each other's files. */
   readonly fileHost?: number | undefined;
   readonly clusterId: string;
   /** The settings in force. They can change while the node runs, so read them for each request. */

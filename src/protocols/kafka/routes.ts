@@ -73,7 +73,7 @@ export class Routes {
     context.shares.serveHomes(this.#coordinator);
     this.#shareSessions = new ShareSessions(context);
     const routes = [
-      versionsRoute(() => [...this.#offered.values()].filter((route) => this.#isUsable(route))),
+      versionsRoute(() => this.#offered.values()),
       ...saslRoutes(welcome),
       metadataRoute,
       createTopicsRoute,
@@ -124,7 +124,7 @@ export class Routes {
   /** Null: it is not offered. */
   find(key: number, version: number): Route | null {
     const route = this.#offered.get(key);
-    if (route === undefined || !this.#isUsable(route)) return null;
+    if (route === undefined) return null;
     const [first, last] = route.api.definition.versions;
     return first <= version && version <= last ? route : null;
   }
@@ -148,10 +148,5 @@ export class Routes {
     this.unreadHeartbeats.onTick();
     this.#fetches.onTick(clock.monotonicMs());
     this.#coordinator.onTick();
-  }
-
-  /** The APIs of share groups are hidden until every node of the cluster can serve them. */
-  #isUsable({ api }: Route): boolean {
-    return !api.definition.name.includes('Share') || this.#context.shares.isOffered();
   }
 }

@@ -65,8 +65,7 @@ export class RocketMqEngine implements ProtocolEngine, SocketShard {
       parts.isGrpc(listenerTag) ? new Http2Wire(opened) : new RemotingWire(opened, REMOTING_ROUTES, this.#plainSends),
     );
     this.#sockets.set(id, socket);
-    const refusal = host.unavailable ?? parts.whyUnavailable();
-    if (refusal !== null) socket.close(refusal);
+    if (host.unavailable !== null) socket.close(host.unavailable);
   }
 
   onRows(from: number, to: number): void {

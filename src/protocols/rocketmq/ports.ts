@@ -1,5 +1,4 @@
 import type { Identity, Origin } from '../../auth/ports.js';
-import type { Features } from '../../base/features.js';
 import type { Random } from '../../base/random.js';
 import type { Leads } from '../../broker/core/leadership/ports.js';
 import type { FrontRequests, GroupRequests } from '../../broker/core/peers/ports.js';
@@ -67,11 +66,8 @@ export interface RocketMqParts {
   settings(): RocketMqSettings;
   brokerAddress(): BrokerAddress;
   isGrpc(listenerTag: number): boolean;
-  readonly features: Features;
   /** The file system of this node's data directory, or null if it cannot be measured. */
   disk(): { readonly freeBytes: number; readonly totalBytes: number } | null;
-  /** A sentence while older nodes of the cluster would not understand RocketMQ's requests. */
-  whyUnavailable(): string | null;
   /** Opens a connection that has no socket and the origin of another one. The engine gets its `closed` row. @returns -1 at a limit. */
   openCompanion(origin: Origin): ConnectionId;
 }

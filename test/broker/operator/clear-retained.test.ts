@@ -37,11 +37,10 @@ function slowShard(state: string): { context: ShardContext; retained: RetainedMe
     unavailable: null,
     journal: { state },
     broker: { retained },
-    features: { has: () => false },
     tenants: { numberToStore: () => 0 },
     arrivals: { next: () => 0 },
     peers: { ask },
-    retainedBatches: { addDirect: () => null, sendDirect: () => {} },
+    retainedBatches: { sendDirect: () => {} },
     resolveRetained: () => ({ group: 0 }),
   };
   return { context: context as unknown as ShardContext, retained, peak: () => peak };

@@ -92,23 +92,6 @@ test('shard broker: a change on a peer is reported for its filter alone', () => 
   assert.deepEqual(node.brokers[0].compileRoute('t').shards, []);
 });
 
-test('shard broker: each shard has its share of the limit of retained messages', () => {
-  const node = new SimulatedNode(2, new SeededRandom(1), {
-    subscriptionsMax: 2,
-    retained: { messagesMax: 2, bytesMax: 0, payloadBytesMax: 0, expiryMs: 0 },
-  });
-  const statuses = new Map<string, boolean[]>();
-  for (const topic of ['a', 'b', 'c', 'd', 'e', 'f']) {
-    const owner = String(ownerOf(topic, 2));
-    node.retain(0, messageOf(topic, 1), (status) => statuses.set(owner, [...(statuses.get(owner) ?? []), status]));
-  }
-  node.settle();
-  for (const [owner, answers] of statuses) {
-    assert.equal(answers[0], true, `owner ${owner}`);
-    assert.ok(answers.slice(1).every((isKept) => !isKept));
-  }
-});
-
 test('shard broker: a message to a shared subscription reaches one member, on whichever shard, each in turn', () => {
   const node = new SimulatedNode(3, new SeededRandom(3));
   const members = [0, 1, 1, 2, 2, 2].map((shard, index) => new Subscriber(`m${index}`, shard));

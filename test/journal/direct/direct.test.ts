@@ -174,7 +174,6 @@ for (const version of ['this', 'an older'])
     const rigOf = (partition: number): JournalRig => rigs[former.journal.groupOf(STREAM, partition)];
     for (const partition of PARTITIONS) rigOf(partition).journal.partition(STREAM, partition, DIRECT);
     former.journal.tiering.otherLanes = {
-      mayHaveSplit: () => true,
       askGathered: (group, laneCount, done) => done(added.journal.tiering.hasGathered(group, laneCount)),
     };
     await former.elapse(2 * COLLECTED_MS);

@@ -21,7 +21,6 @@ async function commands(claims: 'known' | 'unknown', admits = true) {
   const claim: Claim = { floor: 2, smallFrom: 2, largeFrom: NEVER, largeTo: 0, largeNewest: 0 };
   const byIndex = new Map([['commands', claim]]);
   const readers: IndexReaders = {
-    mayKeep: true,
     survey: (done) => done(new Map([[group.id, { end: group.nextSequence, byIndex: claims === 'known' ? byIndex : null }]])),
     isWanted: () => true,
     admit: () => admits,

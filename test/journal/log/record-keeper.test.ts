@@ -33,7 +33,6 @@ async function keeperOfTen() {
     onRescued: () => {},
   });
   keeper.readers = {
-    mayKeep: true,
     survey: (done) => done(new Map([[group.id, { end: group.nextSequence, byIndex: null }]])),
     isWanted: () => true,
     admit: () => true,

@@ -49,7 +49,7 @@ export const MUTANTS: readonly BrokerMutant[] = [
     rule: 1,
     breaks: 'an unacknowledged message comes as a new one after an orderly stop',
     file: `${BROKER}/topics/sessions/stored-flights.js`,
-    find: "return session.slot < 0 && context.features.has('stored-flights');",
+    find: 'return session.slot < 0;',
     replace: 'return false;',
     faults: ['restart', 'hop'],
     seed: 4,

@@ -21,9 +21,4 @@ export interface Receipt {
   readonly isStalled: boolean;
 }
 
-export const DELIVER: RequestKind<Delivery, Receipt> = {
-  name: 'outbox',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+export const DELIVER: RequestKind<Delivery, Receipt> = { name: 'outbox', whenLeadEnds: 'ask-again', failsWhenDown: true };

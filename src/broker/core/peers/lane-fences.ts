@@ -14,12 +14,12 @@ import type { Fences, Front, FrontKind, FrontRequests, GroupRequests, RequestKin
       what it missed   -------------------->     sends messages to the lane again
 
   Fences are kept in memory. If the owner is a lane, its next leader has the promises in its rows, and is asked in its place. A fence ends
-  with an owner that is gone or down, so that one lane cannot keep another unavailable. Lanes count as down only from feature level 6.
+  with an owner that is gone or down, so that one lane cannot keep another unavailable.
 */
 
-const FENCE: FrontKind<readonly [owner: Front, lane: GroupId], true> = { name: 'lane-fence', feature: 'lane-outages' };
-const AWAIT_LIFT: FrontKind<readonly [asker: Front, lane: GroupId], true> = { name: 'lane-await-lift', feature: 'lane-outages' };
-const AWAIT_RETURN: RequestKind<null, true> = { name: 'lane-await-return', feature: 'lane-outages', whenLeadEnds: 'ask-again' };
+const FENCE: FrontKind<readonly [owner: Front, lane: GroupId], true> = { name: 'lane-fence' };
+const AWAIT_LIFT: FrontKind<readonly [asker: Front, lane: GroupId], true> = { name: 'lane-await-lift' };
+const AWAIT_RETURN: RequestKind<null, true> = { name: 'lane-await-return', whenLeadEnds: 'ask-again' };
 
 interface OwnFence {
   /** The callbacks that wait until all shards have the fence; null when they have it. */

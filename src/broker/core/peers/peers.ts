@@ -1,9 +1,7 @@
 import { assert } from '../../../base/assert.js';
-import { type Feature, LEVEL_MAX } from '../../../base/features.js';
 import { isClusterFront } from '../../../base/shard-numbers.js';
 import type { GroupId, GroupLog, Journal } from '../../../journal/ports.js';
 import type { ShardId } from '../model.js';
-import { KnownKinds } from './known-kinds.js';
 import { LaneFences } from './lane-fences.js';
 import type { Call, Front, FrontKind, FrontRequests, GroupRequests, PeerRequestMessage, RequestKind } from './ports.js';
 
@@ -24,8 +22,6 @@ export interface PeersParts {
   readonly isLinked?: (shard: ShardId) => boolean;
   readonly isDown?: (shard: ShardId) => boolean;
   readonly takeTicket: () => number;
-  /** The highest feature level that all nodes may support. Without it, all run this build. */
-  readonly possibleLevel?: () => number;
   /** Another shard has sent a request that this build does not know. Its caller hears that the outcome is unknown. */
   readonly onUnknownKind?: (name: string, from: ShardId) => void;
 }
@@ -39,13 +35,9 @@ interface Asked {
   readonly mayRepeat: (() => boolean) | undefined;
 }
 
-interface FrontServer {
-  readonly feature: Feature;
-  readonly take: (request: unknown, answer: (answer: unknown) => void) => void;
-}
+type FrontServer = (request: unknown, answer: (answer: unknown) => void) => void;
 
 interface Server {
-  readonly feature: Feature;
   readonly policy: Policy;
   readonly take: (request: unknown, call: Call<unknown>) => void;
 }
@@ -94,7 +86,6 @@ export class Peers implements GroupRequests, FrontRequests {
   readonly #splitAt = new Map<GroupId, number>();
   /** The result of `leaderOf` for each group, as of the latest split. */
   #leaderOfGroup = new Map<GroupId, GroupId>();
-  readonly #knownKinds: KnownKinds;
   /** The unknown kinds that were reported, so that a sender which repeats one does not fill the log. */
   readonly #unknownKinds = new Set<string>();
   /** The first group of each shard, which is on the disk. */
@@ -112,7 +103,6 @@ export class Peers implements GroupRequests, FrontRequests {
 
   constructor(parts: PeersParts) {
     this.#parts = parts;
-    this.#knownKinds = new KnownKinds(parts.possibleLevel ?? (() => LEVEL_MAX));
     this.self = parts.self;
     this.fences = new LaneFences(this);
     this.#listLeaders();
@@ -156,7 +146,7 @@ export class Peers implements GroupRequests, FrontRequests {
   serve<Request, Answer>(kind: RequestKind<Request, Answer>, take: (request: Request, call: Call<Answer>) => void): void {
     assert(!this.#servers.has(kind.name), 'a kind of request has one server');
     // Both ends are of one build, so the name tells the types.
-    this.#servers.set(kind.name, { feature: kind.feature, policy: kind.whenLeadEnds, take: take as Server['take'] });
+    this.#servers.set(kind.name, { policy: kind.whenLeadEnds, take: take as Server['take'] });
   }
 
   ask<Request, Answer>(
@@ -169,7 +159,6 @@ export class Peers implements GroupRequests, FrontRequests {
     const { journal, send, takeTicket } = this.#parts;
     const ticket = takeTicket();
     const leader = journal.ownerOf(group);
-    this.#assertKnown(kind, leader);
     const failsWhenDown = kind.failsWhenDown === true;
     if (failsWhenDown && this.isDown(group)) {
       done(null);
@@ -185,7 +174,6 @@ export class Peers implements GroupRequests, FrontRequests {
   tell<Request>(kind: RequestKind<Request, unknown>, group: GroupId, body: Request): void {
     const { journal, send } = this.#parts;
     const leader = journal.ownerOf(group);
-    this.#assertKnown(kind, leader);
     send(leader, { kind: 'request', ticket: NO_ANSWER, name: kind.name, group, body });
   }
 
@@ -219,7 +207,7 @@ export class Peers implements GroupRequests, FrontRequests {
 
   serveFront<Request, Answer>(kind: FrontKind<Request, Answer>, take: (request: Request, answer: (answer: Answer) => void) => void): void {
     assert(!this.#frontServers.has(kind.name), 'a kind of request has one server');
-    this.#frontServers.set(kind.name, { feature: kind.feature, take: take as FrontServer['take'] }); // The name tells the types.
+    this.#frontServers.set(kind.name, take as FrontServer); // The name tells the types.
   }
 
   askFront<Request, Answer>(kind: FrontKind<Request, Answer>, front: Front, body: Request, done?: (answer: Answer | null) => void): void {
@@ -227,7 +215,6 @@ export class Peers implements GroupRequests, FrontRequests {
       done?.(null);
       return;
     }
-    this.#assertKnown(kind, front);
     const ticket = done === undefined ? NO_ANSWER : this.#parts.takeTicket();
     const request = { kind: 'front-request', ticket, name: kind.name, body } as const;
     const message: Asked['message'] = kind.isBulk === true ? { ...request, isBulk: true } : request;
@@ -258,8 +245,7 @@ export class Peers implements GroupRequests, FrontRequests {
         this.#refuse(from, message);
         return;
       }
-      this.#knownKinds.onReceived(server.feature);
-      server.take(body, (answer) => {
+      server(body, (answer) => {
         if (ticket !== NO_ANSWER) this.#parts.send(from, { kind: 'response', ticket, body: answer });
       });
     }
@@ -357,7 +343,6 @@ export class Peers implements GroupRequests, FrontRequests {
     }
     const log = this.#parts.journal.group(message.group);
     assert(log !== undefined, 'a request goes to the leader of its group');
-    this.#knownKinds.onReceived(server.feature);
     server.take(message.body, new OpenCall(log, from, message, this.#open, this.#parts));
   }
 
@@ -369,11 +354,6 @@ export class Peers implements GroupRequests, FrontRequests {
       this.#parts.onUnknownKind?.(name, from);
     }
     if (ticket !== NO_ANSWER) this.#parts.send(from, { kind: 'response', ticket, body: null });
-  }
-
-  /** Outside a cluster, all shards run this build. */
-  #assertKnown(kind: Pick<RequestKind<never, unknown>, 'name' | 'feature'>, receiver: ShardId): void {
-    if (receiver !== this.self && this.isClustered) this.#knownKinds.assertKnown(kind);
   }
 
   #settle(ticket: number, answer: unknown): void {

@@ -1,12 +1,9 @@
-import type { Feature } from '../../../base/features.js';
 import type { GroupId, GroupLog } from '../../../journal/ports.js';
 
 /** A kind of request to the leader of a log group. Requests and answers are plain data, because they may cross to another thread. */
 export interface RequestKind<Request, Answer> {
   /** Unique among all kinds. */
   readonly name: string;
-  /** The feature that brought this kind. Sending it to another shard asserts that no node is too old for it. */
-  readonly feature: Feature;
   /**
    * What happens to an unanswered request when the lead ends. The old leader may have committed its effect or not.
    * `ask-again`: the next leader gets it, in the original order. The request must be safe to repeat, and must own its bytes.
@@ -29,7 +26,7 @@ export interface RequestKind<Request, Answer> {
 export type Front = number;
 
 /** A kind of request from the leader of a group to one front. */
-export type FrontKind<Request, Answer> = Pick<RequestKind<Request, Answer>, 'name' | 'feature' | 'isBulk' | 'signature'>;
+export type FrontKind<Request, Answer> = Pick<RequestKind<Request, Answer>, 'name' | 'isBulk' | 'signature'>;
 
 /** One request at the group's leader. */
 export interface Call<Answer> {

@@ -3,15 +3,10 @@ import type { GroupId } from '../../../journal/ports.js';
 import type { ShardCore } from '../shard-core.js';
 import type { GroupRequests, RequestKind } from './ports.js';
 
-const ROUND_TRIP: RequestKind<null, true> = { name: 'round-trip', feature: 'one-broker', whenLeadEnds: 'ask-again' };
+const ROUND_TRIP: RequestKind<null, true> = { name: 'round-trip', whenLeadEnds: 'ask-again' };
 const TRIP_UNLESS_DOWN: typeof ROUND_TRIP = { ...ROUND_TRIP, failsWhenDown: true };
 /** A deposed leader does not answer this one. */
-const CONFIRMED_TRIP: RequestKind<null, true> = {
-  name: 'confirmed-round-trip',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+const CONFIRMED_TRIP: RequestKind<null, true> = { name: 'confirmed-round-trip', whenLeadEnds: 'ask-again', failsWhenDown: true };
 
 export function serveRoundTrips(core: ShardCore): void {
   core.peers.serve(ROUND_TRIP, (_request, call) => call.answer(true));

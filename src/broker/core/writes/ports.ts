@@ -53,8 +53,6 @@ export interface Writer<Body, Outcome> {
 
 /** Writes that take effect once and in order, across a change of leader, a lost commit and a full disk. See ../README.md. */
 export interface Writes {
-  /** False below feature level 6, where no write may be added. */
-  readonly isEnabled: boolean;
   /** Call it once for each kind on every shard, before the shard starts. */
   open<Body, Outcome = never>(kind: WriteKind<Body, Outcome>): Writer<Body, Outcome>;
 }

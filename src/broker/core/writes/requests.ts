@@ -10,5 +10,5 @@ export type WriteAnswer<Outcome> = WriteResult<Outcome> | 'postponed';
 export type WriteRequest<Body, Outcome> = RequestKind<readonly SentWrite<Body>[], readonly WriteAnswer<Outcome>[]>;
 
 export function requestOf<Body, Outcome>({ name, pooledBytesOf }: WriteKind<Body, Outcome>): WriteRequest<Body, Outcome> {
-  return { name, feature: 'ordered-writes', whenLeadEnds: 'stay-open', failsWhenDown: true, isBulk: pooledBytesOf !== undefined };
+  return { name, whenLeadEnds: 'stay-open', failsWhenDown: true, isBulk: pooledBytesOf !== undefined };
 }

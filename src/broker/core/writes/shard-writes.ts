@@ -21,10 +21,6 @@ export class ShardWrites implements Writes {
     this.#rows = core.leadership.add((log) => new WriteRows(() => log.table(WRITES_TABLE)));
   }
 
-  get isEnabled(): boolean {
-    return this.#core.features.has('ordered-writes');
-  }
-
   /** Whether every write of this front has its result. */
   get isIdle(): boolean {
     return this.#writers.every(({ isIdle }) => isIdle);

@@ -29,7 +29,7 @@ export class WriteRows implements GroupRole {
   readonly #lines = new Map<string, Line>();
   #nextSweepMs = 0;
 
-  /** @param openTable is first called for a write, so that a cluster below feature level 6 has no such table. */
+  /** @param openTable is first called for a write, so that a log group without writes has no such table. */
   constructor(openTable: () => StateTable) {
     this.#openTable = openTable;
   }

@@ -21,7 +21,7 @@ export interface ShardConsumersAsk extends ConsumerPatterns, PlaceInOrder {
   readonly kind: ConsumerKind | '';
   readonly sort: ConsumerSort;
   readonly limit: number;
-  /** Only the readers of these streams; null for all consumers. An earlier version neither sends nor heeds it. */
+  /** Only the readers of these streams; null for all consumers. */
   readonly streams?: readonly StreamName[] | null;
 }
 
@@ -30,8 +30,8 @@ export interface ShardConsumers {
   readonly consumers: readonly ConsumerFacts[];
   /** The number and the lag of the matching consumers that were left out because they are on other pages. */
   readonly others: { readonly count: number; readonly lag: number; readonly lowerBounds: number };
-  /** How many of the others read each wanted stream, by `streamKeyOf`. An earlier version does not send it. */
-  readonly othersByStream?: readonly (readonly [key: string, count: number])[];
+  /** How many of the others read each wanted stream, by `streamKeyOf`. */
+  readonly othersByStream: readonly (readonly [key: string, count: number])[];
   /** A source stopped at its limit, so some consumers are missing from both. */
   readonly isPartial: boolean;
 }

@@ -15,14 +15,14 @@ export interface ProducedBatch extends Omit<BatchRequest, 'target'> {
   /** Keeps the batch away from a newer stream of the same name. */
   readonly stream: StreamId;
   readonly partition: number;
-  /** Earlier versions do not send it, and would not understand `over-rate`. */
-  readonly takesRates?: true;
+  /** Nodes of 0.11 check the rates only if it is set. */
+  readonly takesRates: true;
 }
 
 /** Stores the batch as if a Kafka producer had sent it, and answers when it is durable. Null: the stream was deleted. */
 function produceBatch(
   context: ShardContext,
-  { name, stream, partition, takesRates, ...batch }: ProducedBatch,
+  { name, stream, partition, takesRates: _, ...batch }: ProducedBatch,
 ): Promise<StoredBatch> | 'over-rate' | null {
   const { topics } = groupsOf(context);
   const topic = topics.find(batch.tenant, name);
@@ -37,7 +37,7 @@ function produceBatch(
     messages: 1,
     bytes: batch.bytes.length,
   };
-  if (takesRates === true && context.gate.admit(request) !== null) return 'over-rate';
+  if (context.gate.admit(request) !== null) return 'over-rate';
   return new Promise((resolve) => publishBatch(context, { ...batch, target }, resolve));
 }
 

@@ -28,12 +28,7 @@ export interface MovedBatch {
   readonly end: MoveEnd;
 }
 
-export const MOVE: RequestKind<MoveBatch, MovedBatch> = {
-  name: 'queue-move',
-  feature: 'queue-admin',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-};
+export const MOVE: RequestKind<MoveBatch, MovedBatch> = { name: 'queue-move', whenLeadEnds: 'unknown', failsWhenDown: true };
 
 /** The shape is part of the data format. */
 interface MovedMessage {

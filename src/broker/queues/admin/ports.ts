@@ -1,7 +1,7 @@
 import type { QueueMessage, QueueName, QueueRecord, QueueState } from '../ports.js';
 import type { Traffic } from '../queue-meter.js';
 
-/* Operations on queues for operators. In a cluster, `inspect` and `move` need feature level 6. Call them within a turn. */
+/* Operations on queues for operators. Call them within a turn. */
 
 export interface QueueDetails extends QueueState {
   /** Dead letters that wait for a route or for room in their target. */
@@ -15,8 +15,8 @@ export interface QueueDetails extends QueueState {
   readonly utilisation: number;
   /** The protocol's timestamp of the oldest message that is not settled. */
   readonly headTimestamp: number | null;
-  /** When that message entered the queue. A leader of an earlier version does not send it. */
-  readonly oldestAtMs?: number | null;
+  /** When that message entered the queue. */
+  readonly oldestAtMs: number | null;
 }
 
 export interface Move {

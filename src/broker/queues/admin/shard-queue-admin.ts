@@ -12,7 +12,6 @@ import type { MessageReader, Move, MoveResult, QueueAdmin, QueueDetails } from '
 
 const INSPECT: RequestKind<{ readonly queue: QueueName }, QueueDetails | 'no-queue'> = {
   name: 'queue-inspect',
-  feature: 'queue-admin',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

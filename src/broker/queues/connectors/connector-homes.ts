@@ -21,17 +21,11 @@ const MEMORY_TABLE = 'connector-memory';
 
 export const CLAIM: RequestKind<ConnectorOwner, ReturnType<ConnectorRequests['claim']>> = {
   name: 'connector-claim',
-  feature: 'connectors',
   whenLeadEnds: 'ask-again',
 };
-export const PEEK: RequestKind<ConnectorOwner, StoredState> = { name: 'connector-peek', feature: 'connectors', whenLeadEnds: 'ask-again' };
-export const SAVE: RequestKind<Save, SaveOutcome> = { name: 'connector-save', feature: 'connectors', whenLeadEnds: 'ask-again' };
-export const PUSH: RequestKind<Push, SaveOutcome> = {
-  name: 'connector-push',
-  feature: 'connectors',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-};
+export const PEEK: RequestKind<ConnectorOwner, StoredState> = { name: 'connector-peek', whenLeadEnds: 'ask-again' };
+export const SAVE: RequestKind<Save, SaveOutcome> = { name: 'connector-save', whenLeadEnds: 'ask-again' };
+export const PUSH: RequestKind<Push, SaveOutcome> = { name: 'connector-push', whenLeadEnds: 'unknown', failsWhenDown: true };
 
 interface StateRow extends StoredState {
   readonly revision: number;

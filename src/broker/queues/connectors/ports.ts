@@ -87,7 +87,7 @@ export interface ConnectorRequests {
   measure(request: PlacesRequest): ByPlace<PartitionExtent>;
   /** Finds the first record with this timestamp or a later one, or else the end. */
   locate(request: PlacesRequest & { readonly timeMs: number }): ByPlace<number>;
-  /** Earlier places come first when the bytes do not suffice for all. `pageBytesMax` limits each place; older nodes ignore it. */
+  /** Earlier places come first when the bytes do not suffice for all. `pageBytesMax` limits each place. */
   read(request: PlacesRequest & { readonly bytesMax: number; readonly pageBytesMax?: number }): ByPlace<RecordPage>;
   /** Answers when a place may have a record, or within a second. It ends an earlier wait of the same reader. */
   wait(request: PlacesRequest & { readonly reader: string }): true;

@@ -11,23 +11,20 @@ type ReadRequest = Parameters<ConnectorRequests['read']>[0];
 
 export const MEASURE_PLACES: KindOf<'measure'> = {
   name: 'connector-measure',
-  feature: 'connectors',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 export const LOCATE_PLACES: KindOf<'locate'> = {
   name: 'connector-locate',
-  feature: 'connectors',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 export const READ_PLACES: KindOf<'read'> = {
   name: 'connector-read',
-  feature: 'connectors',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
-export const WAIT_FOR_PLACES: KindOf<'wait'> = { name: 'connector-wait', feature: 'connectors', whenLeadEnds: 'ask-again' };
+export const WAIT_FOR_PLACES: KindOf<'wait'> = { name: 'connector-wait', whenLeadEnds: 'ask-again' };
 
 const WAIT_MS = 900;
 /** The maximum number of partitions whose timestamps one measurement reads. */

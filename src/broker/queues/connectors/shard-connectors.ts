@@ -14,7 +14,6 @@ import { LOCATE_PLACES, MEASURE_PLACES, READ_PLACES, servePlaces, WAIT_FOR_PLACE
 
 const HOLD: RequestKind<Parameters<ConnectorRequests['hold']>[0], true> = {
   name: 'connector-hold',
-  feature: 'connectors',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -6,7 +6,7 @@ import type { Call, RequestKind } from '../../core/peers/ports.js';
 import { PacedQueue } from '../../core/turn-budget.js';
 import type { Writer, Writes } from '../../core/writes/ports.js';
 import type { PartitionDirectory } from '../../streams/partitions/partition-directory.js';
-import type { PartitionAddress, Position } from '../../streams/partitions/ports.js';
+import type { Position } from '../../streams/partitions/ports.js';
 import { splitPosition } from '../../streams/partitions/positions.js';
 import type { NewRecord } from '../../streams/records/ports.js';
 import type { TopicsPort } from '../topics-port.js';
@@ -20,34 +20,14 @@ type ResolveOutcome = 'resolved' | 'mismatch';
 type DelayRequest = readonly [DelayedName, NewRecord];
 type PrepareRequest = readonly [PreparedName, NewRecord, checkAfterMs: number];
 
-/** Ordered writes take the place of `DELAY` and `PREPARE` from feature level 6. */
-const DELAY: RequestKind<DelayRequest, 'stored' | 'no-room'> = {
-  name: 'held-delay',
-  feature: 'rocketmq',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-};
-const RECALL: RequestKind<DelayedName, RecallOutcome> = {
-  name: 'held-recall',
-  feature: 'rocketmq',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
-const PREPARE: RequestKind<PrepareRequest, Position | 'no-room'> = {
-  name: 'held-prepare',
-  feature: 'rocketmq',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-};
+const RECALL: RequestKind<DelayedName, RecallOutcome> = { name: 'held-recall', whenLeadEnds: 'ask-again', failsWhenDown: true };
 const FIND: RequestKind<readonly [tenant: string, number: Offset], PreparedRecord | null> = {
   name: 'held-find',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 const RESOLVE: RequestKind<readonly [number: Offset, Resolution], ResolveOutcome> = {
   name: 'held-resolve',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -71,13 +51,7 @@ export class ShardHeld implements HeldRecords {
       (role, request) => void role.add(...request),
     );
     this.#prepares = this.#openWrites('held-prepare-writes', prepared, (role, request: PrepareRequest) => role.add(...request));
-    this.#serve(DELAY, delayed, (role, [name, record]) => {
-      if (journal.state !== 'writable') return 'no-room';
-      role.add(name, record);
-      return 'stored';
-    });
     this.#serve(RECALL, delayed, (role, name) => (journal.state === 'writable' ? role.recall(name) : 'no-room'));
-    this.#serve(PREPARE, prepared, (role, request) => (journal.state === 'writable' ? role.add(...request) : 'no-room'));
     this.#serve(FIND, prepared, (role, request) => role.find(...request));
     this.#serve(RESOLVE, prepared, (role, request) => role.resolve(...request));
     observed.delayed.push(() => pagesOfRoles(delayed, (role) => role.list()));
@@ -91,23 +65,19 @@ export class ShardHeld implements HeldRecords {
   }
 
   delay(name: DelayedName, record: NewRecord, done: (outcome: 'stored' | HoldFault) => void): void {
-    if (this.#writes.isEnabled)
-      this.#delays.add(this.#directory.homeOf(name.address), '', [name, record], record.value.length, (result) =>
-        done(result === 'failed' ? 'unknown' : result),
-      );
-    else this.#ask(DELAY, name.address, [name, record], done);
+    this.#delays.add(this.#directory.homeOf(name.address), '', [name, record], record.value.length, (result) =>
+      done(result === 'failed' ? 'unknown' : result),
+    );
   }
 
   recall(name: DelayedName, done: (outcome: RecallOutcome) => void): void {
-    this.#ask(RECALL, name.address, name, done);
+    this.#directory.context.peers.ask(RECALL, this.#directory.homeOf(name.address), name, (outcome) => done(outcome ?? 'unknown'));
   }
 
   prepare(name: PreparedName, record: NewRecord, checkAfterMs: number, done: (outcome: Position | HoldFault) => void): void {
-    if (this.#writes.isEnabled)
-      this.#prepares.add(this.#directory.homeOf(name.address), '', [name, record, checkAfterMs], record.value.length, (result) =>
-        done(result === 'failed' || result === 'stored' ? 'unknown' : result),
-      );
-    else this.#ask(PREPARE, name.address, [name, record, checkAfterMs], done);
+    this.#prepares.add(this.#directory.homeOf(name.address), '', [name, record, checkAfterMs], record.value.length, (result) =>
+      done(result === 'failed' || result === 'stored' ? 'unknown' : result),
+    );
   }
 
   findPrepared(tenant: string, position: Position, done: (prepared: PreparedRecord | null) => void): void {
@@ -122,15 +92,6 @@ export class ShardHeld implements HeldRecords {
     const parts = splitPosition(journal, resolution.position);
     if (parts?.isPrepared === true) peers.ask(RESOLVE, parts.group, [parts.number, resolution], (outcome) => done(outcome ?? 'mismatch'));
     else done('mismatch');
-  }
-
-  #ask<Request, Answer>(
-    kind: RequestKind<Request, Answer>,
-    address: PartitionAddress,
-    request: Request,
-    done: (outcome: NoInfer<Answer> | 'unknown') => void,
-  ): void {
-    this.#directory.context.peers.ask(kind, this.#directory.homeOf(address), request, (answer) => done(answer ?? 'unknown'));
   }
 
   #openWrites<Role, Request, Outcome>(

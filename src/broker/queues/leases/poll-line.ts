@@ -210,7 +210,7 @@ export class PollLine<Message extends PlacedMessage> {
   #askToTake(home: GroupId, request: TakeRequest, done: (answer: TakenMessages<Message> | null) => void): void {
     const { directory, takeKind } = this.#parts;
     const { context } = directory;
-    const named = context.peers.isClustered && context.features.has('lease-recovery') ? { ...request, id: context.takeTicket() } : null;
+    const named = context.peers.isClustered ? { ...request, id: context.takeTicket() } : null;
     context.peers.ask(takeKind, home, named ?? request, (answer) => {
       if (answer === null && named !== null) context.peers.ask(UNDO_TAKE, home, named, () => {});
       done(answer);

@@ -20,7 +20,7 @@ export interface ProgressReport extends CursorName {
   readonly epoch: number;
   /** Everything before it is settled, durably. */
   readonly floor: Offset;
-  /** The number of settled messages after the floor. Versions before 0.10 leave it out. */
+  /** The number of settled messages after the floor. */
   readonly settledAhead?: number;
   /** Where a consumer group without an offset begins. Null: it is not created. */
   readonly initial: Offset | null;
@@ -31,16 +31,11 @@ export interface ProgressReport extends CursorName {
 /** `gone`: the consumer group has no offset for the partition. */
 export type ProgressVerdict = 'current' | 'gone' | { readonly epoch: number; readonly offset: Offset };
 
-export const REPORT_PROGRESS: RequestKind<ProgressReport, ProgressVerdict> = {
-  name: 'lease-progress',
-  feature: 'rocketmq',
-  whenLeadEnds: 'ask-again',
-};
+export const REPORT_PROGRESS: RequestKind<ProgressReport, ProgressVerdict> = { name: 'lease-progress', whenLeadEnds: 'ask-again' };
 
-/** @param storesSettled whether all nodes can read a mark with the number of settled messages. */
 export function serveProgress(context: ShardCore, offsets: () => OffsetsOfShard): void {
   context.peers.serve(REPORT_PROGRESS, (report, call) => {
-    const verdict = takeReport(offsets(), context.features.has('lease-recovery') ? report : { ...report, settledAhead: 0 }, context.nowMs);
+    const verdict = takeReport(offsets(), report, context.nowMs);
     if (verdict === 'current') call.answer(verdict);
     else answerWhenCommitted(context.leadership, call, verdict);
   });

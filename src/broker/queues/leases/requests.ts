@@ -15,7 +15,7 @@ export interface CursorUse extends CursorName {
 export interface TakeRequest extends CursorUse, LeaseTerms {
   readonly countMax: number;
   readonly untilMs: number;
-  /** Names the request for `UNDO_TAKE`. It is set only in a cluster of feature level 6. */
+  /** Names the request for `UNDO_TAKE`. It is set only in a cluster. */
   readonly id?: number;
 }
 
@@ -35,19 +35,16 @@ export const NO_CURSOR_ROOM = -1;
 /** The answer is an estimate of the ready messages. With `mayWait` it waits for a while if there are none. */
 export const WATCH_LEASES: RequestKind<CursorUse & { readonly mayWait: boolean }, number | null> = {
   name: 'lease-watch',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 export const CHANGE_LEASES: RequestKind<ChangeRequest, readonly boolean[] | null> = {
   name: 'lease-change',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 export const SYNCHRONIZE_CURSOR: RequestKind<CursorName, true | null> = {
   name: 'lease-synchronize',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -55,12 +52,11 @@ export const SYNCHRONIZE_CURSOR: RequestKind<CursorName, true | null> = {
 /** Gives back the messages of a request whose answer was lost. */
 export const UNDO_TAKE: RequestKind<Required<TakeRequest>, true | null> = {
   name: 'lease-undo-take',
-  feature: 'lease-recovery',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
 
 /** Messages whose answer is lost come back with `UNDO_TAKE`, or else when their leases end. */
 export function takeKind<Message>(): RequestKind<TakeRequest, TakenMessages<Message> | null> {
-  return { name: 'lease-take', feature: 'rocketmq', whenLeadEnds: 'unknown', failsWhenDown: true };
+  return { name: 'lease-take', whenLeadEnds: 'unknown', failsWhenDown: true };
 }

@@ -22,7 +22,7 @@ export interface Parcel {
 
 export const RELAYED: OutboxKind<Parcel> = { name: 'relayed' };
 /** The way of parcels that no entry causes. The answer says whether the parcel is durable. */
-export const RELAY: RequestKind<Parcel, boolean> = { name: 'relay', feature: 'amqp', whenLeadEnds: 'unknown', failsWhenDown: true };
+export const RELAY: RequestKind<Parcel, boolean> = { name: 'relay', whenLeadEnds: 'unknown', failsWhenDown: true };
 
 /** A parcel is closed when its target has so many records or bytes to write. */
 const WRITES_MAX = 1024;

@@ -21,7 +21,7 @@ import { GroupRelay } from './group-relay.js';
 import { type OpenParcel, type Parcel, type ParcelParts, Parcels, RELAY, RELAYED } from './parcels.js';
 import type { Forwarder, RelayRouter, Relays } from './ports.js';
 
-const ARM: RequestKind<null, true> = { name: 'relay-arm', feature: 'amqp', whenLeadEnds: 'ask-again', failsWhenDown: true };
+const ARM: RequestKind<null, true> = { name: 'relay-arm', whenLeadEnds: 'ask-again', failsWhenDown: true };
 /** Unlogged messages are dropped while a shard has so many bytes of them on their way. */
 const UNLOGGED_BYTES_MAX = 16 * 1024 * 1024;
 /** One reason for dropping messages is logged once in this time. */
@@ -56,12 +56,10 @@ class FrontParcels extends Parcels {
 
 /** The delayed messages of clients. They go as ordered writes, so they outlast a change of leader and a full disk. */
 class ClientParcels extends FrontParcels {
-  readonly #writes: Writes;
   readonly #writer: Writer<Parcel, never>;
 
   constructor(parts: ParcelParts, unflushed: Set<Parcels>, writes: Writes, relayOf: (group: GroupId) => GroupRelay) {
     super(parts, unflushed);
-    this.#writes = writes;
     this.#writer = writes.open<Parcel>({
       name: 'delayed-writes',
       isPaced: true,
@@ -75,12 +73,10 @@ class ClientParcels extends FrontParcels {
   }
 
   protected override send(group: GroupId, open: OpenParcel, done: () => void): void {
-    if (!this.#writes.isEnabled) super.send(group, open, done);
-    else
-      this.#writer.add(group, '', open.parcel, open.bytes, (result) => {
-        done();
-        for (const receipt of open.receipts) receipt(result === 'stored');
-      });
+    this.#writer.add(group, '', open.parcel, open.bytes, (result) => {
+      done();
+      for (const receipt of open.receipts) receipt(result === 'stored');
+    });
   }
 }
 

@@ -7,7 +7,7 @@ import type { GroupLines } from './group-lines.js';
 
 /*
   The owner of a delayed message is the stream whose deletion makes the message useless: its RocketMQ topic, or the catch-all stream of its
-  vhost. From feature level 6, a table has a row for each owner with messages in the wheel:
+  vhost. A table has a row for each owner with messages in the wheel:
 
     <stream id>    [tenant, bytes], JSON. 0 bytes: the owner is deleted, and its bytes no longer count to the tenant's quota
 
@@ -51,7 +51,7 @@ export class WheelOwners {
     if (before === 0 || this.#deleted.has(owner)) return;
     wheel.hold(dueMs, bytes);
     held.add(log, tenant, bytes.length, dueMs);
-    if (held.isCounting) this.#put(owner, [tenant, (before ?? 0) + bytes.length]);
+    this.#put(owner, [tenant, (before ?? 0) + bytes.length]);
   }
 
   /** A message has left the wheel because it is due. */

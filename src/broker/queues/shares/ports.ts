@@ -102,8 +102,6 @@ export interface ShareHomes {
 }
 
 export interface Shares {
-  /** False while the cluster has nodes that do not know share groups. Nothing may be requested then. */
-  isOffered(): boolean;
   /** Every shard calls it once before it starts. */
   serveHomes(homes: ShareHomes): void;
   /** Acquires records. Partitions with neither records nor a fault are not in the result. */

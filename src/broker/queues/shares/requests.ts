@@ -2,7 +2,7 @@ import type { RequestKind } from '../../core/peers/ports.js';
 import type { ProgressReport, ProgressVerdict } from '../leases/progress.js';
 import type { AcknowledgementBatch, Acquired, AcquireLimits, ShareFault, ShareName, ShareProgress, ShareSettings } from './ports.js';
 
-/* These requests cross between nodes from feature level 6 on. */
+/* These requests cross between nodes. */
 
 export interface SurveyRequest {
   /** A survey ends the wait of the previous one with this id from the same front. */
@@ -45,7 +45,7 @@ export interface HomeVerdict {
 }
 
 function kindOf<Request, Answer>(name: string, whenLeadEnds: 'ask-again' | 'unknown'): RequestKind<Request, Answer> {
-  return { name, feature: 'share-groups', whenLeadEnds, failsWhenDown: true };
+  return { name, whenLeadEnds, failsWhenDown: true };
 }
 
 export const SURVEY_SHARES: RequestKind<SurveyRequest, Survey> = kindOf('share-survey', 'unknown');

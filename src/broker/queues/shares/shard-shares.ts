@@ -42,10 +42,6 @@ export class ShardShares implements Shares {
     extensions.push({ onTick, endTurn: () => false });
   }
 
-  isOffered(): boolean {
-    return this.#directory.context.features.has('share-groups');
-  }
-
   serveHomes(homes: ShareHomes): void {
     const { context } = this.#directory;
     context.peers.serve(REPORT_SHARE, (report, call) => {

@@ -28,12 +28,7 @@ const EVENT_FIELDS: Omit<NewRecord, 'key' | 'value'> = {
 type ClientEvent = readonly [tenant: string, topic: string, clientId: string, json: string];
 type Outcome = 'stored' | 'failed' | 'no-stream';
 
-const STORE_EVENT: RequestKind<ClientEvent, Outcome> = {
-  name: 'store-client-event',
-  feature: 'ordered-events',
-  whenLeadEnds: 'stay-open',
-  failsWhenDown: true,
-};
+const STORE_EVENT: RequestKind<ClientEvent, Outcome> = { name: 'store-client-event', whenLeadEnds: 'stay-open', failsWhenDown: true };
 
 export interface EventParts {
   readonly context: ShardContext;
@@ -72,7 +67,7 @@ export class StoredEvents {
       context.counts[outcome === 'stored' ? COUNT.eventsStored : DROP.eventNotStored] += 1;
     };
     const home = homeOf(context.journal, sessionKey(tenant, clientId));
-    if (!context.features.has('ordered-events') || !context.peers.isReachable(home)) this.#append(event, done);
+    if (!context.peers.isReachable(home)) this.#append(event, done);
     // The home may not have heard of a new stream yet.
     else context.peers.ask(STORE_EVENT, home, event, (outcome) => (outcome === 'no-stream' ? this.#append(event, done) : done(outcome)));
   }

@@ -4,31 +4,23 @@ import type { Extension } from '../../core/shard-core.js';
 import type { Writer, Writes } from '../../core/writes/ports.js';
 import { isDirect } from '../../topics/direct/ports.js';
 import type { NewRecord, RecordView } from '../../topics/messages/ports.js';
-import { APPENDED } from '../../topics/publish/appended.js';
-import type { BatchRequest, StoredBatch } from '../../topics/publish/ports.js';
+import type { BatchRequest } from '../../topics/publish/ports.js';
 import { OpenBatches, type Place } from '../records/open-batches.js';
 import type { PartitionDirectory } from './partition-directory.js';
 import { type BatchPlace, FIND_SEQUENCE, openPartitionWrites, type PartitionWrite } from './partition-writes.js';
 import type { AppendReceipt, PartitionAddress } from './ports.js';
 import { positionOf } from './positions.js';
 
-/** Below feature level 6, a batch that has never left is sent again when its partition has a leader. */
-const PRODUCER = { isOpen: true, phase: 'connected' } as const;
-
 /** Collects a front's records into one batch for each partition, and sends them as ordered writes, with one request for each leader. */
 export class PartitionAppends implements Extension {
   readonly #directory: PartitionDirectory;
-  readonly #writes: Writes;
   readonly #writer: Writer<PartitionWrite, BatchPlace>;
-  readonly #batches = new OpenBatches<AppendReceipt>((request, receipts) =>
-    this.#writes.isEnabled ? this.#write(request, receipts) : this.#sendOnce(request, receipts),
-  );
+  readonly #batches = new OpenBatches<AppendReceipt>((request, receipts) => this.#write(request, receipts));
   /** The places of the addresses that were used since the last flush. */
   readonly #places = new Map<PartitionAddress, Place>();
 
   constructor(directory: PartitionDirectory, writes: Writes, knowsSubscribers: () => boolean) {
     this.#directory = directory;
-    this.#writes = writes;
     this.#writer = openPartitionWrites(directory, writes, knowsSubscribers);
     directory.context.extensions.push(this);
   }
@@ -76,15 +68,6 @@ export class PartitionAppends implements Extension {
       }
     });
     if (isDirect(target)) this.#writer.flush();
-  }
-
-  #sendOnce(request: BatchRequest, receipts: AppendReceipt[]): void {
-    const { group } = request.target;
-    const onStored = ({ outcome, baseOffset, baseSequence = 0 }: StoredBatch): void => {
-      if (outcome === APPENDED.durable) this.#confirm(receipts, group, baseOffset, baseSequence);
-      else fail(receipts);
-    };
-    this.#directory.streams.append(request, onStored, PRODUCER);
   }
 
   /** @param sequence null if the stored batch cannot be read any more. Its records then have the position 0, like delayed ones. */

@@ -10,7 +10,7 @@ import { isOfTheDisk, type Scan } from '../committed-reader.js';
 import type { PartitionDirectory } from './partition-directory.js';
 import type { PartitionAddress } from './ports.js';
 
-/* The leader's half of partition-appends.ts. Both requests cross between nodes, from feature level 6. */
+/* The leader's half of partition-appends.ts. Both requests cross between nodes. */
 
 export type PartitionWrite = readonly [tenant: string, partition: PartitionKey, batch: Uint8Array];
 
@@ -20,7 +20,6 @@ export type BatchPlace = readonly [offset: Offset, sequence?: Sequence];
 /** Finds the sequence of a committed record. */
 export const FIND_SEQUENCE: RequestKind<readonly [PartitionAddress, Offset], Sequence | null> = {
   name: 'partition-sequence',
-  feature: 'ordered-writes',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -75,7 +75,7 @@ export interface AppendReceipt {
 
 /** Null in an answer means that the stream has been deleted. */
 export interface PartitionMessages<Message> {
-  /** Copies the record. From feature level 6 it waits for a new leader, and is stored once. It fails on a full disk or a lane that is down. */
+  /** Copies the record. It waits for a new leader, and is stored once. It fails on a full disk or a lane that is down. */
   append(address: PartitionAddress, record: NewRecord, receipt: AppendReceipt): void;
   /** Like `append`, and in the same order. It allocates nothing for a record if the caller reuses the address. */
   appendView(address: PartitionAddress, record: RecordView, receipt: AppendReceipt): void;

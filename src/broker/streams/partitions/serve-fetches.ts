@@ -32,10 +32,10 @@ export function serveFetches<Message extends PlacedMessage>(
   const { context, reader } = directory;
   const { peers } = context;
   const kinds: FetchKinds<Message> = {
-    fetch: { name: 'partition-fetch', feature: 'rocketmq', whenLeadEnds: 'ask-again', failsWhenDown: true },
-    range: { name: 'partition-range', feature: 'rocketmq', whenLeadEnds: 'ask-again', failsWhenDown: true },
-    offsetAt: { name: 'partition-offset-at', feature: 'rocketmq', whenLeadEnds: 'ask-again', failsWhenDown: true },
-    lookUp: { name: 'partition-look-up', feature: 'rocketmq', whenLeadEnds: 'ask-again', failsWhenDown: true },
+    fetch: { name: 'partition-fetch', whenLeadEnds: 'ask-again', failsWhenDown: true },
+    range: { name: 'partition-range', whenLeadEnds: 'ask-again', failsWhenDown: true },
+    offsetAt: { name: 'partition-offset-at', whenLeadEnds: 'ask-again', failsWhenDown: true },
+    lookUp: { name: 'partition-look-up', whenLeadEnds: 'ask-again', failsWhenDown: true },
   };
   peers.serve(kinds.fetch, (request, call) => serveFetch(directory, pages, request, call));
   peers.serve(kinds.range, (address, call) =>

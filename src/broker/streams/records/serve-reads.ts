@@ -23,10 +23,9 @@ type Read = PartitionName & { readonly from: Offset; readonly isProbe: boolean }
 
 export const LOCATE: RequestKind<PartitionName & { readonly start: ReadStart }, Located> = {
   name: 'records-locate',
-  feature: 'amqp',
   whenLeadEnds: 'ask-again',
 };
-export const READ: RequestKind<Read, Page> = { name: 'records-read', feature: 'amqp', whenLeadEnds: 'ask-again' };
+export const READ: RequestKind<Read, Page> = { name: 'records-read', whenLeadEnds: 'ask-again' };
 
 const WAIT_MS = 5000;
 

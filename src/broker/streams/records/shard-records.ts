@@ -35,7 +35,6 @@ export class ShardRecords implements Records, RecordPlaces {
   readonly #batches: OpenBatches<(outcome: AppendOutcome) => void>;
   /** The batches of `append`, which become ordered writes. */
   readonly #orderedBatches: OpenBatches<(outcome: AppendOutcome) => void>;
-  readonly #writes: Writes;
   readonly #recordWrites: RecordWrites;
   readonly #readers = new Set<StreamReader>();
   readonly #grants = new WeakMap<Identity, Grants>();
@@ -55,7 +54,6 @@ export class ShardRecords implements Records, RecordPlaces {
         PRODUCER,
       ),
     );
-    this.#writes = writes;
     this.#recordWrites = new RecordWrites(context, writes);
     this.#orderedBatches = new OpenBatches((request, receipts) =>
       this.#recordWrites.add(request, (outcome) => {
@@ -125,7 +123,7 @@ export class ShardRecords implements Records, RecordPlaces {
   }
 
   #appendInOrder(place: Place, record: NewRecord, done: (outcome: AppendOutcome) => void): void {
-    (this.#writes.isEnabled ? this.#orderedBatches : this.#batches).add(place, record, this.#context.nowMs, done);
+    this.#orderedBatches.add(place, record, this.#context.nowMs, done);
   }
 
   #appendChecked(

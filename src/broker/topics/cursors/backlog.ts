@@ -48,7 +48,6 @@ function fitsSinceLeft(groups: readonly WeighedGroup[], { queueMessagesMax, queu
   let messages = 0;
   let bytes = 0;
   for (const { sinceLeft } of groups) {
-    if (sinceLeft === undefined) return false;
     messages += sinceLeft[0];
     bytes += sinceLeft[1];
   }

@@ -1,11 +1,7 @@
 import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
 
-/** Lets a leader forget the QoS 2 packet identifiers of a session that has ended. From feature level 6 on it may name several. */
-export const FORGET_RECEIVED: RequestKind<number | readonly number[], never> = {
-  name: 'forget-received',
-  feature: 'one-broker',
-  whenLeadEnds: 'unknown',
-};
+/** Lets a leader forget the QoS 2 packet identifiers of a session that has ended. It may name several. */
+export const FORGET_RECEIVED: RequestKind<number | readonly number[], never> = { name: 'forget-received', whenLeadEnds: 'unknown' };
 
 const SESSIONS_MAX = 4096;
 const WAIT_TICKS = 10;

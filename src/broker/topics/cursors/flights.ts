@@ -20,7 +20,7 @@ import { AWAITS_PUBACK, AWAITS_PUBCOMP, type InFlight, Outbound } from '../sessi
 import { fingerprintOf } from '../sessions/stored-flights.js';
 import { handedOver, sharedPlace } from '../shared/places.js';
 import { answerOf, loadRecord } from './large-records.js';
-import { FETCH_IN_FLIGHT, FETCH_RECORDS, type LargeRecord, type Pulled } from './requests.js';
+import { FETCH_IN_FLIGHT, type LargeRecord, type Pulled } from './requests.js';
 
 /** The messages that were found, by packet id. */
 type Found = Map<number, Delivery>;
@@ -94,8 +94,7 @@ function fetchLogged(
     askAll(answer?.large ?? [], load, done);
   };
   const [{ group }] = flights;
-  if (context.features.has('stored-flights')) context.peers.ask(FETCH_IN_FLIGHT, group, { sequences, takesReferences: true }, onAnswer);
-  else context.peers.ask(FETCH_RECORDS, group, sequences, onAnswer);
+  context.peers.ask(FETCH_IN_FLIGHT, group, { sequences, takesReferences: true }, onAnswer);
 }
 
 /** @param loadedAtMs see `onPulled`. */

@@ -23,7 +23,6 @@ export interface ReceivedId {
 
 export const RELEASE_RECEIVED: RequestKind<Omit<ReceivedId, 'log'>, true> = {
   name: 'release-received',
-  feature: 'one-broker',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -8,7 +8,6 @@ type MessageId = readonly [session: number, packetId: number];
 /** The answer lists the places in the request of the messages that the group has committed. */
 const FIND_RECEIVED: RequestKind<readonly MessageId[], readonly number[]> = {
   name: 'find-received',
-  feature: 'one-broker',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -25,7 +25,7 @@ export interface PullRequest {
   /** The limits apply to each group. */
   readonly messagesMax: number;
   readonly bytesMax: number;
-  /** Asks for large records as references. Earlier releases ignore this, and send the frames. */
+  /** Asks for large records as references. */
   readonly takesReferences?: boolean;
   /** Where the count of lost records begins, for the groups in which that is not the position in `from`. */
   readonly lossesFrom?: GroupPositions;
@@ -65,7 +65,7 @@ export interface DeliveredRequest {
 }
 
 export interface CountRequest extends Pick<PullRequest, 'filters' | 'from'> {
-  /** Asks to list the groups without a waiting record too, which saves pulling from them. Earlier releases ignore this. */
+  /** Asks to list the groups without a waiting record too, which saves pulling from them. */
   readonly listsEmpty?: boolean;
   /** Asks for an exact count. A record that several filters match then counts once, unless the backlog is very long. */
   readonly isExact?: boolean;
@@ -79,8 +79,8 @@ export type CountedGroup = readonly [group: GroupId, count: number, bytes: numbe
 export interface WeighRequest extends Omit<PullRequest, 'from'> {
   /** Each ends where the count ended. Later messages did not wait, because the client is there. */
   readonly stretches: readonly (readonly [group: GroupId, from: Sequence, end: Sequence])[];
-  /** When the client left, in microseconds since the epoch. Earlier releases omit this. */
-  readonly leftUs?: number;
+  /** When the client left, in microseconds since the epoch. */
+  readonly leftUs: number;
 }
 
 /** The messages of a group that wait for a session: their number, and stretches of the newest, from the newest back. */
@@ -88,8 +88,8 @@ export interface WeighedGroup {
   readonly group: GroupId;
   readonly count: number;
   readonly stretches: readonly WeighedStretch[];
-  /** The part of these stretches that was published after the client had left. Earlier releases omit this. */
-  readonly sinceLeft?: readonly [messages: number, bytes: number];
+  /** The part of these stretches that was published after the client had left. */
+  readonly sinceLeft: readonly [messages: number, bytes: number];
 }
 
 export interface WeighedStretch {
@@ -106,33 +106,20 @@ export type SurveyedSession = readonly [at: number, filters: FilterPositions, fr
 export type SurveyFinding = readonly [at: number, waiting: number, oldestMs: number];
 
 /** Asks for what the indexes of the filters have. */
-export const PULL: RequestKind<PullRequest, Pulled> = { name: 'pull', feature: 'one-broker', whenLeadEnds: 'unknown', failsWhenDown: true };
+export const PULL: RequestKind<PullRequest, Pulled> = { name: 'pull', whenLeadEnds: 'unknown', failsWhenDown: true };
 
 /** Asks for the records with exactly these sequences, which must rise. */
-export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = {
-  name: 'fetch-records',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-};
+export const FETCH_RECORDS: RequestKind<readonly Sequence[], Pulled> = { name: 'fetch-records', whenLeadEnds: 'ask-again' };
 
-/** Like `FETCH_RECORDS`, but includes expired messages, because their delivery has begun (MQTT-4.3.3-7). It needs feature level 6. */
-export const FETCH_IN_FLIGHT: RequestKind<InFlightRequest, Pulled> = {
-  name: 'fetch-in-flight',
-  feature: 'stored-flights',
-  whenLeadEnds: 'ask-again',
-};
+/** Like `FETCH_RECORDS`, but includes expired messages, because their delivery has begun (MQTT-4.3.3-7). */
+export const FETCH_IN_FLIGHT: RequestKind<InFlightRequest, Pulled> = { name: 'fetch-in-flight', whenLeadEnds: 'ask-again' };
 
 /** Like `FETCH_RECORDS`, for records that were pushed before and may not name their topics. */
-export const FETCH_DELIVERED: RequestKind<DeliveredRequest, Pulled> = {
-  name: 'fetch-delivered',
-  feature: 'delivered-topics',
-  whenLeadEnds: 'ask-again',
-};
+export const FETCH_DELIVERED: RequestKind<DeliveredRequest, Pulled> = { name: 'fetch-delivered', whenLeadEnds: 'ask-again' };
 
 /** Asks how much waits at most. */
 export const COUNT_WAITING: RequestKind<CountRequest, readonly CountedGroup[]> = {
   name: 'count-waiting',
-  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
@@ -140,7 +127,6 @@ export const COUNT_WAITING: RequestKind<CountRequest, readonly CountedGroup[]> =
 /** Asks exactly how much waits, and how large the newest messages are, up to the limits. */
 export const WEIGH_WAITING: RequestKind<WeighRequest, readonly WeighedGroup[]> = {
   name: 'weigh-waiting',
-  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };
@@ -148,7 +134,6 @@ export const WEIGH_WAITING: RequestKind<WeighRequest, readonly WeighedGroup[]> =
 /** Asks about how much waits for several sessions, and since when. The answer has those for which something does. */
 export const SURVEY: RequestKind<readonly SurveyedSession[], readonly SurveyFinding[]> = {
   name: 'survey',
-  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };

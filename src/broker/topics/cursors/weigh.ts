@@ -138,7 +138,7 @@ class Weighing {
         stretch.messages += 1;
         stretch.bytes += weight;
       }
-      if (weight > 0 && orderOf(batch) >= (this.#question.leftUs ?? 0)) {
+      if (weight > 0 && orderOf(batch) >= this.#question.leftUs) {
         this.#sinceLeft[0] += 1;
         this.#sinceLeft[1] += weight;
       }

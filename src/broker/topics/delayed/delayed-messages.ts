@@ -18,15 +18,12 @@ export class DelayedMessages implements Delayed {
   #groups: ReadonlyMap<GroupId, DelayedGroup> = new Map();
   /** The limit of all shards together. Messages that wait beyond it stay. */
   messagesMax: number;
-  readonly #shares: () => number;
   #others: OtherShards | null = null;
   #reportedCount = 0;
 
-  /** @param shares the number of equal shares into which the limit is divided until `countWith` is called. */
-  constructor(journal: JournalView, messagesMax: number, shares: () => number = () => 1) {
+  constructor(journal: JournalView, messagesMax: number) {
     this.#journal = journal;
     this.messagesMax = messagesMax;
-    this.#shares = shares;
   }
 
   countWith(others: OtherShards): void {
@@ -58,7 +55,7 @@ export class DelayedMessages implements Delayed {
   }
 
   get isFull(): boolean {
-    return this.counted >= (this.#others === null ? this.messagesMax / this.#shares() : this.messagesMax);
+    return this.counted >= this.messagesMax;
   }
 
   groups(): IterableIterator<DelayedGroup> {

@@ -17,30 +17,20 @@ export interface DelayRequest {
   readonly version: 4 | 5;
   readonly dueMs: number;
   readonly tenant: string;
-  /** See `Tenants.numberToStore`. Earlier versions do not send it. */
+  /** See `Tenants.numberToStore`. Nodes of 0.11 do not send it. */
   readonly tenantNumber?: number;
   /** The client identifier of its publisher. */
   readonly publisher: string;
   /** The number of the persistent session, if that publishes with QoS 2. Otherwise 0. */
   readonly session: number;
-  /** See messages/origin.ts. Earlier versions do not send it. */
+  /** See messages/origin.ts. */
   readonly origin?: Uint8Array | null;
 }
 
 /** The answer is the reason of a refusal, or CAUSE.none when the message is durable. */
-export const DELAY: RequestKind<DelayRequest, Cause> = {
-  name: 'delay',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+export const DELAY: RequestKind<DelayRequest, Cause> = { name: 'delay', whenLeadEnds: 'ask-again', failsWhenDown: true };
 /** For QoS 2 without a persistent session: the group could not recognise a repetition. */
-export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = {
-  name: 'delay-once',
-  feature: 'one-broker',
-  whenLeadEnds: 'unknown',
-  failsWhenDown: true,
-};
+export const DELAY_ONCE: RequestKind<DelayRequest, Cause> = { name: 'delay-once', whenLeadEnds: 'unknown', failsWhenDown: true };
 /** The frame is of MQTT 5. */
 export const DELAY_WILL: OutboxKind<
   readonly [tenant: string, publisher: string, dueMs: number, frame: Uint8Array, origin?: Uint8Array | null, tenantNumber?: number]

@@ -1,5 +1,4 @@
 import { askAll } from '../../../base/ask-all.js';
-import type { Features } from '../../../base/features.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { Front, FrontKind, FrontRequests, GroupRequests, RequestKind } from '../../core/peers/ports.js';
 import type { ActiveVersion, StreamVersions } from './stream-versions.js';
@@ -7,19 +6,18 @@ import type { ActiveVersion, StreamVersions } from './stream-versions.js';
 interface DescribeRequest {
   /** The latest revision that the caller knows. */
   readonly revision: number;
-  /** The caller understands `former` and `disputed`. Versions before feature level 12 neither send nor read this field. */
-  readonly takesFormer?: true;
+  /** Nodes of 0.11 leave out the version of a blocked change without it. */
+  readonly takesFormer: true;
 }
 
 const DESCRIBE_ACTIVE: RequestKind<DescribeRequest, ActiveVersion | null> = {
   name: 'describe-active-streams',
-  feature: 'lane-outages',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
-const DESCRIBE_AT_FRONT: FrontKind<DescribeRequest, ActiveVersion | null> = { name: 'describe-streams-of-front', feature: 'outage-starts' };
+const DESCRIBE_AT_FRONT: FrontKind<DescribeRequest, ActiveVersion | null> = { name: 'describe-streams-of-front' };
 
-/* Table `streams` of a lane's first home, while a change is blocked: 'blocked' -> the ActiveVersion as JSON. Older versions ignore it. */
+/* Table `streams` of a lane's first home, while a change is blocked: 'blocked' -> the ActiveVersion as JSON. */
 export const STREAMS_TABLE = 'streams';
 const BLOCKED = 'blocked';
 const ROW_BYTES_MAX = 256 * 1024;
@@ -27,7 +25,6 @@ const ROW_BYTES_MAX = 256 * 1024;
 export interface SearchParts {
   readonly versions: StreamVersions;
   readonly peers: GroupRequests & FrontRequests;
-  readonly features: Features;
   /** The homes that this shard leads. */
   readonly homes: readonly GroupLog[];
   /** Runs a step when this shard has started and knows the revision. */
@@ -65,8 +62,8 @@ export class ActiveVersionSearch {
 
   /** The lanes may all have new leaders, while a front has run through the whole outage. */
   askFronts(): void {
-    const { versions, peers, features, onAdopted } = this.#parts;
-    if (versions.hasActive || !features.has('outage-starts')) return;
+    const { versions, peers, onAdopted } = this.#parts;
+    if (versions.hasActive || !peers.isClustered) return;
     for (const front of peers.fronts) {
       if (front === peers.self || this.#asked.has(front)) continue;
       this.#asked.add(front);
@@ -81,8 +78,8 @@ export class ActiveVersionSearch {
 
   /** Stores the active version of a blocked change, for the case that all nodes restart. */
   store(): void {
-    const { versions, homes, features } = this.#parts;
-    const active = homes.length === 0 || versions.isSettled || !features.has('outage-starts') ? null : versions.describeActive();
+    const { versions, homes, peers } = this.#parts;
+    const active = homes.length === 0 || versions.isSettled || !peers.isClustered ? null : versions.describeActive();
     if (active === null) return;
     const row = Buffer.from(JSON.stringify(active));
     if (row.length <= ROW_BYTES_MAX) homes[0].table(STREAMS_TABLE).put(BLOCKED, row);
@@ -105,11 +102,10 @@ export class ActiveVersionSearch {
     }
   }
 
-  #describe({ revision, takesFormer }: DescribeRequest, answer: (active: ActiveVersion | null) => void): void {
+  #describe({ revision }: DescribeRequest, answer: (active: ActiveVersion | null) => void): void {
     this.#parts.whenHeard(revision, () => {
       this.#adoptStored();
-      const active = this.#parts.versions.describeActive();
-      answer(takesFormer === true || active?.former?.length === 0 ? active : null);
+      answer(this.#parts.versions.describeActive());
     });
   }
 }

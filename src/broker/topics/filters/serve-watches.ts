@@ -35,7 +35,7 @@ export function serveWatches(context: ShardContext): void {
     const onLost = (): void => broker.filters.indexed.onUnwatchLost(call.log, filters);
     leadership.whenCommitted(call.log, () => call.answer(true), onLost);
   });
-  peers.serve(LIST_WATCHED, ({ home, homes = [home], skip }, call) => call.answer(pageOf(call.log, new Set(homes), skip)));
+  peers.serve(LIST_WATCHED, ({ homes, skip }, call) => call.answer(pageOf(call.log, new Set(homes), skip)));
 }
 
 function onWatch({ broker, leadership }: ShardContext, request: Watch, call: Call<Watched>, leadBeganMs: number): void {

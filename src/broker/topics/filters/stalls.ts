@@ -2,7 +2,7 @@ import type { GroupId, Journal } from '../../../journal/ports.js';
 import type { GroupRequests, RequestKind } from '../../core/peers/ports.js';
 
 /** The answer is true if the group cannot even commit rows, because its disk is full. */
-const IS_STALLED: RequestKind<null, boolean> = { name: 'is-stalled', feature: 'one-broker', whenLeadEnds: 'ask-again' };
+const IS_STALLED: RequestKind<null, boolean> = { name: 'is-stalled', whenLeadEnds: 'ask-again' };
 /** A commit that takes less is not looked into. */
 const PATIENCE_MS = 1000;
 

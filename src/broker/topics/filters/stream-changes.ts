@@ -17,7 +17,6 @@ import type { Watches } from './watches.js';
 /** The answer is the revision that the home has prepared: the one that was asked for, or a later one. */
 const PREPARE: RequestKind<{ readonly revision: number }, number> = {
   name: 'prepare-streams',
-  feature: 'one-broker',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -99,7 +98,6 @@ export class StreamChanges {
     this.#search = new ActiveVersionSearch({
       versions,
       peers: context.peers,
-      features: context.features,
       homes: this.#homes,
       whenHeard: (revision, run) => this.#whenHeard(revision, run),
       onAdopted: () => {

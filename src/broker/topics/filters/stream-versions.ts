@@ -42,7 +42,7 @@ export interface ActiveVersion {
   readonly latest: number;
   /** The streams that are new or have changed. */
   readonly added: readonly StreamId[];
-  /** The streams that have changed or were deleted, as they were. Versions before feature level 12 send neither this nor `disputed`. */
+  /** The streams that have changed or were deleted, as they were. */
   readonly former?: readonly StreamDefinition[];
   /** The filters that stand for the versions in between. */
   readonly disputed?: readonly TenantFilter[];

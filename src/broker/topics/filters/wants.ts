@@ -17,8 +17,6 @@ import { isShape, patternOf, shapesOf } from './filter-shapes.js';
 */
 
 const TABLE = 'want';
-/** The id of a want that has no row, because some node of the cluster is too old for that. */
-export const NOT_STORED = 0;
 const LOAD_STEP = 64;
 const WILDCARD = /[+#]/;
 /** Each message that fits a shape costs a look-up, so a shape needs more filters where those are cheap by themselves, or where it is wide. */
@@ -37,7 +35,7 @@ export class Want {
   readonly home: GroupLog;
   readonly name: string;
   readonly pattern: string;
-  id: number = NOT_STORED;
+  readonly id: number;
   /** Counts the subscriptions of sessions in memory, and the sleeping sessions. */
   users = 0;
   /** Counts how often its last user has gone, so that only the latest end unwatches it. */
@@ -50,7 +48,8 @@ export class Want {
   /** The groups that have committed its row, as far as this leader knows. */
   readonly confirmed: Set<GroupId> = new Set();
 
-  constructor(home: GroupLog, name: string) {
+  constructor(home: GroupLog, name: string, id: number) {
+    this.id = id;
     this.home = home;
     this.name = name;
     this.pattern = patternOf(name);
@@ -76,7 +75,7 @@ interface Host {
 export class Wants {
   readonly #host: Host;
   readonly #homes = new Map<GroupId, HomeWants>();
-  /** How many homes have a stored want of each name. */
+  /** How many homes have a want of each name. */
   readonly #homeCounts = new Map<string, number>();
   /** How many of those names each shape would cover. */
   readonly #memberCounts = new Map<string, number>();
@@ -97,11 +96,11 @@ export class Wants {
     return this.#of(home).byId.get(id);
   }
 
-  /** Finds the stored want that covers a filter, among those that `isMeant` accepts. */
+  /** Finds the want that covers a filter, among those that `isMeant` accepts. */
   covering(home: GroupId, filter: string, isMeant: (want: Want) => boolean): Want | undefined {
     const find = (name: string | null): Want | undefined => {
       const want = name === null ? undefined : this.named(home, name);
-      return want !== undefined && want.id !== NOT_STORED && isMeant(want) ? want : undefined;
+      return want !== undefined && isMeant(want) ? want : undefined;
     };
     const own = find(filter);
     if (own !== undefined) return own;
@@ -113,8 +112,7 @@ export class Wants {
   *load(home: GroupLog): Steps {
     yield* eachInSteps(home.table(TABLE).entries(), LOAD_STEP, ([name, value]) => {
       const [id, since, sinceInMemory = []] = unpack(value) as WantRow; // Only this class writes the table.
-      const want = this.#open(home, name);
-      this.#number(want, id);
+      const want = this.#open(home, name, id);
       if (sinceInMemory.length > 0) want.sinceInMemory = sinceInMemory;
       for (const [group, sequence] of since) {
         want.groups.push(group);
@@ -124,12 +122,10 @@ export class Wants {
   }
 
   /** Returns the want that a new subscription belongs to. */
-  forFilter(home: GroupLog, filter: string, mayStore: boolean): Want {
+  forFilter(home: GroupLog, filter: string): Want {
     const known = this.covering(home.id, filter, () => true);
     if (known !== undefined) return known;
-    if (!mayStore) return this.#open(home, filter);
-    const want = this.#open(home, this.#nameFor(filter));
-    this.#number(want, this.#of(home.id).idLast + 1);
+    const want = this.#open(home, this.#nameFor(filter), this.#of(home.id).idLast + 1);
     this.write(want);
     return want;
   }
@@ -147,7 +143,6 @@ export class Wants {
   delete({ home, name, id }: Want): void {
     const { byName, byId } = this.#of(home.id);
     byName.delete(name);
-    if (id === NOT_STORED) return;
     byId.delete(id);
     home.table(TABLE).delete(name);
     this.#count(name, -1);
@@ -163,19 +158,14 @@ export class Wants {
     return loose !== null && isLearnt(loose, LOOSE_FACTOR) ? loose : filter;
   }
 
-  #open(home: GroupLog, name: string): Want {
-    const { byName } = this.#of(home.id);
-    const want = byName.get(name) ?? new Want(home, name);
-    byName.set(name, want);
-    return want;
-  }
-
-  #number(want: Want, id: number): void {
-    const wants = this.#of(want.home.id);
-    want.id = id;
+  #open(home: GroupLog, name: string, id: number): Want {
+    const wants = this.#of(home.id);
+    const want = new Want(home, name, id);
+    wants.byName.set(name, want);
     wants.byId.set(id, want);
     wants.idLast = Math.max(wants.idLast, id);
-    this.#count(want.name, 1);
+    this.#count(name, 1);
+    return want;
   }
 
   #count(name: string, sign: 1 | -1): void {
@@ -188,7 +178,7 @@ export class Wants {
   #of(home: GroupId): HomeWants {
     let wants = this.#homes.get(home);
     if (wants === undefined) {
-      wants = { byName: new Map(), byId: new Map(), idLast: NOT_STORED };
+      wants = { byName: new Map(), byId: new Map(), idLast: 0 };
       this.#homes.set(home, wants);
     }
     return wants;

@@ -12,9 +12,12 @@ export interface Watch {
   readonly home: GroupId;
   /** The group indexes these filters from now on. */
   readonly filters: readonly string[];
-  /** Lists for each of `filters` the homes that watch it, in place of `home`. Since feature level 10, like shapes among the filters. */
+  /** Lists for each of `filters` the homes that watch it, in place of `home`. */
   readonly homes?: readonly (readonly GroupId[])[];
-  /** The group keeps the indexes of these filters if it has any: their topics have moved away, and a session may not have read all. */
+  /**
+   * The group keeps the indexes of these filters if it has any: their topics have moved away, and a session may not have read all. Only nodes
+   * of 0.11 fill it, for subscriptions from before their own upgrade, and they read it without a default.
+   */
   readonly formerFilters: readonly string[];
   /** Shared queues that get a part in the group or in its sibling. */
   readonly queues: readonly (readonly [key: string, group: GroupId])[];
@@ -51,36 +54,22 @@ interface Unwatch {
 }
 
 export interface ListWatched {
+  /** The first of `homes`. */
   readonly home: GroupId;
-  /** Asks for the filters of all these homes. Versions before 0.10 ignore it, and answer for `home` alone. */
-  readonly homes?: readonly GroupId[];
+  /** Asks for the filters of all these homes. */
+  readonly homes: readonly GroupId[];
   readonly skip: number;
 }
 
 export interface WatchedPage {
   readonly filters: readonly string[];
   /** Lists for each filter the requested homes that watch it. */
-  readonly homes?: readonly (readonly GroupId[])[];
+  readonly homes: readonly (readonly GroupId[])[];
   /** The number of rows to skip for the next page; null after the last page. */
   readonly next: number | null;
 }
 
-export const WATCH: RequestKind<Watch, Watched> = { name: 'watch', feature: 'one-broker', whenLeadEnds: 'ask-again', failsWhenDown: true };
-export const LOCATE: RequestKind<Locate, Located> = {
-  name: 'locate',
-  feature: 'sleeping-sessions',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
-export const UNWATCH: RequestKind<Unwatch, true> = {
-  name: 'unwatch',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
-export const LIST_WATCHED: RequestKind<ListWatched, WatchedPage> = {
-  name: 'list-watched',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+export const WATCH: RequestKind<Watch, Watched> = { name: 'watch', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const LOCATE: RequestKind<Locate, Located> = { name: 'locate', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const UNWATCH: RequestKind<Unwatch, true> = { name: 'unwatch', whenLeadEnds: 'ask-again', failsWhenDown: true };
+export const LIST_WATCHED: RequestKind<ListWatched, WatchedPage> = { name: 'list-watched', whenLeadEnds: 'ask-again', failsWhenDown: true };

@@ -3,12 +3,7 @@ import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
 import { LOCATE, type Locate, PAGE_CHARACTERS_MAX, PAGE_FILTERS_MAX, WATCH, type Watch, type Watched } from './watch-requests.js';
 
-/** What a round asks of one group for one home. */
-interface Wishes {
-  readonly filters: Set<string>;
-  readonly formerFilters: Set<string>;
-  readonly queues: (readonly [key: string, group: GroupId])[];
-}
+type QueuePart = Watch['queues'][number];
 
 const NO_GROUPS: readonly GroupId[] = [];
 const NO_WISHES: Pick<Watch, 'filters' | 'formerFilters' | 'queues'> = { filters: [], formerFilters: [], queues: [] };
@@ -27,10 +22,10 @@ export class WatchRound {
   /** The log groups whose leaders were told the durable interest of the round's filters. Null means all. */
   #witnesses: Set<GroupId> | null = new Set();
   readonly #leadsBeganMs = new Map<GroupId, number>();
-  readonly #byHome = new Map<GroupId, Map<GroupId, Wishes>>();
+  /** The parts that shared queues get, by their home and the group on disk that is asked. */
+  readonly #byHome = new Map<GroupId, Map<GroupId, QueuePart[]>>();
   readonly #positions = new Map<GroupId, Sequence>();
-  readonly #kept = new Map<GroupId, Set<string>>();
-  /** The watches of stored wants: for each group the filters and shapes, with the homes that watch them. */
+  /** The watches: for each group the filters and shapes, with the homes that watch them. */
   readonly #byGroup = new Map<GroupId, Map<string, Set<GroupId>>>();
   /** The groups on disk that are only asked for their positions, and the filters whose indexes they look for. */
   readonly #located = new Set<GroupId>();
@@ -42,17 +37,14 @@ export class WatchRound {
   #unplaced = 1;
   #uncommitted = 1;
 
-  wishesFor(home: GroupId, group: GroupId): Wishes {
-    const byGroup = this.#byHome.get(home) ?? new Map<GroupId, Wishes>();
+  addQueuePart(home: GroupId, key: string, group: GroupId): void {
+    const byGroup = this.#byHome.get(home) ?? new Map<GroupId, QueuePart[]>();
     this.#byHome.set(home, byGroup);
-    const known = byGroup.get(group);
-    if (known !== undefined) return known;
-    const wishes: Wishes = { filters: new Set(), formerFilters: new Set(), queues: [] };
-    byGroup.set(group, wishes);
-    return wishes;
+    const onDisk = durableSiblingOf(group);
+    if (byGroup.get(onDisk)?.push([key, group]) === undefined) byGroup.set(onDisk, [[key, group]]);
   }
 
-  /** Like a wish, but one request carries those of all homes. It may still be called from `onPlaced`. */
+  /** One request carries the watches of all homes. It may still be called from `onPlaced`. */
   watch(home: GroupId, group: GroupId, name: string): void {
     const byName = this.#byGroup.get(group) ?? new Map<string, Set<GroupId>>();
     this.#byGroup.set(group, byName);
@@ -96,20 +88,11 @@ export class WatchRound {
     return this.#leadsBeganMs.get(group) ?? 0;
   }
 
-  /** Whether the group has kept the index of a former filter. */
-  isKept(group: GroupId, filter: string): boolean {
-    return this.#kept.get(group)?.has(filter) === true;
-  }
-
   send(peers: GroupRequests): void {
     const witnesses = new Set(this.#witnesses === null ? peers.leaders : [...this.#witnesses].map((group) => peers.leaderOf(group)));
     for (const [home, byGroup] of this.#byHome)
-      for (const [group, { filters, formerFilters, queues }] of byGroup) {
-        const empty: Watch = { ...NO_WISHES, home, awaitsCommit: false };
-        for (const page of pagesOf(filters, (filter) => filter)) this.#ask(peers, group, { ...empty, filters: page });
-        for (const page of pagesOf(formerFilters, (filter) => filter)) this.#ask(peers, group, { ...empty, formerFilters: page });
-        for (const page of pagesOf(queues, ([key]) => key)) this.#ask(peers, group, { ...empty, queues: page });
-      }
+      for (const [group, parts] of byGroup)
+        for (const queues of pagesOf(parts, ([key]) => key)) this.#ask(peers, group, { ...NO_WISHES, home, queues, awaitsCommit: false });
     this.#byHome.clear();
     for (const [group, request] of this.#takeWatches()) this.#ask(peers, group, request);
     const pages = this.#sought.size === 0 ? [[]] : [...pagesOf(this.#sought, (filter) => filter)];
@@ -126,7 +109,6 @@ export class WatchRound {
     this.#unplaced += 1;
     peers.ask(WATCH, group, request, (watched) => {
       if (watched !== null) this.#notePositions(watched);
-      for (const filter of watched?.kept ?? []) this.#kept.set(group, (this.#kept.get(group) ?? new Set<string>()).add(filter));
       // The whole request is repeated, because the group's lead may end before the commit and take the rows with it.
       if (watched?.isCommitted !== true) this.#awaitCommit(peers, group, request);
       this.#onePlaced(peers);

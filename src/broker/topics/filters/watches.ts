@@ -1,5 +1,4 @@
 import { assert } from '../../../base/assert.js';
-import type { Features } from '../../../base/features.js';
 import { durableSiblingOf, memorySiblingOf } from '../../../journal/placement.js';
 import type { GroupId, GroupLog, Sequence } from '../../../journal/ports.js';
 import type { Leads } from '../../core/leadership/ports.js';
@@ -8,7 +7,7 @@ import type { Front, FrontRequests, GroupRequests } from '../../core/peers/ports
 import type { ShardLimits } from '../limits.js';
 import { type Ended, EndedWants } from './ended-wants.js';
 import type { ShardFilters } from './shard-filters.js';
-import { type MemoryStart, NOT_STORED, type Want, Wants } from './wants.js';
+import { type MemoryStart, type Want, Wants } from './wants.js';
 import { LIST_WATCHED, UNWATCH } from './watch-requests.js';
 import { pagesOf, WatchRound } from './watch-round.js';
 
@@ -23,7 +22,6 @@ interface Host {
   readonly broker: { readonly filters: ShardFilters };
   readonly peers: GroupRequests & FrontRequests;
   readonly leadership: Leads;
-  readonly features: Features;
   readonly limits: Pick<ShardLimits, 'filterShapesFrom'>;
   later(run: () => void): void;
 }
@@ -57,14 +55,9 @@ export class Watches {
     this.#uncounted = new EndedWants(host, (ended) => this.#onCounted(ended));
   }
 
-  /** Whether new wants are stored, which they must be before their sessions can sleep. */
-  get storesWants(): boolean {
-    return this.#host.features.has('sleeping-sessions');
-  }
-
   /** One more subscription of the home has the filter. */
   add(home: GroupLog, filter: string): Want {
-    const want = this.retain(this.wants.forFilter(home, filter, this.storesWants));
+    const want = this.retain(this.wants.forFilter(home, filter));
     this.noteFilter(want, filter);
     return want;
   }
@@ -134,10 +127,6 @@ export class Watches {
    * @param placed gets the next sequences of the groups that have the filter.
    */
   watch(want: Want, filter: string, read: readonly GroupId[], placed: OnPlaced): void {
-    if (want.id === NOT_STORED) {
-      this.#watchUnstored(want, read, placed);
-      return;
-    }
     this.#confirm(want);
     const round = this.#round();
     const { versions, interest } = this.#host.broker.filters;
@@ -159,9 +148,9 @@ export class Watches {
     });
   }
 
-  /** Repeats the watch of a stored want, whose messages may go to other groups now, or whose groups may have missed it. */
+  /** Repeats the watch of a want, whose messages may go to other groups now, or whose groups may have missed it. */
   renew(want: Want): void {
-    if (want.id === NOT_STORED || want.users === 0) return;
+    if (want.users === 0) return;
     want.confirmed.clear();
     this.#confirm(want);
   }
@@ -169,7 +158,7 @@ export class Watches {
   /** Gives a shared queue a part in a group. @param home a group that has a part already. */
   extendQueue(home: GroupId, key: string, group: GroupId): void {
     this.#round().addWitnesses(null);
-    this.#round().wishesFor(home, durableSiblingOf(group)).queues.push([key, group]);
+    this.#round().addQueuePart(home, key, group);
   }
 
   /** `done` when the watches that are not sent yet have their positions. */
@@ -215,12 +204,8 @@ export class Watches {
     const isUnwanted = (home: GroupId, filter: string): boolean => this.wants.named(home, filter)?.groups.includes(group) !== true;
     const list = (skip: number): void => {
       this.#host.peers.ask(LIST_WATCHED, group, { home: homes[0], homes, skip }, (page) => {
-        if (page !== null && page.homes === undefined && homes.length > 1) {
-          for (const home of homes) this.sweep([home], group); // The leader has an older version.
-          return;
-        }
         for (const [at, filter] of (page?.filters ?? []).entries())
-          for (const home of page?.homes?.[at] ?? homes)
+          for (const home of page?.homes[at] ?? [])
             if (isUnwanted(home, filter) && found.get(home)?.push(filter) === undefined) found.set(home, [filter]);
         const next = page?.next ?? null;
         if (next !== null) this.#host.later(() => list(next));
@@ -236,7 +221,7 @@ export class Watches {
     list(0);
   }
 
-  /** Asks the groups that have not confirmed the row of a stored want. */
+  /** Asks the groups that have not confirmed the row of a want. */
   #confirm(want: Want): void {
     const { confirmed } = want;
     const groups = this.#host.broker.filters.versions.groupsOf(want.pattern);
@@ -267,25 +252,6 @@ export class Watches {
     });
     round.onCommitted.push(() => {
       for (const group of groups) if (round.hasCommitted(group) && want.since.has(group)) want.confirmed.add(group);
-    });
-  }
-
-  /** Before feature level 10 each subscription is watched by itself, with one request for each group. */
-  #watchUnstored(want: Want, read: readonly GroupId[], placed: OnPlaced): void {
-    const { home, name: filter } = want;
-    const round = this.#round();
-    this.#addWitnesses(round, want);
-    const groups = this.#host.broker.filters.versions.groupsOf(filter);
-    const former = read.filter((group) => !groups.includes(group));
-    for (const group of [...groups, ...former]) {
-      const sibling = durableSiblingOf(group);
-      const { filters, formerFilters } = round.wishesFor(home.id, sibling);
-      (groups.includes(group) ? filters : formerFilters).add(filter);
-      if (!want.groups.includes(sibling)) want.groups.push(sibling);
-    }
-    round.onPlaced.push(() => {
-      const kept = former.filter((id) => round.isKept(durableSiblingOf(id), filter));
-      placed(positionsIn(round, [...groups, ...kept]), round, false);
     });
   }
 

@@ -3,7 +3,7 @@ import type { Front, FrontKind, FrontRequests } from '../../core/peers/ports.js'
 /** The KiB that one lane stores for each tenant with a storage quota. */
 type LaneUse = readonly (readonly [tenant: string, kib: number])[];
 
-const STORED: FrontKind<readonly [lane: Front, use: LaneUse], never> = { name: 'tenant-storage', feature: 'one-broker' };
+const STORED: FrontKind<readonly [lane: Front, use: LaneUse], never> = { name: 'tenant-storage' };
 
 /** Sums the storage of tenants over the lanes of a cluster, which share no memory. The last report of a lane counts while it has no leader. */
 export class ClusterStorage {

@@ -5,8 +5,8 @@ import type { OtherShards, Usage } from '../retained/retained-usage.js';
 type Report = readonly (readonly [tenant: string | null, messages: number, bytes: number])[];
 type UsageKind = FrontKind<readonly [lane: Front, report: Report], never>;
 
-export const RETAINED_USAGE: UsageKind = { name: 'retained-usage', feature: 'lane-usage' };
-export const DELAYED_USAGE: UsageKind = { name: 'delayed-usage', feature: 'lane-usage' };
+export const RETAINED_USAGE: UsageKind = { name: 'retained-usage' };
+export const DELAYED_USAGE: UsageKind = { name: 'delayed-usage' };
 
 /** Without a change of the counts, the report is checked this often for tenants that have got a limit. */
 const CHECK_TICKS = 50;

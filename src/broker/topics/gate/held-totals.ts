@@ -10,7 +10,7 @@ import type { HeldBytes } from './ports.js';
 
     held-bytes    number of the tenant -> bytes u48 | latest due time u48
 
-  Messages from before feature level 6 were never added, so a total stops at zero. A damaged message cannot be subtracted, so a total
+  Messages that were stored before format 15 were never added, so a total stops at zero. A damaged message cannot be subtracted, so a total
   stops counting some time after all its messages were due.
 */
 
@@ -20,7 +20,7 @@ const ROW_BYTES = 12;
 const DUE_MS_MAX: number = 2 ** 48 - 1;
 const OVERDUE_MS_MAX = 3_600_000;
 
-type Host = Pick<ShardContext, 'features' | 'leadership' | 'tenants' | 'nowMs'>;
+type Host = Pick<ShardContext, 'leadership' | 'tenants' | 'nowMs'>;
 
 export class HeldTotals implements HeldBytes {
   readonly #host: Host;
@@ -31,13 +31,8 @@ export class HeldTotals implements HeldBytes {
     this.#logs = host.leadership.addLasting((log) => log, 'on-disk');
   }
 
-  get isCounting(): boolean {
-    return this.#host.features.has('held-bytes');
-  }
-
   add(log: GroupLog, tenant: string | number, bytes: number, untilMs: number): void {
-    if (this.#host.features.has('held-bytes'))
-      this.#change(log, tenant, bytes, Math.min(DUE_MS_MAX, Math.ceil(Math.max(untilMs, this.#host.nowMs))));
+    this.#change(log, tenant, bytes, Math.min(DUE_MS_MAX, Math.ceil(Math.max(untilMs, this.#host.nowMs))));
   }
 
   remove(log: GroupLog, tenant: string | number, bytes: number): void {

@@ -16,8 +16,6 @@ export interface GateRequest {
 
 /** Counts delayed and transactional messages to the storage of their tenants. Each change commits with the open entry of `log`. */
 export interface HeldBytes {
-  /** False below feature level 6, where `add` does nothing. */
-  readonly isCounting: boolean;
   /** @param tenant its name, or its number. @param untilMs the latest time at which the message is due. */
   add(log: GroupLog, tenant: string | number, bytes: number, untilMs: number): void;
   remove(log: GroupLog, tenant: string | number, bytes: number): void;

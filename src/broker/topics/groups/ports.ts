@@ -140,7 +140,7 @@ export interface GroupPartitionFacts extends PartitionPlace {
   readonly settledAhead?: number;
   /** Null: no member has it. */
   readonly member: Pick<MemberFacts, 'memberId' | 'clientId' | 'address'> | null;
-  /** The number of members to which it is assigned. Nodes of earlier versions omit it. */
+  /** The number of members to which it is assigned. */
   readonly members?: number;
 }
 

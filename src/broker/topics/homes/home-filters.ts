@@ -6,7 +6,7 @@ import type { Leads } from '../../core/leadership/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Front, FrontRequests } from '../../core/peers/ports.js';
 import type { StreamVersions } from '../filters/stream-versions.js';
-import { NOT_STORED, type Want } from '../filters/wants.js';
+import type { Want } from '../filters/wants.js';
 import { pagesOf, type WatchRound } from '../filters/watch-round.js';
 import { FIRST_SEQUENCE, type OnPlaced, type Watches } from '../filters/watches.js';
 import { cursorGroupsOf, floorsOf, keptFiltersOf } from '../sessions/rows.js';
@@ -87,7 +87,7 @@ export class HomeFilters {
 
   /**
    * The session falls asleep with these filters, and keeps each of their wants once.
-   * @returns the ids of the wants. Null means that it must be restored, because a want is not stored or it has not taken its starts.
+   * @returns the ids of the wants. Null means that it must be restored, because it has not taken its starts.
    */
   sleep(key: string, filters: readonly string[], progress: Uint8Array): number[] | null {
     const { watches } = this.#parts;
@@ -95,7 +95,7 @@ export class HomeFilters {
     this.onProgress(key, progress);
     const wants = new Set(this.#filters.get(key)?.values());
     const ids = Array.from(wants, ({ id }) => id);
-    if (ids.includes(NOT_STORED) || this.#starts.has(key)) return null;
+    if (this.#starts.has(key)) return null;
     for (const want of wants) watches.retain(want);
     for (const want of this.#filters.get(key)?.values() ?? []) watches.remove(want);
     this.#filters.delete(key);
@@ -135,8 +135,7 @@ export class HomeFilters {
 
   follow({ key, filters, read, when, newestLeadMs: knownMs }: Follow, answer: (followed: Followed) => void): void {
     const { watches, versions } = this.#parts;
-    const replaced = when === 'soon' ? this.#takeUnstored(key) : [];
-    const added = this.#add(key, filters);
+    this.#add(key, filters);
     const groups = this.#withStarts(key, read);
     const positions: GroupPositions[] = [];
     const begunAnew = new Map<GroupId, Sequence>();
@@ -151,14 +150,7 @@ export class HomeFilters {
       for (const [group] of when === 'soon' ? found : [])
         if (isMemoryGroup(group) && round.leadBeganMsOf(group) > knownMs) begunAnew.set(group, FIRST_SEQUENCE);
     };
-    // A stored want may not have been renewed by this leader yet.
-    const isOpen = (filter: string): boolean => this.#filters.get(key)?.get(filter)?.id !== NOT_STORED || added.includes(filter);
-    for (const filter of when === 'committed' ? filters.filter(isOpen) : filters) this.#watch(key, filter, groups, placed);
-    if (replaced.length > 0)
-      watches.whenCommitted(() => {
-        // A lane that is down has no row for the shape yet, so the old rows stay until the next start.
-        if (isComplete) for (const want of replaced) watches.remove(want);
-      });
+    for (const filter of filters) this.#watch(key, filter, groups, placed);
     if (when === 'committed') {
       watches.whenAllCommitted(() => answer({ positions: [], starts: NO_STARTS, newestLeadMs: 0 }));
       return;
@@ -229,19 +221,6 @@ export class HomeFilters {
     const want = this.#filters.get(key)?.get(filter);
     assert(want !== undefined, 'a filter is added before it is watched');
     this.#parts.watches.watch(want, filter, read, placed);
-  }
-
-  /** The cluster may have reached feature level 10 since the session subscribed. @returns the wants that the caller must remove. */
-  #takeUnstored(key: string): Want[] {
-    const { log, watches } = this.#parts;
-    const known = this.#filters.get(key);
-    const replaced: Want[] = [];
-    for (const [filter, want] of known ?? []) {
-      if (want.id !== NOT_STORED || !watches.storesWants) continue;
-      replaced.push(want);
-      known?.set(filter, watches.add(log, filter));
-    }
-    return replaced;
   }
 
   #wantsWith(ids: readonly number[]): Want[] {

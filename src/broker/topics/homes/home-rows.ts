@@ -1,5 +1,4 @@
 import { pack, unpack } from 'msgpackr';
-import type { Features } from '../../../base/features.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import type { GroupPositions } from '../../core/model.js';
 import type { Front } from '../../core/peers/ports.js';
@@ -38,11 +37,9 @@ export interface StoredSleep extends Sleep {
 
 export class HomeRows {
   readonly #log: GroupLog;
-  readonly #features: Features;
 
-  constructor(log: GroupLog, features: Features) {
+  constructor(log: GroupLog) {
     this.#log = log;
-    this.#features = features;
   }
 
   *keys(): Iterable<string> {
@@ -86,9 +83,8 @@ export class HomeRows {
       for (const name of [SESSION, PROGRESS, HOLDER, STARTS]) deleteRow(log, name, key);
       return true;
     }
-    const maySplit = this.#features.has('sleeping-sessions');
-    if (session !== null) writeRow(log, SESSION, key, session, maySplit);
-    if (progress !== null) writeRow(log, PROGRESS, key, progress, maySplit);
+    if (session !== null) writeRow(log, SESSION, key, session);
+    if (progress !== null) writeRow(log, PROGRESS, key, progress);
     const sends = wills.length + messages.length > 0;
     if (sleep !== null) log.table(HOLDER).put(key, pack([front, epoch, serial, ...fieldsOf(sleep)]));
     else if ((sends || !isKnown) && this.has(key)) log.table(HOLDER).put(key, pack([front, epoch, sends ? serial : 0]));

@@ -25,9 +25,9 @@ export function readRow(log: GroupLog, table: string, key: string): Uint8Array |
   return Buffer.concat(idsOf(value).map((id) => parts.get(partKey(id, key)) ?? new Uint8Array(0)));
 }
 
-export function writeRow(log: GroupLog, table: string, key: string, value: Uint8Array, maySplit: boolean): void {
+export function writeRow(log: GroupLog, table: string, key: string, value: Uint8Array): void {
   const before = idsOf(log.table(table).get(key));
-  const ids = maySplit && value.length > WHOLE_BYTES_MAX ? writeParts(log, table, key, value) : [];
+  const ids = value.length > WHOLE_BYTES_MAX ? writeParts(log, table, key, value) : [];
   log.table(table).put(key, ids.length === 0 ? value : headOf(ids));
   if (before.length === 0) return;
   const kept = new Set(ids);

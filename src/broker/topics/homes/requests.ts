@@ -39,7 +39,7 @@ export interface Claim {
   readonly key: string;
   /** The name of the user; empty for an anonymous client. */
   readonly owner: string;
-  /** See `Tenants.numberToStore`. Earlier versions do not send it. */
+  /** See `Tenants.numberToStore`. Nodes of 0.11 do not send it. */
   readonly tenantNumber?: number;
   /** An earlier session ends. */
   readonly discard: boolean;
@@ -80,7 +80,7 @@ export interface Change extends Hold {
   readonly messages: readonly Outgoing[];
   /** `leaves`: the holder gives the session up, and its rows stay. `ends`: the session is over. */
   readonly last: 'leaves' | 'ends' | null;
-  /** With `leaves`: no front needs to hold the session until its client returns. Since feature level 10. */
+  /** With `leaves`: no front needs to hold the session until its client returns. */
   readonly sleep?: Sleep;
 }
 
@@ -103,9 +103,9 @@ export interface Followed {
   readonly newestLeadMs: number;
   /** For a group in `starts`: the filters, by their places in the request, that count only from a later sequence. */
   readonly later?: readonly (readonly [at: number, group: GroupId, first: Sequence])[];
-  /** The revision of the streams for which the positions are complete. It is absent if a lane is down, and before feature level 10. */
+  /** The revision of the streams for which the positions are complete. It is absent if a lane is down. */
   readonly revision?: number;
-  /** The groups have committed the rows of the filters already. A home of an earlier version omits this field. */
+  /** The groups have committed the rows of the filters already. */
   readonly isCommitted?: boolean;
 }
 
@@ -129,41 +129,21 @@ export interface Restore extends Hold, StoredSession {
   readonly isOver?: boolean;
 }
 
-export const CLAIM: RequestKind<Claim, Grant | typeof REFUSED> = {
-  name: 'claim-session',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+export const CLAIM: RequestKind<Claim, Grant | typeof REFUSED> = { name: 'claim-session', whenLeadEnds: 'ask-again', failsWhenDown: true };
 /** The answer comes after the commit, and lists the places of the changes that were refused. */
-export const SAVE: RequestKind<readonly Change[], readonly number[]> = {
-  name: 'save-sessions',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-};
+export const SAVE: RequestKind<readonly Change[], readonly number[]> = { name: 'save-sessions', whenLeadEnds: 'ask-again' };
 /** Gives up a session without a change of rows. */
-export const RELEASE: RequestKind<Hold, never> = { name: 'release-session', feature: 'one-broker', whenLeadEnds: 'unknown' };
-export const FOLLOW: RequestKind<Follow, Followed | typeof REFUSED> = {
-  name: 'follow-filters',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-};
+export const RELEASE: RequestKind<Hold, never> = { name: 'release-session', whenLeadEnds: 'unknown' };
+export const FOLLOW: RequestKind<Follow, Followed | typeof REFUSED> = { name: 'follow-filters', whenLeadEnds: 'ask-again' };
 /** What a front holds, for a new leader. An empty list ends the report. */
-export const REPORT: RequestKind<readonly ReportedHold[], never> = {
-  name: 'report-sessions',
-  feature: 'one-broker',
-  whenLeadEnds: 'unknown',
-};
+export const REPORT: RequestKind<readonly ReportedHold[], never> = { name: 'report-sessions', whenLeadEnds: 'unknown' };
 
-export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-session', feature: 'one-broker' };
+export const SURRENDER: FrontKind<Surrender, Surrendered> = { name: 'surrender-session' };
 /** The epoch is over. The front drops its copy and saves nothing. */
-export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session', feature: 'one-broker' };
+export const REVOKE: FrontKind<Revocation, never> = { name: 'revoke-session' };
 /** The front holds the session from now on, offline. The answer is false if the rows cannot be read. */
-export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session', feature: 'one-broker' };
+export const RESTORE: FrontKind<Restore, boolean> = { name: 'restore-session' };
 /** Keeps a session awake for an operator's request. If the session has just fallen asleep, the answer comes after its last change. */
-export const KEEP_AWAKE: FrontKind<string, true> = { name: 'keep-session-awake', feature: 'sleeping-sessions' };
+export const KEEP_AWAKE: FrontKind<string, true> = { name: 'keep-session-awake' };
 /** A change of streams has brought topics of these sessions to groups in which they have no cursor. They start at these sequences. */
-export const PLACE: FrontKind<readonly (readonly [key: string, starts: GroupPositions])[], true> = {
-  name: 'place-sessions',
-  feature: 'one-broker',
-};
+export const PLACE: FrontKind<readonly (readonly [key: string, starts: GroupPositions])[], true> = { name: 'place-sessions' };

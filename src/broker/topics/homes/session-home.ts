@@ -38,7 +38,7 @@ export class SessionHome {
     this.#context = context;
     this.#log = log;
     this.#shared = shared;
-    this.rows = new HomeRows(log, context.features);
+    this.rows = new HomeRows(log);
     this.#wills = new HomeWills(context, log);
     this.holders = new Holders({
       rows: this.rows,

@@ -57,14 +57,14 @@ export class SessionHomes implements Homes {
   }
 
   whenAwake(key: string, done: () => void): void {
-    const { peers, features } = this.#context;
+    const { peers } = this.#context;
     const holders = this.#homeOf(key)?.holders;
     const front = holders?.frontOf(key);
     const wake = (): void => {
       holders?.wake(key);
       done();
     };
-    if (front === undefined || !features.has('sleeping-sessions')) wake();
+    if (front === undefined) wake();
     else peers.askFront(KEEP_AWAKE, front, key, wake);
   }
 

@@ -21,7 +21,6 @@ export interface ReadersPage {
 /** Lists the sessions of all homes that have the same leader as the group. The answer is false if the leader does not know the listing. */
 export const LIST_READERS: RequestKind<ReadersRequest, ReadersPage | false> = {
   name: 'list-readers',
-  feature: 'kept-records',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };

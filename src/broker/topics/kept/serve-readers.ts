@@ -10,12 +10,12 @@ const PAGE_ITEMS = 2048;
 
 /** Has the homes of this shard list their sessions. The rows count, because a session returns to them after a crash. */
 export function serveReaders(context: ShardContext): void {
-  const { peers, leadership, features } = context;
+  const { peers, leadership } = context;
   const homes = leadership.addLasting((log) => log, 'on-disk');
   const listings = new Map<Front, { readonly listing: number; readonly readers: Iterator<StoredReader | null> }>();
   function* readersOf(logs: Iterable<GroupLog>): Iterator<StoredReader | null> {
     for (const log of logs) {
-      const rows = new HomeRows(log, features);
+      const rows = new HomeRows(log);
       for (const key of rows.keys()) yield readerOf(rows, key);
     }
   }

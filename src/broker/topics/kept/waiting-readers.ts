@@ -33,10 +33,6 @@ export class WaitingReaders implements IndexReaders {
     serveReaders(context);
   }
 
-  get mayKeep(): boolean {
-    return this.#context.features.has('kept-records');
-  }
-
   survey(done: (claims: ReadonlyMap<GroupId, GroupClaims>) => void): void {
     this.later(() => {
       this.#survey = new ReaderSurvey(this.#context, [...this.#logs.values()], (claims) => {
@@ -73,7 +69,7 @@ export class WaitingReaders implements IndexReaders {
 
   onTick(): void {
     this.#survey?.onTick();
-    if (this.#ticks % RECOUNT_TICKS === 0 && this.mayKeep) this.#recount();
+    if (this.#ticks % RECOUNT_TICKS === 0) this.#recount();
     this.#ticks += 1;
   }
 

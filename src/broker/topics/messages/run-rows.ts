@@ -2,7 +2,7 @@ import type { SpaceId } from '../../../transport/ports.js';
 
 /*
   A batch of runs is a table of 32-bit words beside the PUBLISH frames, so that no run needs an object. The same rows travel to the leader
-  of a log group, wait there for their commit, and travel on to the subscribers' shards. They cross between nodes from feature level 8 on.
+  of a log group, wait there for their commit, and travel on to the subscribers' shards. They also cross between nodes.
 
     word    0       1       2      3      4       5          6               7, 8   9       10         11            12, 13
     append  offset  length  count  flags  tenant  publisher  publisher hash  order  ticket  stream     partition     session
@@ -50,7 +50,7 @@ export const FLAG_ONCE = 0x08;
 /** The session has a matching subscription with No Local. With the second flag it still gets the run through another one. */
 export const FLAG_NO_LOCAL = 0x10;
 export const FLAG_FOR_OWN = 0x20;
-/** Two bits of a push row count how often a message for a shared subscription was passed on. They are 0 below feature level 10. */
+/** Two bits of a push row count how often a message for a shared subscription was passed on. */
 export const PASSES_SHIFT = 6;
 export const PASSES_MAX = 3;
 export const NOTE_LENGTH_SHIFT = 8;

@@ -15,7 +15,7 @@ export interface StoredRun {
   readonly expiresAtMs: number;
   /**
    * Where the 4-byte Message Expiry Interval of the first frame is in `bytes`; -1 if there is none. All frames of a run have the same
-   * interval. A run of several frames with an interval must not be sent to another node, since earlier releases age only one frame.
+   * interval.
    */
   readonly expiryOffset: number;
   /** Where `bytes` are, if that is used again when the last message in it is not wanted any more. */

@@ -32,7 +32,6 @@ export interface ArrivedBatch extends BatchRequest {
 
 const STORE_BATCH: RequestKind<BatchRequest, StoredBatch> = {
   name: 'store-batch',
-  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
   isBulk: true,

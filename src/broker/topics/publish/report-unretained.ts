@@ -14,8 +14,8 @@ import { routingOfFrame } from '../routes/route.js';
 
 /** Whether the publisher of the retained run in `context.run` is told. */
 export function reportsUnretained(context: ShardContext, connectionId: ConnectionId, session: Session): boolean {
-  const { limits, features, run, broker } = context;
-  if (!limits.reportsUnretained || run.version !== 5 || !features.has('retained-room')) return false;
+  const { limits, run, broker } = context;
+  if (!limits.reportsUnretained || run.version !== 5) return false;
   if (!broker.retained.mayRefuse(session.tenant, run.length)) return false;
   // A bridge takes the refusal to mean "try later", and would repeat the message without end.
   if (context.originOf(connectionId).internal !== undefined) return false;

@@ -3,7 +3,7 @@ import type { GroupLog, OpenBatch } from '../../../journal/ports.js';
 import { framesLength, qosOf, topicOfFrame } from '../../../wire/frame/frame.js';
 import type { ShardContext } from '../context.js';
 import type { ChangeView, RetainedChange } from '../retained/change-batch.js';
-import { retainDirectly, retainedOf, retainFrom } from '../retained/retain.js';
+import { retainDirectly, retainedOf } from '../retained/retain.js';
 import { endWait } from './committed-runs.js';
 import type { LoggedRun } from './logged-run.js';
 import { WAITS_FOR_RETAINED, type WaitingPage } from './waiting-runs.js';
@@ -28,14 +28,11 @@ export function retainWithRun(context: ShardContext, run: LoggedRun, records: Op
   const source = records.partition.group.onDisk;
   const change = lastOf(context, run);
   const batch = retainedBatches.addRecorded(source, run, records, change, nowMs);
-  if (batch?.lingers === true) return;
+  if (batch.lingers) return;
   page.states[row] |= WAITS_FOR_RETAINED;
-  if (batch === null) retainFrom(context, source, copyOf(change), releaseOf(context, [page], [row]));
-  else {
-    if (batch.rows.length === 0) batch.awaitLast(releaseOf(context, batch.pages, batch.rows));
-    batch.pages.push(page);
-    batch.rows.push(row);
-  }
+  if (batch.rows.length === 0) batch.awaitLast(releaseOf(context, batch.pages, batch.rows));
+  batch.pages.push(page);
+  batch.rows.push(row);
 }
 
 /** Retains the last message of a run of QoS 0 without an outbox. */

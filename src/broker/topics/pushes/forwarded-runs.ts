@@ -84,7 +84,7 @@ export class ForwardedRuns {
     const context = this.#context;
     const { words } = this.#rows;
     const group = context.broker.sharedGroup(words[at + PUSH_SHARED_GROUP]);
-    if (group === undefined || !context.features.has('shared-passes')) return false;
+    if (group === undefined) return false;
     const to = group.shardToPassTo(context.memberChoice, from, (words[at + RUN_FLAGS] >> PASSES_SHIFT) & PASSES_MAX);
     // The publisher cannot be held back from here, so a congested link would end up dropping the message.
     if (to < 0 || context.isLinkFull({ from: to })) return false;

@@ -29,24 +29,19 @@ export interface MissedPage {
   readonly end: Sequence;
 }
 
-export const PUSH_MARKS: FrontKind<PushMarks, never> = { name: 'push-marks', feature: 'one-broker' };
+export const PUSH_MARKS: FrontKind<PushMarks, never> = { name: 'push-marks' };
 
 /** Asks an idle leader for new marks, because the front has a subscription that is younger than its last ones. Not used in a cluster. */
-export const RENEW_MARKS: RequestKind<null, never> = { name: 'renew-marks', feature: 'routing-by-lane', whenLeadEnds: 'unknown' };
+export const RENEW_MARKS: RequestKind<null, never> = { name: 'renew-marks', whenLeadEnds: 'unknown' };
 
-/** From feature level 6 on, this sequence stands for the first record of the present leader. */
+/** This sequence stands for the first record of the present leader. */
 export const START_OF_LEAD: Sequence = 0;
 
 /** Asks for the records from a sequence on that the leader would push to the front. */
-export const READ_MISSED: RequestKind<Sequence, MissedPage> = { name: 'read-missed', feature: 'one-broker', whenLeadEnds: 'unknown' };
+export const READ_MISSED: RequestKind<Sequence, MissedPage> = { name: 'read-missed', whenLeadEnds: 'unknown' };
 
 /** The answer says that every front has delivered what the leader had pushed, or would have pushed, when it got the request. */
-export const DRAIN_PUSHES: RequestKind<null, true> = {
-  name: 'drain-pushes',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+export const DRAIN_PUSHES: RequestKind<null, true> = { name: 'drain-pushes', whenLeadEnds: 'ask-again', failsWhenDown: true };
 
 /** The front answers when it is behind in none of these groups. */
-export const AWAIT_CATCH_UP: FrontKind<readonly GroupId[], true> = { name: 'await-catch-up', feature: 'one-broker' };
+export const AWAIT_CATCH_UP: FrontKind<readonly GroupId[], true> = { name: 'await-catch-up' };

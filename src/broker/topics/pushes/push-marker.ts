@@ -3,22 +3,18 @@ import type { Front } from '../../core/peers/ports.js';
 import type { ShardContext } from '../context.js';
 import { PUSH_MARKS, type PushMarks, RENEW_MARKS } from './ports.js';
 
-/**
- * The time between marks without new records in a cluster below feature level 6. Elsewhere such marks follow a subscription. Their time
- * tells a front which subscriptions are older than all it can have missed.
- */
+/** The longest time that a following front waits for a mark of new records. */
 const IDLE_MS = 1000;
 /** A front with filters here gets a mark after this many records, or after IDLE_MS. A mark for every few records would wake it too often. */
 const FEW_RECORDS = 256;
 /** A front without filters here gets a mark after this many records. That bounds what it reads if it subscribes during an election. */
 const UNMARKED_RECORDS_MAX = 65_536;
 
-/** Whether marks go only to the fronts that have subscribers. Otherwise every leader would wake every front at each tick. */
-export function marksOnlySubscribers({ routes, peers }: ShardContext): boolean {
-  return routes.isEnabled || !peers.isClustered;
-}
-
-/** Tells the other fronts how far the groups of this shard have been pushed. Runs are pushed in the turn that learns of their commit. */
+/**
+ * Tells the other fronts how far the groups of this shard have been pushed. Runs are pushed in the turn that learns of their commit. Marks go
+ * to the fronts that have subscribers, or every leader would wake every front at each tick. A mark also follows a subscription: its time
+ * tells a front which subscriptions are older than all it can have missed.
+ */
 export class PushMarker {
   readonly #context: ShardContext;
   /** For each group, the sequence below which everything has been pushed. */
@@ -43,14 +39,11 @@ export class PushMarker {
 
   /** Also at the start, before the shard confirms any subscription. */
   onTick(): void {
-    if (this.#ends.size === 0) return;
-    if (marksOnlySubscribers(this.#context)) this.#markSubscribers();
-    else this.#markAll();
+    if (this.#ends.size > 0) this.#markSubscribers();
   }
 
   #onSubscribed(front: Front): void {
     const { peers } = this.#context;
-    if (!marksOnlySubscribers(this.#context)) return;
     if (this.#following.has(front)) this.#subscribed.add(front);
     else peers.askFront(PUSH_MARKS, front, this.#marks());
     this.#following.add(front);
@@ -58,8 +51,8 @@ export class PushMarker {
 
   #markSubscribers(): void {
     const { peers, broker, nowMs } = this.#context;
-    // The fronts of a single node get their first positions from this, and newer times after the clock was set back.
-    const isOutdated = !peers.isClustered && (this.#last === null || nowMs <= this.#last.atMs - IDLE_MS);
+    // All fronts get their first positions from this. Those of a single node also get newer times after the clock was set back.
+    const isOutdated = this.#last === null || (!peers.isClustered && nowMs <= this.#last.atMs - IDLE_MS);
     let sum = 0;
     for (const endOf of this.#ends.values()) sum += endOf();
     const isDueForRecords = this.#isMarkDue(sum);
@@ -87,16 +80,6 @@ export class PushMarker {
     const added = sum - this.#followedSum;
     if (added === 0) return false;
     return added < 0 || added >= FEW_RECORDS || Math.abs(this.#context.nowMs - this.#followedAtMs) >= IDLE_MS;
-  }
-
-  #markAll(): void {
-    const { peers, nowMs } = this.#context;
-    const last = this.#last;
-    if (last !== null && Math.abs(nowMs - last.atMs) < IDLE_MS && last.groups.every(([group, end]) => this.#ends.get(group)?.() === end))
-      return;
-    const marks = this.#marks();
-    this.#last = marks;
-    for (const front of peers.fronts) if (front !== peers.self) peers.askFront(PUSH_MARKS, front, marks);
   }
 
   #marks(): PushMarks {

@@ -20,7 +20,6 @@ import { RETAINED, type StreamDefinition } from '../streams/definition.js';
 import { ownTopicOf } from '../streams/held-topics.js';
 import type { StreamResolver } from '../streams/stream-resolver.js';
 import { type MissedPage, READ_MISSED, START_OF_LEAD } from './ports.js';
-import { marksOnlySubscribers } from './push-marker.js';
 
 /** The limits of one page, which is read in one turn. */
 const PAGE_RECORDS = 1024;
@@ -38,7 +37,7 @@ export function serveMissed(context: ShardContext, streams: Pick<StreamResolver,
   peers.serve(READ_MISSED, (asked, call) => {
     const { log, from: front } = call;
     const from = asked === START_OF_LEAD ? (starts.get(log.id) ?? asked) : asked;
-    const wantsNothing = marksOnlySubscribers(context) && !broker.pushesTo(front);
+    const wantsNothing = !broker.pushesTo(front);
     call.answer(new PageReader(context, streams, log, front).read(wantsNothing ? log.nextSequence : from));
   });
 }

@@ -32,10 +32,10 @@ export interface Replayed {
   readonly latest: ReplayPlaces;
 }
 
-export const READ_REPLAY: RequestKind<ReplayRequest, Replayed> = { name: 'read-replay', feature: 'one-broker', whenLeadEnds: 'ask-again' };
+export const READ_REPLAY: RequestKind<ReplayRequest, Replayed> = { name: 'read-replay', whenLeadEnds: 'ask-again' };
 
 /** Says that nobody waits any more for the answer to the request with this id. */
-export const END_REPLAY: RequestKind<number, never> = { name: 'end-replay', feature: 'one-broker', whenLeadEnds: 'unknown' };
+export const END_REPLAY: RequestKind<number, never> = { name: 'end-replay', whenLeadEnds: 'unknown' };
 
 /** A partition, and of which topics its records are. */
 export interface ReplayLog {

@@ -5,7 +5,7 @@ import type { StoredMessage } from '../../core/model.js';
 
 /*
   Changes of retained messages for one log group, in the order of publishing. A batch is stored in outboxes (format 15) and crosses
-  between nodes (feature level 6). Each change has this layout, with little-endian numbers:
+  between nodes. Each change has this layout, with little-endian numbers:
 
     key length u32 | frame length u32 | partition u32 | orderUs f64 | receivedAtMs f64 | MQTT version u8 | key | PUBLISH frame
 

@@ -1,4 +1,3 @@
-import type { Features } from '../../../base/features.js';
 import { murmur2, partitionOfHash } from '../../../base/murmur2.js';
 import type { GroupId, GroupLog, OpenBatch } from '../../../journal/ports.js';
 import { behindTopicOf, topicOffsetOf } from '../../../wire/frame/frame.js';
@@ -27,7 +26,6 @@ const TICKS_PER_SECOND = 10;
 export const RETAIN_BATCH: OutboxKind<Uint8Array> = { name: 'retain-batch' };
 export const RETAIN_BATCH_DIRECTLY: RequestKind<Uint8Array, Refusals> = {
   name: 'retain-batch',
-  feature: 'retained-batches',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -42,7 +40,6 @@ export interface RetainedStream {
 
 export interface OutgoingBatchesParts {
   readonly stream: RetainedStream;
-  readonly features: Features;
   readonly outbox: Outbox;
   readonly peers: Pick<GroupRequests, 'ask'>;
   readonly inFlight: RetainedInFlight;
@@ -70,12 +67,11 @@ export class OutgoingBatches {
     return targets[partitionOfHash(this.#hashOf(change), targets.length)];
   }
 
-  /** Adds a change to the open entry of `source`. @returns null if the cluster has no batches yet. Nothing was written then. */
-  addLogged(source: GroupLog, { group, partition }: LogTarget, change: ChangeView, nowMs: number): OutgoingBatch | null {
-    const { outbox, features, inFlight } = this.#parts;
+  /** Adds a change to the open entry of `source`. */
+  addLogged(source: GroupLog, { group, partition }: LogTarget, change: ChangeView, nowMs: number): OutgoingBatch {
+    const { outbox, inFlight } = this.#parts;
     let batch = this.#draftOf(source, group, nowMs);
     if (batch === null || batch.lingers) {
-      if (!features.has('retained-batches')) return null;
       batch = new OutgoingBatch(inFlight, nowMs);
       outbox.beginDraft(source, group, RETAIN_BATCH, batch);
     }
@@ -86,15 +82,14 @@ export class OutgoingBatches {
   }
 
   /** Like `addLogged`, for the message of a run whose record is the last one in `records`. The outbox refers to that if it can. */
-  addRecorded(source: GroupLog, run: LoggedRun, records: OpenBatch, change: ChangeView, nowMs: number): OutgoingBatch | null {
-    const { outbox, features, stream } = this.#parts;
+  addRecorded(source: GroupLog, run: LoggedRun, records: OpenBatch, change: ChangeView, nowMs: number): OutgoingBatch {
+    const { outbox, stream } = this.#parts;
     const targets = stream.targets();
     const hash = this.#hashOf(change);
     const target = targets[partitionOfHash(hash, targets.length)];
     if (records.partition.group !== source || !keepsRecords(run.target.settings)) return this.addLogged(source, target, change, nowMs);
     let batch = this.#draftOf(source, target.group, nowMs);
     if (batch === null || (batch.records !== null && batch.records.partitions !== targets.length)) {
-      if (!features.has('retained-references')) return this.addLogged(source, target, change, nowMs);
       batch = this.#beginRecorded(source, target.group, nowMs);
     }
     const { changes, latest } = batch;
@@ -114,14 +109,13 @@ export class OutgoingBatches {
     if (this.change.length > 0) this.change = new ChangeView();
   }
 
-  /** Adds a change that is made in memory alone if the disk is full. @returns null if the cluster has no batches yet. */
-  addDirect(change: ChangeView, nowMs: number): OutgoingBatch | null {
-    const { features, inFlight } = this.#parts;
+  /** Adds a change that is made in memory alone if the disk is full. */
+  addDirect(change: ChangeView, nowMs: number): OutgoingBatch {
+    const { inFlight } = this.#parts;
     const { group, partition } = this.targetOf(change);
     if ((this.#direct.get(group)?.changes.length ?? 0) >= BATCH_BYTES_MAX) this.sendDirect(group);
     let batch = this.#direct.get(group);
     if (batch === undefined) {
-      if (!features.has('retained-batches')) return null;
       batch = new OutgoingBatch(inFlight, nowMs);
       this.#direct.set(group, batch);
     }

@@ -25,8 +25,8 @@ import { serveRetainedPages } from './retained-pages.js';
     retainFrom        the publish is logged. The change is in the outbox of the publish's entry, so both are committed or neither
     retainDirectly    the publish is not logged, or an operator deletes the message. The group is asked
 
-  Both collect changes in batches (outgoing-batches.ts). A change travels alone if the cluster is below feature level 6, or if a full disk
-  treats it differently from the others: a will may use the reserve, and an operator's deletion is refused.
+  Both collect changes in batches (outgoing-batches.ts). A change travels alone if a full disk treats it differently from the others: a will may
+  use the reserve, and an operator's deletion is refused.
 */
 
 type PackedMessage = readonly [frame: Uint8Array, version: 4 | 5, receivedAtMs: number, expiresAtMs: number];
@@ -38,27 +38,16 @@ interface DirectChange extends RetainedChange {
 }
 
 const RETAIN: OutboxKind<PackedChange> = { name: 'retain' };
-const RETAIN_DIRECTLY: RequestKind<DirectChange, RetainStatus> = {
-  name: 'retain',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+const RETAIN_DIRECTLY: RequestKind<DirectChange, RetainStatus> = { name: 'retain', whenLeadEnds: 'ask-again', failsWhenDown: true };
 /**
  * The ways of direct changes, for `WriteOrder`, count down from here, where no log group has its number. Each front has its own, because
  * its batch leaves at the end of the turn, behind later runs that another shard may retain first.
  */
 const DIRECT = -1;
 
-const AWAIT_WRITES: RequestKind<string, true> = {
-  name: 'await-retained-writes',
-  feature: 'retained-references',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+const AWAIT_WRITES: RequestKind<string, true> = { name: 'await-retained-writes', whenLeadEnds: 'ask-again', failsWhenDown: true };
 const HAS_ROOM: RequestKind<readonly [topic: string, frameBytes: number], boolean> = {
   name: 'retained-room',
-  feature: 'retained-room',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -143,9 +132,8 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
 }
 
 /** Calls `done` when the stores have the acknowledged messages of the matching topics, which any leader may still be collecting. */
-export function afterCollected({ peers, features }: ShardContext, filter: string, done: () => void): void {
-  if (features.has('retained-references')) askAllLeaders(peers, (leader, settle) => peers.ask(AWAIT_WRITES, leader, filter, settle), done);
-  else done();
+export function afterCollected({ peers }: ShardContext, filter: string, done: () => void): void {
+  askAllLeaders(peers, (leader, settle) => peers.ask(AWAIT_WRITES, leader, filter, settle), done);
 }
 
 /** Asks whether the limits allow a message of the topic, once the store has the earlier ones. `done` gets null if its lane is down. */
@@ -181,9 +169,8 @@ export function retainFrom(context: ShardContext, source: GroupLog, change: Reta
   const tenantNumber = context.tenants.numberToStore(tenantOf(change.topic));
   const borrowed = new ChangeView().set({ ...change, tenantNumber });
   const target = retainedBatches.targetOf(borrowed);
-  const batch = usesReserve ? null : retainedBatches.addLogged(source, target, borrowed, nowMs);
-  if (batch !== null) {
-    batch.awaitLast(() => done());
+  if (!usesReserve) {
+    retainedBatches.addLogged(source, target, borrowed, nowMs).awaitLast(() => done());
     return;
   }
   const { topic, message, orderUs } = change;
@@ -203,9 +190,8 @@ export function retainDirectly(context: ShardContext, given: DirectChange, done:
   }
   const { retainedBatches, nowMs } = context;
   const change = { ...given, tenantNumber: context.tenants.numberToStore(tenantOf(given.topic)) };
-  const batch = change.isBestEffort ? retainedBatches.addDirect(new ChangeView().set(change), nowMs) : null;
-  if (batch !== null) {
-    batch.awaitLast(done);
+  if (change.isBestEffort) {
+    retainedBatches.addDirect(new ChangeView().set(change), nowMs).awaitLast(done);
     return;
   }
   const { group } = context.resolveRetained(change.topic);

@@ -10,7 +10,7 @@ import type { RetainedPage } from './retained-messages.js';
 interface PageRequest {
   readonly filter: string;
   readonly place: RetainedPlace;
-  /** Asks for large messages as references. Earlier releases ignore this, and send the messages. */
+  /** Asks for large messages as references. */
   readonly takesReferences?: boolean;
 }
 
@@ -21,12 +21,7 @@ interface PageAnswer extends RetainedPage {
   readonly large?: readonly Reference[];
 }
 
-const READ_PAGE: RequestKind<PageRequest, PageAnswer> = {
-  name: 'retained-page',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+const READ_PAGE: RequestKind<PageRequest, PageAnswer> = { name: 'retained-page', whenLeadEnds: 'ask-again', failsWhenDown: true };
 /** Large loads limit their requests, so they can wait for a lane that is down. */
 const READ_LARGE: typeof READ_PAGE = { ...READ_PAGE, failsWhenDown: false };
 

@@ -15,7 +15,7 @@ export class Announcements<S> {
   readonly #links: PeerLinks;
   /** Null while every shard is told every filter. */
   #places: FilterPlaces | null = null;
-  /** Null while a peer may be too old for batches. */
+  /** Null until the shard ends its turns with `endTurn`. */
   #batches: InterestBatches | null = null;
 
   constructor(subscriptions: Subscriptions<S>, groups: SharedGroups<S>, links: PeerLinks) {

@@ -18,7 +18,7 @@ interface Place {
 
 /**
  * Remembers where this shard has announced each of its exact filters. It keeps log groups, because a split gives them other lanes. A filter
- * without an entry is announced to every shard, which includes those from before feature level 6.
+ * without an entry is announced to every shard.
  */
 export class FilterPlaces {
   readonly #placement: FilterPlacement;

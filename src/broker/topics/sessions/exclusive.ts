@@ -23,21 +23,11 @@ const CLAIM_MS_MAX = 10_000;
 
 type Claim = readonly [filter: string, key: string];
 
-const CLAIM: RequestKind<Claim, boolean> = {
-  name: 'exclusive-claim',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
-const RELEASE: RequestKind<string, never> = { name: 'exclusive-release', feature: 'one-broker', whenLeadEnds: 'unknown' };
+const CLAIM: RequestKind<Claim, boolean> = { name: 'exclusive-claim', whenLeadEnds: 'ask-again', failsWhenDown: true };
+const RELEASE: RequestKind<string, never> = { name: 'exclusive-release', whenLeadEnds: 'unknown' };
 /** Asks a front whether a session has a filter. If the session is not there, its home answers from its row. */
-const IS_HELD_HERE: FrontKind<Claim, boolean | 'absent'> = { name: 'exclusive-held', feature: 'one-broker' };
-const IS_HELD_BY_ROW: RequestKind<Claim, boolean> = {
-  name: 'exclusive-held',
-  feature: 'one-broker',
-  whenLeadEnds: 'ask-again',
-  failsWhenDown: true,
-};
+const IS_HELD_HERE: FrontKind<Claim, boolean | 'absent'> = { name: 'exclusive-held' };
+const IS_HELD_BY_ROW: RequestKind<Claim, boolean> = { name: 'exclusive-held', whenLeadEnds: 'ask-again', failsWhenDown: true };
 
 export function isExclusive(filter: string): boolean {
   return filter.startsWith(EXCLUSIVE_PREFIX);

@@ -87,7 +87,7 @@ export class FallingAsleep implements OfflineSessions {
     const keptMs = durable.awakeUntilMs - context.clock.monotonicMs();
     if (keptMs > 0) this.#postpone(session, keptMs);
     else if (session.whenArrived !== null || durable.following > 0 || hasOpenSubscribes(session)) this.#postpone(session, BUSY_RETRY_MS);
-    else if (!context.features.has('sleeping-sessions') || needsMemory(context, session, durable)) this.#postpone(session, HELD_RETRY_MS);
+    else if (needsMemory(context, session, durable)) this.#postpone(session, HELD_RETRY_MS);
     else if (durable.placedRevision === UNPLACED) {
       this.#postpone(session, HELD_RETRY_MS);
       if (!context.peers.leaders.some((group) => context.peers.isDown(group))) followAgain(context, session, durable, () => {});

@@ -15,7 +15,7 @@ import { flightsToStore, storesQos1 } from './stored-flights.js';
  */
 export function flightsByReference(context: ShardContext, session: Session): DurableSession['restored'] {
   const { outbound, durable } = session;
-  if (outbound === null || durable === null || durable.restored !== null || !storesQos1(context, session)) return null;
+  if (outbound === null || durable === null || durable.restored !== null || !storesQos1(session)) return null;
   const inFlight = outbound.list(true);
   if (!inFlight.some(isLarge)) return null;
   if (inFlight.some(({ group }) => group >= 0 && (isShared(group) || context.journal.isVolatile(group)))) return null;

@@ -3,7 +3,7 @@ import { DROP } from '../../../telemetry/metrics/drops.js';
 import { frameLength, topicHashOf } from '../../../wire/frame/frame.js';
 import type { Overflow, Session } from '../clients/session.js';
 import type { ShardContext } from '../context.js';
-import { FETCH_DELIVERED, FETCH_RECORDS, type Pulled } from '../cursors/requests.js';
+import { FETCH_DELIVERED, type Pulled } from '../cursors/requests.js';
 import { ACTIVE_MS } from '../limits.js';
 import { describeRun } from '../messages/run-view.js';
 import type { Delivery, LogPlaces } from '../messages/stored-run.js';
@@ -50,7 +50,7 @@ class LogOverflow implements Overflow {
     const page = this.#pages.shift();
     if (page === undefined) return;
     this.#isReading = true;
-    const { peers, features } = this.#context;
+    const { peers } = this.#context;
     const groups = Map.groupBy(page.forms.keys(), (at) => page.groupAt(at));
     const found = new Map<GroupId, Map<Sequence, Uint8Array>>();
     let expired = 0;
@@ -64,8 +64,7 @@ class LogOverflow implements Overflow {
         if (found.size === groups.size) this.#context.later(() => this.#onPage(page, found, expired));
       };
       const topicHashes = sequences.map((sequence) => hashes.get(sequence) ?? 0);
-      if (features.has('delivered-topics')) peers.ask(FETCH_DELIVERED, group, { sequences, topicHashes }, onAnswer);
-      else peers.ask(FETCH_RECORDS, group, sequences, onAnswer);
+      peers.ask(FETCH_DELIVERED, group, { sequences, topicHashes }, onAnswer);
     }
   }
 
@@ -82,7 +81,7 @@ class LogOverflow implements Overflow {
     let missing = 0;
     for (const [at, form] of page.forms.entries()) {
       const frame = found.get(page.groupAt(at))?.get(page.sequenceAt(at));
-      // Retention may have removed the record. Before feature level 11, one that does not name its topic cannot be read again.
+      // Retention may have removed the record.
       if (frame === undefined || (topicHashOf(frame, 0) | 0) !== page.topicHashAt(at)) missing += 1;
       else if (mayReceiveFrame(context, session, frame, 0))
         session.openQueue(context.limits).admit({ run: describeRun(frame, 1, 5, context.nowMs), ...form, log: null });

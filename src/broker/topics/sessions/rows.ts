@@ -66,7 +66,7 @@ export interface ProgressRow {
   readonly since: readonly (readonly [filter: string, readonly (readonly [GroupId, Sequence])[]])[];
   readonly flights: readonly RestoredFlight[];
   readonly nextPacketId: number;
-  /** See `DurableSession.newestLeadMs`. Versions before 0.5 neither write nor read it. */
+  /** See `DurableSession.newestLeadMs`. Rows of earlier versions lack it. */
   readonly newestLeadMs?: number;
   /** The entries of `SentRetained`. Since format 15, and only if there are some. */
   readonly sentRetained?: readonly number[];
@@ -102,8 +102,8 @@ export function encodeSession(context: ShardContext, session: Session, durable: 
     ...(unfinishedRetained.length === 0 ? {} : { unfinishedRetained }),
   };
   durable.queueLimits = session.identity?.queueLimits ?? durable.queueLimits;
-  if (durable.queueLimits !== null && context.features.has('kept-records')) return pack({ ...row, queueLimits: durable.queueLimits });
-  return pack((context.features.has('sleeping-sessions') ? shortRowOf(row) : null) ?? row);
+  if (durable.queueLimits !== null) return pack({ ...row, queueLimits: durable.queueLimits });
+  return pack(shortRowOf(row) ?? row);
 }
 
 /** A session that ends with its connection is kept as long as its will is. */
@@ -148,10 +148,10 @@ function protocolOf({ protocol }: Session): { readonly protocol?: string } {
 
 export function encodeProgress(context: ShardContext, session: Session, durable: DurableSession, fallsAsleep = false): Uint8Array {
   durable.forgetSince();
-  const packedFlights = durable.restored === null ? packFlights(context, session) : null;
+  const packedFlights = durable.restored === null ? packFlights(session) : null;
   const flights = packedFlights === null ? flightsToStore(context, session).concat(durable.restored?.flights ?? []) : [];
   durable.hasFlightsBesideCursors = flights.some(({ group, copy }) => group === NOT_LOGGED || copy !== undefined);
-  const sentRetained = durable.sentRetained?.entries(storesQos1(context, session)) ?? [];
+  const sentRetained = durable.sentRetained?.entries(storesQos1(session)) ?? [];
   const row: StoredProgress = {
     cursors: [...durable.cursors.values()].map((cursor): ProgressRow['cursors'][number] => {
       const settled: Sequence[] = [];
@@ -168,7 +168,7 @@ export function encodeProgress(context: ShardContext, session: Session, durable:
     ...(packedFlights === null ? {} : { packedFlights }),
     ...(fallsAsleep ? { counters: countersOf(session) } : {}),
   };
-  return pack(sentRetained.length > 0 && context.features.has('stored-flights') ? { ...row, sentRetained } : row);
+  return pack(sentRetained.length > 0 ? { ...row, sentRetained } : row);
 }
 
 /** Null if the row has another form than any version gave it. */

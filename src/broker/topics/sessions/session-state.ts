@@ -59,11 +59,8 @@ interface DurableState {
   readonly restored: DurableSession['restored'];
   readonly receivedGroups: readonly (readonly [number, GroupId])[];
   readonly newestLeadMs: number;
-  /** Earlier versions neither send nor read it. */
   readonly mayHaveReceived?: boolean;
-  /** Earlier versions neither send nor read it. */
   readonly leftAtMs?: number;
-  /** Versions before 0.10 neither write nor read it. */
   readonly sentRetained?: readonly [entries: readonly number[], skips: readonly number[]] | null;
 }
 

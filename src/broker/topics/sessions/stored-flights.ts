@@ -22,15 +22,15 @@ const view = new PublishView();
  * QoS 1 deliveries are stored only while the client is offline. They go into the row that every disconnection writes anyway. Copies are the
  * exception: without them, a crash would either lose the QoS 1 copy of a record or repeat its QoS 2 copy.
  */
-export function storesQos1(context: ShardContext, session: Session): boolean {
-  return session.slot < 0 && context.features.has('stored-flights');
+export function storesQos1(session: Session): boolean {
+  return session.slot < 0;
 }
 
 /** Packs the deliveries in flight for the session's progress row. @returns null if there are none, or `flightsToStore` must list them. */
-export function packFlights(context: ShardContext, session: Session): Uint8Array | null {
+export function packFlights(session: Session): Uint8Array | null {
   const { outbound } = session;
-  if (outbound === null || outbound.inFlight === 0 || !context.features.has('packed-flights')) return null;
-  return outbound.pack(storesQos1(context, session));
+  if (outbound === null || outbound.inFlight === 0) return null;
+  return outbound.pack(storesQos1(session));
 }
 
 /** Lists the deliveries in flight for the session's progress row, in the order in which they were sent. */
@@ -38,17 +38,16 @@ export function flightsToStore(context: ShardContext, session: Session): Restore
   const { outbound } = session;
   const flights: RestoredFlight[] = [];
   if (outbound === null || outbound.inFlight === 0) return flights;
-  const storesAll = context.features.has('stored-flights');
   let roomBytes = COPIES_BYTES_MAX;
-  for (const { packetId, state, delivery, offset, group: place, sequence } of outbound.list(storesQos1(context, session))) {
+  for (const { packetId, state, delivery, offset, group: place, sequence } of outbound.list(storesQos1(session))) {
     if (state === AWAITS_PUBACK && isShared(place)) continue; // Its queue delivers it again.
     const group = groupOfPlace(place);
-    if (place >= 0 && !(storesAll && context.journal.isVolatile(group))) {
+    if (place >= 0 && !context.journal.isVolatile(group)) {
       const shared = isShared(place) ? session.shares?.at(shareOf(place))?.key : undefined;
       const flight = { packetId, state, group, sequence };
       if (delivery?.isCopy === true) flights.push({ ...flight, copy: { retain: delivery.retain, identifiers: delivery.identifiers } });
       else flights.push(shared === undefined ? flight : { ...flight, shared });
-    } else if (storesAll) {
+    } else {
       const message = delivery === null ? null : messageToStore(session, delivery, offset, roomBytes);
       if (message !== null && 'frame' in message) roomBytes -= message.frame.length;
       flights.push({ packetId, state, group: NOT_LOGGED, sequence: 0, message });

@@ -1,11 +1,10 @@
-import type { Features } from '../../../base/features.js';
 import type { GroupId, Sequence } from '../../../journal/ports.js';
 import type { GroupRequests } from '../../core/peers/ports.js';
 import { ORDER, RANGE_LENGTH_MAX } from './requests.js';
 
 interface Line {
   readonly member: number;
-  readonly settled: number[];
+  readonly settled: readonly [];
   readonly settledRanges: number[];
   finished: number;
   readonly released: number[];
@@ -15,15 +14,13 @@ interface Line {
 /** What became of messages that were given to members of this shard: told to the owners of their queues together, at the end of the turn. */
 export class DoneLines {
   readonly #peers: GroupRequests;
-  readonly #features: Features;
   /** The lines, keyed by the group that stands for a leader, and then by the member's number. */
   #lines: Map<GroupId, Map<number, Line>> = new Map();
   /** A member acknowledges many messages of one log group in a row. */
   #lastLine: Line | null = null;
   #lastGroup: GroupId = -1;
 
-  constructor(peers: GroupRequests, features: Features) {
-    this.#features = features;
+  constructor(peers: GroupRequests) {
     this.#peers = peers;
   }
 
@@ -32,12 +29,11 @@ export class DoneLines {
   }
 
   settled(member: number, group: GroupId, sequence: Sequence): void {
-    const { settled, settledRanges: ranges } = this.#lineOf(member, group);
+    const { settledRanges: ranges } = this.#lineOf(member, group);
     const last = ranges.length - 3;
     if (last >= 0 && ranges[last] === group && ranges[last + 1] + ranges[last + 2] === sequence && ranges[last + 2] < RANGE_LENGTH_MAX)
       ranges[last + 2] += 1;
-    else if (last >= 0 || this.#features.has('settled-ranges')) ranges.push(group, sequence, 1);
-    else settled.push(group, sequence);
+    else ranges.push(group, sequence, 1);
   }
 
   /** A message that the member's session had taken. */

@@ -18,7 +18,7 @@ export function seatOf({ broker }: ShardContext, session: Session, key: string):
 export function checkSeat(context: ShardContext, session: Session, share: Share): void {
   const group = share.isDurable ? undefined : context.broker.sharedGroupOf(share.key);
   if (group === undefined || !isHashStrategy(group.policy.strategy)) return;
-  if (group.members[share.seat]?.subscriber === session || !context.features.has('member-seats')) return;
+  if (group.members[share.seat]?.subscriber === session) return;
   share.seat = seatOf(context, session, share.key);
   tellOwners(context, { kind: 'shared-seat', member: share.member, seat: share.seat });
 }

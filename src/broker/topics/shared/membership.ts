@@ -45,7 +45,7 @@ export function joinShared(context: ShardContext, session: Session, requests: re
     context.memberLast += 1;
     const share = shares.add(context.memberLast, key, isDurable, options, (index) => isIndexUsed(session, index));
     if (share === null) continue;
-    if (context.features.has('member-seats')) share.seat = seatOf(context, session, key);
+    share.seat = seatOf(context, session, key);
     context.members.set(share.member, { session, share });
     open += 1;
     askAllLeaders(context.peers, (leader, onJoined) => join(context, session, share, leader, onJoined), settle);

@@ -74,7 +74,7 @@ export type SharedQueueOrder =
       readonly window: number;
       /** 32 bits, always the same for one client. */
       readonly hash: number;
-      /** Its place among the members of the sender (member-seats.ts). Missing before feature level 11. */
+      /** Its place among the members of the sender (member-seats.ts). */
       readonly seat?: number;
     }
   | { readonly kind: 'shared-seat'; readonly member: number; readonly seat: number }
@@ -95,9 +95,10 @@ export interface SharedGiven {
 /** Of one member; places are pairs of group and sequence. */
 export interface SharedDone {
   readonly member: number;
-  readonly settled: readonly number[];
-  /** Takes the place of `settled` from feature level 8 on: the log group, first sequence and count of each range. */
-  readonly settledRanges?: readonly number[];
+  /** Nodes of 0.11 read this list without a default. */
+  readonly settled: readonly [];
+  /** The log group, first sequence and count of each range. */
+  readonly settledRanges: readonly number[];
   /** How many messages that its session had taken it no longer has in hand. */
   readonly finished: number;
   readonly released: readonly number[];

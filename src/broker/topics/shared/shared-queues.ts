@@ -300,12 +300,11 @@ export class SharedQueues implements SharedQueueOwner, QueueDesk {
     this.#maybeForget(queue, member);
   }
 
-  #onDone(from: Front, { member: number, settled, settledRanges = [], finished, released, refused }: SharedDone): void {
+  #onDone(from: Front, { member: number, settledRanges, finished, released, refused }: SharedDone): void {
     const known = this.#members.get(from)?.get(number);
     if (known === undefined) return;
     const { queue, member } = known;
-    for (let i = 0; i < settled.length; i += 2) queue.settleRange(member, settled[i], settled[i + 1], 1);
-    let acknowledged = finished + settled.length / 2;
+    let acknowledged = finished;
     for (let i = 0; i < settledRanges.length; i += 3) {
       const count = Math.min(settledRanges[i + 2], RANGE_LENGTH_MAX);
       queue.settleRange(member, settledRanges[i], settledRanges[i + 1], count);

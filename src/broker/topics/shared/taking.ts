@@ -38,8 +38,8 @@ interface Recall {
   readonly ticket: number;
 }
 
-const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', feature: 'one-broker', whenLeadEnds: 'unknown' };
-const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front', feature: 'one-broker' };
+const RECALL_AT_HOME: RequestKind<Recall, never> = { name: 'shared-recall', whenLeadEnds: 'unknown' };
+const RECALL_AT_FRONT: FrontKind<Recall, never> = { name: 'shared-recall-from-front' };
 
 /** Opens the queues of each group when its lead begins, drops them when it ends, and answers their requests. Once, before the shard starts. */
 export function leadQueues(context: ShardContext): void {

@@ -11,7 +11,6 @@ const ADDRESS = /^amq\.rabbitmq\.reply-to\.(\d{1,9})\.[\w-]{22}$/;
 /** Without a record it only asks whether the address still has its consumer. */
 const REPLY: FrontKind<{ readonly vhostId: number; readonly address: string; readonly record: QueueRecord | null }, boolean> = {
   name: 'amqp-direct-reply',
-  feature: 'amqp',
 };
 
 interface Requester {

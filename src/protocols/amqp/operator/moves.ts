@@ -7,7 +7,6 @@ import { inModel, missing, type OperatorSite, vhostOf } from './site.js';
 
 function move(site: OperatorSite, { tenant, name, target, count }: Moving): Promise<Moved> {
   const vhost = vhostOf(site, tenant);
-  if (!site.hasQueueAdmin()) throw new Refusal('PRECONDITION_FAILED', 'moving messages needs feature level 6; upgrade all nodes first');
   if (target === name) throw new Refusal('PRECONDITION_FAILED', 'the source and the target are the same queue');
   return inModel<Moved>(site, (done) => {
     const source = findQueue(site, vhost, name);

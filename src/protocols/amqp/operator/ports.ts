@@ -40,7 +40,7 @@ export interface QueueRow extends InVhost {
   readonly totals: QueueTraffic | null;
   /** The average of the last ten seconds. */
   readonly rates: QueueTraffic | null;
-  /** The following figures are absent without `totals`, and in a cluster below feature level 6. */
+  /** The following figures are absent without `totals`. */
   readonly waitingDeadLetters?: number | undefined;
   readonly unacknowledgedBytes?: number | undefined;
   readonly totalBytes?: number | undefined;

@@ -1,6 +1,5 @@
 import { matchesGlob } from '../../../base/glob.js';
 import type { QueueDetails } from '../../../broker/queues/admin/ports.js';
-import type { QueueName, QueueState } from '../../../broker/queues/ports.js';
 import type { Vhost } from '../access/ports.js';
 import { Refusal } from '../message/refusal.js';
 import type { QueueFacts } from '../model/ports.js';
@@ -12,9 +11,6 @@ import { inModel, inVhost, missing, type OperatorSite, vhostOf, vhostsOf, withCl
 
 /** A queue whose leader has not answered by then is listed without figures. Main waits 5 s for the whole list. */
 const FIGURES_MS_MAX = 3000;
-const RATE_INTERVAL_MS_MIN = 1000;
-/** An older look at a queue is not used for its rates. */
-const RATE_INTERVAL_MS_MAX = 600_000;
 
 type Figures = Pick<QueueRow, 'ready' | 'readyBytes' | 'unacknowledged' | 'consumers' | 'totals' | 'rates'> & Partial<QueueRow>;
 type QueuesAsk = ListAsk & { readonly match: string; readonly hasCounts: boolean; readonly skipsExclusive?: boolean };
@@ -82,15 +78,12 @@ class QueueRows {
         resolve(all);
       };
       site.inTurn(() => {
-        const hasDetails = site.hasQueueAdmin();
         for (const [at, [, { type, storage }]] of queues.entries()) {
           if (type === 'stream') continue;
-          const take = (state: QueueDetails | QueueState | 'no-queue' | 'unavailable'): void => {
-            if (typeof state === 'string') note(at, state === 'no-queue' ? null : undefined);
-            else note(at, 'rates' in state ? figuresOfDetails(state) : this.#of(storage, state));
-          };
-          if (hasDetails) site.queueAdmin.inspect(storage, take);
-          else site.queues.describe(storage, take);
+          site.queueAdmin.inspect(storage, (details) => {
+            if (typeof details === 'string') note(at, details === 'no-queue' ? null : undefined);
+            else note(at, figuresOfDetails(details));
+          });
         }
       });
       for (const [at, found] of queues.entries())
@@ -107,34 +100,6 @@ class QueueRows {
     } catch (error) {
       if (error instanceof Refusal) return NO_FIGURES;
       throw error;
-    }
-  }
-
-  /** The leader of an earlier version keeps no rates, so they come from two looks at the queue. */
-  #of(storage: QueueName, { ready, readyBytes, held, consumers, published, delivered, accepted }: QueueState): Figures {
-    const totals = { published, delivered, acknowledged: accepted };
-    return { ready, readyBytes, unacknowledged: held, consumers, totals, rates: this.#ratesOf(storage, totals) };
-  }
-
-  #ratesOf(storage: QueueName, totals: QueueTraffic): QueueTraffic | null {
-    const atMs = this.#site.monotonicMs();
-    const last = this.#site.queueLooks.get(storage);
-    const elapsedMs = atMs - (last?.atMs ?? Number.NEGATIVE_INFINITY);
-    if (last !== undefined && elapsedMs < RATE_INTERVAL_MS_MIN) return last.rates;
-    const rates = last === undefined || elapsedMs > RATE_INTERVAL_MS_MAX ? null : ratesBetween(last.totals, totals, elapsedMs);
-    this.#site.queueLooks.delete(storage);
-    this.#site.queueLooks.set(storage, { atMs, totals, rates });
-    // Only a new look makes the table grow, so it removes the oldest ones that have expired.
-    if (last === undefined) this.#forgetExpired(atMs);
-    return rates;
-  }
-
-  #forgetExpired(nowMs: number): void {
-    let removed = 0;
-    for (const [storage, { atMs }] of this.#site.queueLooks) {
-      if (removed === 2 || nowMs - atMs <= RATE_INTERVAL_MS_MAX) return;
-      this.#site.queueLooks.delete(storage);
-      removed += 1;
     }
   }
 }
@@ -157,13 +122,6 @@ function figuresOfDetails(details: QueueDetails): Figures {
 
 function trafficOf({ published, delivered, redelivered, accepted }: QueueDetails['rates']): QueueTraffic {
   return { published, delivered, redelivered, acknowledged: accepted };
-}
-
-function ratesBetween(before: QueueTraffic, now: QueueTraffic, elapsedMs: number): QueueTraffic {
-  // A counter that has fallen has begun again under a new leader.
-  const rate = (name: 'published' | 'delivered' | 'acknowledged'): number =>
-    Math.round(((now[name] < before[name] ? now[name] : now[name] - before[name]) * 10_000) / elapsedMs) / 10;
-  return { published: rate('published'), delivered: rate('delivered'), acknowledged: rate('acknowledged') };
 }
 
 function rowOf([vhost, queue]: Found, figures: Figures = NO_FIGURES): QueueRow {

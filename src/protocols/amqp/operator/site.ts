@@ -1,13 +1,13 @@
 import { matchesTenant } from '../../../base/tenant-patterns.js';
 import type { QueueAdmin } from '../../../broker/queues/admin/ports.js';
-import type { QueueName, Queues } from '../../../broker/queues/ports.js';
+import type { Queues } from '../../../broker/queues/ports.js';
 import type { Gate } from '../../../broker/topics/gate/ports.js';
 import type { Access, Vhost, Vhosts } from '../access/ports.js';
 import { Refusal, resourceText } from '../message/refusal.js';
 import type { ChannelReport, Client, ClientReport, Done, Model, SubscribeOptions } from '../model/ports.js';
 import type { ClientTraffic } from '../model/traffic.js';
 import type { QueueEntry, Routing, Topology } from '../topology/ports.js';
-import type { InVhost, QueueTraffic } from './ports.js';
+import type { InVhost } from './ports.js';
 
 export interface OpenChannel {
   report(): ChannelReport;
@@ -39,10 +39,6 @@ export interface OperatorSite {
   readonly queues: Queues;
   readonly traffic: ClientTraffic;
   readonly queueAdmin: QueueAdmin;
-  /** False while a cluster has nodes that do not know the requests of `queueAdmin`. */
-  hasQueueAdmin(): boolean;
-  /** The last look at each queue, the oldest first. Rates are computed from it while `hasQueueAdmin` is false. */
-  readonly queueLooks: Map<QueueName, { readonly atMs: number; readonly totals: QueueTraffic; readonly rates: QueueTraffic | null }>;
   readonly vhosts: Vhosts;
   readonly gate: Pick<Gate, 'admit' | 'charge'>;
   /** @param user empty for an operator. */

@@ -49,7 +49,7 @@ export class TopologyCopy {
 
   /** The home is down, and no other front has a copy to lend. */
   get isUnavailable(): boolean {
-    return !this.#isCurrent && this.#host.peers.isDown(this.#home) && (this.#borrower.hasFailed || !this.#host.mayBorrow());
+    return !this.#isCurrent && this.#host.peers.isDown(this.#home) && this.#borrower.hasFailed;
   }
 
   /** The revision that this front can lend; null if its copy may have missed an update. */
@@ -62,12 +62,12 @@ export class TopologyCopy {
   }
 
   onTick(): void {
-    if (!this.#isCurrent && this.#asked === null && this.#host.isEnabled()) this.reload();
+    if (!this.#isCurrent && this.#asked === null) this.reload();
     this.maybeBorrow();
   }
 
   maybeBorrow(): void {
-    if (!this.#isCurrent && this.#host.peers.isDown(this.#home) && this.#host.mayBorrow()) this.#borrower.proceed(this.#revision);
+    if (!this.#isCurrent && this.#host.peers.isDown(this.#home)) this.#borrower.proceed(this.#revision);
   }
 
   reload(): void {
@@ -108,10 +108,6 @@ export class TopologyCopy {
     // Each page has a turn of its own, also on the shard that leads the home.
     this.#host.later(() => {
       if (this.#asked !== asked) return;
-      if (!this.#host.isEnabled()) {
-        this.#asked = null;
-        return;
-      }
       asked.ticket = peers.ask(LOAD, this.#home, { revision: this.#revision, after: this.#loading?.after ?? 0 }, (page) => {
         if (this.#asked === asked) this.#onPage(page);
       });

@@ -5,7 +5,7 @@ import type { Identity } from '../../../auth/ports.js';
 
     { ...the first declarer, "later": [ the later ones, oldest first ] }
 
-  Older versions ignore `later`. A later declarer is added and does not replace the first, so a user with fewer rights cannot cut a queue off.
+  A later declarer is added and does not replace the first, so a user with fewer rights cannot cut a queue off.
 */
 
 const LATER_MAX = 7;

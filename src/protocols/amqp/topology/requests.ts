@@ -35,10 +35,6 @@ export interface TopologyHost {
   readonly log: Logger;
   /** The shard starts together with the whole broker, which is not a cluster. What is not durable is deleted then. */
   readonly isRestart: boolean;
-  /** False while a node of the cluster has a version that does not know these requests. It never becomes false again. */
-  isEnabled(): boolean;
-  /** Whether all nodes know `OFFER` and `BORROW`. */
-  mayBorrow(): boolean;
   turnBeganMs(): number;
   later(run: () => void): void;
 }
@@ -73,21 +69,17 @@ export interface Update {
   readonly rows: readonly RowChange[];
 }
 
-export const CHANGE: RequestKind<ChangeRequest, ChangeAnswer> = {
-  name: 'amqp-topology-change',
-  feature: 'amqp',
-  whenLeadEnds: 'ask-again',
-};
-export const LOAD: RequestKind<LoadRequest, Page> = { name: 'amqp-topology-load', feature: 'amqp', whenLeadEnds: 'ask-again' };
-export const UPDATE: FrontKind<Update, true> = { name: 'amqp-topology-update', feature: 'amqp' };
+export const CHANGE: RequestKind<ChangeRequest, ChangeAnswer> = { name: 'amqp-topology-change', whenLeadEnds: 'ask-again' };
+export const LOAD: RequestKind<LoadRequest, Page> = { name: 'amqp-topology-load', whenLeadEnds: 'ask-again' };
+export const UPDATE: FrontKind<Update, true> = { name: 'amqp-topology-update' };
 /** Every front has this revision, or knows that it is not ready. */
-export const SETTLED: FrontKind<number, never> = { name: 'amqp-topology-settled', feature: 'amqp' };
+export const SETTLED: FrontKind<number, never> = { name: 'amqp-topology-settled' };
 /** The answer is the text with which the ids of the front's owners begin. */
-export const INCARNATION: FrontKind<null, string> = { name: 'amqp-topology-incarnation', feature: 'amqp' };
+export const INCARNATION: FrontKind<null, string> = { name: 'amqp-topology-incarnation' };
 /** The answer is the revision of the copy that the front routes by; null if it has none. See lending.ts. */
-export const OFFER: FrontKind<null, number | null> = { name: 'amqp-topology-offer', feature: 'outage-starts' };
+export const OFFER: FrontKind<null, number | null> = { name: 'amqp-topology-offer' };
 /** The answer is a page of the front's copy; null unless that copy has the requested revision. */
-export const BORROW: FrontKind<LoadRequest, Page | null> = { name: 'amqp-topology-borrow', feature: 'outage-starts' };
+export const BORROW: FrontKind<LoadRequest, Page | null> = { name: 'amqp-topology-borrow' };
 
 /** A page or an update ends when it has so many rows or bytes, so that a front applies it in a few milliseconds. */
 export const MESSAGE_ROWS_MAX = 512;

@@ -18,7 +18,7 @@ type Part = ResponseOf<typeof ZONE_FETCH_PART>;
 type Answer = Part['responses'][number]['partitions'][number];
 
 /** The request has the encoded places of batches of one lane. It never leaves its node. */
-const READ_COPY: FrontKind<Uint8Array, Uint8Array | null> = { name: 'kafka-read-copy', feature: 'zones' };
+const READ_COPY: FrontKind<Uint8Array, Uint8Array | null> = { name: 'kafka-read-copy' };
 
 export function serveCopyReads({ broker, node: { zoneReads } }: KafkaContext): void {
   if (zoneReads === undefined) return;

@@ -13,9 +13,9 @@ const NO_EPOCH = -1;
 
 /** What a client can ask. `routes` is asked for when it asks: this one is among them. */
 export function versionsRoute(routes: () => Iterable<Route>): Route {
-  return route(API_VERSIONS, ({ clientSoftwareName, clientSoftwareVersion }, { kafka, version, answer }) => {
+  return route(API_VERSIONS, ({ clientSoftwareName, clientSoftwareVersion }, { version, answer }) => {
     const isKnown = version < SOFTWARE_SINCE || (SOFTWARE.test(clientSoftwareName) && SOFTWARE.test(clientSoftwareVersion));
-    const features = featuresOf(version, kafka.shares.isOffered());
+    const features = featuresOf(version);
     answer(isKnown ? { ...versionsAnswer(ERROR.none, routes()), ...features } : versionsAnswer(ERROR.invalidRequest, []));
   });
 }
@@ -23,17 +23,15 @@ export function versionsRoute(routes: () => Iterable<Route>): Route {
 /** Producers use version 2 of transactions (KIP-890) when it is finalized. Those that do not know it go on with version 1. */
 function featuresOf(
   version: number,
-  hasShareGroups: boolean,
 ): Pick<ResponseOf<typeof API_VERSIONS>, 'supportedFeatures' | 'finalizedFeatures' | 'finalizedFeaturesEpoch'> {
   const supported = [
     { name: 'transaction.version', level: 2 },
     { name: 'share.version', level: 1 },
   ];
-  const finalized = hasShareGroups ? supported : supported.slice(0, 1);
   return {
     supportedFeatures: version < TAKES_LEVEL_ZERO ? [] : supported.map(({ name, level }) => ({ name, minVersion: 0, maxVersion: level })),
-    finalizedFeatures: finalized.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
-    finalizedFeaturesEpoch: hasShareGroups ? 2 : 1,
+    finalizedFeatures: supported.map(({ name, level }) => ({ name, minVersionLevel: level, maxVersionLevel: level })),
+    finalizedFeaturesEpoch: 2,
   };
 }
 

@@ -15,7 +15,6 @@ import type { TransactionCoordinator } from '../transactions/coordinator.js';
 
 export const ADMIT_TO_GROUP: RequestKind<readonly [key: string, use: NameUse], boolean> = {
   name: 'admit-to-group',
-  feature: 'name-owners',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

@@ -16,11 +16,7 @@ import type { Coordinator } from './coordinator.js';
 /** The offsets from `from` up to, but not including, `to`. It crosses between nodes. */
 type DeletedRange = readonly [stream: StreamId, partition: number, from: Offset, to: Offset];
 
-const SIZE_LIMIT_REACHED: RequestKind<readonly DeletedRange[], never> = {
-  name: 'size-limit-reached',
-  feature: 'size-limit-drops',
-  whenLeadEnds: 'unknown',
-};
+const SIZE_LIMIT_REACHED: RequestKind<readonly DeletedRange[], never> = { name: 'size-limit-reached', whenLeadEnds: 'unknown' };
 
 /** Committed offsets that are compared in one turn. */
 const OFFSETS_PER_STEP = 1000;

@@ -8,13 +8,9 @@ import { SHARE_GROUP_HEARTBEAT } from '../messages/share-groups.js';
 import type { KafkaContext } from '../route.js';
 import type { Coordinators } from './coordinators.js';
 
-type Broker = Pick<KafkaContext['broker'], 'clock' | 'features' | 'journal' | 'peers'>;
+type Broker = Pick<KafkaContext['broker'], 'clock' | 'journal' | 'peers'>;
 
-const KEEP_MEMBER: RequestKind<readonly [group: string, memberId: string], never> = {
-  name: 'kafka-keep-member',
-  feature: 'unread-heartbeats',
-  whenLeadEnds: 'unknown',
-};
+const KEEP_MEMBER: RequestKind<readonly [group: string, memberId: string], never> = { name: 'kafka-keep-member', whenLeadEnds: 'unknown' };
 
 const HEARTBEAT_KEYS: ReadonlySet<number> = new Set(
   [HEARTBEAT, CONSUMER_GROUP_HEARTBEAT, SHARE_GROUP_HEARTBEAT].map(({ definition }) => definition.key),
@@ -60,8 +56,8 @@ export class UnreadHeartbeats {
 
   onTick(): void {
     if (this.#members.size === 0) return;
-    const { clock, features, journal, peers } = this.#broker;
-    if (clock.monotonicMs() < this.#renewAtMs || !features.has('unread-heartbeats')) return;
+    const { clock, journal, peers } = this.#broker;
+    if (clock.monotonicMs() < this.#renewAtMs) return;
     this.#renewAtMs = clock.monotonicMs() + RENEW_EVERY_MS;
     for (const [connection, members] of this.#members)
       if (connection.isHeldByBroker)

@@ -37,7 +37,7 @@ const zoneFetchPart = {
 } as const;
 
 /**
- * A part whose records need not come from the leader's memory, from feature level 6 on.
+ * A part whose records need not come from the leader's memory.
  *
  * - With `wantsPlaces`, a partition whose batches are all in the lane's copies has `places` (wire/batch-places.ts) instead of `records`.
  * - With a `preferredReadReplica` other than -1, nothing is read.

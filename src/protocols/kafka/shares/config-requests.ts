@@ -33,14 +33,13 @@ interface Changed {
 }
 
 const POLICY = { whenLeadEnds: 'ask-again', failsWhenDown: true } as const;
-const READ_CONFIGS: RequestKind<string, ConfigValues> = { name: 'share-configs', feature: 'share-groups', ...POLICY };
+const READ_CONFIGS: RequestKind<string, ConfigValues> = { name: 'share-configs', ...POLICY };
 const CHANGE_CONFIGS: RequestKind<GroupConfigChange & { readonly key: string; readonly use?: NameUse }, Changed | 'other-owner'> = {
   name: 'share-configure',
-  feature: 'share-groups',
   ...POLICY,
 };
 /** Lists the groups of a tenant that have settings, in all log groups of one leader. */
-const LIST_CONFIGURED: RequestKind<string, readonly string[]> = { name: 'share-configured', feature: 'share-groups', ...POLICY };
+const LIST_CONFIGURED: RequestKind<string, readonly string[]> = { name: 'share-configured', ...POLICY };
 
 const UNAVAILABLE = refusal(ERROR.requestTimedOut, 'the coordinator of the group is not available');
 
@@ -65,7 +64,7 @@ export function serveGroupConfigs({ broker }: KafkaContext, coordinators: Coordi
 }
 
 export function* describeGroupConfigs(kafka: KafkaContext, client: Client, group: string): Sliced<readonly ShownSetting[] | Outcome> {
-  const refused = refusalOf(kafka, group, () => mayDescribeGroup(kafka.broker, client, group));
+  const refused = refusalOf(group, () => mayDescribeGroup(kafka.broker, client, group));
   if (refused !== null) return refused;
   const key = sessionKey(client.tenantName, group);
   const values = yield* ask(kafka, READ_CONFIGS, homeOf(kafka.broker.journal, key), key);
@@ -82,7 +81,7 @@ export function* describeGroupConfigs(kafka: KafkaContext, client: Client, group
 export function* alterGroupConfigs(kafka: KafkaContext, client: Client, group: string, change: GroupConfigChange): Sliced<Outcome> {
   const { broker, topics, shares } = kafka;
   const { tenantName: tenant } = client;
-  const refused = refusalOf(kafka, group, () => mayManage(broker, client, 'delete-group', group));
+  const refused = refusalOf(group, () => mayManage(broker, client, 'delete-group', group));
   if (refused !== null) return refused;
   for (const config of change.configs) {
     const fault = faultOfChange(config);
@@ -109,7 +108,7 @@ export function* configuredGroups(kafka: KafkaContext, client: Client): Sliced<R
   const groups = new Set<string>();
   let leaders: readonly GroupId[] | null = null;
   // A split of the lanes replaces the list, and moves groups to leaders that were not asked.
-  while (kafka.shares.isOffered() && leaders !== broker.peers.leaders) {
+  while (leaders !== broker.peers.leaders) {
     leaders = broker.peers.leaders;
     for (const leader of leaders)
       for (const group of (yield* ask(kafka, LIST_CONFIGURED, leader, client.tenantName)) ?? []) {
@@ -120,8 +119,7 @@ export function* configuredGroups(kafka: KafkaContext, client: Client): Sliced<R
   return groups;
 }
 
-function refusalOf({ shares }: KafkaContext, group: string, isAllowed: () => boolean): Outcome | null {
-  if (!shares.isOffered()) return refusal(ERROR.invalidRequest, 'the settings of groups need feature level 6; upgrade all nodes');
+function refusalOf(group: string, isAllowed: () => boolean): Outcome | null {
   if (!isGroupId(group)) return refusal(ERROR.invalidRequest, 'the group id is empty, too long, or contains a NUL character');
   return isAllowed() ? null : refusal(ERROR.groupAuthorizationFailed, 'not authorized to access the settings of this group');
 }

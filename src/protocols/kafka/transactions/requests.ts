@@ -24,13 +24,12 @@ interface TransactionRequest {
   readonly id: string;
   readonly producer: Producer;
   readonly step: TransactionStep;
-  /** Earlier versions do not send it. */
+  /** Nodes of 0.11 do not send it. */
   readonly use?: NameUse;
 }
 
 const TRANSACTION_STEP: RequestKind<TransactionRequest, ErrorCode> = {
   name: 'transaction-step',
-  feature: 'one-broker',
   whenLeadEnds: 'unknown',
   failsWhenDown: true,
 };

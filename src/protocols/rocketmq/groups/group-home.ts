@@ -182,7 +182,7 @@ export class GroupHome {
     return row === undefined ? null : configOfRow(row);
   }
 
-  /** The number of popped and acknowledged messages after the offset of each queue. It needs feature level 6. */
+  /** The number of popped and acknowledged messages after the offset of each queue. */
   settledAhead(queues: readonly PartitionAddress[]): number[] {
     return queues.map((queue) => settledAheadOf(this.#offsetOf(queue)));
   }

@@ -19,7 +19,6 @@ export interface ListedGroup {
 
 export const ASK_HOME: RequestKind<readonly [key: string, operation: HomeOperation, request: unknown, use?: NameUse | null], unknown> = {
   name: 'rocketmq-group',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };
@@ -30,7 +29,6 @@ export const OTHER_OWNER = 'other-owner';
 /** With a topic id, only the groups that have an offset in that topic. */
 export const LIST_GROUPS: RequestKind<readonly [tenant: string, topicId: string | null], readonly ListedGroup[]> = {
   name: 'rocketmq-list-groups',
-  feature: 'rocketmq',
   whenLeadEnds: 'ask-again',
   failsWhenDown: true,
 };

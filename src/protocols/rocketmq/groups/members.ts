@@ -53,10 +53,7 @@ export interface LiveGroup {
   readonly pullers: Map<string, string>;
 }
 
-export const GROUP_CHANGED: FrontKind<readonly [group: string, clients: readonly number[]], never> = {
-  name: 'rocketmq-group-changed',
-  feature: 'rocketmq',
-};
+export const GROUP_CHANGED: FrontKind<readonly [group: string, clients: readonly number[]], never> = { name: 'rocketmq-group-changed' };
 
 /** The members of the consumer groups whose homes this shard leads. They are not stored: their fronts tell each new leader. */
 export class Members {

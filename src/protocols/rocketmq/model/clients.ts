@@ -65,13 +65,10 @@ export interface ListedProducer extends ClientFacts {
 
 type Check = readonly [PreparedName, Position];
 
-const DESCRIBE: FrontKind<string, readonly ClientFacts[]> = { name: 'rocketmq-describe-clients', feature: 'rocketmq' };
-const LIST_PRODUCERS: FrontKind<string, readonly ListedProducer[]> = { name: 'rocketmq-list-producers', feature: 'rocketmq-admin' };
-const RELAY: FrontKind<readonly [listing: string, RelayedCommand], RelayedCommand | 'absent' | 'silent'> = {
-  name: 'rocketmq-relay',
-  feature: 'rocketmq',
-};
-const CHECK: FrontKind<Check, boolean> = { name: 'rocketmq-check', feature: 'rocketmq' };
+const DESCRIBE: FrontKind<string, readonly ClientFacts[]> = { name: 'rocketmq-describe-clients' };
+const LIST_PRODUCERS: FrontKind<string, readonly ListedProducer[]> = { name: 'rocketmq-list-producers' };
+const RELAY: FrontKind<readonly [listing: string, RelayedCommand], RelayedCommand | 'absent' | 'silent'> = { name: 'rocketmq-relay' };
+const CHECK: FrontKind<Check, boolean> = { name: 'rocketmq-check' };
 
 /** The clients of one shard, and the way to those of all others. */
 export class Clients {
@@ -141,8 +138,6 @@ export class Clients {
 
   /** The remoting producers of a tenant in the whole cluster. */
   *producersOf(tenant: string): Task<ListedProducer[]> {
-    if (!this.#parts.features.has('rocketmq-admin'))
-      throw new Refusal('unsupported', 'listing producers needs feature level 6; upgrade all nodes of the cluster');
     return (yield* askEveryFront(this.#parts, LIST_PRODUCERS, tenant)).flatMap(([, producers]) => producers);
   }
 

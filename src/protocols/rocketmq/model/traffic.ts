@@ -50,12 +50,11 @@ export interface TrafficDetails {
 export interface TrafficFigures extends Totals {
   readonly receivedRate: number;
   readonly sentRate: number;
-  /** Versions before 0.10 leave it out. */
-  readonly details?: TrafficDetails;
+  readonly details: TrafficDetails;
 }
 
-const FIGURES: FrontKind<null, TrafficFigures> = { name: 'rocketmq-traffic', feature: 'rocketmq' };
-const READ_METERS: FrontKind<readonly string[], Reading> = { name: 'rocketmq-meters', feature: 'rocketmq-admin' };
+const FIGURES: FrontKind<null, TrafficFigures> = { name: 'rocketmq-traffic' };
+const READ_METERS: FrontKind<readonly string[], Reading> = { name: 'rocketmq-meters' };
 
 /** Names the meter of a consumer group in a topic. The meter of a topic's sends is named by the topic's id. */
 export function groupMeterOf(kind: 'sent' | 'sent-back', { topicId }: StreamTopic, group: string): string {
@@ -115,9 +114,9 @@ export class Traffic {
     return (yield* askEveryFront(this.#parts, FIGURES, null)).map(([, figures]) => figures);
   }
 
-  /** Adds up these meters of all shards. The result is zero below feature level 6. */
+  /** Adds up these meters of all shards. */
   *read(meterNames: readonly string[]): Task<Reading> {
-    const answers = this.#parts.features.has('rocketmq-admin') ? yield* askEveryFront(this.#parts, READ_METERS, meterNames) : [];
+    const answers = yield* askEveryFront(this.#parts, READ_METERS, meterNames);
     return sumOfReadings(answers.map(([, reading]) => reading));
   }
 

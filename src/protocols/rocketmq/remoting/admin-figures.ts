@@ -85,7 +85,7 @@ function* readingOf(session: Session, name: string, key: string): Task<Reading |
 }
 
 function trafficTableOf(shards: readonly TrafficFigures[]): Table {
-  const details = shards.flatMap((shard) => shard.details ?? []);
+  const details = shards.map((shard) => shard.details);
   const sum = (name: Exclude<keyof TrafficFigures, 'details'>): number => shards.reduce((total, shard) => total + shard[name], 0);
   const sumOf = (figureOf: (one: TrafficDetails) => number): number => details.reduce((total, one) => total + figureOf(one), 0);
   const [received, sent, missed] = (['received', 'sent', 'missed'] as const).map((name) => sumOfReadings(details.map((one) => one[name])));
@@ -111,7 +111,7 @@ function trafficTableOf(shards: readonly TrafficFigures[]): Table {
   };
 }
 
-/** The rates of the last 10 seconds, minute and 10 minutes. @param latest the first of them, which older nodes report too. */
+/** The rates of the last 10 seconds, minute and 10 minutes. @param latest the first of them. */
 function ratesOf(reading: Reading, name: 'messageRate' | 'requestRate', latest: number = reading.tenSeconds[name]): string {
   return [latest, reading.minute[name], reading.tenMinutes[name]].map((rate) => rate.toFixed(2)).join(' ');
 }

@@ -89,7 +89,7 @@ export function* onConsumerProgress(request: RemotingRequest): Task<Content> {
   for (const { queues } of topics) {
     yield* synchronize(session, group, queues);
     const offsets = yield* model.groups.ask(session, group, 'offsets', queues);
-    const settled = model.parts.features.has('lease-recovery') ? yield* model.groups.ask(session, group, 'settledAhead', queues) : [];
+    const settled = yield* model.groups.ask(session, group, 'settledAhead', queues);
     entries.push(
       yield* mapEach(model.host, queues, function* (queue): Task<readonly [PartitionAddress, unknown]> {
         const offset = Math.max(0, offsets[queue.partition] ?? 0);

@@ -29,16 +29,15 @@ export function* onPutTopic(request: RemotingRequest): Task<Content> {
   const stream = streamNameOf(name);
   if (isReservedTopic(session, name)) throw new Refusal('bad-topic', `topic ${quoted(name)} is reserved`);
   const [reads, writes, permission] = [fields.integer('readQueueNums'), fields.integer('writeQueueNums'), fields.integer('perm')];
-  const queuesMin = model.parts.features.has('rocketmq-admin') ? 0 : 1;
-  if (Math.min(reads, writes) < queuesMin || Math.max(reads, writes) > QUEUES_MAX)
-    throw new Refusal('bad-parameter', `a topic has from ${queuesMin} to ${QUEUES_MAX} read and write queues`);
+  if (Math.min(reads, writes) < 0 || Math.max(reads, writes) > QUEUES_MAX)
+    throw new Refusal('bad-parameter', `a topic has from 0 to ${QUEUES_MAX} read and write queues`);
   const known = model.topics.ofStream(session.tenant, stream)?.stream;
   const partitionCount = Math.max(reads, writes, known?.partitionCount ?? 1);
   const wanted: (readonly [name: string, value: string | undefined])[] = [
     [TOPIC_CONFIG.permission, permission === PERMISSION.both ? undefined : String(permission)],
     [TOPIC_CONFIG.readQueues, reads === partitionCount ? undefined : String(reads)],
     [TOPIC_CONFIG.writeQueues, writes === partitionCount ? undefined : String(writes)],
-    [TOPIC_CONFIG.isOrdered, fields.flag('order') && model.parts.features.has('rocketmq-admin') ? 'true' : undefined],
+    [TOPIC_CONFIG.isOrdered, fields.flag('order') ? 'true' : undefined],
     ...fields.shortText('attributes', '').split(',').flatMap(configOfAttribute),
   ];
   const configs = wanted

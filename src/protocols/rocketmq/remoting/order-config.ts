@@ -28,8 +28,6 @@ export function* onChangeKeyValue(request: RemotingRequest): Task<Content> {
   const key = fields.text('key');
   const session = yield* request.logIn(key);
   if (fields.text('namespace') !== NAMESPACE) throw new Refusal('unsupported', `the name server has only the namespace ${NAMESPACE}`);
-  if (!model.parts.features.has('rocketmq-admin'))
-    throw new Refusal('unsupported', 'ordered topics need feature level 6; upgrade all nodes of the cluster');
   const isOrdered = request.command.code === REQUEST.putKeyValue;
   const topic = model.topics.find(session, key, 'describe-stream');
   if (topic === null && isOrdered) throw missingTopic(key);

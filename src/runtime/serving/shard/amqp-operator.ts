@@ -15,8 +15,6 @@ export function amqpSiteOf(parts: ShardParts, turns: Turns): OperatorSite {
     queues: parts.engine.queues,
     traffic: amqp.traffic,
     queueAdmin: parts.engine.queues.admin,
-    hasQueueAdmin: () => amqp.hasQueueAdmin(),
-    queueLooks: amqp.queueLooks,
     vhosts: amqp.access.vhosts,
     gate: parts.engine.context.gate,
     accessOf: (vhost, user) => amqp.access.operatorAccess(vhost, user),

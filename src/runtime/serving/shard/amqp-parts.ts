@@ -1,4 +1,3 @@
-import { FEATURES, type Features } from '../../../base/features.js';
 import { PRODUCT_VERSION } from '../../../base/version.js';
 import type { Login } from '../../../broker/admission/ports.js';
 import type { ObservedQueue } from '../../../broker/core/observed.js';
@@ -11,7 +10,6 @@ import { ShardCrossing } from '../../../protocols/amqp/crossing/shard-crossing.j
 import { messageReaderOf } from '../../../protocols/amqp/model/message-reader.js';
 import { ShardModel } from '../../../protocols/amqp/model/shard-model.js';
 import { ClientTraffic } from '../../../protocols/amqp/model/traffic.js';
-import type { OperatorSite } from '../../../protocols/amqp/operator/site.js';
 import type { AmqpSettings, WireParts } from '../../../protocols/amqp/ports.js';
 import { openStandard } from '../../../protocols/amqp/standard/connection.js';
 import type { ShardTopology } from '../../../protocols/amqp/topology/shard-topology.js';
@@ -20,9 +18,6 @@ import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import type { AccessBooks } from './access-books.js';
 import { countQueueStorage, openAmqpAccess } from './amqp-access.js';
 import { openAmqpTopology } from './amqp-topology.js';
-
-/** The largest message that the queues of nodes without the feature `queue-admin` take. */
-const EARLIER_MESSAGE_BYTES_MAX = 16 * 2 ** 20;
 
 /** What AMQP is built on. */
 export interface AmqpGround {
@@ -42,7 +37,6 @@ export class AmqpParts implements WireParts {
     classic: openClassic,
     standard: openStandard,
   };
-  readonly queueLooks: OperatorSite['queueLooks'] = new Map();
   readonly #ground: AmqpGround;
   readonly #crossing: ShardCrossing;
   #converted: { readonly from: Settings; readonly settings: AmqpSettings } | null = null;
@@ -52,7 +46,7 @@ export class AmqpParts implements WireParts {
     this.#ground = ground;
     this.access = openAmqpAccess(context, ground.catalogue.reader, ground.books, ground.settings);
     const { vhosts } = this.access;
-    const topology = openAmqpTopology(context, { queues, vhosts, isEnabled: () => this.isEnabled() });
+    const topology = openAmqpTopology(context, { queues, vhosts });
     this.topology = topology;
     countQueueStorage(context, queues, topology, vhosts);
     this.#crossing = new ShardCrossing({ topology, vhosts, streams, records, relays, clock: context.clock, log: context.log });
@@ -78,8 +72,7 @@ export class AmqpParts implements WireParts {
 
   settings(): AmqpSettings {
     const from = this.#ground.settings();
-    if (this.#converted?.from !== from)
-      this.#converted = { from, settings: amqpSettingsOf(from, this.#ground.catalogue, this.#ground.broker.context.features) };
+    if (this.#converted?.from !== from) this.#converted = { from, settings: amqpSettingsOf(from, this.#ground.catalogue) };
     return this.#converted.settings;
   }
 
@@ -87,20 +80,8 @@ export class AmqpParts implements WireParts {
     return this.access.login(login);
   }
 
-  /** Until this is true, no shard may send a request or a message of AMQP: an older node would end on it. It never falls back. */
-  isEnabled(): boolean {
-    return this.#ground.broker.context.features.has('amqp');
-  }
-
-  hasQueueAdmin(): boolean {
-    return this.#ground.broker.context.features.has('queue-admin');
-  }
-
   whyUnavailable(): string | null {
-    if (this.topology.isUnavailable) return 'the nodes that store the exchanges and queues of AMQP are down, and this node has no copy';
-    return this.isEnabled()
-      ? null
-      : `AMQP needs feature level ${FEATURES.amqp.level}; upgrade all nodes of the cluster to version 0.6 or later`;
+    return this.topology.isUnavailable ? 'the nodes that store the exchanges and queues of AMQP are down, and this node has no copy' : null;
   }
 
   onTick(): void {
@@ -117,7 +98,7 @@ export class AmqpParts implements WireParts {
       const vhost = entry === undefined ? null : this.access.vhosts.findById(entry.vhostId);
       if (entry === undefined || vhost === null) continue; // It is being declared or deleted.
       const measure: ObservedQueue['measure'] = () => {
-        const { consumers, ready, held, oldestAtMs = null } = detailsOf(true);
+        const { consumers, ready, held, oldestAtMs } = detailsOf(true);
         return { consumers, backlog: ready + held, oldestAtMs: ready + held === 0 ? null : oldestAtMs };
       };
       yield { protocol: 'amqp', tenant: vhost.tenant, name: entry.name, measure };
@@ -125,15 +106,13 @@ export class AmqpParts implements WireParts {
   }
 }
 
-function amqpSettingsOf({ amqp, node }: Settings, catalogue: ThreadCatalogue, features: Features): AmqpSettings {
+function amqpSettingsOf({ amqp, node }: Settings, catalogue: ThreadCatalogue): AmqpSettings {
   return {
     channelMax: amqp.channel_max,
     frameMax: amqp.frame_max,
     heartbeatSeconds: Math.ceil(amqp.heartbeat / 1000),
     handshakeMs: amqp.handshake_timeout,
-    get messageBytesMax(): number {
-      return features.has('queue-admin') ? amqp.message_bytes_max : Math.min(amqp.message_bytes_max, EARLIER_MESSAGE_BYTES_MAX);
-    },
+    messageBytesMax: amqp.message_bytes_max,
     product: amqp.product,
     version: amqp.version,
     platform: `RobustMQ ${PRODUCT_VERSION}`,

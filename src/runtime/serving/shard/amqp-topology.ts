@@ -3,7 +3,7 @@ import type { TopologyHost } from '../../../protocols/amqp/topology/requests.js'
 import { ShardTopology } from '../../../protocols/amqp/topology/shard-topology.js';
 
 /** Call it while the shard is built. */
-export function openAmqpTopology(context: ShardContext, parts: Pick<TopologyHost, 'queues' | 'vhosts' | 'isEnabled'>): ShardTopology {
+export function openAmqpTopology(context: ShardContext, parts: Pick<TopologyHost, 'queues' | 'vhosts'>): ShardTopology {
   const { peers, leadership, outbox, journal, clock, random, log, broker } = context;
   // Only a shard that starts together with all others knows their subscriptions from the beginning.
   const isRestart = broker.knowsLiveInterest;
@@ -17,7 +17,6 @@ export function openAmqpTopology(context: ShardContext, parts: Pick<TopologyHost
     random,
     log,
     isRestart,
-    mayBorrow: () => context.features.has('outage-starts'),
     turnBeganMs: () => context.nowMs,
     later: (run) => context.later(run),
   });

@@ -51,7 +51,7 @@ import { replayLogs } from './replay-logs.js';
 import { retainedLimits } from './retained-limits.js';
 import { retainedStream } from './retained-stream.js';
 import { RocketMqListeners } from './rocketmq-parts.js';
-import { brokerLimits, delayedShares, mqttRules } from './settings.js';
+import { brokerLimits, mqttRules } from './settings.js';
 import { ShardFeatures } from './shard-features.js';
 import { sharedPolicies } from './shared-policies.js';
 import { type StreamRequests, streamRegistry } from './stream-requests.js';
@@ -157,7 +157,7 @@ export function buildShard(
     origins: new Origins(),
     access: new AccessBooks(catalogue),
     accessEvents: new AccessEventLog(settings.mqtt.flapping.enabled),
-    delayed: new DelayedMessages(journal, settings.mqtt.delayed_messages_max, () => delayedShares(links.shardCount, resolver)),
+    delayed: new DelayedMessages(journal, settings.mqtt.delayed_messages_max),
     streamRequests: front?.streamRequests ?? new MainRequests((ticket, change) => post({ kind: 'change-stream', ticket, change })),
     catalogueRequests:
       front?.catalogueRequests ?? new MainRequests((ticket, changes) => post({ kind: 'change-catalogue', ticket, changes })),
@@ -195,7 +195,7 @@ export function buildShard(
   const connections: Connections = new Connections([...Object.values(engines), ...others]);
   const parts: ShardParts = { ...base, broker, engine, engines, amqp, connectors, connections };
   wire(parts, post);
-  connectOtherLanes(journal.tiering, context, catalogue);
+  connectOtherLanes(journal.tiering, context);
   return parts;
 }
 

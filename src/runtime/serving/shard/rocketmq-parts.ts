@@ -3,7 +3,6 @@ import { unzipSync } from 'node:zlib';
 import type { Identity, Origin } from '../../../auth/ports.js';
 import { isUnverified } from '../../../auth/ports.js';
 import { authorityOf } from '../../../base/authority.js';
-import { FEATURES } from '../../../base/features.js';
 import { partitionOfKey } from '../../../base/murmur2.js';
 import { secretKeyIn } from '../../../base/secret-keys.js';
 import type { BrokerEngine } from '../../../broker/engine.js';
@@ -111,12 +110,7 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     settings,
     brokerAddress: () => listeners.address,
     isGrpc: (tag) => listeners.isGrpc(tag),
-    features: context.features,
     disk: () => diskOf(ground.settings().data_path),
-    whyUnavailable: () =>
-      context.features.has('rocketmq')
-        ? null
-        : `RocketMQ needs feature level ${FEATURES.rocketmq.level}; upgrade all nodes of the cluster to version 0.7 or later`,
     openCompanion: ground.openCompanion,
   };
   const model = new RocketMqModel(parts, codec);

@@ -1,8 +1,5 @@
-import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import type { SlowSettings } from '../../../broker/topics/observe/slow-subscriptions.js';
 import type { BrokerLimits } from '../../../broker/topics/shard-broker-options.js';
-import { CATCH_ALL } from '../../../broker/topics/streams/definition.js';
-import type { StreamResolver } from '../../../broker/topics/streams/stream-resolver.js';
 import type { MqttLimits } from '../../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../../protocols/mqtt/rules.js';
 import { activeLimitsOf } from '../../../settings/queue-limits.js';
@@ -86,12 +83,6 @@ export function brokerLimits({ mqtt }: Settings): BrokerLimits {
       expiryMs: mqtt.retained_expiry,
     },
   };
-}
-
-/** The shares into which a cluster below feature level 11 divides the limit of delayed messages. */
-export function delayedShares(shards: number, resolver: StreamResolver): number {
-  // A message waits in the log group of its topic, so shards beyond the number of partitions usually have none.
-  return Math.min(shards, resolver.find(DEFAULT_TENANT, CATCH_ALL)?.partitions ?? shards);
 }
 
 function slowSettings({ mqtt: { slow_subscriptions: slow } }: Settings): SlowSettings | null {

@@ -1,5 +1,5 @@
-import { type Feature, type Features, LEVEL_MAX, levelHas, needsCluster } from '../../../base/features.js';
-import { usableLevel, versionLevel } from '../../../metadata/feature-level.js';
+import { type Feature, type Features, levelHas, needsCluster } from '../../../base/features.js';
+import { usableLevel } from '../../../metadata/feature-level.js';
 import type { ClusterPlan } from '../../cluster/formation/ports.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 
@@ -23,11 +23,5 @@ export class ShardFeatures implements Features {
     if (needsCluster(feature)) return this.#cluster !== null && levelHas(this.#cluster.plan.level, feature);
     if (!levelHas(this.#usableLevel, feature)) this.#usableLevel = Math.max(this.#usableLevel, usableLevel(this.#catalogue.reader));
     return levelHas(this.#usableLevel, feature);
-  }
-
-  /** The highest level that all nodes may support. It errs upwards, because a catalogue that no leader has confirmed may be old. */
-  get possibleLevel(): number {
-    const { reader, isConfirmed } = this.#catalogue;
-    return isConfirmed ? Math.max(this.#usableLevel, usableLevel(reader), versionLevel(reader)) : LEVEL_MAX;
   }
 }

@@ -102,7 +102,7 @@ test('peers: open and new requests to a lane that is down fail only if their kin
   const shards = new Shards();
   const failed: string[] = [];
   const ask = (name: string, failsWhenDown: boolean): void => {
-    const kind: RequestKind<null, true> = { name, feature: 'one-broker', whenLeadEnds: 'ask-again', failsWhenDown };
+    const kind: RequestKind<null, true> = { name, whenLeadEnds: 'ask-again', failsWhenDown };
     shards.of(FRONT).ask(kind, LOST, null, () => failed.push(name));
   };
   ask('open', true);

@@ -7,9 +7,9 @@ import { ClusterUsage, RETAINED_USAGE } from '../../../../src/broker/topics/gate
 
 const SELF = 10_000;
 const OTHER = 20_001;
-const AGAIN: RequestKind<string, string> = { name: 'again', feature: 'one-broker', whenLeadEnds: 'ask-again' };
-const ONCE: RequestKind<string, string> = { name: 'once', feature: 'one-broker', whenLeadEnds: 'unknown' };
-const OF_FRONT: FrontKind<string, string> = { name: 'of-front', feature: 'one-broker' };
+const AGAIN: RequestKind<string, string> = { name: 'again', whenLeadEnds: 'ask-again' };
+const ONCE: RequestKind<string, string> = { name: 'once', whenLeadEnds: 'unknown' };
+const OF_FRONT: FrontKind<string, string> = { name: 'of-front' };
 
 /** A shard of a cluster with two lanes, each of which has the group of its number. */
 class Shard {
@@ -17,7 +17,6 @@ class Shard {
   readonly sent: { readonly to: number; readonly message: PeerRequestMessage }[] = [];
   readonly peers: Peers;
   readonly unknown: string[] = [];
-  level = 5;
 
   constructor(self: number = SELF) {
     let ticket = 0;
@@ -27,7 +26,6 @@ class Shard {
       journal: { allGroups: [0, 1], ownerOf: (group) => group, group: () => undefined },
       send: (to, message) => (to === self ? this.peers.onMessage(self, message) : void this.sent.push({ to, message })),
       takeTicket: () => ++ticket,
-      possibleLevel: () => this.level,
       onUnknownKind: (name) => this.unknown.push(name),
     });
   }
@@ -101,25 +99,9 @@ test('peers: a request of an unknown kind gets null and is reported once, and th
   assert.deepEqual(shard.unknown, ['of-tomorrow']);
 });
 
-test('peers: a kind is not sent while a node is too old for it, unless another shard has shown that the level has risen', () => {
-  const kind: RequestKind<string, string> = { name: 'new', feature: 'bundles', whenLeadEnds: 'unknown' };
-  const [upgraded, told] = [new Shard(), new Shard()];
-  assert.throws(() => upgraded.peers.ask(kind, 0, 'early', () => {}), /feature bundles/);
-  assert.throws(() => upgraded.peers.tell(kind, 0, 'early'), /feature bundles/);
-  assert.throws(() => upgraded.peers.askFront(kind, OTHER, 'early'), /feature bundles/);
-  upgraded.level = 6;
-  told.peers.serveFront(kind, () => {});
-  told.peers.onMessage(OTHER, { kind: 'front-request', ticket: 0, name: 'new', body: '' });
-  for (const shard of [upgraded, told]) {
-    shard.peers.tell(kind, 0, 'in time');
-    assert.deepEqual(shard.takeBodies(), ['in time']);
-  }
-});
-
 test('peers: lanes report their usage after a change, for tenants with a limit, and a new leader replaces the last report', () => {
   const [front, first, second] = [new Shard(), new Shard(0), new Shard(1)];
   const open = (shard: Shard): ClusterUsage => {
-    shard.level = 11;
     return new ClusterUsage(shard.peers, RETAINED_USAGE, (tenant) => tenant === 'acme');
   };
   const [sum, one, two] = [front, first, second].map(open);

@@ -61,7 +61,6 @@ class World {
       table: TABLE,
       wheel: this.wheel,
       held: {
-        isCounting: true,
         add: (_log, _tenant, bytes) => {
           this.heldBytes += bytes;
         },

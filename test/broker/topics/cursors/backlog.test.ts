@@ -4,7 +4,8 @@ import { countReached } from '../../../../src/broker/topics/cursors/backlog.js';
 
 /** @param orders of stretches of 100 messages, the newest first. */
 function groupOf(group: number, ...orders: number[]) {
-  return { group, count: 100 * orders.length, stretches: orders.map((order) => ({ first: 0, order, messages: 100, bytes: 100 })) };
+  const stretches = orders.map((order) => ({ first: 0, order, messages: 100, bytes: 100 }));
+  return { group, count: 100 * orders.length, stretches, sinceLeft: [0, 0] as const };
 }
 
 test('backlog: the limits reach the newest stretches of all groups', () => {

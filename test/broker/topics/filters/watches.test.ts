@@ -50,8 +50,7 @@ class FilterRig {
   readonly #host: { nowMs: number };
   readonly #later: (() => void)[] = [];
 
-  /** @param shapesFrom null stands for a cluster below feature level 10. */
-  constructor(disk: MemoryDisk, streams: readonly StreamDefinition[], shapesFrom: number | null = null) {
+  constructor(disk: MemoryDisk, streams: readonly StreamDefinition[], shapesFrom = Number.POSITIVE_INFINITY) {
     this.rig = new JournalRig({ store: openMemoryStore(disk) });
     const { journal } = this.rig;
     const allGroups = journal.groups.map(({ id }) => id);
@@ -76,7 +75,7 @@ class FilterRig {
     const leadership = new Leadership(journal.groups);
     const broker = { filters: this.filters, queues: { missingParts: () => [] } };
     const host = { broker, journal, peers, leadership, nowMs: 0, later: (run: () => void) => this.#later.push(run) };
-    this.watches = new Watches({ ...host, features: { has: () => shapesFrom !== null }, limits: { filterShapesFrom: shapesFrom ?? 0 } });
+    this.watches = new Watches({ ...host, limits: { filterShapesFrom: shapesFrom } });
     const hasReserve = (): boolean => this.hasReserve;
     const shardJournal = {
       get hasReserve(): boolean {

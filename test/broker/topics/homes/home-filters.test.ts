@@ -24,7 +24,7 @@ function follow(when: Follow['when'], newestLeadMs: number): Followed | undefine
   round.addWitnesses([ON_DISK]);
   round.send({ ask, leaderOf: (group) => group } as GroupRequests);
   const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced' | 'send'> = {
-    add: (home, filter) => new Want(home, filter),
+    add: (home, filter) => new Want(home, filter, 1),
     watch: (_want, _filter, _read, placed) => placed(POSITIONS, round, false),
     whenPlaced: (done) => done(),
     send: () => {},
@@ -47,7 +47,7 @@ test('home filters: a session that has read the group before, and a new subscrip
 test('home filters: a filter with a shape that only a former leader has followed holds answers until the other leaders have heard it', () => {
   const placing: (() => void)[] = [];
   const watches: Pick<Watches, 'add' | 'watch' | 'whenPlaced'> = {
-    add: (home) => new Want(home, 'devices/++/#'),
+    add: (home) => new Want(home, 'devices/++/#', 1),
     watch: () => {},
     whenPlaced: (done) => void placing.push(done),
   };

@@ -13,10 +13,10 @@ const FILTERS = Array.from({ length: 4000 }, (_, number) => `site/device-${numbe
 test('long rows: removing a filter from the middle writes few new parts, and the parts go with the row', () => {
   const [log] = new JournalRig({ store: openMemoryStore(new MemoryDisk()) }).journal.groups;
   const parts = (): string[] => Array.from(log.table('session.parts').entries(), ([key]) => key);
-  writeRow(log, 'session', 'gateway', pack(FILTERS), true);
+  writeRow(log, 'session', 'gateway', pack(FILTERS));
   const before = parts();
   const changed = Buffer.from(pack(FILTERS.toSpliced(1000, 1)));
-  writeRow(log, 'session', 'gateway', changed, true);
+  writeRow(log, 'session', 'gateway', changed);
   assert.deepEqual(readRow(log, 'session', 'gateway'), changed);
   assert.ok(before.length > 20, `${before.length} parts`);
   assert.ok(parts().filter((key) => !before.includes(key)).length <= 4);
@@ -25,17 +25,13 @@ test('long rows: removing a filter from the middle writes few new parts, and the
   assert.deepEqual([parts(), readRow(log, 'session', 'gateway')], [[], undefined]);
 });
 
-test('long rows: equal parts are stored once, and a row that becomes short or may not be split is stored whole', () => {
+test('long rows: equal parts are stored once, and a row that becomes short is stored whole', () => {
   const [log] = new JournalRig({ store: openMemoryStore(new MemoryDisk()) }).journal.groups;
   const zeros = Buffer.alloc(100_000);
-  writeRow(log, 'session', 'a', zeros, true);
+  writeRow(log, 'session', 'a', zeros);
   assert.deepEqual(readRow(log, 'session', 'a'), zeros);
-  writeRow(log, 'session', 'a', Uint8Array.of(1), true);
-  writeRow(log, 'session', 'b', zeros, false);
-  assert.deepEqual(
-    [log.table('session.parts').size, log.table('session').get('a')?.length, log.table('session').get('b')?.length],
-    [0, 1, 100_000],
-  );
+  writeRow(log, 'session', 'a', Uint8Array.of(1));
+  assert.deepEqual([log.table('session.parts').size, log.table('session').get('a')?.length], [0, 1]);
 });
 
 test('short rows: every option of a subscription comes back, and a row with a will keeps the long form', () => {

@@ -25,7 +25,6 @@ class Rig {
   readonly results: [partition: number, baseOffset: number][] = [];
   readonly messages: string[] = [];
   isLinked = true;
-  hasLevel = true;
   readonly #front: Peers;
   readonly #leader: Peers;
 
@@ -53,7 +52,6 @@ class Rig {
       peers: this.#front,
       buffers: new BufferPool(),
       takeTicket,
-      features: { has: () => this.hasLevel },
     });
     this.incoming = new IncomingBundles(
       { peers: this.#leader, buffers: new BufferPool() },
@@ -142,10 +140,4 @@ test('bundles: a batch without a producer id is repeated only if it never left',
   assert.deepEqual(rig.partitions, [0]);
   rig.replaceLeader();
   assert.deepEqual([rig.partitions, rig.results], [[], [[0, -1]]]);
-});
-
-test('bundles: a cluster below feature level 6 gets none', () => {
-  const rig = new Rig(CLUSTER_FRONT);
-  rig.hasLevel = false;
-  assert.equal(rig.add(0), false);
 });

@@ -45,7 +45,7 @@ export interface Session {
 type Note = (owner: SharedQueues) => void;
 
 interface Line {
-  settled: number[];
+  settledRanges: number[];
   finished: number;
   released: number[];
 }
@@ -256,7 +256,7 @@ export class QueueWorld {
     const record = all[random.below(all.length)];
     this.published[record].acknowledged += 1;
     const place = session.inHand.get(record);
-    if (place !== undefined) this.#lineOf(session.shard, session.member).settled.push(...place);
+    if (place !== undefined) this.#lineOf(session.shard, session.member).settledRanges.push(...place, 1);
     else this.#lineOf(session.shard, session.member).finished += 1;
     session.inHand.delete(record);
     session.own.delete(record);
@@ -297,7 +297,7 @@ export class QueueWorld {
     const line = this.#lineOf(session.shard, session.member);
     for (const [record, place] of session.inHand) {
       if (this.published[record].qos === 2 && session.qos === 2) {
-        line.settled.push(...place);
+        line.settledRanges.push(...place, 1);
         this.published[record].isDropped = true;
       } else line.released.push(...place);
     }
@@ -341,7 +341,8 @@ export class QueueWorld {
   /** End of a turn of a shard of members. */
   flush(shard: ShardId): void {
     const lines = this.#lines[shard];
-    for (const [member, line] of lines) this.toOwner[shard].push({ kind: 'shared-done', members: [{ member, ...line, refused: [] }] });
+    for (const [member, line] of lines)
+      this.toOwner[shard].push({ kind: 'shared-done', members: [{ member, ...line, settled: [], refused: [] }] });
     lines.clear();
   }
 
@@ -361,7 +362,7 @@ export class QueueWorld {
   #lineOf(shard: ShardId, member: number): Line {
     let line = this.#lines[shard].get(member);
     if (line === undefined) {
-      line = { settled: [], finished: 0, released: [] };
+      line = { settledRanges: [], finished: 0, released: [] };
       this.#lines[shard].set(member, line);
     }
     return line;

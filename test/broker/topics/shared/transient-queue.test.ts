@@ -52,7 +52,10 @@ test('queue of clean sessions: a member that has left can give back QoS 2 jobs, 
     whenFrontsCaughtUp: (_fronts, done) => catchingUp.push(done),
   };
   const report = (finished: number, released: number[]): void =>
-    queues.onOrder(FRONT, { kind: 'shared-done', members: [{ member: 2, settled: [], finished, released, refused: [] }] });
+    queues.onOrder(FRONT, {
+      kind: 'shared-done',
+      members: [{ member: 2, settled: [], settledRanges: [], finished, released, refused: [] }],
+    });
   queues.onOrder(FRONT, { ...JOIN, member: 2, qos: 2, window: 3 });
   queues.turn();
   assert.deepEqual(given, [1, 2, 3]);

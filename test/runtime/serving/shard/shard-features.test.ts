@@ -27,7 +27,6 @@ test('features: those of a cluster follow the plan, and the others wait for the 
   assert.deepEqual(answersOf(featuresOf(cluster, 5)).slice(2), [false, false]);
   assert.equal(featuresOf(cluster, 6).has('routing-by-lane'), true);
   cluster.copy.isConfirmed = true;
-  assert.equal(featuresOf(cluster, 5).possibleLevel, 5);
 });
 
 test('features: the released levels keep their formats', () => {

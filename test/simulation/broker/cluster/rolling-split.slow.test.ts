@@ -10,9 +10,9 @@ const LANES = 3;
 const HAND_OVER_MS_MAX = 50;
 
 /** Splits three lanes into six. @returns the highest number of the former lanes that were paused at the same time. */
-async function pausedAtOnce(level: number): Promise<number> {
+async function pausedAtOnce(): Promise<number> {
   const scheduler = new Scheduler(1, null);
-  const setup = { shards: 2, lanes: LANES, flushMs: 1, segmentBytes: 2 ** 27, cacheBytes: 2 ** 20, nodes: 3, level };
+  const setup = { shards: 2, lanes: LANES, flushMs: 1, segmentBytes: 2 ** 27, cacheBytes: 2 ** 20, nodes: 3 };
   const cluster = new Cluster(scheduler, setup, new History());
   const observer = new Actor(scheduler, 'observer');
   let pausedMax = 0;
@@ -37,7 +37,4 @@ async function pausedAtOnce(level: number): Promise<number> {
   return pausedMax;
 }
 
-test('simulated split: one lane pauses at a time', async () => assert.equal(await pausedAtOnce(12), 1));
-
-test('simulated split: while a node may lack feature level 12, all lanes split at once', async () =>
-  assert.equal(await pausedAtOnce(11), LANES));
+test('simulated split: one lane pauses at a time', async () => assert.equal(await pausedAtOnce(), 1));

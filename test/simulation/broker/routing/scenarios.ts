@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { FEATURES } from '../../../../src/base/features.js';
 import { PRODUCE } from '../../../../src/protocols/kafka/messages/records.js';
 import { STREAM_SCHEMA } from '../../../../src/settings/journal-schema.js';
 import { produceOf } from '../../../protocols/kafka/requests.js';
@@ -236,23 +235,4 @@ export const SCENARIOS: Readonly<Record<string, () => Promise<void>>> = {
     assert.equal(await countRuns(scene, () => expectUnlogged(scene, publisher, subscriber, ['before', 'after'])), 2);
     assert.equal(await countRuns(scene, () => sendAll(scene, publisher, ['unwanted'])), 0);
   }),
-
-  'subscriptions outlast the rise of the feature level, also on a node that hears of it late': scenario(
-    async (scene, publisher, subscriber) => {
-      await subscriber.subscribe(...TOPICS.slice(0, 8));
-      await expectUnlogged(scene, publisher, subscriber, TOPICS.slice(0, 8));
-      assert.ok(!scene.sent.some(({ name }) => name.startsWith('route-') || name === 'interest-batch'));
-      scene.cluster.nodes[PUBLISHER - 1].staleCatalogue = [];
-      await scene.record(() => scene.cluster.raiseLevel(), 300);
-      await subscriber.subscribe(...TOPICS.slice(8));
-      assert.equal([...scene.frontOf(PUBLISHER).broker.knownFilters()].length, 8);
-      await expectUnlogged(scene, publisher, subscriber, TOPICS);
-      await scene.record(() => scene.moveLeads(), 300);
-      await expectUnlogged(scene, publisher, subscriber, TOPICS);
-      await expectLogged(scene, publisher, subscriber);
-      await scene.record(() => subscriber.endSession());
-      for (const { broker } of scene.shards.values()) assert.deepEqual([...broker.knownFilters()], []);
-    },
-    { level: FEATURES['routing-by-lane'].level - 1 },
-  ),
 };

@@ -14,7 +14,7 @@ const BUNDLE_BATCHES_MAX = 256;
 const NOT_STORED: StoredBatch = { outcome: APPENDED.failed, baseOffset: -1 };
 
 type Producer = Pick<Connection, 'isOpen' | 'phase'>;
-type BundleParts = Pick<ShardContext, 'peers' | 'features' | 'buffers' | 'takeTicket'>;
+type BundleParts = Pick<ShardContext, 'peers' | 'buffers' | 'takeTicket'>;
 
 interface UnansweredBatch {
   /** A copy from the shard's pool. */
@@ -44,7 +44,7 @@ export class OutgoingBundles implements Extension {
     // Lanes of a cluster can split. A repeated request keeps its order only if all its batches follow one log group.
     const addressee = peers.isClustered ? target.group : peers.leaderOf(target.group);
     const fits = target.intake === undefined && request.bytes.length <= BUNDLE_BYTES_MAX;
-    if (!fits || !peers.isAvailable(target.group) || (peers.isClustered && !this.#parts.features.has('bundles'))) {
+    if (!fits || !peers.isAvailable(target.group)) {
       this.#send(addressee);
       return false;
     }

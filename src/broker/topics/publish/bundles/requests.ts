@@ -6,7 +6,7 @@ import type { BatchRequest, StoredBatch } from '../ports.js';
 
 /*
   A bundle is one request with the batches that a front's producers sent to one leader in one turn. The nodes of a cluster exchange these
-  shapes from feature level 6 on.
+  shapes.
 
     front  --STORE_BUNDLE-->  leader
            <--EARLY_RESULTS--  only if some batches have results at the end of a turn while others still wait
@@ -29,12 +29,11 @@ export type ResultRow = readonly [id: number, outcome: Appended, baseOffset: num
 
 export const STORE_BUNDLE: RequestKind<Bundle, readonly ResultRow[]> = {
   name: 'store-bundle',
-  feature: 'bundles',
   whenLeadEnds: 'stay-open',
   failsWhenDown: true,
   isBulk: true,
 };
-export const EARLY_RESULTS: FrontKind<readonly ResultRow[], never> = { name: 'bundle-results', feature: 'bundles' };
+export const EARLY_RESULTS: FrontKind<readonly ResultRow[], never> = { name: 'bundle-results' };
 
 /** The fields that all batches of a stream share. Each row replaces the partition and log group of the target. */
 export type StreamFields = Pick<BatchRequest, 'tenant' | 'target' | 'topics'>;

@@ -1,6 +1,5 @@
 import { askAll } from '../../../../base/ask-all.js';
 import type { Clock } from '../../../../base/clock.js';
-import type { Features } from '../../../../base/features.js';
 import { isClusterFront } from '../../../../base/shard-numbers.js';
 import { routingName } from '../../../../base/tenant-names.js';
 import type { GroupId } from '../../../../journal/ports.js';
@@ -44,13 +43,12 @@ export interface ClusterRoutesParts {
   readonly clock: Clock;
   readonly topicsMax: number;
   readonly topicGenerations: Int32Array;
-  readonly features: Features;
   onUnheard(count: number): void;
 }
 
 /** Routing in a cluster whose shards know only the exact filters that they need. README.md explains it. */
 export class ClusterRoutes implements InterestScope {
-  /** False on a single node and below feature level 6, where every shard knows every filter. */
+  /** False before the start, and on a single node, where every shard knows every filter. */
   isEnabled = false;
   readonly placement: TopicGroups;
   readonly unlogged: UnloggedRoutes;
@@ -113,13 +111,8 @@ export class ClusterRoutes implements InterestScope {
   /** The retained messages must have been loaded. */
   start(): void {
     this.#retainedPartitions = this.#parts.retained.targets().length;
-    if (this.#parts.features.has('routing-by-lane')) this.enable();
-  }
-
-  /** A peer may prove that the level has risen before this shard's own node hears of it. */
-  enable(): void {
-    if (this.isEnabled) return;
     const { broker, peers } = this.#parts;
+    if (!peers.isClustered) return;
     this.isEnabled = true;
     broker.useScope(this);
     if (this.#isLane) for (const peer of peers.fronts) if (peer !== peers.self) this.lanePeers.onLinkChanged(peer);
@@ -220,7 +213,6 @@ export class ClusterRoutes implements InterestScope {
   }
 
   onTick(): void {
-    if (!this.isEnabled && this.#retainedPartitions > 0 && this.#parts.features.has('routing-by-lane')) this.enable();
     if (!this.isEnabled) return;
     for (const part of [this.#calls, this.#cache, this.#homes, this.unlogged]) part.onTick();
     this.#answerRevisions();
@@ -235,22 +227,17 @@ export class ClusterRoutes implements InterestScope {
 
   #serve(): void {
     const { peers, broker, clock } = this.#parts;
-    const serve: FrontRequests['serveFront'] = (kind, take) =>
-      peers.serveFront(kind, (request, answer) => {
-        this.enable();
-        take(request, answer);
-      });
-    serve(GREET, ({ hasMisplacedRetained }, answer) => {
+    peers.serveFront(GREET, ({ hasMisplacedRetained }, answer) => {
       this.hasMisplacedRetained ||= hasMisplacedRetained;
       answer(this.#report());
     });
-    serve(AWAIT_REVISION, (revision, answer) => {
+    peers.serveFront(AWAIT_REVISION, (revision, answer) => {
       if (broker.filters.versions.revision >= revision) answer(this.#report());
       else this.#awaitingRevision.push({ revision, untilMs: clock.monotonicMs() + REVISION_WAIT_MS, answer });
     });
-    serve(AWAIT_RETAINED, (filter, answer) => broker.retained.inFlight.afterStored(filter, peers.self, () => answer(true)));
-    serve(CHANGE_CACHE, (change, answer) => this.#homes.onChangeCache(change, answer));
-    serve(UPDATE_CACHE, (updates, answer) => {
+    peers.serveFront(AWAIT_RETAINED, (filter, answer) => broker.retained.inFlight.afterStored(filter, peers.self, () => answer(true)));
+    peers.serveFront(CHANGE_CACHE, (change, answer) => this.#homes.onChangeCache(change, answer));
+    peers.serveFront(UPDATE_CACHE, (updates, answer) => {
       const update = ([routing, interest, awaitsRetained]: TopicUpdate, settle: () => void): void => {
         this.#cache.onUpdate(routing, interest);
         if (awaitsRetained) broker.retained.inFlight.afterStored(routing, peers.self, settle);
@@ -258,7 +245,7 @@ export class ClusterRoutes implements InterestScope {
       };
       askAll(updates, update, () => answer(true));
     });
-    serve(ANNOUNCE_PUBLISHER, (front, answer) => {
+    peers.serveFront(ANNOUNCE_PUBLISHER, (front, answer) => {
       this.#publishers.add(front);
       answer(true);
     });

@@ -33,12 +33,12 @@ export async function testAccess(
   const held = heldTopics(topic, stream?.filters ?? []);
   const ask = { identity, prefersSession, action, topic, held, qos, isRetained: retain } as const;
   // All shards have the same rules; only one may have the client.
-  if (!prefersSession) return { roles: [], ...(await node.askAny('access', ask)) };
+  if (!prefersSession) return await node.askAny('access', ask);
   const { bodies, silent } = await node.askAll('access', ask);
   const known = bodies.find(([, { isOfSession }]) => isOfSession) ?? (silent.length === 0 ? bodies.at(0) : undefined);
   if (known === undefined)
     throw new BrokerError('RMQ-1024', `(${node.shards.silenceText(silent)}; no other shard has the client "${clientId}")`);
-  return { roles: [], ...known[1] };
+  return known[1];
 }
 
 async function testFirstRule(node: AskedNode, { tenant, action }: FirstRuleAsk): Promise<FirstRuleAnswer> {

@@ -35,7 +35,7 @@ export async function gatherConsumers(
   const keys = new Set(streams?.map((stream) => streamKeyOf(stream.tenant, stream.name)));
   return {
     consumers: streams === null ? all : all.flatMap((facts) => inStreams(facts, keys)),
-    rest: answers.filter(({ othersByStream }) => streams === null || othersByStream !== undefined),
+    rest: answers,
     isPartial: answers.some(({ isPartial }) => isPartial),
     silent: [...silent, ...sinks.silent],
   };

@@ -91,7 +91,7 @@ async function predict(
       impacts.flatMap(({ examples }) => examples),
       limit,
     ),
-    queues: impacts.find(({ queues }) => (queues?.affected ?? 0) > 0)?.queues ?? { affected: 0, items: [] },
+    queues: impacts.find(({ queues }) => queues.affected > 0)?.queues ?? { affected: 0, items: [] },
     connected: sumOf(countByProtocol(impacts.map(({ connected }) => connected))),
     idle: sumOf(countByProtocol(idle)),
     silent,

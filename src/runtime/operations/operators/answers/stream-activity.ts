@@ -67,7 +67,7 @@ export async function readStreamReaders(
   const { consumers, rest } = await gatherConsumers(node, { match: '', tenant, kind: '', sort: 'name', after: '', limit: 1 }, names);
   const counts = new Map<string, number>();
   const add = (key: string, count: number): void => void counts.set(key, (counts.get(key) ?? 0) + count);
-  for (const [key, count] of rest.flatMap(({ othersByStream = [] }) => othersByStream)) add(key, count);
+  for (const [key, count] of rest.flatMap(({ othersByStream }) => othersByStream)) add(key, count);
   for (const facts of consumers) for (const name of streamsReadBy(facts)) add(streamKeyOf(facts.tenant, name), 1);
   const readers = consumers.filter(({ kind }) => kind === 'consumer-group');
   const spans = await spansOf(node, readers);
