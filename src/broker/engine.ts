@@ -127,12 +127,12 @@ export class BrokerEngine {
     const context: ShardContext = new ShardContext(
       parts,
       (session, message) => isKeptFrom(context, session, message),
-      (opening) => openFeatures(opening, (group) => parts.journal.ownerOf(group)),
+      (opening) => openFeatures(opening, parts, (group) => parts.journal.ownerOf(group)),
     );
     this.context = context;
     this.#retained = parts.retained.targets;
     const { broker, runLinks, resolver, checkers, nodeName } = parts;
-    context.rates.onPassedOver = (connection, count) => passedOver(context, connection, count);
+    context.observers.rates.onPassedOver = (connection, count) => passedOver(context, connection, count);
     broker.onSubscribed = (filter, amount) => countInTenant(context, tenantOfFilter(filter), 'subscriptions', amount);
     broker.queues.host = new SessionQueueHost(context);
     broker.onRequestMessage = (from, message) => context.peers.onMessage(from, message);
@@ -140,8 +140,8 @@ export class BrokerEngine {
     parts.rights.onChanged = () => onRightsChanged(context);
     parts.bans.onAdded = coalesceRuns(context, () => endBanned(context));
     parts.authenticator.onIdentityChanged = (owner, now) => onIdentityChanged(context, owner, now);
-    runLinks.onAppended = (_from, firstTicket, count, outcome) => context.remoteAppends.onAnswer(firstTicket, count, outcome);
-    runLinks.onLinkRelieved = (shard) => context.linkWaiters.release(shard);
+    runLinks.onAppended = (_from, firstTicket, count, outcome) => context.publishes.remoteAppends.onAnswer(firstTicket, count, outcome);
+    runLinks.onLinkRelieved = (shard) => context.flow.linkWaiters.release(shard);
     serveReleases(context);
     pullAfterGaps(context);
     serveHomes(context);
@@ -181,7 +181,7 @@ export class BrokerEngine {
     serveReads(context, this.reader);
     this.writes = new ShardWrites(context, context.random);
     this.records = new ShardRecords(context, this.streams, resolver, this.writes);
-    context.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName });
+    context.publishes.intake = new ShardIntake({ context, resolver, records: this.records, checkers, nodeName });
     this.topics = topicsPortOf(context);
     this.queues = new ShardQueues(context, this.writes);
     this.relays = new ShardRelays(context, this.topics, this.records, this.queues, this.writes);
@@ -237,21 +237,21 @@ export class BrokerEngine {
 
   /** Sets the values that new subscribers of `$SYS` topics receive. */
   setCurrentValues(values: readonly ServerMessage[]): void {
-    this.context.currentValues = currentValues(values, this.context.nowMs);
+    this.context.observers.currentValues = currentValues(values, this.context.nowMs);
   }
 
   /** Chooses the live events to collect, within a turn. Events that `takeEvents` has not returned yet are dropped. */
   listen(wants: EventWants): void {
     const { context } = this;
-    context.live = wants.clients || wants.taps.length > 0 ? new LiveEvents(wants) : null;
+    context.observers.live = wants.clients || wants.taps.length > 0 ? new LiveEvents(wants) : null;
   }
 
   takeEvents(): EventPart | null {
-    return this.context.live?.take(this.context.clock.monotonicMs()) ?? null;
+    return this.context.observers.live?.take(this.context.clock.monotonicMs()) ?? null;
   }
 
   get shedLevel(): number {
-    return this.context.overload.level;
+    return this.context.flow.overload.level;
   }
 
   /** Topics may be stored in other log groups now, so the filters of persistent sessions follow them. */
@@ -295,7 +295,7 @@ export class BrokerEngine {
   }
 
   get isDrained(): boolean {
-    return this.context.broker.queues.isDrained && this.context.leftoverCounts.isIdle;
+    return this.context.broker.queues.isDrained && this.context.cursors.leftoverCounts.isIdle;
   }
 
   /** The engine is thrown away while its thread lives on. What it has counted leaves the node's quotas. */
@@ -330,15 +330,16 @@ export class BrokerEngine {
   beginTurn(): void {
     const { context } = this;
     context.nowMs = context.clock.nowMs(); // Also of turns without rows: records that other shards send get it.
-    context.receipts.open = null;
-    context.staging.beginTurn();
+    context.publishes.receipts.open = null;
+    context.publishes.staging.beginTurn();
     context.plans.releaseDropped();
   }
 
   /** At the end of a turn, before what it appended goes to the journal. */
   endTurn(): void {
     const { context } = this;
-    const { doneLines, broker } = context;
+    const { broker } = context;
+    const { doneLines } = context.shared;
     this.wantsTurn = true;
     for (let round = 0; this.wantsTurn && round < QUEUE_ROUNDS_MAX; round += 1) {
       doneLines.flush();
@@ -369,12 +370,12 @@ export class BrokerEngine {
     context.leadership.onCommitted();
     context.outbox.onCommitted();
     this.#replays.onCommitted();
-    context.throttle.releaseJournal();
+    context.flow.throttle.releaseJournal();
   }
 
   /** A commit was lost, so its bytes no longer hold publishers back. */
   onCommitFailed(_commit: CommitNumber): void {
-    this.context.throttle.releaseJournal();
+    this.context.flow.throttle.releaseJournal();
   }
 
   /** These groups have dropped what was not durable. Their leads end, and begin again from their tables. */
@@ -386,7 +387,7 @@ export class BrokerEngine {
     const repeatCalls = peers.endLeads(logs);
     leadership.reopen(logs);
     for (const call of [repeatCalls, ...callbacks]) call();
-    context.throttle.releaseJournal();
+    context.flow.throttle.releaseJournal();
   }
 
   /** See `PeerLinks.onPeerReplaced`. @param hasKeptMemory the new link leads to the same leader of a lane as the one before. */
@@ -394,9 +395,9 @@ export class BrokerEngine {
     const { context } = this;
     context.broker.retained.inFlight.forgetAsker(peer); // What follows must not answer the old link's questions on the new one.
     context.peers.onShardReplaced(peer, hasKeptMemory);
-    context.remoteAppends.onShardReplaced(peer);
+    context.publishes.remoteAppends.onShardReplaced(peer);
     if (context.peers.leadsGroups(peer)) this.#relocations.add(relocateFilters(context));
-    context.linkWaiters.release(peer);
+    context.flow.linkWaiters.release(peer);
   }
 
   /** See `GroupRequests.isDown`. */
@@ -421,27 +422,27 @@ export class BrokerEngine {
     const { context } = this;
     context.nowMs = nowMs;
     context.homes.onTick(nowMs);
-    context.deadlines.advance(nowMs, (session) => onDeadline(context, session));
+    context.holder.deadlines.advance(nowMs, (session) => onDeadline(context, session));
     context.holder.offline.onTick();
     context.streamChanges.onTick();
     context.watches.onTick();
     releaseRuns(context);
-    context.waiting.releaseFinished();
-    context.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.
-    context.throttle.releaseStalled();
+    context.publishes.waiting.releaseFinished();
+    context.publishes.loggedRun.slab = NO_SLAB; // The last run may have had a slab of its own for a large packet.
+    context.flow.throttle.releaseStalled();
     watchOverload(context);
-    context.largeDeliveries.onTick();
-    context.largeLoads.onTick();
-    context.rates.onTick(context.clock.monotonicMs());
-    context.survey.onTick(context);
-    context.slow?.onTick(nowMs);
-    if (context.follows !== null) forgetOld(context);
+    context.flow.largeDeliveries.onTick();
+    context.flow.largeLoads.onTick();
+    context.observers.rates.onTick(context.clock.monotonicMs());
+    context.cursors.survey.onTick(context);
+    context.observers.slow?.onTick(nowMs);
+    if (context.observers.follows !== null) forgetOld(context);
     endExpired(context);
-    context.patience.onTick();
-    context.throttle.releaseMetered();
-    context.lateProgress.onTick(context.holder.saves);
+    context.flow.patience.onTick();
+    context.flow.throttle.releaseMetered();
+    context.cursors.lateProgress.onTick(context.holder.saves);
     context.routes.onTick();
-    context.endedSessions.onTick();
+    context.cursors.endedSessions.onTick();
     this.#readers.onTick();
     this.#pushes.onTick();
     this.#marks.onTick();
@@ -455,8 +456,8 @@ export class BrokerEngine {
     context.gate.onTick();
     measureStorage(context, this.#storage, this.#ticks);
     this.#ticks += 1;
-    context.memberChoice.askForAny();
-    context.broker.tellSharedLoads(context.memberChoice);
+    context.shared.memberChoice.askForAny();
+    context.broker.tellSharedLoads(context.shared.memberChoice);
     fitWindows(context);
   }
 
@@ -478,7 +479,7 @@ function topicsPortOf(context: ShardContext): TopicsPort {
     knowsSubscribers: () => context.broker.knowsLiveInterest,
     appendBatch: (log, request) => appendMadeBatch(context, log.holderOf(request.target.stream), request),
     setFeed: (feed) => {
-      context.feed = feed;
+      context.publishes.feed = feed;
     },
   };
 }

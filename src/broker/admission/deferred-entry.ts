@@ -23,7 +23,7 @@ export class ConnectionEntry implements DeferredEntry {
   readonly #steps: LoginSteps;
 
   constructor(context: ShardContext, connection: Connection, steps: LoginSteps) {
-    this.origin = context.originOf(connection.id);
+    this.origin = context.access.originOf(connection.id);
     this.withPassword = steps.withPassword;
     this.withProof = steps.withProof;
     this.noteRefusal = steps.noteRefusal;
@@ -34,7 +34,7 @@ export class ConnectionEntry implements DeferredEntry {
   }
 
   get takesAnonymous(): boolean {
-    return this.#context.authenticator.takesAnonymous(this.origin);
+    return this.#context.access.authenticator.takesAnonymous(this.origin);
   }
 
   get identity(): Identity | null {
@@ -78,7 +78,7 @@ export class ConnectionEntry implements DeferredEntry {
   }
 
   #pauseFor(waitMs: number): void {
-    if (waitMs > 0 && this.#connection.phase === 'connected') this.#context.throttle.holdForRate(this.#connection, waitMs);
+    if (waitMs > 0 && this.#connection.phase === 'connected') this.#context.flow.throttle.holdForRate(this.#connection, waitMs);
   }
 }
 

@@ -54,8 +54,8 @@ export class ConnectionLogin implements Login {
   }
 
   get mechanisms(): readonly string[] {
-    const { listener } = this.#context.originOf(this.#connection.id);
-    return [PLAIN, ...this.#context.authenticator.methodsOf(listener), BEARER];
+    const { listener } = this.#context.access.originOf(this.#connection.id);
+    return [PLAIN, ...this.#context.access.authenticator.methodsOf(listener), BEARER];
   }
 
   begin(mechanism: string): boolean {
@@ -108,7 +108,7 @@ export class ConnectionLogin implements Login {
   }
 
   get #origin(): Origin {
-    return this.#keptOrigin ?? this.#context.originOf(this.#connection.id);
+    return this.#keptOrigin ?? this.#context.access.originOf(this.#connection.id);
   }
 
   #stepPlain(clientId: string, bytes: Uint8Array, done: Done): void {
@@ -136,7 +136,7 @@ export class ConnectionLogin implements Login {
         done(facts);
         return;
       }
-      this.#exchange = this.#context.authenticator.beginExchange(mechanism, facts);
+      this.#exchange = this.#context.access.authenticator.beginExchange(mechanism, facts);
     }
     const exchange = this.#exchange;
     exchange.step(bytes, (step) => {
@@ -157,7 +157,7 @@ export class ConnectionLogin implements Login {
   }
 
   #authenticate(facts: ConnectFacts, done: Done): void {
-    const { authenticator } = this.#context;
+    const { authenticator } = this.#context.access;
     let isAnswered = false;
     const ticket = authenticator.authenticate(facts, (verdict) => {
       isAnswered = true;
@@ -191,14 +191,14 @@ export class ConnectionLogin implements Login {
     }
     const refusal = this.#enter(identity);
     if (refusal !== null) return refusal;
-    context.authenticator.keep(connection.id, identity);
+    context.access.authenticator.keep(connection.id, identity);
     return { bytes, isIn: true };
   }
 
   #isBanned(identity: Identity): boolean {
     const context = this.#context;
     if (context.gate.refuseIfBanned(identity) === null) return false;
-    context.turnedAway.note('refused', identity, 'banned', context.nowMs);
+    context.observers.turnedAway.note('refused', identity, 'banned', context.nowMs);
     this.#logRefusal(identity.user, 'the client, its user or its address is banned');
     return true;
   }
@@ -209,19 +209,24 @@ export class ConnectionLogin implements Login {
     const connection = this.#connection;
     if (this.#isBanned(identity)) return { refusal: 'banned' };
     // A deferred entry chooses its tenant after the login, and anonymous access may have ended in between.
-    const sentence = isUnverified(identity) ? context.authenticator.whyUnwelcome(this.#origin, identity) : null;
+    const sentence = isUnverified(identity) ? context.access.authenticator.whyUnwelcome(this.#origin, identity) : null;
     if (sentence !== null) return this.#refuse(identity.clientId, identity.user, { why: 'not-authorized', sentence, isPublic: true });
     if (connection.identity === null) {
       const itsTenant = context.tenantOf(identity.tenant);
       const excess = enterByOrigin(context, connection, this.#origin) ?? enterByIdentity(context, connection, itsTenant, identity);
       if (excess !== null) {
-        context.turnedAway.note('refused', identity, excess.sentence, context.nowMs);
+        context.observers.turnedAway.note('refused', identity, excess.sentence, context.nowMs);
         this.#logRefusal(identity.user, excess.sentence);
         return { refusal: excess.sentence, isTemporary: true };
       }
       connection.tenant = itsTenant;
-      connection.observe(context);
-      context.recentEvents.noteClient(identity, 'connected', `${PROTOCOLS[this.#protocol].title}, from ${identity.address}`, context.nowMs);
+      connection.observe(context.observers.rates, context.clock);
+      context.observers.recentEvents.noteClient(
+        identity,
+        'connected',
+        `${PROTOCOLS[this.#protocol].title}, from ${identity.address}`,
+        context.nowMs,
+      );
     }
     context.counts[authenticationSlot(this.#protocol, 'admitted')] += 1;
     connection.identity = identity;
@@ -238,8 +243,8 @@ export class ConnectionLogin implements Login {
     const tenant = identity?.tenant ?? DEFAULT_TENANT;
     const { address } = this.#origin;
     context.counts[authenticationSlot(protocol, why)] += 1;
-    context.accessEvents.refused({ what: 'authentication', why, tenant, clientId, user, address });
-    context.turnedAway.note('refused', { tenant, clientId, user, address }, sentence, context.nowMs);
+    context.access.accessEvents.refused({ what: 'authentication', why, tenant, clientId, user, address });
+    context.observers.turnedAway.note('refused', { tenant, clientId, user, address }, sentence, context.nowMs);
     context.log.debug('client.not-admitted', sentence, { connection: id, protocol, why, client: clientId, user, address });
     this.#logRefusal(user, sentence);
     return { refusal: sentenceForClient(refused), isTemporary: isTemporary(refused) };

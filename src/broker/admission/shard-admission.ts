@@ -22,8 +22,8 @@ export class ShardAdmission implements Admission {
   }
 
   needsSasl(connection: ConnectionId): boolean {
-    const origin = this.#context.originOf(connection);
-    return !this.#context.authenticator.takesAnonymous(origin) && origin.certificate === null && origin.pskIdentity === '';
+    const origin = this.#context.access.originOf(connection);
+    return !this.#context.access.authenticator.takesAnonymous(origin) && origin.certificate === null && origin.pskIdentity === '';
   }
 
   enter(connection: Connection): Login {
@@ -39,10 +39,10 @@ export class ShardAdmission implements Admission {
   leave(connection: Connection): void {
     const context = this.#context;
     const { id, identity, listener } = connection;
-    if (identity !== null || connection.deferred !== null) context.authenticator.letGo(id);
+    if (identity !== null || connection.deferred !== null) context.access.authenticator.letGo(id);
     if (identity !== null) {
       const from = `${PROTOCOLS[this.#protocol].title}, from ${identity.address}`;
-      context.recentEvents.noteClient(identity, 'disconnected', from, context.nowMs);
+      context.observers.recentEvents.noteClient(identity, 'disconnected', from, context.nowMs);
     }
     leaveQuotas(context, connection);
     context.connections[id] = null;

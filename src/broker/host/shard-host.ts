@@ -43,7 +43,7 @@ class HostedConnection extends Connection {
 
   override end(_cause: Cause, sentence: string): void {
     if (this.phase === 'closing') return;
-    if (this.identity !== null) this.#context.turnedAway.note('ended', this.identity, sentence, this.#context.nowMs);
+    if (this.identity !== null) this.#context.observers.turnedAway.note('ended', this.identity, sentence, this.#context.nowMs);
     this.#client.end(sentence);
   }
 }
@@ -84,7 +84,7 @@ export class ShardHost implements ProtocolHost {
 
   watchShortage(): Shortage | null {
     if (this.#disks.isAnyFull()) return 'disk';
-    const { level, isForMemory } = this.#context.overload;
+    const { level, isForMemory } = this.#context.flow.overload;
     return level > 0 && isForMemory ? 'memory' : null;
   }
 
@@ -94,7 +94,7 @@ export class ShardHost implements ProtocolHost {
   }
 
   addressOf({ id }: Connection): PeerAddress {
-    const { address, port } = this.#context.originOf(id);
+    const { address, port } = this.#context.access.originOf(id);
     return { address, port };
   }
 

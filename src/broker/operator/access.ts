@@ -40,14 +40,14 @@ function testAccess(
   const there = ofSession ?? (prefersSession ? identityWithoutSession(context, given) : null);
   const identity = there ?? given;
   const isOfSession = there !== null;
-  const roles = context.rights.rolesOf(identity);
+  const roles = context.access.rights.rolesOf(identity);
   if (!isTopicAction(action)) return { ...decideOnName(context, identity, action, held), topic, isOfSession, roles };
   const asked = action === 'subscribe' ? filterToMatch(fullFilter(topic)) : topic;
   const renamed = rewritten(context, identity, action, asked);
   const inside = action === 'publish' ? topicToAsk(renamed) : renamed;
   if (inside === '')
     return { verdict: 'deny', rules: [], sentence: `a topic rewrite refuses ${asked} to this client`, topic: '', isOfSession, roles };
-  const rights = context.rights.compile(identity);
+  const rights = context.access.rights.compile(identity);
   return {
     ...rights.decide(action, inside, qos, isRetained),
     sentence: rights.explain(action, inside, qos, isRetained),

@@ -90,7 +90,7 @@ function addConnection(context: ShardContext, part: ClientPart, client: ClientCo
     else if (part.positions !== undefined && part.positions.length < POSITIONS_MAX) part.positions.push(...consumer.positions());
   }
   part.queues = [...held].slice(0, USES_MAX);
-  const rights = context.rights.compile(identity);
+  const rights = context.access.rights.compile(identity);
   for (const use of usesOf(context, connection)) {
     if (part.uses.size >= USES_MAX) {
       part.hasMoreUses = true;
@@ -109,7 +109,7 @@ function addConnection(context: ShardContext, part: ClientPart, client: ClientCo
 }
 
 function factsOf(context: ShardContext, { connection, identity }: ClientConnection): ConnectionFacts {
-  const { port, listener, isEncrypted } = context.originOf(connection.id);
+  const { port, listener, isEncrypted } = context.access.originOf(connection.id);
   const { messagesInRate, messagesOutRate, lastActivityAtMs } = trafficOf(context, connection);
   return {
     user: identity.user,

@@ -5,7 +5,7 @@ import type { ShardContext } from '../topics/context.js';
 import type { ClientTraffic } from './ports.js';
 
 /** The traffic of a connection of any protocol. The transport counts all bytes, but only MQTT's messages. */
-export function trafficOf({ transport, rates, nowMs }: ShardContext, { id, activity }: Connection): ClientTraffic {
+export function trafficOf({ transport, observers: { rates }, nowMs }: ShardContext, { id, activity }: Connection): ClientTraffic {
   const from = id * TRAFFIC_CELLS;
   const { traffic } = transport;
   return {

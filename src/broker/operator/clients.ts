@@ -55,13 +55,13 @@ function rankOf(context: ShardContext, session: Session, sort: ClientSort): numb
     case 'name':
       return 0;
     case 'messagesInRate':
-      return context.rates.of(session.slot, TRAFFIC.messagesIn);
+      return context.observers.rates.of(session.slot, TRAFFIC.messagesIn);
     case 'messagesOutRate':
-      return context.rates.of(session.slot, TRAFFIC.messagesOut);
+      return context.observers.rates.of(session.slot, TRAFFIC.messagesOut);
     case 'bytesInRate':
-      return context.rates.of(session.slot, TRAFFIC.bytesIn);
+      return context.observers.rates.of(session.slot, TRAFFIC.bytesIn);
     case 'bytesOutRate':
-      return context.rates.of(session.slot, TRAFFIC.bytesOut);
+      return context.observers.rates.of(session.slot, TRAFFIC.bytesOut);
     case 'queued':
       return session.queue?.length ?? 0;
     case 'inFlight':
@@ -78,7 +78,7 @@ function showClient(context: ShardContext, { key }: { readonly key: string }): C
   const session = context.sessions.get(key);
   const connection = session?.connection ?? null;
   if (session === undefined || connection === null) return null;
-  const { address, port, listener } = context.originOf(connection.id);
+  const { address, port, listener } = context.access.originOf(connection.id);
   return {
     key,
     clientId: session.clientId,
@@ -121,7 +121,7 @@ function isWanted(context: ShardContext, session: Session, { match, user, addres
   if (!matchesTenant(tenant, session.tenant)) return false;
   if (user !== '' && !matchesGlob(user, userOf(session))) return false;
   if (address === '' && listener === '') return true;
-  const origin = context.originOf(connection.id);
+  const origin = context.access.originOf(connection.id);
   return (address === '' || matchesGlob(address, origin.address)) && (listener === '' || matchesGlob(listener, origin.listener));
 }
 

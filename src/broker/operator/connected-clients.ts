@@ -112,7 +112,7 @@ export function summaryOf(context: ShardContext, { connection, identity, clientI
     tenant: identity.tenant,
     user: identity.user,
     address: identity.address,
-    listener: context.originOf(connection.id).listener,
+    listener: context.access.originOf(connection.id).listener,
     protocolVersion: connection.protocolVersion,
     software: connection.software,
     connections: 1,

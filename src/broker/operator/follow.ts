@@ -42,7 +42,7 @@ function beginFollow(context: ShardContext, { id, tenant, topic, payload }: Foll
   const asleep = wakeSubscribers(context, routingName(tenant, topic));
   const route = context.broker.compileRoute(routingName(tenant, topic));
   const logGroup = route.log?.group ?? null;
-  if ((context.follows?.messages.length ?? 0) >= FOLLOWS_MAX) return { isFollowed: false, more: 0, logGroup };
+  if ((context.observers.follows?.messages.length ?? 0) >= FOLLOWS_MAX) return { isFollowed: false, more: 0, logGroup };
   const followed = (receiver: Receiver<Session>, group: string): FollowedReceiver => {
     return { receiver, group, sentUs: 0, acknowledgedUs: 0, packetId: 0 };
   };
@@ -52,8 +52,8 @@ function beginFollow(context: ShardContext, { id, tenant, topic, payload }: Foll
     count += members.length;
     for (const member of members.slice(0, FOLLOWED_RECEIVERS_MAX - receivers.length)) receivers.push(followed(member, key));
   }
-  context.follows ??= new Follows(context.arrivals);
-  context.follows.messages.push(new FollowedMessage(id, context.nowMs, topic, payload, receivers));
+  context.observers.follows ??= new Follows(context.arrivals);
+  context.observers.follows.messages.push(new FollowedMessage(id, context.nowMs, topic, payload, receivers));
   return { isFollowed: true, more: count - receivers.length, logGroup };
 }
 
@@ -98,7 +98,7 @@ function lookAtFollowed(
   context: ShardContext,
   { id, qos, isLast }: { readonly id: number; readonly qos: 0 | 1 | 2; readonly isLast: boolean },
 ): readonly DeliveryReport[] {
-  const message = context.follows?.messages.find((known) => known.id === id);
+  const message = context.observers.follows?.messages.find((known) => known.id === id);
   if (message === undefined) return [];
   const reports = message.receivers.map((followed) => reportOf(context, message, followed, qos));
   if (isLast) forget(context, message);
@@ -107,14 +107,15 @@ function lookAtFollowed(
 
 /** Each tick while something is followed. */
 export function forgetOld(context: ShardContext): void {
-  for (const message of [...(context.follows?.messages ?? [])]) if (context.nowMs - message.fromMs > FORGOTTEN_MS) forget(context, message);
+  for (const message of [...(context.observers.follows?.messages ?? [])])
+    if (context.nowMs - message.fromMs > FORGOTTEN_MS) forget(context, message);
 }
 
 function forget(context: ShardContext, message: FollowedMessage): void {
-  const messages = context.follows?.messages ?? [];
+  const messages = context.observers.follows?.messages ?? [];
   const at = messages.indexOf(message);
   if (at >= 0) messages.splice(at, 1);
-  if (messages.length === 0) context.follows = null;
+  if (messages.length === 0) context.observers.follows = null;
 }
 
 export const FOLLOW_QUERIES = [

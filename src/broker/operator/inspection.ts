@@ -101,7 +101,7 @@ interface SessionSite {
 
 /** Lists the first matching sessions after the cursor. */
 async function listSessions({ context }: SessionSite, { ask }: { readonly ask: SessionsAsk }): Promise<SessionsFound> {
-  await context.survey.known(context);
+  await context.cursors.survey.known(context);
   const { after, afterValue, limit, sort } = ask;
   let total = 0;
   const find = async (count: number): Promise<FirstKeys> => {
@@ -123,7 +123,7 @@ async function listSessions({ context }: SessionSite, { ask }: { readonly ask: S
     const view = viewOf(context, key);
     if (view === null) return null;
     const { durable } = view.session;
-    const backlog = context.survey.ofSleeping(key);
+    const backlog = context.cursors.survey.ofSleeping(key);
     if (durable !== null && backlog !== undefined) {
       durable.noteSurvey(backlog.waiting, backlog.oldestMs);
     }
@@ -132,7 +132,7 @@ async function listSessions({ context }: SessionSite, { ask }: { readonly ask: S
   return { sessions: rows, total };
 }
 
-function rankOfSleeping({ homes, survey }: ShardContext, key: string, sort: SessionSort): number {
+function rankOfSleeping({ homes, cursors: { survey } }: ShardContext, key: string, sort: SessionSort): number {
   switch (sort) {
     case 'name':
       return 0;

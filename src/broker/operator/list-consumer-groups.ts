@@ -28,7 +28,7 @@ export interface GroupsPage {
 const LOOKS_MAX = 2000;
 const LOOKS_OF_GROUP_MAX = 1000;
 
-export function groupsOf({ consumerGroups }: ShardContext): ConsumerGroups {
+export function groupsOf({ coordinators: { consumerGroups } }: ShardContext): ConsumerGroups {
   assert(consumerGroups !== null, 'there is a protocol with consumer groups');
   return consumerGroups;
 }

@@ -37,14 +37,14 @@ async function logIn(
   const choice = chooseTenant(context, { clientId: '', username: user, tenant: null }, origin);
   const refuse = (what: 'authentication' | 'ban', why: string): null => {
     const tenant = typeof choice === 'string' ? DEFAULT_TENANT : choice.tenant;
-    context.accessEvents.refused({ what, why, tenant, clientId: listener, user: user ?? '', address });
+    context.access.accessEvents.refused({ what, why, tenant, clientId: listener, user: user ?? '', address });
     return null;
   };
   if (typeof choice === 'string' || (refusedUser !== null && choice.userName === refusedUser))
     return refuse('authentication', 'not-authorized');
   const password = credentials === null ? null : Buffer.from(credentials.password, 'base64');
   const verdict = await new Promise<Verdict>((resolve) => {
-    context.authenticator.authenticate({ ...origin, protocol: 'amqp', ...choice, password }, resolve);
+    context.access.authenticator.authenticate({ ...origin, protocol: 'amqp', ...choice, password }, resolve);
   });
   if (verdict.kind === 'refused') {
     refuse('authentication', verdict.why);

@@ -64,7 +64,7 @@ function clientOf(context: ShardContext, connection: Connection | null): ClientC
 
 /** Connections without a name have nothing in common, so each is a client of its own. Access rules and bans never see this name. */
 function nameByAddress(context: ShardContext, { id }: Connection): string {
-  const { address, port } = context.originOf(id);
+  const { address, port } = context.access.originOf(id);
   return authorityOf(address, port);
 }
 
@@ -76,6 +76,6 @@ function matches(context: ShardContext, { connection, identity, clientId }: Clie
     fits(filter.match, clientId) &&
     fits(filter.user, identity.user) &&
     fits(filter.address, identity.address) &&
-    (filter.listener === '' || matchesGlob(filter.listener, context.originOf(connection.id).listener))
+    (filter.listener === '' || matchesGlob(filter.listener, context.access.originOf(connection.id).listener))
   );
 }

@@ -12,7 +12,7 @@ export function decideOnName(
   action: NamedAction,
   held: HeldTopics,
 ): Decision & { readonly sentence: string } {
-  const rights = context.rights.compile(identity);
+  const rights = context.access.rights.compile(identity);
   const ruling = rights.rulingOn(action, held.name);
   const isAllowed = may(context, { identity, rightsBy: () => rights }, action, held);
   const sentence = sentenceOfRule(ruling, isAllowed, held.name) ?? sentenceWithout(ruling, isAllowed, action, held.name, rights);

@@ -11,7 +11,9 @@ type Compile = (identity: Identity) => Rights;
 
 /** Every shard with a feed knows all bindings, so its result is complete. */
 export async function predictQueueImpact(context: ShardContext, tenant: string, changed: Compile, limit: number): Promise<QueueImpact> {
-  const { clock, feed, rights } = context;
+  const { clock } = context;
+  const { feed } = context.publishes;
+  const { rights } = context.access;
   const affected = new Set<string>();
   const items: QueueImpact['items'][number][] = [];
   let untilMs = clock.monotonicMs() + STEP_MS;

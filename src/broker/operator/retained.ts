@@ -83,7 +83,7 @@ async function deleteRetained(context: ShardContext, { filter }: { readonly filt
 /** Waits for the messages that leaders are still collecting. A leader that does not answer delays a reader by only a second. */
 async function awaitCollected(context: ShardContext, filter: string): Promise<void> {
   await new Promise<void>((resolve) => {
-    const stopWaiting = context.patience.awaitRows(resolve, 0);
+    const stopWaiting = context.flow.patience.awaitRows(resolve, 0);
     afterCollected(context, filter, () => {
       stopWaiting();
       resolve();

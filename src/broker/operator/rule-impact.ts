@@ -46,7 +46,7 @@ export interface RuleImpact {
 
 async function predictRuleImpact(context: ShardContext, { tenant, deleted, written, limit }: RuleImpactAsk): Promise<RuleImpact> {
   const changes: RuleChanges = { deleted, written };
-  const compileChanged = context.rights.preview(tenant, changes);
+  const compileChanged = context.access.rights.preview(tenant, changes);
   const impact = { connected: emptyCount(), affected: emptyCount(), idle: emptyCount(), active: new Set<string>() };
   const examples: (readonly [string, AffectedClient])[] = [];
   const examplesOf = new Map<string, number>();
@@ -78,7 +78,7 @@ function usesWithWill(context: ShardContext, { connection }: ClientConnection): 
 }
 
 function lossesOf(context: ShardContext, client: ClientConnection, uses: readonly ConnectionUse[], changed: Rights): LostUse[] {
-  const present = context.rights.compile(client.identity);
+  const present = context.access.rights.compile(client.identity);
   const losses: LostUse[] = [];
   for (const use of uses) {
     const after = verdictOn(context, client, changed, use);

@@ -8,7 +8,7 @@ export interface SlowAsk {
 }
 
 /** The slowest subscriptions of this shard first; null if delivery times are not measured. */
-function listSlow({ slow }: ShardContext, { limit, tenant }: SlowAsk): readonly SlowSubscription[] | null {
+function listSlow({ observers: { slow } }: ShardContext, { limit, tenant }: SlowAsk): readonly SlowSubscription[] | null {
   const all = slow?.list(Number.POSITIVE_INFINITY);
   return all?.filter((entry) => tenant === '' || entry.tenant === tenant).slice(0, limit) ?? null;
 }

@@ -8,15 +8,15 @@ export const CATCH_UP: FrontKind<CatchUp, true> = { name: 'shared-catch-up' };
 
 interface CatchingUpFront {
   readonly peers: FrontRequests;
-  readonly doneLines: { flush(): void };
-  readonly leftoverCounts: { whenCounted(done: () => void): void };
+  readonly shared: { readonly doneLines: { flush(): void } };
+  readonly cursors: { readonly leftoverCounts: { whenCounted(done: () => void): void } };
 }
 
 export function serveCatchUp(context: CatchingUpFront): void {
   context.peers.serveFront(CATCH_UP, (request, answer) => {
-    context.doneLines.flush();
+    context.shared.doneLines.flush();
     if (request === null) answer(true);
-    else context.leftoverCounts.whenCounted(() => answer(true));
+    else context.cursors.leftoverCounts.whenCounted(() => answer(true));
   });
 }
 

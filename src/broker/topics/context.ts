@@ -3,18 +3,15 @@ import type { ArrivalClock } from '../../base/arrival-clock.js';
 import { assert } from '../../base/assert.js';
 import { BufferPool } from '../../base/buffer-pool.js';
 import type { Clock } from '../../base/clock.js';
-import { DeadlineHeap } from '../../base/deadline-heap.js';
 import { describeError } from '../../base/errors.js';
 import type { Features } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
-import { RateLimitedLog } from '../../base/rate-limited-log.js';
 import type { GroupId, GroupLog, Journal, JournalView } from '../../journal/ports.js';
 import { DROP } from '../../telemetry/metrics/drops.js';
 import type { ShardMetrics } from '../../telemetry/metrics/shard-metrics.js';
 import type { CommandSink, ConnectionId, Transport } from '../../transport/ports.js';
 import { Leadership } from '../core/leadership/leadership.js';
-import type { LogTarget } from '../core/model.js';
 import type { Observed } from '../core/observed.js';
 import { Outboxes } from '../core/outbox/outboxes.js';
 import { Peers } from '../core/peers/peers.js';
@@ -23,63 +20,38 @@ import { setAside } from '../core/set-aside.js';
 import type { Extension, ShardCore } from '../core/shard-core.js';
 import type { Connection } from './clients/connection.js';
 import { DEFAULT_PROTOCOL, type Protocol } from './clients/protocol.js';
-import { Receipts } from './clients/receipts.js';
 import type { Session } from './clients/session.js';
-import type { TopicConnection } from './clients/topic-connection.js';
-import { EndedSessions } from './cursors/ended-sessions.js';
-import { LateProgress } from './cursors/late-progress.js';
-import { LeftoverCounts } from './cursors/leftover-counts.js';
-import { Pulls } from './cursors/pulls.js';
-import { type PushGap, startOfGaps } from './cursors/push-gap.js';
-import type { BacklogSurvey } from './cursors/survey.js';
+import type { FrontCursors } from './cursors/front-cursors.js';
 import type { Delayed } from './delayed/ports.js';
-import type { DirectAppends } from './direct/ports.js';
 import { StreamChanges } from './filters/stream-changes.js';
 import { Watches } from './filters/watches.js';
-import { Overload, type OverloadLimits } from './flow/overload.js';
-import { Patience } from './flow/patience.js';
-import { Throttle } from './flow/throttle.js';
+import type { Flow } from './flow/flow.js';
+import type { OverloadLimits } from './flow/overload.js';
 import type { Gate } from './gate/ports.js';
 import type { ConsumerGroups, CoordinatedTransaction, GuestGroups } from './groups/ports.js';
 import type { Homes } from './homes/ports.js';
-import type { Intake } from './intake/ports.js';
-import { LargeDeliveries } from './large/large-deliveries.js';
-import { LargeLoads } from './large/large-loads.js';
 import type { ShardLimits } from './limits.js';
-import type { AppendLink, LinkThrottle } from './links/run-ports.js';
 import { RunView } from './messages/run-view.js';
-import type { StoredRun } from './messages/stored-run.js';
-import { ConnectionRates } from './observe/connection-rates.js';
-import type { Follows } from './observe/follows.js';
-import type { LiveEvents } from './observe/live-events.js';
-import { RecentEvents } from './observe/recent-events.js';
-import { type SlowSettings, SlowSubscriptions } from './observe/slow-subscriptions.js';
-import { TurnedAwayClients } from './observe/turned-away.js';
+import { Observers } from './observe/observers.js';
+import type { SlowSettings } from './observe/slow-subscriptions.js';
 import type { Broker, RunLinks } from './ports.js';
-import { CommitTimes } from './publish/commit-times.js';
-import { LoggedRun } from './publish/logged-run.js';
-import type { BatchRequest, RunAppends, StoredBatch, TopicFeed } from './publish/ports.js';
-import { Staging } from './publish/staging.js';
-import { WaitingRuns } from './publish/waiting-runs.js';
+import type { BatchRequest, RunAppends, StoredBatch } from './publish/ports.js';
+import type { Publishes } from './publish/publishes.js';
 import { ClientQuotas } from './quotas/client-quotas.js';
 import type { NodeQuotas } from './quotas/ports.js';
 import type { ReplayLogs } from './replay/ports.js';
-import { OutgoingBatches, type RetainedStream } from './retained/outgoing-batches.js';
+import type { RetainedStream } from './retained/outgoing-batches.js';
 import { ClusterRoutes } from './routes/cluster/cluster-routes.js';
-import type { Deliveries, Plans, ReceiverLag } from './routes/ports.js';
+import type { Deliveries, Plans } from './routes/ports.js';
 import type { Holder } from './sessions/ports.js';
-import { DoneLines } from './shared/done-lines.js';
-import { type IsKeptFrom, MemberChoice } from './shared/member-choice.js';
-import type { Share } from './shared/shares.js';
+import type { IsKeptFrom } from './shared/member-choice.js';
+import { SharedFront } from './shared/shared-front.js';
 import type { Partitions } from './streams/ports.js';
 import type { StreamResolver } from './streams/stream-resolver.js';
 import { type Tenant, Tenants } from './tenants/tenants.js';
 
 /** Where an open connection came from. Makes objects and asks the kernel: once for each connection, not more. */
 export type OriginOf = (connection: ConnectionId) => Origin;
-
-/** What `$SYS` says now, by topic. */
-export type CurrentValues = ReadonlyMap<string, StoredRun>;
 
 /** Bytes that this shard has in streams, by tenant. */
 export type StorageUse = () => ReadonlyMap<string, number>;
@@ -125,137 +97,96 @@ export interface LedGroup {
   readonly partitions: Partitions;
 }
 
-/** The parts of the context that need the context themselves. The engine makes them. */
+/** What decides whether a client may enter, and what it may do. */
+export interface Access extends Required<Pick<BrokerParts, 'originOf' | 'authenticator' | 'rights' | 'bans' | 'accessEvents' | 'quotas'>> {
+  readonly clientQuotas: ClientQuotas;
+  storageUse: StorageUse;
+  /** The connection at which the check for expired credentials goes on. */
+  expiryAt: number;
+}
+
+/** The coordinators that protocols have added. Each is null if no protocol has one. */
+export interface Coordinators {
+  consumerGroups: ConsumerGroups | null;
+  guestGroups: GuestGroups | null;
+  /** Lists the open transactions that this shard coordinates. */
+  openTransactions: (() => Iterable<CoordinatedTransaction>) | null;
+}
+
+/** The parts of the context that need the context themselves. features.ts makes them. */
 export type ContextFeatures = Pick<
   ShardContext,
-  'plans' | 'deliveries' | 'receiverLag' | 'homes' | 'holder' | 'led' | 'remoteAppends' | 'linkWaiters' | 'direct' | 'gate' | 'survey'
+  'plans' | 'deliveries' | 'homes' | 'holder' | 'led' | 'gate' | 'flow' | 'cursors' | 'publishes'
 >;
 
-/** The core of a shard, and the state of its topics, connections and sessions. Take `ShardCore` instead where that is enough. */
+/**
+ * The core of a shard, and the state of its topics, connections and sessions. Take `ShardCore` instead where that is enough. New state
+ * belongs in the class of its folder.
+ */
 export class ShardContext implements ShardCore {
+  readonly journal: JournalView;
+  readonly leadership: Leadership;
+  readonly peers: Peers;
+  readonly outbox: Outboxes;
+  readonly features: Features;
+  readonly clock: Clock;
+  nowMs: number;
+  readonly log: Logger;
+  readonly counts: Float64Array;
+  readonly buffers: BufferPool;
+  readonly extensions: Extension[] = [];
+  readonly observed: Observed = { queues: [], delayed: [] };
+
   readonly transport: Transport;
-  /** The transport's; while there are traces one that notes what passes. */
+  /** The transport's commands. While there are traces, a sink that records what passes. */
   commands: CommandSink;
   readonly broker: Broker<Session>;
   readonly runLinks: RunLinks;
-  readonly buffers: BufferPool;
-  readonly journal: JournalView;
   readonly limits: ShardLimits;
-  readonly clock: Clock;
   /** Stamps publishes: what waited in several logs goes out in that order. */
   readonly arrivals: ArrivalClock;
   readonly random: Random;
-  readonly log: Logger;
-  /** Names the rule that a refused client lacks, because most of Kafka's responses have no room for a message. */
-  readonly ruleAdvice: RateLimitedLog;
-  /** Of a connection that is open. */
-  readonly originOf: OriginOf;
-  readonly authenticator: Authenticator;
-  readonly rights: RightsBook;
-  readonly bans: BanBook;
-  readonly accessEvents: AccessEvents;
-  /** By name. */
-  readonly protocols: Map<string, Protocol> = new Map();
-  /** Null: no protocol has any. */
-  consumerGroups: ConsumerGroups | null = null;
-  readonly streams: Pick<StreamResolver, 'find'>;
-  guestGroups: GuestGroups | null = null;
-  /** Lists the open transactions that this shard coordinates. Null: no protocol has transactions. */
-  openTransactions: (() => Iterable<CoordinatedTransaction>) | null = null;
-  readonly staging: Staging;
-  /** The acknowledgements that this shard owes, the run that is being logged, and the runs that wait for its commits. */
-  readonly receipts: Receipts = new Receipts();
-  readonly loggedRun: LoggedRun = new LoggedRun();
-  readonly waiting: WaitingRuns;
-  readonly remoteAppends: AppendLink;
-  /** By number; null where there is none. */
-  readonly connections: (Connection | null)[] = [];
-  readonly sessions: Map<string, Session> = new Map();
-  readonly overload: Overload;
+  readonly metrics: ShardMetrics;
   /** Why this shard serves no clients now, or null if it does. */
   unavailable: string | null = null;
   /** This lane is about to close. It could not count the waiting messages of a session, so it leaves expiry to its successor. */
   isDraining = false;
-  /** Null: it is not measured how long deliveries take. */
-  slow: SlowSubscriptions | null;
-  /** Null: no message is followed. */
-  follows: Follows | null = null;
-  readonly recentEvents: RecentEvents = new RecentEvents();
-  readonly turnedAway: TurnedAwayClients = new TurnedAwayClients();
-  readonly rates: ConnectionRates;
-  /** Null: nobody listens to events of clients, or to messages. */
-  live: LiveEvents | null = null;
-  /** Null while no queue is bound to a topic, and none has been. */
-  feed: TopicFeed | null = null;
-  /** Origins, stored events and bound schemas. The engine sets it before the shard starts. */
-  intake: Intake | null = null;
-  readonly extensions: Extension[] = [];
-  readonly observed: Observed = { queues: [], delayed: [] };
-  readonly survey: BacklogSurvey;
-  /** What `$SYS` says now. */
-  currentValues: CurrentValues = new Map();
-  /** The tenants of the node. */
-  readonly tenants: Tenants;
-  readonly gate: Gate;
-  readonly quotas: NodeQuotas;
-  readonly clientQuotas: ClientQuotas = new ClientQuotas();
-  readonly plans: Plans;
-  readonly routes: ClusterRoutes;
-  readonly deliveries: Deliveries;
-  readonly receiverLag: ReceiverLag;
-  nowMs: number;
-  readonly run: RunView = new RunView();
-  readonly memberChoice: MemberChoice;
-  /** Members of shared subscriptions on this shard, by what owners of queues call them. */
-  readonly members: Map<number, { readonly session: Session; readonly share: Share }> = new Map();
-  /** Those whose windows are being divided among the owners (shared/member-windows.ts). */
-  readonly busyMembers: Set<number> = new Set();
-  memberLast = 0;
-  readonly doneLines: DoneLines;
-  readonly endedSessions: EndedSessions;
-  /** Wills that wait and sessions that end. */
-  readonly deadlines: DeadlineHeap<Session> = new DeadlineHeap();
-  /** Where the look at credentials that end goes on: a number of a connection. */
-  expiryAt = 0;
-  readonly throttle: Throttle = new Throttle(this);
-  readonly linkWaiters: LinkThrottle;
-  readonly direct: DirectAppends;
-  /** Sessions whose progress is written now and then. */
-  readonly lateProgress: LateProgress = new LateProgress();
-  readonly patience: Patience = new Patience(this);
-  /** The groups that this shard leads, requests to the leader of any group, and the way from one group into another. */
-  readonly leadership: Leadership;
-  readonly peers: Peers;
-  readonly outbox: Outboxes;
-  readonly led: ReadonlyMap<GroupId, LedGroup>;
+  /** Short pieces of work that can wait: see `later`. */
+  readonly spare: (() => void)[] = [];
+  /** Set by the engine. Called when `spare` is no longer empty. */
+  onSpareWork: () => void = () => {};
+
+  /** By name. */
+  readonly protocols: Map<string, Protocol> = new Map();
+  readonly coordinators: Coordinators = { consumerGroups: null, guestGroups: null, openTransactions: null };
+  /** By number; null where there is none. */
+  readonly connections: (Connection | null)[] = [];
+  readonly sessions: Map<string, Session> = new Map();
   /** The sessions whose homes this shard leads, and those that its front holds. */
   readonly homes: Homes;
   readonly holder: Holder;
+  readonly tenants: Tenants;
+  readonly access: Access;
+  readonly gate: Gate;
+
+  /** The run that is being published or delivered. */
+  readonly run: RunView = new RunView();
+  readonly publishes: Publishes;
+  readonly streams: Pick<StreamResolver, 'find'>;
+  readonly led: ReadonlyMap<GroupId, LedGroup>;
   /** Messages that wait here to be published. */
   readonly delayed: Delayed;
-  storageUse: StorageUse;
-  /** The filters of the sessions whose homes are here, changes of streams, and the publishes that wait for those. */
+  /** The filters of the sessions whose homes are here. */
   readonly watches: Watches = new Watches(this);
   readonly streamChanges: StreamChanges;
-  readonly heldRuns: Map<TopicConnection | null, { readonly orderUs: number; maybeRelease(): boolean }[]> = new Map();
-  readonly resolveRetained: (topic: string) => LogTarget;
-  readonly features: Features;
-  readonly retainedBatches: OutgoingBatches;
-  readonly pulls: Pulls = new Pulls(this);
-  readonly leftoverCounts: LeftoverCounts = new LeftoverCounts(this);
-  lastPushGap: PushGap = startOfGaps();
-  /** The sessions that have a replay running. */
-  readonly replaying: Set<Session> = new Set();
-  readonly largeDeliveries: LargeDeliveries;
-  readonly largeLoads: LargeLoads = new LargeLoads(this);
-  /** Work that can wait, in pieces that are short: see `later`. */
-  readonly spare: (() => void)[] = [];
-  /** Set by the engine: there is some. */
-  onSpareWork: () => void = () => {};
-  readonly metrics: ShardMetrics;
-  readonly counts: Float64Array;
-  readonly commitTimes: CommitTimes = new CommitTimes();
-  /** From anywhere: what a shard that died had asked may still be answered to this one. */
+  readonly routes: ClusterRoutes;
+  readonly plans: Plans;
+  readonly deliveries: Deliveries;
+  readonly flow: Flow;
+  readonly shared: SharedFront;
+  readonly cursors: FrontCursors;
+  readonly observers: Observers;
+  /** It begins anywhere, because this shard may still get answers to the requests of its predecessor. */
   #ticketLast: number;
 
   constructor(
@@ -263,32 +194,38 @@ export class ShardContext implements ShardCore {
     isKeptFrom: IsKeptFrom,
     openFeatures: (context: ShardContext) => ContextFeatures,
   ) {
-    this.transport = parts.transport;
-    this.commands = parts.transport.commands;
-    this.largeDeliveries = new LargeDeliveries(parts.transport);
-    this.rates = new ConnectionRates(parts.transport);
-    this.broker = parts.broker;
+    const { transport, journal, broker, clock, random, originOf, authenticator, rights, bans, quotas, storageUse } = parts;
+    const { accessEvents = NO_ACCESS_EVENTS } = parts;
+    this.transport = transport;
+    this.commands = transport.commands;
+    this.broker = broker;
     this.runLinks = parts.runLinks;
     this.buffers = parts.buffers ?? new BufferPool();
-    this.journal = parts.journal;
-    this.staging = new Staging(parts.transport);
-    this.waiting = new WaitingRuns(this.staging);
+    this.journal = journal;
     this.limits = parts.limits;
-    this.clock = parts.clock;
+    this.clock = clock;
+    this.nowMs = clock.nowMs();
     this.arrivals = parts.arrivals;
-    this.random = parts.random;
-    this.#ticketLast = parts.random.nextU32() >>> 1;
+    this.random = random;
+    this.#ticketLast = random.nextU32() >>> 1;
     this.log = parts.log;
-    this.ruleAdvice = new RateLimitedLog(parts.log, parts.clock, { lines: 5, periodMs: 10_000 });
     this.metrics = parts.metrics;
     this.counts = parts.metrics.counts;
-    this.originOf = parts.originOf;
-    this.authenticator = parts.authenticator;
-    this.rights = parts.rights;
-    this.bans = parts.bans;
-    this.accessEvents = parts.accessEvents ?? NO_ACCESS_EVENTS;
-    this.quotas = parts.quotas;
-    this.overload = new Overload(parts.overload, parts.clock.monotonicMs());
+    this.delayed = parts.delayed;
+    this.streams = parts.resolver;
+    this.features = parts.features;
+    this.access = {
+      originOf,
+      authenticator,
+      rights,
+      bans,
+      accessEvents,
+      quotas,
+      clientQuotas: new ClientQuotas(),
+      storageUse,
+      expiryAt: 0,
+    };
+    this.observers = new Observers(parts);
     this.tenants = new Tenants({
       quotas: parts.quotas,
       topicGenerations: parts.transport.topicGenerations,
@@ -296,15 +233,6 @@ export class ShardContext implements ShardCore {
       isStreamDeleted: (stream) => parts.journal.isStreamDeleted(stream),
       nowMs: () => this.nowMs,
     });
-    this.nowMs = parts.clock.nowMs();
-    this.slow = parts.slow === null ? null : new SlowSubscriptions(parts.slow);
-    this.delayed = parts.delayed;
-    this.storageUse = parts.storageUse;
-    this.streams = parts.resolver;
-    this.resolveRetained = parts.retained.resolve;
-    this.features = parts.features;
-    this.memberChoice = new MemberChoice(isKeptFrom);
-    const { journal, broker, clock, random } = parts;
     this.leadership = new Leadership(journal.groups);
     this.peers = new Peers({
       self: broker.shard,
@@ -316,19 +244,10 @@ export class ShardContext implements ShardCore {
       takeTicket: () => this.takeTicket(),
       onUnknownKind: (name, from) => parts.log.error('shard.unknown-request', 'a request of an unknown kind was refused', { name, from }),
     });
-    this.doneLines = new DoneLines(this.peers);
-    this.endedSessions = new EndedSessions(this.peers);
+    this.shared = new SharedFront(this.peers, isKeptFrom);
     const onUnreadable = (source: GroupId, error: unknown): void =>
       setAside(this, 'message between log groups', `from group ${source}`, describeError(error));
     this.outbox = new Outboxes({ leads: this.leadership, peers: this.peers, journal, clock, random, onUnreadable });
-    const { inFlight } = broker.retained;
-    this.retainedBatches = new OutgoingBatches({
-      stream: parts.retained,
-      outbox: this.outbox,
-      peers: this.peers,
-      inFlight,
-      limits: parts.limits,
-    });
     this.routes = new ClusterRoutes({
       peers: this.peers,
       broker,
@@ -344,16 +263,14 @@ export class ShardContext implements ShardCore {
     });
     const features = openFeatures(this);
     this.gate = features.gate;
-    this.survey = features.survey;
     this.plans = features.plans;
     this.deliveries = features.deliveries;
-    this.receiverLag = features.receiverLag;
     this.homes = features.homes;
     this.holder = features.holder;
     this.led = features.led;
-    this.remoteAppends = features.remoteAppends;
-    this.linkWaiters = features.linkWaiters;
-    this.direct = features.direct;
+    this.flow = features.flow;
+    this.cursors = features.cursors;
+    this.publishes = features.publishes;
     this.streamChanges = new StreamChanges(this);
   }
 

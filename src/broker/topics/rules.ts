@@ -24,18 +24,18 @@ export interface BrokerRules {
 /** Within a turn: other rules from now on. Nobody is ended for them. */
 export function takeRules(context: ShardContext, { limits, quotas, overload, slow }: BrokerRules): void {
   Object.assign(context.limits, limits);
-  context.overload.take(overload);
+  context.flow.overload.take(overload);
   takeSlow(context, slow);
   runTask(
     context,
     eachSession(context, (session) => limitSession(context, session)),
   );
-  if (isSame(context.quotas, quotas)) return;
-  Object.assign(context.quotas, quotas, { rows: context.quotas.rows });
+  if (isSame(context.access.quotas, quotas)) return;
+  Object.assign(context.access.quotas, quotas, { rows: context.access.quotas.rows });
   countAnew(context);
 }
 
-function limitSession({ limits, slow }: ShardContext, session: Session): void {
+function limitSession({ limits, observers: { slow } }: ShardContext, session: Session): void {
   session.queue?.limit(limits.queueMessagesMax, limits.queueBytesMax);
   session.outbound?.resize(Math.min(limits.inflightMax, session.connection?.receiveMaximum ?? limits.inflightMax));
   if (slow === null) session.closeMarks();
@@ -43,19 +43,19 @@ function limitSession({ limits, slow }: ShardContext, session: Session): void {
 
 /** Within a turn: quotas of users and clients, all there are. */
 export function takeClientQuotas(context: ShardContext, quotas: readonly ClientQuota[]): void {
-  context.clientQuotas.update(quotas);
+  context.access.clientQuotas.update(quotas);
   countAnew(context);
 }
 
 /** Limits have changed: connected clients count by the new ones. */
 export function countAnew(context: ShardContext): void {
-  context.throttle.releaseRated(Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
+  context.flow.throttle.releaseRated(Number.POSITIVE_INFINITY); // How long they wait was reckoned by the old rates.
   runTask(context, countConnections(context));
 }
 
 function takeSlow(context: ShardContext, slow: SlowSettings | null): void {
-  if (slow !== null && context.slow !== null) context.slow.take(slow);
-  else context.slow = slow === null ? null : new SlowSubscriptions(slow);
+  if (slow !== null && context.observers.slow !== null) context.observers.slow.take(slow);
+  else context.observers.slow = slow === null ? null : new SlowSubscriptions(slow);
 }
 
 function countConnections(context: ShardContext): Task {

@@ -92,7 +92,7 @@ export class KafkaConnection extends Connection implements Client {
 
   constructor(id: ConnectionId, listener: number, broker: ShardContext, admission: Admission, reader: FrameReader) {
     super(id, listener);
-    this.address = broker.originOf(id).address;
+    this.address = broker.access.originOf(id).address;
     this.#broker = broker;
     this.#reader = reader;
     this.#commands = broker.commands;

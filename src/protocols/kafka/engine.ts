@@ -207,7 +207,8 @@ export class KafkaEngine implements ProtocolEngine {
   }
 
   #logClosed({ address, tenantName, identity }: Client, reason: string, isOverLimit = false): void {
-    const { turnedAway, nowMs } = this.#context.broker;
+    const { nowMs } = this.#context.broker;
+    const { turnedAway } = this.#context.broker.observers;
     if (identity !== null) turnedAway.note('ended', identity, reason, nowMs);
     const sentence = `a Kafka connection was closed: ${reason}`;
     const fields = { address: identity?.address ?? address, tenant: tenantName, user: identity?.user ?? '' };

@@ -60,11 +60,11 @@ export class Routes {
     const { broker, topics } = context;
     this.#context = context;
     this.#coordinator = new Coordinators(broker, topics);
-    broker.consumerGroups = this.#coordinator;
+    broker.coordinators.consumerGroups = this.#coordinator;
     this.unreadHeartbeats = new UnreadHeartbeats(broker, this.#coordinator);
     const ask: Ask = (...asked) => this.dispatch(...asked);
     this.#transactions = new TransactionCoordinator(context);
-    broker.openTransactions = () => this.#transactions.open();
+    broker.coordinators.openTransactions = () => this.#transactions.open();
     this.#coordinator.transactionalIds = this.#transactions;
     serveTransactionalOffsets(broker, this.#transactions, this.#coordinator);
     countSizeLimitDrops(broker, this.#coordinator.byHome);

@@ -94,7 +94,7 @@ export class MqttEngine implements ProtocolEngine, Protocol {
     opened.openedUs = context.shard.arrivals.next();
     put(context.connections, opened);
     put(context.shard.connections, opened);
-    context.shard.rates.begin(connection, context.shard.clock.monotonicMs());
+    context.shard.observers.rates.begin(connection, context.shard.clock.monotonicMs());
     context.counts[COUNT.connections + opened.listener] += 1;
     context.connectionCount += 1;
     context.counts[COUNT.connectionsAccepted] += 1;
@@ -142,7 +142,8 @@ export class MqttEngine implements ProtocolEngine, Protocol {
       return;
     }
     // A client that is reading a large message is alive. Its PINGRESP waits behind the message, so it may not ping again until then.
-    const { clock, largeDeliveries } = context.shard;
+    const { clock } = context.shard;
+    const { largeDeliveries } = context.shard.flow;
     const readSince = context.transport.now() - Math.floor(connection.silenceMsMax(clock.monotonicMs()) / MS_PER_TICK);
     const aliveAt = Math.max(context.transport.activity[id], largeDeliveries.downloadTickOf(id), readSince);
     const due = aliveAt + connection.silenceTicksMax;

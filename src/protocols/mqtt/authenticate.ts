@@ -50,7 +50,7 @@ const REASON_BY_REFUSAL = {
 
 /** What is known of a connection, without name and password. */
 export function factsOf(context: MqttContext, connection: MqttConnection, tenant: string, clientId: string): ConnectFacts {
-  return { ...context.shard.originOf(connection.id), protocol: 'mqtt', tenant, clientId, userName: null, password: null };
+  return { ...context.shard.access.originOf(connection.id), protocol: 'mqtt', tenant, clientId, userName: null, password: null };
 }
 
 /** Asks the sources. `done` is not called if the connection is gone by then. */
@@ -63,7 +63,7 @@ export function authenticate(
   assert(connection.phase === 'authenticating', 'a connection is authenticated once');
   let isAnswered = false;
   const startedMs = context.shard.clock.monotonicMs();
-  const ticket = context.shard.authenticator.authenticate(facts, (verdict: Verdict) => {
+  const ticket = context.shard.access.authenticator.authenticate(facts, (verdict: Verdict) => {
     isAnswered = true;
     connection.authenticationTicket = -1;
     context.shard.metrics.observe(HISTOGRAM.authentication, context.shard.clock.monotonicMs() - startedMs);
@@ -87,14 +87,14 @@ export function beginExchange(
   done: (outcome: Outcome) => void,
 ): void {
   connection.authenticationMethod = method;
-  if (!context.shard.authenticator.methodsOf(facts.listener).includes(method)) {
+  if (!context.shard.access.authenticator.methodsOf(facts.listener).includes(method)) {
     done({
       identity: null,
       refusal: { reasonCode: REASON.badAuthenticationMethod, sentence: 'the authentication method is not supported' },
     });
     return;
   }
-  connection.exchange = context.shard.authenticator.beginExchange(method, facts);
+  connection.exchange = context.shard.access.authenticator.beginExchange(method, facts);
   connection.onExchanged = (step) => {
     if (step.kind === 'continue') {
       sayAuth(context, connection, REASON.continueAuthentication, step.data);
@@ -117,7 +117,7 @@ export function continueExchange(connection: MqttConnection, data: Uint8Array | 
 }
 
 export function abandonAuthentication(context: MqttContext, connection: MqttConnection): void {
-  if (connection.authenticationTicket >= 0) context.shard.authenticator.abandon(connection.authenticationTicket);
+  if (connection.authenticationTicket >= 0) context.shard.access.authenticator.abandon(connection.authenticationTicket);
   connection.authenticationTicket = -1;
   connection.exchange?.abandon();
   connection.exchange = null;
@@ -143,9 +143,9 @@ function takeStep(connection: MqttConnection, exchange: AuthExchange, data: Uint
 function refusedBy(context: MqttContext, connection: MqttConnection, facts: ConnectFacts, refused: RefusedVerdict): Outcome {
   const { why, sentence } = refused;
   const { tenant, clientId: client, userName: user, address, listener } = facts;
-  context.shard.accessEvents.refused({ what: 'authentication', why, tenant, clientId: client, user: user ?? '', address });
+  context.shard.access.accessEvents.refused({ what: 'authentication', why, tenant, clientId: client, user: user ?? '', address });
   // In the words of the source: the client hears less.
-  if (connection.stranger !== null) context.shard.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
+  if (connection.stranger !== null) context.shard.observers.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
   connection.stranger = null;
   context.log.debug('client.not-admitted', sentence, { connection: connection.id, why, tenant, client, user, address, listener });
   connection.isEndLogged = true;

@@ -85,8 +85,8 @@ export function tellUnsubscribed(context: MqttContext, session: MqttSession, fil
 
 /** For who asks later (`explain`), and for who listens now. */
 function note({ shard }: MqttContext, session: MqttSession, kind: EventKind, detail: string): void {
-  shard.recentEvents.note(session.key, kind, detail, shard.nowMs);
-  shard.live?.onClient(kind, session, detail, shard.nowMs);
+  shard.observers.recentEvents.note(session.key, kind, detail, shard.nowMs);
+  shard.observers.live?.onClient(kind, session, detail, shard.nowMs);
 }
 
 /** @param fieldsOf is asked only if somebody listens: mostly nobody does. */
@@ -115,12 +115,12 @@ function levelOf(clientId: string): string | null {
 }
 
 function whereText(context: MqttContext, { id, version }: MqttConnection): string {
-  const { address, port, listener } = context.shard.originOf(id);
+  const { address, port, listener } = context.shard.access.originOf(id);
   return `from ${address}:${port} on ${listener}, MQTT ${version === 5 ? '5.0' : version === 4 ? '3.1.1' : '3.1'}`;
 }
 
 function whereOf(context: MqttContext, connection: MqttConnection, { identity }: MqttSession): object {
-  const { port, listener } = context.shard.originOf(connection.id);
+  const { port, listener } = context.shard.access.originOf(connection.id);
   return {
     ipaddress: identity?.address ?? '',
     sockport: port,

@@ -31,7 +31,7 @@ export function noteViolation(context: MqttContext, connection: MqttConnection, 
 export function logEnd(context: MqttContext, connection: MqttConnection, event: string, sentence: string): void {
   if (connection.isEndLogged) return;
   connection.isEndLogged = true;
-  const { listener, address } = context.shard.originOf(connection.id);
+  const { listener, address } = context.shard.access.originOf(connection.id);
   const client = connection.session?.clientId ?? connection.stranger?.clientId ?? '';
   const fields = { listener, address: connection.session?.identity?.address ?? address, client };
   context.closeLog.info(event, `an MQTT connection was closed: ${sentence}`, fields);
@@ -50,7 +50,7 @@ export function endConnection(
   if (connection.phase === 'connected') {
     context.counts[endingOf(reasonCode)] += 1;
     const identity = connection.session?.identity ?? null;
-    if (identity !== null) context.shard.turnedAway.note('ended', identity, sentence, context.shard.nowMs);
+    if (identity !== null) context.shard.observers.turnedAway.note('ended', identity, sentence, context.shard.nowMs);
     sayDisconnect(context, connection, reasonCode, sentence, serverReference);
   }
   if (context.log.isEnabled('debug')) {
@@ -86,7 +86,7 @@ export function refuseConnect(
   context.counts[refusalOf(reasonCode)] += 1;
   logEnd(context, connection, 'mqtt.connect-refused', sentence);
   if (connection.attempt !== null) storeRefusal(context, connection, connection.attempt, reasonCode);
-  if (connection.stranger !== null) context.shard.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
+  if (connection.stranger !== null) context.shard.observers.turnedAway.note('refused', connection.stranger, sentence, context.shard.nowMs);
   context.log.debug('client.refused', `${sentence} (${reasonName(reasonCode)})`, { connection: connection.id });
   closeConnection(context, connection, true, sentence, reasonCode);
 }

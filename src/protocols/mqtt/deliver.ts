@@ -83,7 +83,7 @@ function queueBatch(context: MqttContext, group: Group, batch: RunBatchView, ses
   }
   if (rest.length > 0) batch.eachRun(() => deliverAcknowledged(context, group, context.run, rest, lagging));
   else if (lagging.length * 2 > group.sessions.length)
-    batch.eachPublisher((count) => shard.throttle.holdForReceiver(context.run.connection, lagging[lagging.length - 1], count));
+    batch.eachPublisher((count) => shard.flow.throttle.holdForReceiver(context.run.connection, lagging[lagging.length - 1], count));
 }
 
 /** @returns the sessions that cannot take the batch as a whole. */
@@ -146,7 +146,7 @@ function deliverQos0(context: MqttContext, group: Group, run: RunView): void {
     return;
   }
   const block = buildBlock(context, group, run, 0);
-  context.shard.follows?.onSentToAll(group.sessions, run, except);
+  context.shard.observers.follows?.onSentToAll(group.sessions, run, except);
   if (group.list !== NO_LIST) {
     commands.sendBlockToList(group.list, block, except);
     // Those that are congested are passed over by the transport, which counts them itself.
@@ -215,8 +215,8 @@ function deliverAcknowledged(
         }
         if (isLarge) sendLargeRun(context, session, group, run, qos, first);
         else commands.sendBlock(session.slot, block, first);
-        context.shard.follows?.onSent(session, run.bytes, run.offset, count, run.version, first);
-        context.shard.slow?.onSent(session, first, count, context.shard.nowMs, context.shard.nowMs, run.topic);
+        context.shard.observers.follows?.onSent(session, run.bytes, run.offset, count, run.version, first);
+        context.shard.observers.slow?.onSent(session, first, count, context.shard.nowMs, context.shard.nowMs, run.topic);
         sent += 1;
         continue;
       }
@@ -235,11 +235,11 @@ function deliverAcknowledged(
     context.counts[COUNT.messagesSent + qos] += sent * count; // `sendSingly` has counted the payloads.
   else countBlocks(context, run, qos, sent);
   // If most receivers of the topic lag, so do most of some class. `throttle` counts all of them before it holds the publisher.
-  if (heldBy !== null && held * 2 > group.sessions.length) context.shard.throttle.holdForReceiver(run.connection, heldBy, count);
+  if (heldBy !== null && held * 2 > group.sessions.length) context.shard.flow.throttle.holdForReceiver(run.connection, heldBy, count);
 }
 
 function hasRoomForLarge({ shard }: MqttContext, session: MqttSession, { frames, count, version }: RunView): boolean {
-  return shard.largeDeliveries.hasRoom(session, frames, 0, frames.length, count, version);
+  return shard.flow.largeDeliveries.hasRoom(session, frames, 0, frames.length, count, version);
 }
 
 /** The session is not special, so it takes packets of any size. */
@@ -279,7 +279,7 @@ function deliverQos0Singly(context: MqttContext, session: MqttSession, group: Gr
     for (const { retainAsPublished, identifiers } of copies) {
       const shape = shapeOf(session.version, 0, retainAsPublished === 1 ? run.retain : 0, 0);
       if (sendSingly(context, session, frames, at, run.version, shape, 0, identifiers, 0)) {
-        context.shard.follows?.onSent(session, run.bytes, run.offset + at, 1, run.version, 0);
+        context.shard.observers.follows?.onSent(session, run.bytes, run.offset + at, 1, run.version, 0);
         context.counts[COUNT.messagesSent] += 1;
       } else dropFor(context.shard, session, DROP.tooLarge, 1);
     }

@@ -134,7 +134,7 @@ function sendConnack(
       clean: packet.cleanStart,
     });
   }
-  context.shard.accessEvents.connected(session.tenant, session.clientId);
+  context.shard.access.accessEvents.connected(session.tenant, session.clientId);
   tellConnected(context, connection, session, packet.cleanStart, keepAliveSeconds);
 }
 

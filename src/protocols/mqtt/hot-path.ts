@@ -33,7 +33,8 @@ const QOS_BITS = 0b110;
 /** Rows `from` to `to - 1` of the transport, all of MQTT connections. `connected` is not among them: the broker opens no connections. */
 export function onRows(context: MqttContext, from: number, to: number): void {
   const { rows, arena } = context.transport;
-  const { staging, deliveries, arrivals } = context.shard;
+  const { deliveries, arrivals } = context.shard;
+  const { staging } = context.shard.publishes;
   for (let row = from; row < to;) {
     const end = endOfPublishes(rows, row, to);
     if (end === row + 1) dispatch(context, row, end);

@@ -96,9 +96,9 @@ function onFinished(
   }
   if (finished > 0) {
     session.onDelivered(finished, context.shard.nowMs);
-    context.shard.follows?.onAcknowledged(session, firstPacketId, count);
-    context.shard.slow?.onAcknowledged(session, ((firstPacketId + count - 2) % PACKET_IDS) + 1, context.shard.nowMs);
-    if (session.durable?.isProgressDirty) context.shard.lateProgress.add(session);
+    context.shard.observers.follows?.onAcknowledged(session, firstPacketId, count);
+    context.shard.observers.slow?.onAcknowledged(session, ((firstPacketId + count - 2) % PACKET_IDS) + 1, context.shard.nowMs);
+    if (session.durable?.isProgressDirty) context.shard.cursors.lateProgress.add(session);
   }
   if (finished < count && isAnyInFlight(outbound, firstPacketId, count)) refuseKind(context, connection);
   else if ((session.queue !== null && !session.queue.isEmpty) || session.durable?.isLive === false || session.retainedDelivery !== null)

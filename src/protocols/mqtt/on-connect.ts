@@ -48,7 +48,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
   connection.will = packet.will;
   const aliases = Math.min(packet.topicAliasMaximum, context.limits.topicAliasMax);
   connection.outboundAliases = aliases > 0 ? new OutboundAliases(aliases) : null;
-  const origin = context.shard.originOf(connection.id);
+  const origin = context.shard.access.originOf(connection.id);
   const mayNameVhost = packet.authenticationMethod === null && origin.internal === undefined;
   const choice: MqttTenantChoice | string =
     (mayNameVhost ? chooseVhost(context.shard, packet, origin) : null) ?? chooseTenant(context.shard, packet, origin);
@@ -105,7 +105,7 @@ export function onConnect(context: MqttContext, connection: MqttConnection, pack
 function excuseOf(context: MqttContext): Refusal | null {
   const { unavailable } = context.shard;
   if (unavailable !== null) return { reasonCode: REASON.serverUnavailable, sentence: unavailable };
-  if (context.shard.overload.level >= SHED.connections) return { reasonCode: REASON.serverBusy, sentence: 'the server is overloaded' };
+  if (context.shard.flow.overload.level >= SHED.connections) return { reasonCode: REASON.serverBusy, sentence: 'the server is overloaded' };
   if (context.isDraining) return { reasonCode: REASON.serverShuttingDown, sentence: 'the server is shutting down' };
   return null;
 }
@@ -134,7 +134,8 @@ function isKeptOut(context: MqttContext, connection: MqttConnection, facts: Conn
 
 /** Refuses a user of another tenant who has no permission in this vhost, or is banned in its own tenant. */
 function isVisitRefused(context: MqttContext, connection: MqttConnection, identity: Identity): boolean {
-  const { rights, gate, accessEvents } = context.shard;
+  const { gate } = context.shard;
+  const { rights, accessEvents } = context.shard.access;
   if (rights.permissionOf(identity)?.isGranted === true && gate.banOf(identity) === null) return false;
   const { tenant, clientId, user, address } = identity;
   const why = 'the user has no access to the vhost';
@@ -160,7 +161,8 @@ function enter(context: MqttContext, connection: MqttConnection, packet: Connect
     refuseConnect(context, connection, REASON.topicNameInvalid, 'a topic rewrite rule rejects the will topic');
     return;
   }
-  const isDenied = will !== null && !context.shard.rights.compile(identity).mayPublish(topicToAsk(will.topic), will.qos, will.retain);
+  const isDenied =
+    will !== null && !context.shard.access.rights.compile(identity).mayPublish(topicToAsk(will.topic), will.qos, will.retain);
   connection.will = isDenied ? null : will;
   connection.deniedWill = isDenied ? will : null;
   context.silence.cancel(connection.id);

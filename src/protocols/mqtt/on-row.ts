@@ -136,7 +136,7 @@ export function onRelieved(connection: MqttConnection): void {
 export function onClosed(context: MqttContext, connection: MqttConnection, cause: number): void {
   const identity = connection.session?.identity ?? null;
   if (cause === CLOSE.budget && identity !== null) {
-    context.shard.turnedAway.note('ended', identity, READS_TOO_SLOWLY, context.shard.nowMs);
+    context.shard.observers.turnedAway.note('ended', identity, READS_TOO_SLOWLY, context.shard.nowMs);
     logEnd(context, connection, 'mqtt.connection-closed', READS_TOO_SLOWLY);
   }
   forgetConnection(

@@ -23,6 +23,6 @@ export function breachReceiveMaximum(context: MqttContext, connection: MqttConne
     endConnection(context, connection, REASON.receiveMaximumExceeded, 'far more unacknowledged publishes than the Receive Maximum allows');
     return true;
   }
-  if (unacknowledged.length > receiveMax) context.shard.throttle.holdForAnswers(connection);
+  if (unacknowledged.length > receiveMax) context.shard.flow.throttle.holdForAnswers(connection);
   return false;
 }

@@ -44,7 +44,7 @@ export function sendSingly(
   const alias = aliases === null || known > 0 ? known : aliases.nextAlias;
   const isLarge = length >= LARGE_BYTES && view.payloadLength > 0;
   const payload = isLarge
-    ? context.shard.largeDeliveries.payloadOf(bytes, offset, version)
+    ? context.shard.flow.largeDeliveries.payloadOf(bytes, offset, version)
     : bytes.subarray(view.payloadOffset, offset + length);
   const fields: PublishFields = {
     version: shape.version,

@@ -37,7 +37,7 @@ export interface ConnectAttempt extends Client {
 }
 
 export function storesEvents({ shard }: MqttContext, tenant: string): boolean {
-  return shard.intake?.storesEvents(tenant) === true;
+  return shard.publishes.intake?.storesEvents(tenant) === true;
 }
 
 /** The names in the event are what the client claimed. */
@@ -95,7 +95,7 @@ export function storeUnsubscribed(context: MqttContext, session: MqttSession, fi
 
 function store({ shard }: MqttContext, { tenant, clientId, user, address }: Client, kind: string, fields: object): void {
   const event = { event: kind.replace('/', '.'), clientid: clientId, username: user, peerhost: address, ...fields };
-  shard.intake?.storeEvent(tenant, `$events/${kind}`, clientId, event);
+  shard.publishes.intake?.storeEvent(tenant, `$events/${kind}`, clientId, event);
 }
 
 function clientOf({ identity, tenant, clientId, owner }: MqttSession): Client {
@@ -103,7 +103,7 @@ function clientOf({ identity, tenant, clientId, owner }: MqttSession): Client {
 }
 
 function connectionFields({ shard }: MqttContext, { id, version }: MqttConnection): object {
-  const { address, port, listener } = shard.originOf(id);
+  const { address, port, listener } = shard.access.originOf(id);
   return { peername: `${address}:${port}`, listener, proto_name: version === 3 ? 'MQIsdp' : 'MQTT', proto_ver: version };
 }
 

@@ -40,8 +40,7 @@ function slowShard(state: string): { context: ShardContext; retained: RetainedMe
     tenants: { numberToStore: () => 0 },
     arrivals: { next: () => 0 },
     peers: { ask },
-    retainedBatches: { sendDirect: () => {} },
-    resolveRetained: () => ({ group: 0 }),
+    publishes: { retainedBatches: { sendDirect: () => {} }, resolveRetained: () => ({ group: 0 }) },
   };
   return { context: context as unknown as ShardContext, retained, peak: () => peak };
 }

@@ -243,7 +243,7 @@ export class LineEngine implements ProtocolEngine, Protocol {
       protocol: this,
       key,
       identity,
-      origin: context.originOf(connection.id),
+      origin: context.access.originOf(connection.id),
       discard: false,
       refuse: () => connection.end(CAUSE.notAuthorized),
       attach: () => ({ version: 5, isSpecial: false, expirySeconds: EXPIRY_SECONDS }),

@@ -25,7 +25,8 @@ runThread(isShardHandOver, (handOver, port) =>
 
 /** Listens on a unix socket. */
 function listen(broker: BrokerEngine, engine: LineEngine, path: string, take: (connection: ConnectionId) => void): void {
-  const { transport, connections, originOf } = broker.context;
+  const { transport, connections } = broker.context;
+  const { originOf } = broker.context.access;
   // The runtime knows the origins of its own listeners only.
   Object.assign(broker.context, { originOf: (id: ConnectionId) => (connections[id]?.protocol === engine.name ? ORIGIN : originOf(id)) });
   const carried = new CarriedConnections(transport, engine.connectionOptions, (connection) => {

@@ -17,7 +17,7 @@ export const GROUP_CONSUMERS: ConsumerSource<ShardContext> = {
   kind: 'consumer-group',
   knowsWholeLag: false,
   async visit(context: ShardContext, { match, tenant }: ConsumerPatterns, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
-    const groups = context.consumerGroups;
+    const groups = context.coordinators.consumerGroups;
     if (groups === null) return true;
     let steps = 0;
     let stepsOfTurn = 0;

@@ -44,7 +44,7 @@ export const QUEUE_CONSUMERS: ConsumerSource<ShardContext> = {
 async function boundQueues(context: ShardContext, wanted: WantedStreams): Promise<Map<string, Set<string>>> {
   const bound = new Map<string, Set<string>>();
   for (const tenant of wanted.tenants)
-    await inTurns(context, context.feed?.subscriptions(tenant) ?? [], ({ queue, filter }) => {
+    await inTurns(context, context.publishes.feed?.subscriptions(tenant) ?? [], ({ queue, filter }) => {
       const key = `${tenant}\0${queue}`;
       for (const stream of wanted.readBy(tenant, [filter])) bound.set(key, (bound.get(key) ?? new Set<string>()).add(stream));
     });

@@ -12,7 +12,7 @@ export const SESSION_CONSUMERS: ConsumerSource<ShardContext> = {
   kind: 'session',
   knowsWholeLag: true,
   async visit(context: ShardContext, { wanted, ...patterns }: ConsumerSearch, visit: (facts: ConsumerFacts) => void): Promise<boolean> {
-    await context.survey.known(context);
+    await context.cursors.survey.known(context);
     const streamsOf = (key: string): NonNullable<ConsumerFacts['streams']> => {
       const filters = subscriptionsOf(context, key).map(({ filter }) => plainFilter(filter));
       const own = filters.filter((filter) => !filter.startsWith('$share/'));
@@ -56,7 +56,7 @@ function factsOf(context: ShardContext, session: Session): ConsumerFacts {
   };
 }
 
-function factsOfSleeping({ survey, nowMs }: ShardContext, key: string): ConsumerFacts {
+function factsOfSleeping({ cursors: { survey }, nowMs }: ShardContext, key: string): ConsumerFacts {
   const { tenant, clientId } = splitSessionKey(key);
   const backlog = survey.ofSleeping(key);
   return {

@@ -24,7 +24,7 @@ export class IdentityGrants implements Grants {
   }
 
   rightsBy(): Rights {
-    const book = this.#context.rights;
+    const book = this.#context.access.rights;
     if (this.#rights === null || this.#version !== book.version) {
       this.#version = book.version;
       this.#rights = book.compile(this.identity);
@@ -70,6 +70,6 @@ export class IdentityGrants implements Grants {
 
   noteRefused(what: 'publish' | 'subscribe' | 'resource', name: string): void {
     const { tenant, clientId, user, address } = this.identity;
-    this.#context.accessEvents.refused({ what, why: name, tenant, clientId, user, address });
+    this.#context.access.accessEvents.refused({ what, why: name, tenant, clientId, user, address });
   }
 }

@@ -79,7 +79,7 @@ export abstract class Connection implements ObservedConnection {
   }
 
   /** Begins to record what the client does, for protocols whose messages the transport does not count. See ports.ts. */
-  observe({ rates, clock }: { readonly rates: ConnectionRates; readonly clock: Clock }): ActivityLog {
+  observe(rates: ConnectionRates, clock: Clock): ActivityLog {
     rates.begin(this.id, clock.monotonicMs());
     this.activity = new ClientActivity(clock.nowMs());
     return this.activity;

@@ -117,7 +117,7 @@ function askLeaders<Request, Answer>(
   durable.useBacklog(backlog);
   for (const cursors of batches) {
     const groups = cursors.map(({ group }) => group);
-    context.pulls.ask(durable, round.kind, groups, round.requestOf(cursors), (answer) => {
+    context.cursors.pulls.ask(durable, round.kind, groups, round.requestOf(cursors), (answer) => {
       if (durable.backlog !== backlog) return;
       // If a lead has ended, the messages of its groups are not counted.
       if (answer !== null) round.take(backlog, answer);
@@ -196,9 +196,9 @@ function onAllAnswered(context: ShardContext, session: Session, durable: Durable
   mergeArrivals(context, session, durable);
   // A backlog this short was just read for its sample. It leaves in the same write as CONNACK.
   const isShort = backlog.messages > 0 && backlog.messages <= SAMPLE_RECORDS && backlog.bytes <= SAMPLE_BYTES_MAX;
-  if (isShort) context.pulls.atOnce(() => pull(context, session));
+  if (isShort) context.cursors.pulls.atOnce(() => pull(context, session));
   else pull(context, session);
-  context.lateProgress.add(session);
+  context.cursors.lateProgress.add(session);
   session.updateReady();
   session.drain();
 }

@@ -63,7 +63,7 @@ export function hasUnavailableFlights(context: ShardContext, { durable, tenant }
     if (state === AWAITS_PUBCOMP) return false;
     if (group !== NOT_LOGGED) return context.peers.isDown(group);
     if (message === null || 'frame' in message) return false;
-    return context.peers.isDown(context.resolveRetained(routingName(tenant, message.topic)).group);
+    return context.peers.isDown(context.publishes.resolveRetained(routingName(tenant, message.topic)).group);
   };
   return durable?.restored?.flights.some(isUnavailable) === true;
 }
@@ -167,7 +167,7 @@ function fetchRetained(
       if (isReplaced) session.durable?.sentRetained?.takeSkip(frame, qos);
       done(isReplaced ? null : { frame, version, expiresAtMs, retain: 1, identifiers });
     });
-  read({ group: context.resolveRetained(routing).group, epoch: 0, node: 0 });
+  read({ group: context.publishes.resolveRetained(routing).group, epoch: 0, node: 0 });
 }
 
 function restore(context: ShardContext, session: Session, durable: DurableSession, found: Found, { expired }: Misses): void {
@@ -211,6 +211,6 @@ function asShared(session: Session, delivery: Delivery, key: string): Delivery {
 
 /** Its queue knows that it is the session's. */
 function pastPlace(context: ShardContext, session: Session, key: string, group: GroupId): number {
-  const shares = session.openShares(context.doneLines);
+  const shares = session.openShares(context.shared.doneLines);
   return handedOver(sharedPlace(shares.addPast(key), group));
 }

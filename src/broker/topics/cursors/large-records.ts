@@ -23,7 +23,7 @@ export function loadRecord(context: ShardContext, [group, sequence, order]: Larg
     if (isInFlight) context.peers.ask(FETCH_IN_FLIGHT, group, { sequences: [sequence], takesReferences: false }, onAnswer);
     else context.peers.ask(FETCH_RECORDS, group, [sequence], onAnswer);
   };
-  context.largeLoads.get(`${isInFlight ? 'flight' : 'record'} ${group} ${sequence} ${order}`, group, fetch, done);
+  context.flow.largeLoads.get(`${isInFlight ? 'flight' : 'record'} ${group} ${sequence} ${order}`, group, fetch, done);
 }
 
 /** Takes an answer that has references. Their groups count as asked until each record is loaded, and taken like an answer of its own. */

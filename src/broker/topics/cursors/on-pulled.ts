@@ -52,7 +52,7 @@ export function onPulled(context: ShardContext, session: Session, message: Pulle
   mergeArrivals(context, session, durable);
   session.updateReady();
   durable.noteProgress();
-  context.lateProgress.add(session);
+  context.cursors.lateProgress.add(session);
   session.drain();
 }
 
@@ -98,7 +98,7 @@ class PulledRuns {
     this.#context = context;
     this.#session = session;
     this.#durable = durable;
-    this.#memory = loadedAtMs === undefined ? context.pulls.memories.take(frames.length) : undefined;
+    this.#memory = loadedAtMs === undefined ? context.cursors.pulls.memories.take(frames.length) : undefined;
     this.#memory?.use(1); // This reader.
     this.#memory?.bytes.set(frames);
     this.#frames = this.#memory?.bytes ?? frames;

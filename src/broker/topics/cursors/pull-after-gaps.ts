@@ -14,8 +14,7 @@ export function pullAfterGaps(context: ShardContext): void {
   const onGap = (groups: readonly GroupId[], hasNewLeader: boolean): void => {
     // A session applies the gap before it next uses its cursors, so it never takes a later push as the next record.
     const gap: PushGap = { groups, restarted: hasNewLeader ? groups.filter((group) => context.journal.isVolatile(group)) : [], next: null };
-    context.lastPushGap.next = gap;
-    context.lastPushGap = gap;
+    context.cursors.addPushGap(gap);
     pullAll();
   };
   context.peers.onPushesDropped((groups) => onGap(groups, false));

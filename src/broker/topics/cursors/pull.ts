@@ -62,7 +62,7 @@ function pullFrom(context: ShardContext, session: Session, durable: DurableSessi
   };
   const asked = cursors.map(({ group }) => group);
   const { openedCount } = durable;
-  context.pulls.ask(durable, PULL, asked, request, (pulled) => {
+  context.cursors.pulls.ask(durable, PULL, asked, request, (pulled) => {
     if (pulled === null && context.peers.isDown(asked[0])) {
       goOnWithout(context, session, durable, cursors);
       return;
@@ -84,7 +84,7 @@ function goOnWithout(context: ShardContext, session: Session, durable: DurableSe
 
 /** The client went away: answers that are under way are not waited for. */
 export function forgetPulls(context: ShardContext, durable: DurableSession): void {
-  context.pulls.forget(durable);
+  context.cursors.pulls.forget(durable);
   durable.useBacklog(null);
 }
 
@@ -95,7 +95,7 @@ export function passesOver(context: ShardContext, session: Session, durable: Dur
   if (cursor === undefined || !durable.isLive) return;
   cursor.passTo(sequence + count);
   durable.noteProgress();
-  context.lateProgress.add(session);
+  context.cursors.lateProgress.add(session);
 }
 
 /** What becomes of a logged run that is pushed to a session: it has it already or pulls it later; it gets it now; it waits for what other logs have. */

@@ -108,7 +108,7 @@ export function serveReleases(context: ShardContext): void {
 }
 
 /** The session has ended, so the groups may forget its packet identifiers. */
-export function forgetReceivedOf({ peers, routes, endedSessions }: ShardContext, durable: DurableSession): void {
+export function forgetReceivedOf({ peers, routes, cursors: { endedSessions } }: ShardContext, durable: DurableSession): void {
   if (!routes.isEnabled) for (const leader of peers.leaders) peers.tell(FORGET_RECEIVED, leader, durable.uid);
   else if (durable.mayHaveReceived) endedSessions.add(durable.uid);
 }

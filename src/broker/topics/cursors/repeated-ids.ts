@@ -38,7 +38,7 @@ export function serveRepeated(context: ShardContext): void {
       const id = { log: call.log, session, packetId };
       open += 1;
       // An earlier try may be waiting for its upload to a direct stream, and be stored after that.
-      context.direct.whenMessagePassed(session, packetId, () => {
+      context.publishes.direct.whenMessagePassed(session, packetId, () => {
         if (!isReceived(id)) settle();
         else {
           found.push(at);

@@ -45,7 +45,7 @@ export function delayRun(context: ShardContext, connection: TopicConnection, ses
     takeFrame(context, connection, session, delayed.topic, dueMs, position, length);
     position += length;
   }
-  if (context.journal.pendingBytes > context.limits.journalPendingBytesMax) context.throttle.holdForJournal(connection);
+  if (context.journal.pendingBytes > context.limits.journalPendingBytesMax) context.flow.throttle.holdForJournal(connection);
   return CAUSE.none;
 }
 

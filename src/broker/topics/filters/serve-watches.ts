@@ -27,7 +27,7 @@ export function serveWatches(context: ShardContext): void {
     return { end: () => {} };
   });
   peers.serve(WATCH, (request, call) => {
-    if (request.awaitsUploads === true) context.direct.whenPassed(() => onWatch(context, request, call, leadBeganMs));
+    if (request.awaitsUploads === true) context.publishes.direct.whenPassed(() => onWatch(context, request, call, leadBeganMs));
     else onWatch(context, request, call, leadBeganMs);
   });
   peers.serve(LOCATE, (request, call) => call.answer({ ...locate(broker.filters.indexed, request, call), leadBeganMs }));

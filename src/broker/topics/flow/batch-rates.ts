@@ -35,6 +35,6 @@ export function meterBatches(
   }
   if (bytes === 0) return 0;
   const waitMs = direction === 'in' ? meter.takeInput(records, bytes, context.nowMs) : meter.takeOutput(records, bytes, context.nowMs);
-  if (waitMs > 0) context.throttle.holdForRate(connection, waitMs);
+  if (waitMs > 0) context.flow.throttle.holdForRate(connection, waitMs);
   return waitMs;
 }

@@ -19,9 +19,9 @@ import type { ConnectionMeter } from './meter.js';
 export function mayFlow(context: ShardContext, connection: TopicConnection, meter: ConnectionMeter, run: RunView): boolean {
   const waitMs = meter.takeInput(run.count, run.length, context.nowMs);
   if (waitMs === 0) return true;
-  switch (context.quotas.onExcess) {
+  switch (context.access.quotas.onExcess) {
     case 'pause':
-      context.throttle.holdForRate(connection, waitMs);
+      context.flow.throttle.holdForRate(connection, waitMs);
       return true;
     case 'reject':
       meter.takeInput(-run.count, -run.length, context.nowMs);

@@ -19,7 +19,7 @@ export function mayDeliver(context: ShardContext, session: Session, messages: nu
 export function mayDrain(context: ShardContext, session: Session): boolean {
   const meter = session.connection?.meter ?? null;
   if (meter === null || !meter.limitsOutput || meter.takeOutput(0, 0, context.nowMs) === 0) return true;
-  context.throttle.slow(session);
+  context.flow.throttle.slow(session);
   return false;
 }
 

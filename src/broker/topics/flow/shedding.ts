@@ -9,7 +9,8 @@ const MS_PER_TICK = 100;
 
 /** Each tick. */
 export function watchOverload(context: ShardContext): void {
-  const { overload, log } = context;
+  const { log } = context;
+  const { overload } = context.flow;
   const before = overload.level;
   const hasChanged = overload.onTick(context.clock.monotonicMs());
   endStalledSessions(context);
@@ -29,7 +30,7 @@ export function isShed(context: ShardContext, connection: Connection, run: RunVi
     context.counts[DROP.overloaded] += run.count;
     return true;
   }
-  if (context.overload.level === SHED.publishers) context.throttle.holdForRate(connection, MS_PER_TICK);
+  if (context.flow.overload.level === SHED.publishers) context.flow.throttle.holdForRate(connection, MS_PER_TICK);
   return false;
 }
 

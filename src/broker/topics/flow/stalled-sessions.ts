@@ -15,13 +15,13 @@ const SCAN_TICKS = 5;
  * messages wait in the log, and disconnecting them would free nothing.
  */
 export function endStalledSessions(context: ShardContext): void {
-  const { backlogs } = context.overload;
+  const { backlogs } = context.flow.overload;
   if (backlogs.tick % SCAN_TICKS !== 0 || backlogs.usedBytes <= backlogs.bytesMax / 2 || backlogs.isScanning) return;
   runTask(context, scan(context));
 }
 
 function* scan(context: ShardContext): Task {
-  const { backlogs } = context.overload;
+  const { backlogs } = context.flow.overload;
   backlogs.isScanning = true;
   const stalled: Session[] = [];
   yield* eachConnection(context, ({ session }) => {
@@ -40,10 +40,11 @@ function* scan(context: ShardContext): Task {
 
 function isStalled(context: ShardContext, session: Session): boolean {
   if (session.durable !== null || session.queue === null || session.queue.isEmpty) return false;
-  if (context.largeDeliveries.isDownloading(session)) return false;
+  if (context.flow.largeDeliveries.isDownloading(session)) return false;
   return (session.outbound?.inFlight ?? 0) > 0 && context.nowMs - session.silentSinceMs >= silenceMsOf(context);
 }
 
-function silenceMsOf({ overload: { backlogs } }: ShardContext): number {
+function silenceMsOf({ flow }: ShardContext): number {
+  const { backlogs } = flow.overload;
   return backlogs.usedBytes > (backlogs.bytesMax * 3) / 4 ? SILENCE_SHORT_MS : SILENCE_MS;
 }

@@ -34,7 +34,7 @@ interface Host extends PauseHost {
   readonly limits: ShardLimits;
   readonly journal: Pick<JournalView, 'pendingBytes'>;
   readonly transport: Pick<Transport, 'outputBytesOf'>;
-  readonly receiverLag: ReceiverLag;
+  readonly flow: { readonly receiverLag: ReceiverLag };
 }
 
 /** A session that lags, and the publishers of this shard that wait for it. */
@@ -72,7 +72,7 @@ export class Throttle {
     if (connection === null) return;
     let hold = this.#holds.get(session);
     if (connection.heldBy === null) {
-      if (!this.#host.receiverLag.isMajority(session)) return;
+      if (!this.#host.flow.receiverLag.isMajority(session)) return;
       connection.heldBy = session;
       connection.heldTicks = 0;
       connection.heldAtLength = Number.POSITIVE_INFINITY;
@@ -90,7 +90,7 @@ export class Throttle {
     const { queueMessagesMax, queueBytesMax } = this.#host.limits;
     if (queue === null || durable !== null) return;
     if (queue.length < queueMessagesMax * LAGGING_SHARE && queue.bytes < queueBytesMax * LAGGING_SHARE) return;
-    if (this.#host.receiverLag.announce(session) && !this.#holds.has(session)) this.#openHold(session);
+    if (this.#host.flow.receiverLag.announce(session) && !this.#holds.has(session)) this.#openHold(session);
   }
 
   /** The session has a whole tick to show progress. */
@@ -105,7 +105,7 @@ export class Throttle {
     const hold = this.#holds.size === 0 ? undefined : this.#holds.get(session);
     if (hold === undefined) return;
     this.#holds.delete(session);
-    this.#host.receiverLag.onCaughtUp(session);
+    this.#host.flow.receiverLag.onCaughtUp(session);
     for (const publisher of hold.publishers) {
       const connection = topicConnectionAt(this.#host.connections, publisher);
       if (connection === null || connection.heldBy !== session) continue;

@@ -14,7 +14,7 @@ import type { Caller } from './ports.js';
 */
 
 export function enterByOrigin(context: ShardContext, connection: Connection, { address }: Origin): Refusal | null {
-  const { node, address: ofAddress, client } = context.quotas;
+  const { node, address: ofAddress, client } = context.access.quotas;
   if (client.some((rate) => rate > 0)) meterOf(context, connection);
   return (
     enter(context, connection, 'node', node) ??
@@ -28,17 +28,17 @@ export function enterByIdentity(
   tenant: Tenant,
   { user, clientId }: Identity,
 ): Refusal | null {
-  const { user: ofUser } = context.quotas;
+  const { user: ofUser } = context.access.quotas;
   const refusal = user === '' ? null : enter(context, connection, `user ${tenant.name} ${user}`, ofUser);
   if (refusal !== null) return refusal;
-  for (const { name, limits } of context.clientQuotas.of(tenant.name, user, clientId)) enter(context, connection, name, limits);
+  for (const { name, limits } of context.access.clientQuotas.of(tenant.name, user, clientId)) enter(context, connection, name, limits);
   if (tenant.limits === null) return null;
   return count(context, connection, tenant.quotaRow, tenant.limits, `tenant ${tenant.name}`);
 }
 
 /** Limits are others: a client that is connected counts by them from now on. It is in, so none of them refuses it. */
 export function countAgain(context: ShardContext, connection: Connection): void {
-  const { client } = context.quotas;
+  const { client } = context.access.quotas;
   const { tenant, session } = connection;
   const identity = session?.identity ?? connection.identity;
   if (identity === null) return;
@@ -54,7 +54,7 @@ export function countAgain(context: ShardContext, connection: Connection): void 
 
 /** The limits that a client shares with others, apart from those of its tenant, with the names of their quota rows. */
 export function sharedLimitsOf(
-  { quotas, clientQuotas }: ShardContext,
+  { access: { quotas, clientQuotas } }: ShardContext,
   { tenant, user, clientId, address }: Caller,
 ): readonly { readonly name: string; readonly limits: SharedLimits }[] {
   const ofSettings = [
@@ -70,7 +70,7 @@ export function sharedLimitsOf(
 
 /** The connection closes. Idempotent. */
 export function leaveQuotas(context: ShardContext, connection: Connection): void {
-  const { rows } = context.quotas;
+  const { rows } = context.access.quotas;
   for (const row of connection.countedRows.splice(0)) rows.add(row, GAUGE.connections, -1);
   for (const row of connection.heldRows.splice(0)) rows.release(row);
 }
@@ -78,25 +78,25 @@ export function leaveQuotas(context: ShardContext, connection: Connection): void
 /** Whether one more session of the tenant may be opened. */
 export function mayOpenSession(context: ShardContext, { limits, quotaRow }: Tenant): boolean {
   if (limits === null || limits.sessions === 0 || quotaRow === NO_ROW) return true;
-  return context.quotas.rows.sum(quotaRow, GAUGE.sessions) < limits.sessions;
+  return context.access.quotas.rows.sum(quotaRow, GAUGE.sessions) < limits.sessions;
 }
 
 /** How many more subscriptions the tenant may have. */
 export function subscriptionsLeft(context: ShardContext, { limits, quotaRow }: Tenant): number {
   if (limits === null || limits.subscriptions === 0 || quotaRow === NO_ROW) return Number.POSITIVE_INFINITY;
-  return limits.subscriptions - context.quotas.rows.sum(quotaRow, GAUGE.subscriptions);
+  return limits.subscriptions - context.access.quotas.rows.sum(quotaRow, GAUGE.subscriptions);
 }
 
 /** The tenant has that many sessions or subscriptions more on this shard, or fewer. */
 export function countInTenant(context: ShardContext, tenant: string, gauge: 'sessions' | 'subscriptions', amount: number): void {
   const counted = context.tenantOf(tenant);
   counted[gauge] += amount;
-  if (counted.quotaRow !== NO_ROW && amount !== 0) context.quotas.rows.add(counted.quotaRow, GAUGE[gauge], amount);
+  if (counted.quotaRow !== NO_ROW && amount !== 0) context.access.quotas.rows.add(counted.quotaRow, GAUGE[gauge], amount);
 }
 
 /** All that this shard has of a tenant, to or from its row. */
 export function countTenant(context: ShardContext, { quotaRow, storageKiB, sessions, subscriptions }: Tenant, sign: 1 | -1): void {
-  const { rows } = context.quotas;
+  const { rows } = context.access.quotas;
   rows.add(quotaRow, GAUGE.storage, sign * storageKiB);
   rows.add(quotaRow, GAUGE.sessions, sign * sessions);
   rows.add(quotaRow, GAUGE.subscriptions, sign * subscriptions);
@@ -107,7 +107,7 @@ export function releaseTenants(context: ShardContext): void {
   for (const tenant of context.tenants.all()) {
     if (tenant.quotaRow === NO_ROW) continue;
     countTenant(context, tenant, -1);
-    context.quotas.rows.release(tenant.quotaRow);
+    context.access.quotas.rows.release(tenant.quotaRow);
     tenant.quotaRow = NO_ROW;
   }
 }
@@ -117,7 +117,7 @@ function enter(context: ShardContext, connection: Connection, name: string, limi
 }
 
 function hold(context: ShardContext, connection: Connection, name: string, limits: SharedLimits): number {
-  const row = context.quotas.rows.hold(name, limits.rates, tickOf(context.nowMs));
+  const row = context.access.quotas.rows.hold(name, limits.rates, tickOf(context.nowMs));
   if (row === NO_ROW) context.counts[COUNT.quotaRowsMissing] += 1;
   else connection.heldRows.push(row);
   return row;
@@ -125,7 +125,7 @@ function hold(context: ShardContext, connection: Connection, name: string, limit
 
 function count(context: ShardContext, connection: Connection, row: number, limits: SharedLimits, name: string): Refusal | null {
   if (row === NO_ROW) return null;
-  const { rows } = context.quotas;
+  const { rows } = context.access.quotas;
   const { connections, rates } = limits;
   if (connections > 0 && rows.sum(row, GAUGE.connections) >= connections)
     return { cause: CAUSE.quotaExceeded, sentence: `too many connections: ${name}` };
@@ -139,12 +139,12 @@ function count(context: ShardContext, connection: Connection, row: number, limit
 }
 
 function join(context: ShardContext, connection: Connection, row: number, limits: SharedLimits): void {
-  context.quotas.rows.add(row, GAUGE.connections, 1);
+  context.access.quotas.rows.add(row, GAUGE.connections, 1);
   connection.countedRows.push(row);
   meterOf(context, connection).share(row, limits.rates);
 }
 
 function meterOf(context: ShardContext, connection: Connection): ConnectionMeter {
-  connection.meter ??= new ConnectionMeter(context.quotas.rows, context.quotas.client, context.nowMs);
+  connection.meter ??= new ConnectionMeter(context.access.quotas.rows, context.access.quotas.client, context.nowMs);
   return connection.meter;
 }

@@ -27,7 +27,8 @@ export class ShardGate implements Gate {
   }
 
   banOf({ tenant, clientId, user, address, loggedInAs, account = loggedInAs }: Caller): BanVerdict | null {
-    const { bans, nowMs } = this.#context;
+    const { nowMs } = this.#context;
+    const { bans } = this.#context.access;
     const ban = bans.banOf(tenant, clientId, user, address, nowMs);
     if (ban !== null || account === undefined || account.tenant === tenant) return ban;
     return bans.banOf(account.tenant, clientId, account.user, address, nowMs);
@@ -36,7 +37,7 @@ export class ShardGate implements Gate {
   refuseIfBanned(caller: Caller): BanVerdict | null {
     const ban = this.banOf(caller);
     const { tenant, clientId, user, address } = caller;
-    if (ban !== null) this.#context.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
+    if (ban !== null) this.#context.access.accessEvents.refused({ what: 'ban', why: ban.reason, tenant, clientId, user, address });
     return ban;
   }
 
@@ -58,7 +59,7 @@ export class ShardGate implements Gate {
   }
 
   storedBytes(): ReadonlyMap<string, number> {
-    const use = new Map(this.#context.storageUse());
+    const use = new Map(this.#context.access.storageUse());
     this.held.addTo(use);
     return use;
   }
@@ -74,7 +75,8 @@ export class ShardGate implements Gate {
   /** Takes from every rate of the caller. @returns the largest debt, in milliseconds. */
   #take({ entry, caller, direction }: GateRequest, messages: number, bytes: number): number {
     const context = this.#context;
-    const { quotas, tenants, nowMs } = context;
+    const { tenants, nowMs } = context;
+    const { quotas } = context.access;
     if (!takesCheck(entry, 'rates') || !tenants.facts.has(caller.tenant)) return 0;
     const tick = tickOf(nowMs);
     const takeFrom = (row: number): number =>
@@ -102,13 +104,13 @@ export class ShardGate implements Gate {
   /** Takes over one hold of the row. */
   #keep(row: number, untilMs: number): void {
     const earlierMs = this.#heldUntilMs.get(row);
-    if (earlierMs !== undefined) this.#context.quotas.rows.release(row);
+    if (earlierMs !== undefined) this.#context.access.quotas.rows.release(row);
     if (untilMs <= (earlierMs ?? 0)) return;
     this.#heldUntilMs.set(row, untilMs);
     this.#releases.set(row, untilMs);
   }
 
   #release(row: number): void {
-    if (this.#heldUntilMs.delete(row)) this.#context.quotas.rows.release(row);
+    if (this.#heldUntilMs.delete(row)) this.#context.access.quotas.rows.release(row);
   }
 }

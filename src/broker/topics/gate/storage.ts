@@ -30,7 +30,8 @@ export type StorageUse = () => ReadonlyMap<string, number>;
 /** Looks once a second. @param tick number of this tick of 100 ms. */
 export function measureStorage(context: ShardContext, cluster: ClusterStorage, tick: number): void {
   if (tick % MEASURE_TICKS !== 0) return;
-  const { tenants, quotas, broker, peers } = context;
+  const { tenants, broker, peers } = context;
+  const { quotas } = context.access;
   const own: [tenant: string, kib: number][] = [];
   let use: ReadonlyMap<string, number> | null = null;
   for (const [name, { limits }] of tenants.facts) {

@@ -61,7 +61,7 @@ export class HomeWills {
   whenArrived(key: string, done: () => void): void {
     const fences = this.#fences;
     if (fences.has(key)) {
-      const stopWaiting = this.#context.patience.awaitRows(() => fences.lift(key), FENCE_MS_MAX);
+      const stopWaiting = this.#context.flow.patience.awaitRows(() => fences.lift(key), FENCE_MS_MAX);
       fences.after(key, stopWaiting);
     }
     fences.after(key, done);

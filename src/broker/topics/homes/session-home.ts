@@ -153,7 +153,7 @@ export class SessionHome {
     assert(sleep !== null && stored !== null, 'a sleeping session has its rows');
     const isOver = sleepers.isOver(key);
     sleepers.delete(key, sleep);
-    this.#context.survey.forget(key);
+    this.#context.cursors.survey.forget(key);
     const placedRevision = this.filters.wake(key, stored, sleep) ? sleep.placedRevision : null;
     return { session: stored.session, progress: stored.progress, placedRevision, isOver };
   }

@@ -40,7 +40,8 @@ export interface Intake {
   storeEvent(tenant: string, topic: string, clientId: string, fields: object): void;
 }
 
-export function intakeOn({ intake }: { readonly intake: Intake | null }): Intake {
+export function intakeOn({ publishes }: { readonly publishes: { readonly intake: Intake | null } }): Intake {
+  const { intake } = publishes;
   assert(intake !== null, 'the intake is opened before the shard starts');
   return intake;
 }

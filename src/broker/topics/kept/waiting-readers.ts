@@ -29,7 +29,7 @@ export class WaitingReaders implements IndexReaders {
   constructor(context: ShardContext) {
     this.#context = context;
     this.#logs = context.leadership.addLasting((log) => log);
-    this.budget = new KeptBudget(context.quotas.rows, context.limits);
+    this.budget = new KeptBudget(context.access.quotas.rows, context.limits);
     serveReaders(context);
   }
 

@@ -11,8 +11,7 @@ const CACHE_BYTES_MAX = 32 * 1024 * 1024;
 
 export interface LoadHost {
   readonly peers: Pick<GroupRequests, 'leaderOf'>;
-  readonly overload: Pick<Overload, 'backlogs'>;
-  readonly largeDeliveries: Pick<LargeDeliveries, 'hasWaiting'>;
+  readonly flow: { readonly overload: Pick<Overload, 'backlogs'>; readonly largeDeliveries: Pick<LargeDeliveries, 'hasWaiting'> };
   later(run: () => void): void;
 }
 
@@ -67,7 +66,7 @@ export class LargeLoads {
   }
 
   #maybeStart(key: string, load: Load): void {
-    const { overload, largeDeliveries } = this.#host;
+    const { overload, largeDeliveries } = this.#host.flow;
     if (this.#busyLeaders.has(load.leader)) return;
     // The message could only join those that already wait for the transport.
     if (largeDeliveries.hasWaiting && overload.backlogs.usedBytes > overload.backlogs.bytesMax) return;
@@ -88,7 +87,7 @@ export class LargeLoads {
   }
 
   #evict(): void {
-    const bytesMax = Math.min(CACHE_BYTES_MAX, this.#host.overload.backlogs.bytesMax);
+    const bytesMax = Math.min(CACHE_BYTES_MAX, this.#host.flow.overload.backlogs.bytesMax);
     for (const [key, { message, usedTick }] of this.#cache) {
       const fits = this.#cachedBytes <= bytesMax || this.#cache.size === 1;
       if (fits && this.#tick - usedTick < IDLE_TICKS) return;

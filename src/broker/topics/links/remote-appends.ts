@@ -45,7 +45,7 @@ export class RemoteAppends implements AppendLink {
   onAnswer(firstTicket: number, count: number, outcome: Appended): void {
     const context = this.#context;
     const unanswered = this.#unanswered;
-    const isPlain = isStored(outcome) && context.live === null && this.#doubtful.size === 0;
+    const isPlain = isStored(outcome) && context.observers.live === null && this.#doubtful.size === 0;
     let page: SentPage | undefined;
     for (let ticket = firstTicket; ticket < firstTicket + count; ticket += 1) {
       const row = ticket & (PAGE_ROWS - 1);
@@ -93,7 +93,7 @@ export class RemoteAppends implements AppendLink {
       if (run.sessionUid !== 0) run.receipt?.connection?.end(CAUSE.unavailable, LANE_DOWN);
       finish(context, run, APPENDED.failed);
     }
-    context.linkWaiters.release(lane);
+    context.flow.linkWaiters.release(lane);
   }
 
   /** The runs of a client that has gone on through another node would come twice and out of order. */
@@ -124,12 +124,13 @@ export class RemoteAppends implements AppendLink {
       holdRun(context, run, 'returned', appendRun);
       return;
     }
-    if (context.live !== null && isStored(outcome)) tellAppended(context, run);
+    if (context.observers.live !== null && isStored(outcome)) tellAppended(context, run);
     finish(context, run, outcome);
   }
 
   #ask(run: LoggedRun, isDoubtful: boolean): void {
-    const { runLinks, linkWaiters } = this.#context;
+    const { runLinks } = this.#context;
+    const { linkWaiters } = this.#context.flow;
     const connection = run.receipt?.connection ?? null;
     const leader = this.#ownerOf(run.target.group);
     const { rows, size, firstTicket } = this.#unanswered.add(leader, run);

@@ -10,7 +10,8 @@ import type { Tenant } from '../tenants/tenants.js';
 
 /** Appends a batch of runs that the clients of another shard have published. Their frames are adjacent, and are staged with one copy. */
 export function onAppends(context: ShardContext, from: ShardId, { words, bytes }: RunRows, first: number, end: number): void {
-  const { staging, tenants, loggedRun: run } = context;
+  const { tenants } = context;
+  const { staging, loggedRun: run } = context.publishes;
   const start = words[first + RUN_OFFSET];
   const last = end - RUN_WORDS;
   const slab = staging.take(bytes, start, words[last + RUN_OFFSET] + words[last + RUN_LENGTH] - start);

@@ -3,10 +3,11 @@ import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
 import { encodeSubscriptionIdentifiers } from '../../../wire/frame/properties.js';
 import type { SubscribeRequest } from '../../core/model.js';
 import type { Session } from '../clients/session.js';
-import type { CurrentValues, ShardContext } from '../context.js';
+import type { ShardContext } from '../context.js';
 import { describeRun } from '../messages/run-view.js';
 import { enqueue } from '../sessions/enqueue.js';
 import { mayReceive } from '../sessions/rights.js';
+import type { CurrentValues } from './observers.js';
 import { frameOf, type ServerMessage } from './server-message.js';
 
 /*
@@ -29,7 +30,7 @@ export function offerCurrentValues(
   if (session.tenant !== DEFAULT_TENANT || retainHandling === 2 || (retainHandling === 1 && !isNew)) return false;
   const identifiers = identifier === 0 ? null : encodeSubscriptionIdentifiers([identifier]);
   let isAny = false;
-  for (const [topic, run] of context.currentValues) {
+  for (const [topic, run] of context.observers.currentValues) {
     if (!matchesFilter(filter, topic) || !mayReceive(context, session, topic)) continue;
     enqueue(context, session, { run, qos: 0, retain: 1, identifiers, log: null });
     isAny = true;

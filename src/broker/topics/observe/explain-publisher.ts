@@ -62,7 +62,7 @@ export function explainPublisher(context: ShardContext, session: Session, route:
     waitsFor: connection?.heldBy?.clientId ?? null,
     isReserved: topic === route.topic && isSetApart(topic),
     isStorageFull: context.tenantOf(session.tenant).isStorageFull,
-    dropsQos0: context.overload.level >= SHED.qos0,
+    dropsQos0: context.flow.overload.level >= SHED.qos0,
     isUnheard: route.isUnheard,
   };
 }

@@ -107,14 +107,14 @@ function explain(context: ShardContext, { tenant, clientId, topic }: ExplainAsk)
   const routing = routingName(tenant, published);
   const route = context.broker.compileRoute(routing);
   const { log } = route;
-  const turnedAway = context.turnedAway.of(key);
+  const turnedAway = context.observers.turnedAway.of(key);
   const { user, address } = session?.identity ?? turnedAway ?? { user: session?.owner ?? '', address: '' };
   return {
     session: session === null ? null : explained(context, session, published, log?.group ?? null),
     publisher: session === null ? null : explainPublisher(context, session, route),
     ban: context.gate.banOf({ tenant, clientId, user, address }),
     turnedAway,
-    events: context.recentEvents.of(key),
+    events: context.observers.recentEvents.of(key),
     isRetained: context.broker.firstRetained(routing).messages.length > 0,
     log: log === null ? null : { stream: log.stream, partition: log.partition, group: log.group, takesQos0: log.takesQos0 },
     shared: route.shared.map(({ key: filter, members }) => ({ filter: plainFilter(filter), members: members.length })),
@@ -143,7 +143,7 @@ function explained(context: ShardContext, session: Session, topic: string, group
   });
   const rights = rightsOf(context, session);
   const { durable, outbound, expirySeconds, endsAtMs } = session;
-  if (session.slot >= 0) context.rates.settle(session.slot);
+  if (session.slot >= 0) context.observers.rates.settle(session.slot);
   const cursor = group === null ? undefined : durable?.cursors.get(group);
   const inFlight = outbound?.inFlight ?? 0;
   const { transport } = context;

@@ -7,7 +7,7 @@ import { type FollowedMessage, packetIdAt } from './followed-message.js';
 export const FOLLOWS_MAX = 8;
 
 /**
- * What is followed on this shard now. It is there while something is: else `context.follows` is null, and deliveries cost one comparison more for a run.
+ * What is followed on this shard now. It is there while something is: else `Observers.follows` is null, and deliveries cost one comparison more for a run.
  */
 export class Follows {
   readonly messages: FollowedMessage[] = [];

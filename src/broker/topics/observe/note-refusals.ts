@@ -17,5 +17,5 @@ export function noteSubscribeAnswer(context: ShardContext, session: Session, fil
     return;
   }
   session.openRefusals().filters.note(filter, refusal, 1, context.nowMs);
-  context.recentEvents.note(session.key, 'subscription-refused', `${filter}: ${refusal}`, context.nowMs);
+  context.observers.recentEvents.note(session.key, 'subscription-refused', `${filter}: ${refusal}`, context.nowMs);
 }

@@ -41,8 +41,9 @@ export function acknowledgeRepeated(
 
 /** Puts a receipt for some frames of `context.run` into the line of their connection. It waits for one event. */
 export function lineUp(context: ShardContext, connection: TopicConnection, offset: number, length: number, count: number): Receipt {
-  const { run, staging } = context;
-  const receipt = context.receipts.take();
+  const { run } = context;
+  const { staging } = context.publishes;
+  const receipt = context.publishes.receipts.take();
   receipt.slab = staging.take(run.bytes, offset, length);
   receipt.offset = staging.offset;
   receipt.length = length;

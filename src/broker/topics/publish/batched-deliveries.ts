@@ -41,7 +41,7 @@ export class BatchedDeliveries implements Deliveries {
 
   /** Operators who time or follow deliveries need single runs. */
   open(): void {
-    this.#isOpen = this.#context.slow === null && this.#context.follows === null;
+    this.#isOpen = this.#context.observers.slow === null && this.#context.observers.follows === null;
   }
 
   close(): void {

@@ -35,7 +35,8 @@ import {
 
 /** Some groups have made the commit durable: their runs are delivered and acknowledged, in order. */
 export function onCommitted(context: ShardContext, commit: number): void {
-  const { waiting, deliveries } = context;
+  const { deliveries } = context;
+  const { waiting } = context.publishes;
   const pages = takeParts(context, 'durable', (part) => part.commit <= commit && part.commit <= part.log.durableCommit);
   deliveries.open();
   for (const page of pages) deliverPage(context, page);
@@ -44,7 +45,7 @@ export function onCommitted(context: ShardContext, commit: number): void {
   context.runLinks.closeBatches?.();
   for (const page of pages) endCommit(context, page, (part) => part.state === 'durable', APPENDED.durable);
   waiting.releaseFinished();
-  const latencyMs = context.commitTimes.take(commit);
+  const latencyMs = context.observers.commitTimes.take(commit);
   if (latencyMs >= 0) context.metrics.observe(HISTOGRAM.publishLatency, latencyMs);
 }
 
@@ -57,12 +58,16 @@ export function takeLostRuns(context: ShardContext, log: GroupLog, why: 'full' |
   const outcome = why === 'full' ? APPENDED.full : APPENDED.failed;
   return () => {
     for (const page of pages) endCommit(context, page, (part) => part.state === 'lost' && part.log === log, outcome);
-    context.waiting.releaseFinished();
+    context.publishes.waiting.releaseFinished();
   };
 }
 
 /** Moves the waiting parts that are meant into a state. @returns their pages. */
-function takeParts({ waiting }: ShardContext, state: 'durable' | 'lost', isMeant: (part: PagePart) => boolean): WaitingPage[] {
+function takeParts(
+  { publishes: { waiting } }: ShardContext,
+  state: 'durable' | 'lost',
+  isMeant: (part: PagePart) => boolean,
+): WaitingPage[] {
   const pages: WaitingPage[] = [];
   for (const page of waiting.pages) {
     let hasAny = false;
@@ -81,7 +86,7 @@ function deliverPage(context: ShardContext, page: WaitingPage): void {
   const { deliveries } = context;
   const { rows, parts, partOf, states } = page;
   const { words } = rows;
-  const hasTaps = context.live?.hasTaps === true;
+  const hasTaps = context.observers.live?.hasTaps === true;
   let open: Plan | null = null;
   let first = 0;
   for (let row = 0; row < page.size; row += 1) {

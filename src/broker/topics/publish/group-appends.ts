@@ -39,14 +39,14 @@ export class GroupAppends implements RunAppends {
   }
 
   offer(run: LoggedRun): void {
-    if (this.#context.direct.concerns(run.target)) this.#hold(keep(run));
+    if (this.#context.publishes.direct.concerns(run.target)) this.#hold(keep(run));
     else this.#take(run, null);
   }
 
   /** The run waits in the line of a direct stream. Its records are written now, for the upload. */
   #hold(run: LoggedRun): void {
     const context = this.#context;
-    const { direct } = context;
+    const { direct } = context.publishes;
     const { slab, offset, length, sessionUid, target } = run;
     const packetId = sessionUid === 0 ? 0 : packetIdOf(slab.bytes, offset);
     if (!direct.hasRoom) {
@@ -76,12 +76,12 @@ export class GroupAppends implements RunAppends {
 
   #takeKept(run: LoggedRun, held: HeldRun | 'refused' | null): void {
     this.#take(run, held);
-    this.#context.staging.release(run.slab);
+    this.#context.publishes.staging.release(run.slab);
   }
 
   #finishKept(run: LoggedRun, outcome: Appended): void {
     finish(this.#context, run, outcome);
-    this.#context.staging.release(run.slab);
+    this.#context.publishes.staging.release(run.slab);
   }
 
   /** @param held where its records are in the remote store, or that they have not got there. Null if they go to the log itself. */
@@ -151,7 +151,7 @@ export class GroupAppends implements RunAppends {
     const log = this.#log;
     if ((borrowed.slab.bytes[borrowed.offset] & PUBLISH_RETAIN) !== 0) retainPassing(context, borrowed);
     if (log.writtenCommit > log.durableCommit && journal.state === 'writable') {
-      context.waiting.add(borrowed, log, null, 0, 0, plans.version);
+      context.publishes.waiting.add(borrowed, log, null, 0, 0, plans.version);
       return;
     }
     const run = keep(borrowed); // A delivery may cause another publish.
@@ -230,12 +230,13 @@ export class GroupAppends implements RunAppends {
   /** The run's records are in the batch, from `recordIndex` on. */
   #awaitCommit(run: LoggedRun, batch: OpenBatch, recordIndex: number, durable: readonly string[], isRetained: boolean): void {
     const context = this.#context;
-    const { journal, waiting, limits } = context;
+    const { journal, limits } = context;
+    const { waiting } = context.publishes;
     const { receipt } = run;
-    context.commitTimes.note(batch.commit);
+    context.observers.commitTimes.note(batch.commit);
     // Filters of durable sessions that match get the records in their indexes.
     if (durable.length > 0) this.#index(run, batch, recordIndex, durable);
-    if (context.feed !== null) this.#feed(context.feed, run);
+    if (context.publishes.feed !== null) this.#feed(context.publishes.feed, run);
     // The stream's owner may have chosen to lose the last milliseconds in a crash rather than to wait for the disk.
     const isEarly = run.target.settings.flush === 'interval' || limits.acknowledgesBeforeFlush;
     const page = waiting.add(run, this.#log, batch, recordIndex, isEarly ? IS_EARLY : 0, context.plans.version);
@@ -244,7 +245,7 @@ export class GroupAppends implements RunAppends {
     if (receipt !== null) {
       const { connection } = receipt;
       if (connection === null) receipt.recordOffset = batch.baseOffset + recordIndex;
-      else if (journal.pendingBytes > limits.journalPendingBytesMax) context.throttle.holdForJournal(connection);
+      else if (journal.pendingBytes > limits.journalPendingBytesMax) context.flow.throttle.holdForJournal(connection);
       if (isEarly) receipt.users += 1;
     }
     if (isEarly) endWait(context, page, row, 0);

@@ -61,9 +61,9 @@ function feedsRelays({ madeFor, feedsQueues }: RecordSource): boolean {
 export function mayBeHeard(context: ShardContext, source: RecordSource): boolean {
   const { tenant, topics, madeFor } = source;
   if (madeFor === 'log') return false;
-  if (feedsRelays(source) && context.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
+  if (feedsRelays(source) && context.publishes.feed?.wants(tenant, topics.hasOthers ? null : topics.own) === true) return true;
   const knowsAll = knowsAllTopics(context, source);
-  const isAnyHeard = !knowsAll || context.broker.hasSubscribers || context.live?.hasTaps === true;
+  const isAnyHeard = !knowsAll || context.broker.hasSubscribers || context.observers.live?.hasTaps === true;
   if (!isAnyHeard || topics.own === null || topics.hasOthers) return isAnyHeard;
   const route = routeOf(context, context.tenantOf(tenant), Buffer.from(topics.own));
   return isWanted(context, route) || !(knowsAll || context.routes.knows(route.routing));
@@ -145,8 +145,8 @@ export class HandOut {
     const context = this.#context;
     const run = stageFrame(context, this.#tenant, target);
     run.orderUs = orderOf(view);
-    context.waiting.add(run, batch.partition.group, batch, view.index, 0, context.plans.version);
-    context.staging.release(run.slab);
+    context.publishes.waiting.add(run, batch.partition.group, batch, view.index, 0, context.plans.version);
+    context.publishes.staging.release(run.slab);
   }
 
   /** Puts the record into `context.run`, and retains it if it says so. @returns null if it is no message. */
@@ -177,7 +177,8 @@ export class HandOut {
   }
 
   #feed(view: RecordBatch, route: Route<Session>, topicBytes: Uint8Array, frame: Uint8Array): void {
-    const { feed, nowMs } = this.#context;
+    const { nowMs } = this.#context;
+    const { feed } = this.#context.publishes;
     if (feed === null) return;
     const property = this.#source.feedsQueues === true && feed.wants(route.tenant, route.topic) ? republishersProperty(view) : null;
     const bytes = property === null ? frame : (messageOf(view, nowMs, property, topicBytes)?.frame ?? frame);
@@ -199,7 +200,9 @@ export class HandOut {
 }
 
 function isWanted(context: ShardContext, route: Route<Session>): boolean {
-  return !route.isUnheard || route.isIndexed || route.isMoving || (context.live?.tapsOf(route.tenant, route.topic) ?? null) !== null;
+  return (
+    !route.isUnheard || route.isIndexed || route.isMoving || (context.observers.live?.tapsOf(route.tenant, route.topic) ?? null) !== null
+  );
 }
 
 /**

@@ -55,34 +55,34 @@ export function holdRun(context: ShardContext, borrowed: LoggedRun, reason: Hold
 
 /** The connection's line. The caller must add to it at once. */
 export function openLine(context: ShardContext, connection: TopicConnection | null): HeldRun[] {
-  const line = context.heldRuns.get(connection) ?? [];
+  const line = context.publishes.heldRuns.get(connection) ?? [];
   if (line.length === 0 && connection?.phase === 'connected') pause(context, connection);
-  context.heldRuns.set(connection, line);
+  context.publishes.heldRuns.set(connection, line);
   return line;
 }
 
 /** Whether an earlier publish of the connection is held. */
-export function isHeld({ heldRuns }: ShardContext, connection: TopicConnection | null): boolean {
+export function isHeld({ publishes: { heldRuns } }: ShardContext, connection: TopicConnection | null): boolean {
   return heldRuns.size > 0 && heldRuns.has(connection);
 }
 
 /** Appends what need not wait any longer. Called when streams become active, and on every tick. */
 export function releaseRuns(context: ShardContext): void {
-  for (const connection of context.heldRuns.keys()) releaseLine(context, connection);
+  for (const connection of context.publishes.heldRuns.keys()) releaseLine(context, connection);
 }
 
 export function releaseLine(context: ShardContext, connection: TopicConnection | null): void {
-  const line = context.heldRuns.get(connection);
+  const line = context.publishes.heldRuns.get(connection);
   if (line === undefined) return;
   while (line.length > 0 && line[0].maybeRelease()) line.shift();
   if (line.length > 0) return;
-  context.heldRuns.delete(connection);
+  context.publishes.heldRuns.delete(connection);
   if (connection?.phase === 'connected') resume(context, connection);
 }
 
 /** Continues the line in a turn that has time for checks. */
 function releaseSoon(context: ShardContext, connection: TopicConnection | null): void {
-  const line = context.heldRuns.get(connection);
+  const line = context.publishes.heldRuns.get(connection);
   if (line === undefined || scheduled.has(line)) return;
   scheduled.add(line);
   context.later(() => {

@@ -58,13 +58,14 @@ export function appendTaken(context: ShardContext, tenant: Tenant, target: LogTa
   const { slab } = run;
   if (origin !== null) run.note = { origin, fault: null, isUnchecked: false };
   group.appends.append(run);
-  context.staging.release(slab);
+  context.publishes.staging.release(slab);
 }
 
 /** Describes the one frame in `context.run`. The caller releases its slab, or passes that on to a receipt. */
 export function stageFrame(context: ShardContext, tenant: Tenant, target: LogTarget): LoggedRun {
-  const { run: view, loggedRun: run } = context;
-  run.stage(context.staging, view, view.offset, view.length, 1);
+  const { run: view } = context;
+  const { loggedRun: run } = context.publishes;
+  run.stage(context.publishes.staging, view, view.offset, view.length, 1);
   run.tenant = tenant;
   run.target = target;
   run.orderUs = context.arrivals.next();
@@ -136,12 +137,13 @@ function logStretch(
   note: RunNote | null,
   isRepeated = false,
 ): void {
-  const { run: view, loggedRun: run } = context;
+  const { run: view } = context;
+  const { loggedRun: run } = context.publishes;
   const { bytes, qos } = view;
   const { session } = connection;
   assert(session !== null, 'only a connected client publishes');
   const plan = context.plans.ofFrame(tenant, bytes, offset);
-  run.stage(context.staging, view, offset, length, count, isDirect(target));
+  run.stage(context.publishes.staging, view, offset, length, count, isDirect(target));
   run.tenant = tenant;
   run.target = target;
   run.plan = plan;
@@ -157,7 +159,10 @@ function logStretch(
   }
   const isPassing = qos === 0 && !target.takesQos0;
   const mayBeUnheard =
-    qos > 0 && run.version === 5 && plan.isUnheardIn(target) && context.feed?.wants(tenant.name, topicOfFrame(bytes, offset)) !== true;
+    qos > 0 &&
+    run.version === 5 &&
+    plan.isUnheardIn(target) &&
+    context.publishes.feed?.wants(tenant.name, topicOfFrame(bytes, offset)) !== true;
   const mustWait =
     isRepeated || isFrameMoving(context, tenant, bytes, offset, target) || note?.isUnchecked === true || isHeld(context, connection);
   const isReported = view.retain === 1 && reportsUnretained(context, connection.id, session);
@@ -167,14 +172,14 @@ function logStretch(
     beginReceipt(context, connection, run, qos, isPassing, mayBeUnheard);
   if (isReported && run.receipt !== null) run.receipt.reportsUnretained = true;
   if (isPassing) beginPassing(context, connection, length);
-  else if (qos > 0 && plan.audience.isLagging) context.receiverLag.hold(connection);
+  else if (qos > 0 && plan.audience.isLagging) context.flow.receiverLag.hold(connection);
   if (mustWait) holdRun(context, run, isRepeated ? 'repeated' : 'moving', appendRun);
   else appendRun(context, run);
 }
 
 /** Adds the run to the receipt of the run before it, if its frames follow and are acknowledged alike. */
 function maybeJoinReceipt(
-  { receipts, staging }: ShardContext,
+  { publishes: { receipts, staging } }: ShardContext,
   connection: TopicConnection,
   run: LoggedRun,
   qos: 0 | 1 | 2,
@@ -214,11 +219,11 @@ function beginReceipt(
     receipt.isPendingQos2 = true;
     session.beginQos2();
   }
-  context.receipts.open = receipt;
+  context.publishes.receipts.open = receipt;
 }
 
 /** Gives the run a receipt of its own, which takes over its use of the slab. */
-function openReceipt({ receipts }: ShardContext, run: LoggedRun): Receipt {
+function openReceipt({ publishes: { receipts } }: ShardContext, run: LoggedRun): Receipt {
   const receipt = receipts.take();
   receipt.slab = run.slab;
   receipt.offset = run.offset;
@@ -233,6 +238,6 @@ function openReceipt({ receipts }: ShardContext, run: LoggedRun): Receipt {
 /** Hands the run to the group of its log, wherever that is led. */
 export function appendRun(context: ShardContext, run: LoggedRun): void {
   const group = context.led.get(run.target.group);
-  if (group === undefined) context.remoteAppends.send(run);
+  if (group === undefined) context.publishes.remoteAppends.send(run);
   else group.appends.offer(run);
 }

@@ -106,7 +106,7 @@ function isIdempotent({ bytes }: BatchRequest): boolean {
 
 /** At the leader of the batch's group. */
 export function storeBatch(context: ShardContext, log: GroupLog, request: ArrivedBatch, done: Done): void {
-  if (context.direct.concerns(request.target) && context.journal.state === 'writable') hold(context, log, request, done);
+  if (context.publishes.direct.concerns(request.target) && context.journal.state === 'writable') hold(context, log, request, done);
   else judge(context, log, request, done, false);
 }
 
@@ -120,7 +120,7 @@ export function appendMadeBatch(context: ShardContext, log: GroupLog, request: B
 
 /** The batch waits in the line of a direct stream. It is judged after its upload, so a batch that is refused then is never referred to. */
 function hold(context: ShardContext, log: GroupLog, request: ArrivedBatch, done: Done): void {
-  const { direct } = context;
+  const { direct } = context.publishes;
   const { target } = request;
   view.reset(request.bytes, 0, request.bytes.length);
   if (view.producerId >= 0) expectSequence(log.partition(target.stream, target.partition, target.settings), view, context);
@@ -241,8 +241,8 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
   if (producerId >= 0) noteProducer(partition, asSent(request), batch, context);
   if (isTransactional) partition.transactions.wrote(producerId, baseOffset, time === 'later');
   const isOrdinary = time === 'now' && recordCount <= BATCH_RECORDS_MAX;
-  context.commitTimes.note(batch.commit);
-  const receipt = context.receipts.take();
+  context.observers.commitTimes.note(batch.commit);
+  const receipt = context.publishes.receipts.take();
   receipt.onOutcome = (outcome) => {
     if (isOrdinary) gateOf(context).leave(recordCount);
     if (outcome === APPENDED.durable) done({ outcome, baseOffset, baseSequence: batch.baseSequence, logStart: partition.logStart });
@@ -266,5 +266,5 @@ function append(context: ShardContext, request: ArrivedBatch, partition: Partiti
         .add({ source, producerId, from: baseOffset, to: baseOffset + recordCount }, awaitMore());
     }
   }
-  context.waiting.addReceipt(receipt, batch); // Behind its messages: they are delivered before it is acknowledged.
+  context.publishes.waiting.addReceipt(receipt, batch); // Behind its messages: they are delivered before it is acknowledged.
 }

@@ -69,7 +69,7 @@ export function publishInGroup(context: ShardContext, log: GroupLog, message: Gr
   }
   if (isLogged) appendTaken(context, tenant, target, origin);
   else {
-    context.feed?.takeLogged(log, { tenant: name, topic: plainTopic }, { bytes: frame, offset: 0, count: 1, version: 5 });
+    context.publishes.feed?.takeLogged(log, { tenant: name, topic: plainTopic }, { bytes: frame, offset: 0, count: 1, version: 5 });
     spreadWhenCommitted(context, log, name, [frame], 'unstored');
   }
 }

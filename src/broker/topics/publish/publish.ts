@@ -45,8 +45,8 @@ export function publishRun(context: ShardContext, connection: TopicConnection, t
   const run = context.run;
   const tenant = tenantOf(connection);
   const { meter } = connection;
-  if (context.overload.level >= SHED.qos0 && isShed(context, connection, run)) return;
-  if (meter !== null && run.count > 1 && context.quotas.onExcess === 'reject') {
+  if (context.flow.overload.level >= SHED.qos0 && isShed(context, connection, run)) return;
+  if (meter !== null && run.count > 1 && context.access.quotas.onExcess === 'reject') {
     publishOneByOne(context, connection, topic);
     return;
   }

@@ -18,7 +18,7 @@ export function reportsUnretained(context: ShardContext, connectionId: Connectio
   if (!limits.reportsUnretained || run.version !== 5) return false;
   if (!broker.retained.mayRefuse(session.tenant, run.length)) return false;
   // A bridge takes the refusal to mean "try later", and would repeat the message without end.
-  if (context.originOf(connectionId).internal !== undefined) return false;
+  if (context.access.originOf(connectionId).internal !== undefined) return false;
   // A refusal frees the packet identifier. A persistent session that misses it would send the message again, and it would arrive twice.
   return run.qos === 1 || (run.qos === 2 && session.durable === null);
 }

@@ -13,7 +13,8 @@ import { WAITS_FOR_RETAINED, type WaitingPage } from './waiting-runs.js';
  * @returns `refuse` if that is not possible soon, and `none` if it has been sent to its store without the outbox.
  */
 export function chooseRetaining(context: ShardContext, run: LoggedRun, source: GroupLog): 'with-entry' | 'none' | 'refuse' {
-  const { outbox, retainedBatches } = context;
+  const { outbox } = context;
+  const { retainedBatches } = context.publishes;
   const isStalled = outbox.hasStalledLine(source) && outbox.isStalled(source, retainedBatches.targetOf(lastOf(context, run)).group);
   if (outbox.hasRoom(source) && !isStalled) return 'with-entry';
   if (qosOf(run.slab.bytes[run.offset]) > 0) return 'refuse';
@@ -24,7 +25,8 @@ export function chooseRetaining(context: ShardContext, run: LoggedRun, source: G
 
 /** Retains the last message of a run in the entry of its records. The row of the run waits for the store, unless its batch lingers. */
 export function retainWithRun(context: ShardContext, run: LoggedRun, records: OpenBatch, page: WaitingPage, row: number): void {
-  const { retainedBatches, nowMs } = context;
+  const { nowMs } = context;
+  const { retainedBatches } = context.publishes;
   const source = records.partition.group.onDisk;
   const change = lastOf(context, run);
   const batch = retainedBatches.addRecorded(source, run, records, change, nowMs);
@@ -48,7 +50,7 @@ function releaseOf(context: ShardContext, pages: readonly WaitingPage[], rows: r
 }
 
 /** Describes the run's last frame. The result is valid until the next call. */
-function lastOf({ retainedBatches, tenants, nowMs }: ShardContext, run: LoggedRun): ChangeView {
+function lastOf({ publishes: { retainedBatches }, tenants, nowMs }: ShardContext, run: LoggedRun): ChangeView {
   const { slab, tenant, offset, length, count, version, orderUs } = run;
   const last = retainedBatches.change;
   const skipped = framesLength(slab.bytes, offset, count - 1);

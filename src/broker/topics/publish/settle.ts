@@ -73,7 +73,7 @@ export function settle(context: ShardContext, receipt: Receipt): void {
 
 function onSettled(context: ShardContext, receipt: Receipt): void {
   const { connection, session, ackQos, isPendingQos2 } = receipt;
-  if (context.receipts.open === receipt) context.receipts.open = null;
+  if (context.publishes.receipts.open === receipt) context.publishes.receipts.open = null;
   if (connection === null || ackQos === 0) {
     receipt.onOutcome?.(receipt.outcome, receipt.recordOffset);
     drop(context, receipt);
@@ -97,7 +97,7 @@ function acknowledgeInOrder(context: ShardContext, connection: TopicConnection):
     else answerInParts(context, connection, receipt, receipt.exceptions);
     drop(context, receipt);
   }
-  context.throttle.releaseAnswered(connection);
+  context.flow.throttle.releaseAnswered(connection);
 }
 
 /** Answers the exceptions and the frames between them in their order. The receipt is narrowed to each part in turn. */
@@ -156,6 +156,6 @@ function forgetReceived({ slab, offset, count, ackQos, session }: Receipt): void
 export function drop(context: ShardContext, receipt: Receipt): void {
   receipt.users -= 1;
   if (receipt.users > 0) return;
-  if (receipt.slab !== null) context.staging.release(receipt.slab);
-  context.receipts.give(receipt);
+  if (receipt.slab !== null) context.publishes.staging.release(receipt.slab);
+  context.publishes.receipts.give(receipt);
 }

@@ -36,9 +36,10 @@ export function spread(
   topic: TopicId = UNNUMBERED,
   isStored = false,
 ): void {
-  const { run, feed, routes } = context;
+  const { run, routes } = context;
+  const { feed } = context.publishes;
   context.deliveries.add(plan.fanOuts);
-  if (context.live !== null) tellTaps(context, tenant);
+  if (context.observers.live !== null) tellTaps(context, tenant);
   if (run.logGroup === NOT_LOGGED) {
     const mayBeRelayed = feed !== null && !isFed && feed.wants(tenant.name, null);
     const isRelayed = mayBeRelayed && feed.takeUnlogged({ tenant: tenant.name, topic: run.topic }, run);
@@ -77,13 +78,13 @@ export function forwardRows(context: ShardContext, page: WaitingPage, { audience
     for (let row = first; row < end; row += 1) {
       const receipt = page.receipts[row];
       const connection = receipt?.connection ?? null;
-      if (connection !== null && connection.session === receipt?.session) context.linkWaiters.hold(connection, shard);
+      if (connection !== null && connection.session === receipt?.session) context.flow.linkWaiters.hold(connection, shard);
     }
   }
 }
 
 /** Shows the run in `context.run` to the operators who watch its topic. */
-export function tellTaps({ live, run, nowMs }: ShardContext, tenant: Tenant): void {
+export function tellTaps({ observers: { live }, run, nowMs }: ShardContext, tenant: Tenant): void {
   if (live === null || !live.hasTaps) return;
   const topic = run.topic;
   const taps = live.tapsOf(tenant.name, topic);
@@ -105,7 +106,7 @@ function noteQueues({ run }: ShardContext, { queues }: Plan): void {
 /** Shared subscriptions take turns message by message, so the run is taken apart. */
 function spreadShared(context: ShardContext, connection: TopicConnection | null, tenant: Tenant, { shared }: Plan): void {
   const run = context.run;
-  const choice = context.memberChoice;
+  const choice = context.shared.memberChoice;
   context.deliveries.flush(); // A member may also have an ordinary subscription, whose messages must not be overtaken.
   choice.askForFrame(
     run.bytes,
@@ -142,9 +143,9 @@ function spreadShared(context: ShardContext, connection: TopicConnection | null,
 
 function forwardRun(context: ShardContext, connection: TopicConnection | null, tenant: number, shard: ShardId, group: number): void {
   forwarded.store(0, context.run, tenant, group);
-  forwarded.words[RUN_PUBLISHER_HASH] = group === NO_GROUP ? 0 : context.memberChoice.publisherHash;
+  forwarded.words[RUN_PUBLISHER_HASH] = group === NO_GROUP ? 0 : context.shared.memberChoice.publisherHash;
   const flows = context.runLinks.forward(shard, forwarded, 0, RUN_WORDS);
-  if (!flows && connection !== null) context.linkWaiters.hold(connection, shard);
+  if (!flows && connection !== null) context.flow.linkWaiters.hold(connection, shard);
 }
 
 /** `takeFrames` of one: a will, or a PUBLISH whose alias was resolved. */
@@ -172,10 +173,10 @@ export function takeFrames(
 ): TopicId {
   const topic = context.transport.internTopic(topicBytes);
   assert(topic >= 0, 'the grammar and the transport agree on what a topic name is');
-  const slab = context.staging.take(frames, 0, frames.length);
-  context.staging.release(slab);
+  const slab = context.publishes.staging.take(frames, 0, frames.length);
+  context.publishes.staging.release(slab);
   const run = context.run;
-  run.set(slab.space, slab.bytes, context.staging.offset, frames.length, count, version);
+  run.set(slab.space, slab.bytes, context.publishes.staging.offset, frames.length, count, version);
   if (connection !== null) {
     run.connection = connection.id;
     run.session = connection.session;

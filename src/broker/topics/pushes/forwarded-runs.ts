@@ -67,7 +67,8 @@ export class ForwardedRuns {
 
   #deliverToMember(from: ShardId, at: number): void {
     const context = this.#context;
-    const { run, memberChoice: choice } = context;
+    const { run } = context;
+    const { memberChoice: choice } = context.shared;
     context.deliveries.flush();
     this.#rows.load(at, run);
     choice.askForFrame(run.bytes, run.offset, topicHashOf(run.bytes, run.offset), run.publisherHash, run.qos);
@@ -85,7 +86,7 @@ export class ForwardedRuns {
     const { words } = this.#rows;
     const group = context.broker.sharedGroup(words[at + PUSH_SHARED_GROUP]);
     if (group === undefined) return false;
-    const to = group.shardToPassTo(context.memberChoice, from, (words[at + RUN_FLAGS] >> PASSES_SHIFT) & PASSES_MAX);
+    const to = group.shardToPassTo(context.shared.memberChoice, from, (words[at + RUN_FLAGS] >> PASSES_SHIFT) & PASSES_MAX);
     // The publisher cannot be held back from here, so a congested link would end up dropping the message.
     if (to < 0 || context.isLinkFull({ from: to })) return false;
     words[at + PUSH_SHARED_GROUP] = group.numberOn(to);

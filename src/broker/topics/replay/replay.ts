@@ -35,7 +35,7 @@ export function startReplay(
   const parsed = parseReplay(fields.filter, context.nowMs);
   if (parsed === null) return;
   endReplay(context, session, fields.filter);
-  context.replaying.add(session);
+  context.cursors.replaying.add(session);
   session.openReplays().add({
     text: fields.filter,
     filter: parsed.filter,
@@ -56,7 +56,7 @@ export function endReplay(context: ShardContext, session: Session, text: string)
   if (ended === undefined) return false;
   if (session.replays?.all.length === 0) {
     session.closeReplays();
-    context.replaying.delete(session);
+    context.cursors.replaying.delete(session);
   }
   for (const { groups, asked } of ended.parts) {
     if (asked === null) continue;
@@ -68,7 +68,7 @@ export function endReplay(context: ShardContext, session: Session, text: string)
 
 /** The lanes have split, so each part of a replay is divided among the new leaders of its groups. */
 export function divideReplays(context: ShardContext): void {
-  for (const session of context.replaying) {
+  for (const session of context.cursors.replaying) {
     for (const replay of session.replays?.all ?? []) replay.parts = replay.parts.flatMap((part) => divide(context, part));
     goOnWithReplays(context, session);
   }

@@ -88,7 +88,7 @@ export class MisplacedRetained {
       return;
     }
     for (const [at, [, record]] of this.#found.entries()) {
-      const home = context.resolveRetained(record.topic);
+      const home = context.publishes.resolveRetained(record.topic);
       const isHere = home.group === this.#log.id;
       while (isHere && !this.#readTimes(home)) yield;
       if (!isHere || record.timeUs > (this.#timesOf(home).timesUs.get(record.topic) ?? 0)) this.#remember(record);
@@ -109,7 +109,7 @@ export class MisplacedRetained {
   /** Applies the records that are later than all that their partitions have. @returns `soon` while those are being read. */
   take(records: readonly MisplacedRecord[]): true | 'soon' {
     const context = this.#context;
-    const homes = records.map(({ topic }) => context.resolveRetained(topic));
+    const homes = records.map(({ topic }) => context.publishes.resolveRetained(topic));
     this.#idleTicks = 0;
     if (!new Map(homes.map((home) => [home.partition, home])).values().every((home) => this.#readTimes(home))) return 'soon';
     for (const [at, record] of records.entries()) {
@@ -144,7 +144,7 @@ export class MisplacedRetained {
       const batch = log.partition(stream, partition, settings).open(context.nowMs);
       appendTombstone(batch, Buffer.from(record.topic), context.nowMs, { ...UNTOLD, orderUs: record.timeUs });
     }
-    for (const [group, some] of Map.groupBy(records, ({ topic }) => context.resolveRetained(topic).group)) {
+    for (const [group, some] of Map.groupBy(records, ({ topic }) => context.publishes.resolveRetained(topic).group)) {
       if (group !== log.id) for (const { topic } of some) this.#store.remove(topic);
       context.outbox.send(log, group, MOVE_RETAINED, some);
     }

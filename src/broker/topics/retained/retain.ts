@@ -123,10 +123,10 @@ export function startRetained(context: ShardContext, targets: () => readonly Log
   serveWhenLoaded(HAS_ROOM, ([topic, frameBytes], call) => call.answer(groupOf(call.log).hasRoomFor(topic, frameBytes)));
   peers.serve(AWAIT_WRITES, (filter, call) => broker.retained.inFlight.afterStored(filter, call.from, () => call.answer(true)));
   const onTick = (): void => {
-    context.retainedBatches.onTick();
+    context.publishes.retainedBatches.onTick();
     if (!broker.retained.isReloading) for (const { misplaced } of groups.values()) misplaced.onTick();
   };
-  context.extensions.push({ onTick, endTurn: () => context.retainedBatches.endTurn() });
+  context.extensions.push({ onTick, endTurn: () => context.publishes.retainedBatches.endTurn() });
   serveRetainedPages(context);
 }
 
@@ -137,7 +137,9 @@ export function afterCollected({ peers }: ShardContext, filter: string, done: ()
 
 /** Asks whether the limits allow a message of the topic, once the store has the earlier ones. `done` gets null if its lane is down. */
 export function askRetainedRoom(context: ShardContext, topic: string, frameBytes: number, done: (hasRoom: boolean | null) => void): void {
-  afterCollected(context, topic, () => context.peers.ask(HAS_ROOM, context.resolveRetained(topic).group, [topic, frameBytes], done));
+  afterCollected(context, topic, () =>
+    context.peers.ask(HAS_ROOM, context.publishes.resolveRetained(topic).group, [topic, frameBytes], done),
+  );
 }
 
 /**
@@ -164,7 +166,8 @@ export function retainedOf(
  * @param usesReserve see `mayAppend`.
  */
 export function retainFrom(context: ShardContext, source: GroupLog, change: RetainedChange, done: () => void, usesReserve = false): void {
-  const { retainedBatches, nowMs } = context;
+  const { nowMs } = context;
+  const { retainedBatches } = context.publishes;
   const tenantNumber = context.tenants.numberToStore(tenantOf(change.topic));
   const borrowed = new ChangeView().set({ ...change, tenantNumber });
   const target = retainedBatches.targetOf(borrowed);
@@ -187,13 +190,14 @@ export function retainDirectly(context: ShardContext, given: DirectChange, done:
     done('not-stored');
     return;
   }
-  const { retainedBatches, nowMs } = context;
+  const { nowMs } = context;
+  const { retainedBatches } = context.publishes;
   const change = { ...given, tenantNumber: context.tenants.numberToStore(tenantOf(given.topic)) };
   if (change.isBestEffort) {
     retainedBatches.addDirect(new ChangeView().set(change), nowMs).awaitLast(done);
     return;
   }
-  const { group } = context.resolveRetained(change.topic);
+  const { group } = context.publishes.resolveRetained(change.topic);
   retainedBatches.sendDirect(group);
   const end = context.broker.retained.inFlight.begin(change.topic);
   context.peers.ask(RETAIN_DIRECTLY, group, change, (status) => {
@@ -203,7 +207,7 @@ export function retainDirectly(context: ShardContext, given: DirectChange, done:
 }
 
 /** Turns a change that has travelled alone into a batch. */
-function batchOf({ retainedBatches }: ShardContext, change: RetainedChange): Uint8Array {
+function batchOf({ publishes: { retainedBatches } }: ShardContext, change: RetainedChange): Uint8Array {
   const borrowed = new ChangeView().set(change);
   const batch = new ChangeBatchWriter();
   batch.add(borrowed, retainedBatches.targetOf(borrowed).partition);

@@ -137,7 +137,7 @@ export class RetainedGroup implements GroupRole {
   /** On a full disk the record stays. The next start finds it expired, or without its tenant. */
   #erase(topic: string): void {
     if (this.#context.journal.state !== 'writable') return;
-    const { stream, partition, group, settings } = this.#context.resolveRetained(topic);
+    const { stream, partition, group, settings } = this.#context.publishes.resolveRetained(topic);
     if (group !== this.#log.id) return; // The record is misplaced, and is erased when it moves.
     const nowMs = this.#context.clock.nowMs();
     const last = this.#order.lastDeletionOf(topic);

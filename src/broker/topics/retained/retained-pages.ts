@@ -58,7 +58,7 @@ export function readRetainedPage(context: ShardContext, filter: string, place: R
     const messages = [...page.messages];
     const load = ([topic, revision]: Reference, settle: () => void): void => {
       const fetch = (loaded: OnLoaded): void => fetchRetained(context, group, topic, loaded);
-      context.largeLoads.get(`retained ${revision} ${topic}`, group, fetch, (message) => {
+      context.flow.largeLoads.get(`retained ${revision} ${topic}`, group, fetch, (message) => {
         if (message !== null) messages.push(message);
         settle();
       });

@@ -74,7 +74,7 @@ function* connect(context: ShardContext, connection: TopicConnection, entrance: 
   if (connection.session !== session) return;
 
   // 3. Its rows are durable, so its will outlives this process, and the ids that go out again are those in the journal.
-  yield* context.patience.within(prepareAndSave(context, connection, session, entrance));
+  yield* context.flow.patience.within(prepareAndSave(context, connection, session, entrance));
 
   // 4. The client hears that it is in, and gets what has waited.
   if (connection.session === session) bringOnline(context, connection, session, entrance, isPresent);
@@ -104,7 +104,7 @@ function* claim(context: ShardContext, connection: TopicConnection, entrance: En
   if (isTenantGone) connection.end(CAUSE.administrative, 'the tenant was deleted');
   if (outcome === REFUSED) {
     if (!isWanted()) return null;
-    context.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });
+    context.access.accessEvents.refused({ what: 'session', why: 'it is that of another user', tenant, clientId, user, address });
     entrance.refuse('owner');
     return null;
   }
@@ -153,7 +153,7 @@ function openDurable(context: ShardContext, session: Session): void {
     const uid = context.random.nextU32() * TWO_TO_21 + (context.random.nextU32() % TWO_TO_21) + 1;
     session.durable = new DurableSession(uid);
     session.durable.mayHaveReceived = false;
-    session.durable.followGaps(context.lastPushGap);
+    session.durable.followGaps(context.cursors.lastPushGap);
   }
   storeSessionRow(context, session);
 }

@@ -18,8 +18,8 @@ import { endSession, scheduleExpiry, scheduleWill } from './session-end.js';
 export function detachSession(context: ShardContext, connection: TopicConnection, willIsDue: boolean): void {
   const { session, will, deniedWill } = connection;
   if (session === null) return;
-  context.rates.settle(connection.id);
-  context.authenticator.letGo(connection.id);
+  context.observers.rates.settle(connection.id);
+  context.access.authenticator.letGo(connection.id);
   context.commands.listForget(connection.id);
   connection.session = null;
   connection.will = null;
@@ -28,7 +28,7 @@ export function detachSession(context: ShardContext, connection: TopicConnection
   endReplays(context, session);
   session.overflow?.end();
   context.plans.onSessionChanged(session);
-  context.throttle.releasePublishersOf(session);
+  context.flow.throttle.releasePublishersOf(session);
 
   if (willIsDue && will !== null) scheduleWill(context, session, will);
   else if (willIsDue && deniedWill !== null && admitWill(context, session, deniedWill)) scheduleWill(context, session, deniedWill);

@@ -18,7 +18,7 @@ export function followDownLanes(context: ShardContext): void {
       context,
       eachSession(context, (session) => endIfLaneIsNeeded(context, session)),
     );
-    context.remoteAppends.onLaneDown(groups[0]);
+    context.publishes.remoteAppends.onLaneDown(groups[0]);
   });
   peers.onNewLeader({
     after: (groups) => {

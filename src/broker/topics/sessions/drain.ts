@@ -57,7 +57,7 @@ export function drainSession(context: ShardContext, session: Session): void {
   }
   if (session.retainedDelivery !== null) goOnWithRetained(context, session);
   if (session.replays !== null) goOnWithReplays(context, session);
-  if (session.isReady) context.throttle.releasePublishersOf(session);
+  if (session.isReady) context.flow.throttle.releasePublishersOf(session);
 }
 
 /** @returns bytes sent, or -1 if the window is full or a large message has to wait. */
@@ -77,8 +77,8 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
   const count = outbound === null ? wanted : outbound.room(wanted);
   if (count === 0) return -1;
   const length = count === 1 ? frameLength(run.bytes, entry.offset) : framesLength(run.bytes, entry.offset, count);
-  if (!context.largeDeliveries.hasRoom(session, run.bytes, entry.offset, length, count, run.version)) {
-    context.largeDeliveries.awaitRoom(session);
+  if (!context.flow.largeDeliveries.hasRoom(session, run.bytes, entry.offset, length, count, run.version)) {
+    context.flow.largeDeliveries.awaitRoom(session);
     return -1;
   }
   const { durable } = session;
@@ -96,7 +96,7 @@ function sendSome(context: ShardContext, session: Session, queue: MessageQueue, 
   // How long a packet is does not depend on its id: one that is too large takes none.
   if (session.transmit(entry.delivery, bytes, entry.offset, length, count, outbound === null ? 0 : outbound.nextPacketId)) {
     if (outbound === null) {
-      context.follows?.onSent(session, run.bytes, entry.offset, count, run.version, 0);
+      context.observers.follows?.onSent(session, run.bytes, entry.offset, count, run.version, 0);
       settleEntry(session, entry, count);
     } else openIds(context, session, outbound, entry, count);
     context.counts[COUNT.messagesSent + qos] += count;
@@ -127,7 +127,7 @@ function openIds(context: ShardContext, session: Session, outbound: Outbound, en
     session.durable.sentRetained ??= new SentRetained();
     session.durable.sentRetained.add(run.bytes, entry.offset, count, qos, outbound.inFlight);
   }
-  context.follows?.onSent(session, run.bytes, entry.offset, count, run.version, first);
-  context.slow?.onSent(session, first, count, run.receivedAtMs, context.nowMs, run);
+  context.observers.follows?.onSent(session, run.bytes, entry.offset, count, run.version, first);
+  context.observers.slow?.onSent(session, first, count, run.receivedAtMs, context.nowMs, run);
   return first;
 }

@@ -20,10 +20,10 @@ function onRefused(context: ShardContext, session: Session, delivery: Delivery, 
 
 /** Like `enqueue`, for a run that was just published. Its pace is not the client's, so it is dropped when memory is short. */
 export function enqueuePublished(context: ShardContext, session: Session, delivery: Delivery): void {
-  const { backlogs } = context.overload;
+  const { backlogs } = context.flow.overload;
   const isShort = session.durable === null && backlogs.drops(session.acknowledgedAtTick) && session.isFullForNow;
   // A download counts like an acknowledgement at this tick.
-  if (isShort && (backlogs.drops(backlogs.tick) || !context.largeDeliveries.isDownloading(session))) {
+  if (isShort && (backlogs.drops(backlogs.tick) || !context.flow.largeDeliveries.isDownloading(session))) {
     backlogs.sacrifices += delivery.run.count;
     dropFor(context, session, DROP.queueFull, delivery.run.count);
   } else if (session.overflow !== null && delivery.qos > 0) onRefused(context, session, delivery, delivery.run.count);

@@ -19,8 +19,8 @@ export function endExpired(context: ShardContext): void {
   const { connections, nowMs } = context;
   if (connections.length === 0) return;
   for (let left = Math.ceil(connections.length / ROUND_TICKS); left > 0; left -= 1) {
-    context.expiryAt = context.expiryAt >= connections.length - 1 ? 0 : context.expiryAt + 1;
-    const connection = connections[context.expiryAt];
+    context.access.expiryAt = context.access.expiryAt >= connections.length - 1 ? 0 : context.access.expiryAt + 1;
+    const connection = connections[context.access.expiryAt];
     if (connection === null || connection.expiresAtMs === 0 || connection.expiresAtMs > nowMs) continue;
     connection.end(CAUSE.credentialsExpired, 'the credentials have expired');
   }
@@ -41,7 +41,7 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
   assert(deferred !== null, 'only a deferred entry has an account');
   deferred.account = account;
   connection.expiresAtMs = account.expiresAtMs;
-  context.authenticator.keep(connection.id, account);
+  context.access.authenticator.keep(connection.id, account);
   if (identity === null) return;
   const { tenant, clientId } = identity;
   connection.identity = identity.account === undefined ? { ...account, clientId } : identityIn(tenant, account, clientId);
@@ -50,7 +50,7 @@ export function takeAccount(context: ShardContext, connection: Connection, accou
 
 /** Disconnects a client whose way of logging in is no longer allowed. */
 export function endIfUnwelcome(context: ShardContext, connection: Connection, origin: Origin, identity: Identity): void {
-  const why = origin.internal === undefined ? context.authenticator.whyUnwelcome(origin, identity) : null;
+  const why = origin.internal === undefined ? context.access.authenticator.whyUnwelcome(origin, identity) : null;
   if (why !== null) connection.end(CAUSE.notAuthorized, why);
 }
 
@@ -59,7 +59,7 @@ export function endUnwelcome(context: ShardContext): Task {
   return eachConnection(context, (connection) => {
     const identity = connection.session?.identity ?? connection.identity;
     if (identity !== null && connection.phase === 'connected')
-      endIfUnwelcome(context, connection, context.originOf(connection.id), identity);
+      endIfUnwelcome(context, connection, context.access.originOf(connection.id), identity);
   });
 }
 
@@ -78,6 +78,6 @@ export function onIdentityChanged(context: ShardContext, connectionId: Connectio
   else {
     connection.identity = now;
     connection.expiresAtMs = now.expiresAtMs;
-    context.authenticator.keep(connection.id, now);
+    context.access.authenticator.keep(connection.id, now);
   }
 }

@@ -100,7 +100,7 @@ export function claimExclusive(
     if (!session.hasEnded) done((request) => refused.has(request));
     for (const filter of filters) claiming.splice(claiming.indexOf(filter), 1);
   };
-  const isInTime = context.patience.awaitRows(finish, CLAIM_MS_MAX);
+  const isInTime = context.flow.patience.awaitRows(finish, CLAIM_MS_MAX);
   const claimOne = (request: SubscribeRequest, settle: () => void): void =>
     void context.peers.ask(CLAIM, homeOf(context.journal, request.filter), [request.filter, session.key], (isGranted) => {
       if (isGranted === true) refused.delete(request);

@@ -1,4 +1,5 @@
 import { assert } from '../../../base/assert.js';
+import { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { GroupId } from '../../../journal/ports.js';
 import { homeOf } from '../../core/leadership/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
@@ -17,6 +18,7 @@ export class SessionHolder implements Holder {
   readonly saves: Saves;
   readonly offline: FallingAsleep;
   readonly reports: HoldReports;
+  readonly deadlines: DeadlineHeap<Session> = new DeadlineHeap();
   readonly #context: ShardContext;
   readonly #holdings = new Map<string, Holding<Session>>();
 

@@ -95,7 +95,7 @@ class LogOverflow implements Overflow {
   }
 
   #openPage(): OverflowPage {
-    const { lastPushGap } = this.#context;
+    const { lastPushGap } = this.#context.cursors;
     const last = this.#pages.at(-1);
     if (last !== undefined && !last.isFull && last.gap === lastPushGap) return last;
     const page = new OverflowPage(lastPushGap);
@@ -105,7 +105,7 @@ class LogOverflow implements Overflow {
 
   #count(messages: number): void {
     this.length += messages;
-    this.#context.overload.backlogs.usedBytes += messages * POSITION_BYTES;
+    this.#context.flow.overload.backlogs.usedBytes += messages * POSITION_BYTES;
   }
 }
 

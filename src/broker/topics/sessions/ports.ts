@@ -1,3 +1,4 @@
+import type { DeadlineHeap } from '../../../base/deadline-heap.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { OutboxKind } from '../../core/outbox/ports.js';
 import type { Session } from '../clients/session.js';
@@ -42,6 +43,8 @@ export interface Holder {
   onFenced: (session: Session, isTakenBack: boolean) => void;
   readonly saves: SessionSaves;
   readonly offline: OfflineSessions;
+  /** The offline sessions, by the time of their will or expiry. */
+  readonly deadlines: DeadlineHeap<Session>;
   /** See hold-reports.ts. */
   readonly reports: { beforeRequest(holding: Holding<Session>): void };
   /**

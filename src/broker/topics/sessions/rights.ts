@@ -30,17 +30,17 @@ import type { Will } from './will.js';
 export function takeIdentity(context: ShardContext, connection: Connection, session: Session, identity: Identity): void {
   session.takeIdentity(identity);
   connection.expiresAtMs = identity.expiresAtMs;
-  context.authenticator.keep(connection.id, identity.loggedInAs ?? identity);
+  context.access.authenticator.keep(connection.id, identity.loggedInAs ?? identity);
   context.plans.onSessionChanged(session);
 }
 
 /** Makes the rights of a session those of the rules as they are now. */
 function refresh(context: ShardContext, session: Session): void {
   const { identity } = session;
-  session.rightsVersion = context.rights.version;
+  session.rightsVersion = context.access.rights.version;
   session.publishMemory?.clear();
   if (identity === null) return;
-  const rights = context.rights.compile(identity);
+  const rights = context.access.rights.compile(identity);
   session.rights = rights;
   session.isGuarded = !rights.isUnlimited && (isPartlyForbidden(context, session) || isReplayPartlyForbidden(session));
   if (session.isGuarded) dropForbiddenFromQueue(context, session);
@@ -72,7 +72,7 @@ function dropForbiddenFromQueue(context: ShardContext, session: Session): void {
 }
 
 export function rightsOf(context: ShardContext, session: Session): Session['rights'] {
-  if (session.rightsVersion !== context.rights.version) refresh(context, session);
+  if (session.rightsVersion !== context.access.rights.version) refresh(context, session);
   return session.rights;
 }
 
@@ -99,7 +99,7 @@ export function mayPublish(context: ShardContext, session: Session, topic: Topic
 export function noteDenied(context: ShardContext, { identity }: Session, what: 'publish' | 'subscribe' | 'will', topic: string): void {
   if (identity === null) return;
   const { tenant, clientId, user, address } = identity;
-  context.accessEvents.refused({ what, why: topic, tenant, clientId, user, address });
+  context.access.accessEvents.refused({ what, why: topic, tenant, clientId, user, address });
 }
 
 /** Whether the will of a client that is gone may be published: by the rules as they are now. */

@@ -87,7 +87,7 @@ export class Saves implements SessionSaves {
       const sendHeld = takeHeld(session, durable);
       if (sendHeld !== null) waiters = [...waiters, sendHeld];
     }
-    this.#context.lateProgress.delete(session, holding.home);
+    this.#context.cursors.lateProgress.delete(session, holding.home);
     holding.unsaved = null;
     holding.hasRows ||= row !== null;
     holding.serial += 1;

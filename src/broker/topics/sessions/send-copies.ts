@@ -55,8 +55,8 @@ export function sendCopies(
   for (let packets = 0; entry.remaining > 0 && packets < PACKETS_MAX && sent < bytesMax; packets += all.length) {
     if (qos > 0 && !session.openOutbound(context.limits).hasRoomForCopies(acknowledged.length)) break;
     const length = frameLength(run.bytes, entry.offset);
-    if (!context.largeDeliveries.hasRoom(session, run.bytes, entry.offset, length, 1, run.version)) {
-      context.largeDeliveries.awaitRoom(session);
+    if (!context.flow.largeDeliveries.hasRoom(session, run.bytes, entry.offset, length, 1, run.version)) {
+      context.flow.largeDeliveries.awaitRoom(session);
       break;
     }
     for (const copy of plain) sendPlain(context, session, copy, entry.offset, length);
@@ -72,7 +72,7 @@ export function sendCopies(
 function sendPlain(context: ShardContext, session: Session, copy: Delivery, offset: number, length: number): void {
   const { run } = copy;
   if (session.transmit(copy, run.expiryOffset < 0 ? run.bytes : agedFrame(run, context.nowMs), offset, length, 1, 0)) {
-    context.follows?.onSent(session, run.bytes, offset, 1, run.version, 0);
+    context.observers.follows?.onSent(session, run.bytes, offset, 1, run.version, 0);
     context.counts[COUNT.messagesSent] += 1;
   } else dropFor(context, session, DROP.tooLarge, 1);
 }
@@ -90,8 +90,8 @@ function sendAcknowledged(context: ShardContext, session: Session, { delivery, o
   }
   const isHeld = durable !== null && (qos === 2 || durable.isHolding);
   for (const [at, packetId] of packetIds.entries()) {
-    context.follows?.onSent(session, run.bytes, offset, 1, run.version, packetId);
-    context.slow?.onSent(session, packetId, 1, run.receivedAtMs, context.nowMs, run);
+    context.observers.follows?.onSent(session, run.bytes, offset, 1, run.version, packetId);
+    context.observers.slow?.onSent(session, packetId, 1, run.receivedAtMs, context.nowMs, run);
     if (isHeld) holdPublishes(context, session, packetId, 1);
     else session.transmitOpened(packetId, copies[at], offset);
   }

@@ -35,7 +35,7 @@ export function scheduleExpiry(context: ShardContext, session: Session): void {
 }
 
 /** The earlier of its will and its end, of those that are after `afterMs`. */
-export function setDeadline({ deadlines }: ShardContext, session: Session, afterMs = 0): void {
+export function setDeadline({ holder: { deadlines } }: ShardContext, session: Session, afterMs = 0): void {
   const times = [session.pendingWill === null ? 0 : session.pendingWillAtMs, session.endsAtMs];
   const dueMs = Math.min(...times.filter((timeMs) => timeMs > afterMs));
   if (Number.isFinite(dueMs) && !session.hasEnded) deadlines.set(session, dueMs);
@@ -61,9 +61,9 @@ export function onDeadline(context: ShardContext, session: Session): void {
 export function keepSession(context: ShardContext, session: Session): void {
   if (context.sessions.get(session.key) === undefined) countInTenant(context, session.tenant, 'sessions', 1);
   context.sessions.set(session.key, session);
-  session.durable?.followGaps(context.lastPushGap);
+  session.durable?.followGaps(context.cursors.lastPushGap);
   context.holder.bind(session);
-  session.chargeTo(context.overload.backlogs);
+  session.chargeTo(context.flow.overload.backlogs);
 }
 
 /** The deliveries in flight of which the client has not said that they have arrived. */
@@ -83,8 +83,8 @@ function unreceivedOf({ outbound, durable }: Session): number {
 export function endSession(context: ShardContext, session: Session): void {
   if (session.hasEnded) return;
   session.becomeOver();
-  context.deadlines.delete(session);
-  context.throttle.releasePublishersOf(session);
+  context.holder.deadlines.delete(session);
+  context.flow.throttle.releasePublishersOf(session);
   session.overflow?.end();
   endShared(context, session);
   // What moves to another shard is not lost, and what came from a shared queue has just gone back to it.
@@ -106,7 +106,7 @@ function endDurable(context: ShardContext, session: Session): void {
   if (durable === null) return;
   forgetPulls(context, durable);
   durable.goBehind();
-  if (session.state === 'ended') context.leftoverCounts.add(durable);
+  if (session.state === 'ended') context.cursors.leftoverCounts.add(durable);
   durable.filters.clear();
   context.holder.offline.delete(session);
   if (session.state === 'ended') forgetReceivedOf(context, durable);

@@ -150,7 +150,7 @@ export function decodeMoved(context: ShardContext, key: string, state: MovedStat
   session.claimedAtMs = state.claimedAtMs;
   session.expirySeconds = state.expirySeconds;
   if (state.durable !== null) session.durable = decodeDurable(state.durable);
-  if (state.shares.length > 0) session.openShares(context.doneLines).restore(state.shares);
+  if (state.shares.length > 0) session.openShares(context.shared.doneLines).restore(state.shares);
   if (state.inFlight.length > 0 || state.nextPacketId !== 1) {
     const outbound = new Outbound(context.limits.inflightMax, true, keptBytesMaxOf(context.limits));
     session.useOutbound(outbound);

@@ -64,7 +64,7 @@ function subscribeFree(
       end();
     };
     let isRefused = false;
-    const isInTime = context.patience.awaitRows(refuse);
+    const isInTime = context.flow.patience.awaitRows(refuse);
     const endWait = context.streamChanges.stalls.wait(refuse, () => !session.hasEnded);
     const grant = (): void => {
       endWait();

@@ -93,7 +93,7 @@ function moveAway(context: ShardContext, session: Session, answer: (outcome: Sur
     answer(state ?? 'gone');
     return state?.length ?? 0;
   };
-  if (carriesLargeMessage(context, session)) context.largeDeliveries.paceMove(move);
+  if (carriesLargeMessage(context, session)) context.flow.largeDeliveries.paceMove(move);
   else move();
 }
 
@@ -123,7 +123,7 @@ function dropFenced(context: ShardContext, session: Session, isTakenBack: boolea
  * which of the waiting messages it gets.
  * @returns `over` if this shard has not yet heard that the session's tenant was deleted.
  */
-function judgeClaim({ tenants, authenticator }: ShardContext, session: Session, claim: Claim): 'granted' | 'taken' | 'over' {
+function judgeClaim({ tenants, access: { authenticator } }: ShardContext, session: Session, claim: Claim): 'granted' | 'taken' | 'over' {
   const { tenant } = session;
   const { tenantNumber = NO_NUMBER } = claim;
   if (tenantNumber !== NO_NUMBER && !tenants.owns(tenant, tenantNumber)) return tenants.wasDeleted(tenant, tenantNumber) ? 'taken' : 'over';

@@ -31,12 +31,12 @@ export function noteGiven(context: ShardContext, session: Session, share: Share,
     share.windows = { owners: new Map(), fitsFromMs: nowMs + BURST_MS };
   }
   windowAt(context, session, share, peers.leaderOf(group)).givenAtMs = nowMs;
-  context.busyMembers.add(share.member);
+  context.shared.busyMembers.add(share.member);
 }
 
 /** Divides the windows of the members that have lately used up a part. It is called in every tick. */
 export function fitWindows(context: ShardContext): void {
-  const { busyMembers, members } = context;
+  const { busyMembers, members } = context.shared;
   let left = Math.min(busyMembers.size, MEMBERS_PER_TICK);
   for (const member of busyMembers) {
     if (left === 0) return;

@@ -33,7 +33,7 @@ export function joinShared(context: ShardContext, session: Session, requests: re
   };
   for (const { filter: key, options } of requests) {
     if (!key.startsWith('$share/')) continue;
-    const shares = session.openShares(context.doneLines);
+    const shares = session.openShares(context.shared.doneLines);
     const known = shares.find(key);
     const isDurable = session.durable !== null;
     if (known !== undefined && known.options.qos === options.qos && known.isDurable === isDurable) {
@@ -41,11 +41,10 @@ export function joinShared(context: ShardContext, session: Session, requests: re
       continue;
     }
     if (known !== undefined) leave(context, session, known);
-    context.memberLast += 1;
-    const share = shares.add(context.memberLast, key, isDurable, options, (index) => isIndexUsed(session, index));
+    const share = shares.add(context.shared.takeMemberNumber(), key, isDurable, options, (index) => isIndexUsed(session, index));
     if (share === null) continue;
     share.seat = seatOf(context, session, key);
-    context.members.set(share.member, { session, share });
+    context.shared.members.set(share.member, { session, share });
     open += 1;
     askAllLeaders(context.peers, (leader, onJoined) => join(context, session, share, leader, onJoined), settle);
   }
@@ -54,7 +53,7 @@ export function joinShared(context: ShardContext, session: Session, requests: re
 
 function join(context: ShardContext, session: Session, share: Share, leader: GroupId, done: () => void): void {
   // A member that has left meanwhile must not come back at a new leader.
-  if (!context.members.has(share.member)) done();
+  if (!context.shared.members.has(share.member)) done();
   else
     context.peers.ask(ORDER, leader, joinOf(context, session, share), (isJoined) => {
       if (isJoined !== null) done();
@@ -82,7 +81,7 @@ function leave(context: ShardContext, session: Session, share: Share): void {
   assert(shares !== null, 'who leaves was there');
   releaseQueued(session, (place) => shareOf(place) === share.index);
   shares.leave(share);
-  context.members.delete(share.member);
+  context.shared.members.delete(share.member);
   tellOwners(context, { kind: 'shared-leave', member: share.member });
   refillSeat(context, share);
 }
@@ -138,7 +137,7 @@ function releaseQueued(session: Session, isMeant: (place: number) => boolean): v
 /** The new leader of these groups knows of no members. It gives again what its predecessor had given and nobody has sent. */
 export function rejoinShared(context: ShardContext, groups: readonly GroupId[]): void {
   if (groups.length === 0) return;
-  for (const { session, share } of context.members.values()) {
+  for (const { session, share } of context.shared.members.values()) {
     dropUnsent(session, groups);
     share.windows?.owners.delete(context.peers.leaderOf(groups[0]));
     context.peers.tell(ORDER, groups[0], joinOf(context, session, share));
@@ -148,7 +147,7 @@ export function rejoinShared(context: ShardContext, groups: readonly GroupId[]):
 /** A queue recalls its offers: the session gives back what it has from the group and has not sent. */
 export function releaseUnsent(context: ShardContext, session: Session, group: GroupId): void {
   releaseQueued(session, (place) => groupOfPlace(place) === group);
-  context.doneLines.flush();
+  context.shared.doneLines.flush();
 }
 
 function dropUnsent(session: Session, groups: readonly GroupId[]): void {

@@ -17,10 +17,10 @@ const RUN_FRAMES_MAX = 256;
 
 /** An owner of queues gives messages to a member of this shard. */
 export function onGiven(context: ShardContext, message: SharedGiven): void {
-  const known = context.members.get(message.member);
+  const known = context.shared.members.get(message.member);
   // It left, or lost its client, while they were on the way.
   if (known === undefined || known.session.slot < 0) {
-    forEachPlace(message, (group, sequence) => context.doneLines.released(message.member, group, sequence));
+    forEachPlace(message, (group, sequence) => context.shared.doneLines.released(message.member, group, sequence));
     return;
   }
   const { session, share } = known;
@@ -72,7 +72,7 @@ class GivenRuns {
         offset += frameLength(frames, offset);
         at += 1;
         if (this.#isForbidden(start)) {
-          this.#context.doneLines.refused(this.#share.member, group, sequences[first]);
+          this.#context.shared.doneLines.refused(this.#share.member, group, sequences[first]);
           continue;
         }
         const expirySeconds = readExpiry(frames, expiryOffsetOf(frames, start));

@@ -4,6 +4,6 @@ import { ORDER } from './requests.js';
 
 /** Sends an order to all owners of queues, behind the acknowledgements that wait to be sent. */
 export function tellOwners(context: ShardContext, order: SharedQueueOrder): void {
-  context.doneLines.flush();
+  context.shared.doneLines.flush();
   for (const leader of context.peers.leaders) context.peers.tell(ORDER, leader, order);
 }

@@ -31,7 +31,7 @@ export interface Claimant {
 
 /** @param otherwise what is so where no rule about streams decides. */
 function mayDo(
-  { rights }: ShardContext,
+  { access: { rights } }: ShardContext,
   client: Claimant,
   action: NamedAction,
   name: string,
@@ -44,19 +44,21 @@ function mayDo(
 
 export function mayRead(context: ShardContext, client: Claimant, { name, isInternal, filters }: HeldTopics): boolean {
   return (
-    !isInternal && mayDo(context, client, 'read-stream', name, () => client.rightsBy(context.rights).coversStream('subscribe', filters))
+    !isInternal &&
+    mayDo(context, client, 'read-stream', name, () => client.rightsBy(context.access.rights).coversStream('subscribe', filters))
   );
 }
 
 export function mayWrite(context: ShardContext, client: Claimant, { name, isInternal, filters }: HeldTopics): boolean {
   return (
-    !isInternal && mayDo(context, client, 'write-stream', name, () => client.rightsBy(context.rights).coversStream('publish', filters))
+    !isInternal &&
+    mayDo(context, client, 'write-stream', name, () => client.rightsBy(context.access.rights).coversStream('publish', filters))
   );
 }
 
 /** Whether it may know that the topic is there. */
 export function mayDescribe(context: ShardContext, client: Claimant, topic: HeldTopics): boolean {
-  const own = client.rightsBy(context.rights);
+  const own = client.rightsBy(context.access.rights);
   const mayOtherwise = (): boolean =>
     mayRead(context, client, topic) ||
     mayWrite(context, client, topic) ||
@@ -66,7 +68,7 @@ export function mayDescribe(context: ShardContext, client: Claimant, topic: Held
 
 /** Who makes a topic without a rule that says so is to use it both ways. @param filters of MQTT topics whose messages would be in it. */
 export function mayCreate(context: ShardContext, client: Claimant, name: string, filters: readonly string[]): boolean {
-  const own = client.rightsBy(context.rights);
+  const own = client.rightsBy(context.access.rights);
   return mayDo(
     context,
     client,
@@ -82,25 +84,25 @@ export function mayManage(context: ShardContext, client: Claimant, action: Manag
   if (!mayDo(context, client, action, name, isOpen)) return false;
   if (overrulesOwner(context, client, action, name)) return true;
   // Without a rule of its own, managing is for tenants without rules about topics.
-  return !client.rightsBy(context.rights).hasTopicRules && (action === 'delete-group' || ownsStream(context, client, name));
+  return !client.rightsBy(context.access.rights).hasTopicRules && (action === 'delete-group' || ownsStream(context, client, name));
 }
 
 /** Like `mayManage`, for a request that changes a stream. A refusal is logged. */
 export function admitToManage(context: ShardContext, client: Claimant, action: Managing, stream: string): boolean {
   if (mayManage(context, client, action, stream)) return true;
   const fields = { tenant: client.identity?.tenant ?? '', user: client.identity?.user ?? '', stream };
-  context.ruleAdvice.info('access.rule-needed', `a change of a stream was refused; it needs a rule for ${action}`, fields);
+  context.observers.ruleAdvice.info('access.rule-needed', `a change of a stream was refused; it needs a rule for ${action}`, fields);
   return false;
 }
 
 /** Whether the client is a superuser, or has a rule that allows the action regardless of the name's owner. */
-export function overrulesOwner({ rights }: ShardContext, client: Claimant, action: NamedAction, name: string): boolean {
+export function overrulesOwner({ access: { rights } }: ShardContext, client: Claimant, action: NamedAction, name: string): boolean {
   const { verdict, rule } = client.rightsBy(rights).rulingOn(action, name);
   return verdict === 'allow' && !isRestRule(rule);
 }
 
 /** A vhost permission counts as in RabbitMQ. On a broker that has never had a credential, all streams belong to everybody. */
-function ownsStream({ streams, authenticator, rights }: ShardContext, { identity }: Claimant, name: string): boolean {
+function ownsStream({ streams, access: { authenticator, rights } }: ShardContext, { identity }: Claimant, name: string): boolean {
   if (identity === null) return false;
   const stream = streams.find(identity.tenant, name);
   if (stream === undefined || creatorOf(stream) === identity.user) return true;
@@ -154,8 +156,8 @@ export function may(context: ShardContext, client: Claimant, action: NamedAction
       return mayDescribeTransaction(context, client, name);
     default:
       return isAllowedInAmqp(
-        client.rightsBy(context.rights),
-        client.identity === null ? null : context.rights.permissionOf(client.identity),
+        client.rightsBy(context.access.rights),
+        client.identity === null ? null : context.access.rights.permissionOf(client.identity),
         action,
         name,
       );

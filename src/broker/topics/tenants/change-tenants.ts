@@ -45,7 +45,7 @@ export class TenantChanges {
       runTask(context, deletion);
       this.#finishReused(tenants);
     }
-    if (isNameReused) context.consumerGroups?.forgetPredecessors();
+    if (isNameReused) context.coordinators.consumerGroups?.forgetPredecessors();
     if (haveLimitsChanged) countAnew(context);
   }
 
@@ -63,7 +63,7 @@ export class TenantChanges {
     const context = this.#context;
     const isGone = (tenant: string): boolean => deleted.has(tenant) || !context.tenants.facts.has(tenant);
     // The rules of a tenant are deleted with it, and a tenant without rules would allow everything to the clients that are left.
-    const reopenings = [...deleted].map((tenant) => context.rights.close(tenant));
+    const reopenings = [...deleted].map((tenant) => context.access.rights.close(tenant));
     try {
       yield* eachSession(context, (session) => {
         if (isGone(session.tenant)) endByTenant(context, session);
@@ -77,7 +77,7 @@ export class TenantChanges {
       for (const reopen of reopenings) reopen();
       this.#deletions.delete(deleted);
     }
-    context.consumerGroups?.forgetTenants(isGone);
+    context.coordinators.consumerGroups?.forgetTenants(isGone);
     for (const tenant of deleted) context.broker.forgetTenant(tenant);
     if (deleted.size > 0) stepInTurns(context, () => context.broker.retained.purgeStep());
     for (const tenant of deleted) this.#onDeleted(tenant);

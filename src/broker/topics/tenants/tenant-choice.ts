@@ -23,7 +23,7 @@ export interface TenantChoice {
 /** The parts of a shard that know the tenants and users. */
 export interface Directory {
   readonly tenants: { readonly facts: ReadonlyMap<string, unknown> };
-  readonly authenticator: Pick<Authenticator, 'hasTenant' | 'hasUser'>;
+  readonly access: { readonly authenticator: Pick<Authenticator, 'hasTenant' | 'hasUser'> };
 }
 
 export interface MqttTenantChoice extends TenantChoice {
@@ -93,7 +93,7 @@ function namesOtherTenant(known: KnownNames, name: string): boolean {
 }
 
 /** A tenant that is deleted or has no stream counts too, so that its clients are refused and do not land in the default tenant. */
-function knownIn({ tenants, authenticator }: Directory): KnownNames {
+function knownIn({ tenants, access: { authenticator } }: Directory): KnownNames {
   return {
     hasTenant: (tenant) => tenants.facts.has(tenant) || authenticator.hasTenant(tenant),
     hasUser: (tenant, name) => authenticator.hasUser(tenant, name),

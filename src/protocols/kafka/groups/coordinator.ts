@@ -94,7 +94,8 @@ export class Coordinator implements GroupRole {
   }
 
   view(id: string): GroupView {
-    if (this.isGuest(id) && (this.find(id)?.members.size ?? 0) === 0) return this.#context.guestGroups?.view(id) ?? EMPTY_GROUP;
+    if (this.isGuest(id) && (this.find(id)?.members.size ?? 0) === 0)
+      return this.#context.coordinators.guestGroups?.view(id) ?? EMPTY_GROUP;
     const classic = this.groups.get(id);
     if (classic !== undefined) return viewOfClassic(classic);
     const group = this.consumers.get(id);
@@ -107,7 +108,7 @@ export class Coordinator implements GroupRole {
   ids(): Set<string> {
     const ids = new Set([...this.groups.keys(), ...this.shares.keys(), ...this.offsets.groups(), ...this.transactions.groups()]);
     for (const { id } of this.consumers.all()) ids.add(id);
-    for (const id of this.#context.guestGroups?.idsIn(this.#home) ?? []) ids.add(id);
+    for (const id of this.#context.coordinators.guestGroups?.idsIn(this.#home) ?? []) ids.add(id);
     return ids;
   }
 
@@ -124,7 +125,7 @@ export class Coordinator implements GroupRole {
     this.shares.forget(id);
     this.offsets.forget(id);
     this.transactions.forget(id);
-    this.#context.guestGroups?.forget(this.#home, id);
+    this.#context.coordinators.guestGroups?.forget(this.#home, id);
     return true;
   }
 
@@ -258,7 +259,7 @@ export class Coordinator implements GroupRole {
 
   /** Whether the consumer group is one of RocketMQ. */
   isGuest(id: string): boolean {
-    return this.#context.guestGroups?.has(this.#home, id) === true;
+    return this.#context.coordinators.guestGroups?.has(this.#home, id) === true;
   }
 
   #downgrade(group: ConsumerGroup, nowMs: number): void {

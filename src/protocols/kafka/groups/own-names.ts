@@ -27,7 +27,10 @@ export const OTHER_OWNER: Outcome = refusal(
 export function admitToGroup(broker: ShardContext, client: Client, groupId: string, intent: NameUse['intent']): boolean {
   const action = intent === 'manages' ? 'delete-group' : 'use-group';
   if (!(action === 'use-group' ? mayUseGroup(broker, client, groupId) : mayManage(broker, client, action, groupId))) return false;
-  return broker.consumerGroups?.admit(sessionKey(client.tenantName, groupId), useOf(broker, client, action, groupId, intent)) === true;
+  return (
+    broker.coordinators.consumerGroups?.admit(sessionKey(client.tenantName, groupId), useOf(broker, client, action, groupId, intent)) ===
+    true
+  );
 }
 
 /** Checks only the owner, from any shard. `done` gets null if the group's lane is down. */

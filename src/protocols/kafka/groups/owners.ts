@@ -13,7 +13,7 @@ import type { StateTable } from '../../../journal/ports.js';
     session key of the name   [user, is a user of the catalogue] as msgpack
 */
 type Row = readonly [owner: string, isOwnerStored: boolean];
-type Context = Pick<ShardContext, 'authenticator' | 'features' | 'later' | 'ruleAdvice'>;
+type Context = Pick<ShardContext, 'access' | 'features' | 'later' | 'observers'>;
 
 /** The owners of the consumer groups, or of the transactional ids, of one home. */
 export class NameOwners {
@@ -41,9 +41,9 @@ export class NameOwners {
       const [owner, isOwnerStored] = unpack(stored) as Row;
       if (owner === user) return true;
       const { tenant, clientId: name } = splitSessionKey(key);
-      if (isKeptFromUser(context.authenticator, tenant, { owner, isOwnerStored }, user)) {
+      if (isKeptFromUser(context.access.authenticator, tenant, { owner, isOwnerStored }, user)) {
         const sentence = `a group or transactional id belongs to another user; sharing it needs a rule for ${action}`;
-        if (!overrulesOwner) context.ruleAdvice.info('access.rule-needed', sentence, { tenant, user, id: name, owner });
+        if (!overrulesOwner) context.observers.ruleAdvice.info('access.rule-needed', sentence, { tenant, user, id: name, owner });
         return overrulesOwner;
       }
     }

@@ -178,6 +178,6 @@ export class TracingCommands implements CommandSink {
   #bytesOf(space: SpaceId): Uint8Array | null {
     const { run, transport, shard } = this.#context;
     if (space === SPACE_ARENA) return transport.arena;
-    return run.space === space ? run.bytes : shard.staging.bytesOf(space);
+    return run.space === space ? run.bytes : shard.publishes.staging.bytesOf(space);
   }
 }

@@ -111,7 +111,7 @@ export class Tracing implements Tracer {
         trace.lost += 1;
         continue;
       }
-      const { address, port } = this.#context.shard.originOf(connection);
+      const { address, port } = this.#context.shard.access.originOf(connection);
       const client = JSON.stringify(this.#nameOf(connection));
       const time = new Date(this.#context.shard.clock.nowMs()).toISOString();
       const line = `${time} ${direction.padEnd(3)} ${client} ${address}:${port} ${describe(trace.spec.payloadBytesMax)}\n`;
@@ -136,7 +136,7 @@ export class Tracing implements Tracer {
     const known = this.#context.connections[connection] ?? null;
     if (known === null || (known.tenant !== null && known.tenant.name !== tenant)) return false;
     if (kind === 'client') return matchesGlob(value, this.#nameOf(connection));
-    if (kind === 'address') return matchesGlob(value, this.#context.shard.originOf(connection).address);
+    if (kind === 'address') return matchesGlob(value, this.#context.shard.access.originOf(connection).address);
     return topic !== null && matchesFilter(value, topic);
   }
 

@@ -19,12 +19,12 @@ export function openAmqpAccess(
   books: AccessBooks,
   settings: () => Settings,
 ): ShardAccess {
-  const { rows } = context.quotas;
+  const { rows } = context.access.quotas;
   const access = new ShardAccess({
     catalogue,
     catchAll: CATCH_ALL,
-    rights: context.rights,
-    events: context.accessEvents,
+    rights: context.access.rights,
+    events: context.access.accessEvents,
     rows,
     holdRow: (name) => rows.hold(name, NO_RATES, tickOf(context.nowMs)),
     gate: context.gate,
@@ -36,8 +36,8 @@ export function openAmqpAccess(
 
 /** Makes the messages in queues count to the storage of their tenants. */
 export function countQueueStorage(context: ShardContext, queues: ShardQueues, topology: Topology, vhosts: Vhosts): void {
-  const ofStreams = context.storageUse;
-  context.storageUse = () => {
+  const ofStreams = context.access.storageUse;
+  context.access.storageUse = () => {
     const use = new Map(ofStreams());
     if (!topology.isReady) return use;
     for (const [queue, bytes] of queues.storedBytes()) {

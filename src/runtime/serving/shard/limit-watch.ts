@@ -70,7 +70,7 @@ export class LimitWatch {
     // Every shard holds the row of a tenant with a storage quota anyway, in order to measure it.
     if (quotas.storageBytes > 0) yield use('storage', context.tenants.of(name).allStorageKiB * KIB, quotas.storageBytes);
     for (const quota of ['connections', 'sessions', 'subscriptions'] as const)
-      yield use(quota, context.quotas.rows.sum(quotaRow, GAUGE[quota]), quotas[quota]);
+      yield use(quota, context.access.quotas.rows.sum(quotaRow, GAUGE[quota]), quotas[quota]);
   }
 }
 

@@ -219,7 +219,7 @@ export class ListenerGates {
       hasPreSharedKeys: definition.psk_file !== '',
       requiresKey: definition.psk_required,
       trust,
-      addressLimits: new HandshakeLimits(() => engine.context.quotas, clock, proxies),
+      addressLimits: new HandshakeLimits(() => engine.context.access.quotas, clock, proxies),
       nowMs: () => clock.monotonicMs(),
     };
   }

@@ -21,7 +21,7 @@ export class MemoryWatch {
   /** Called each second. */
   look(): void {
     const { cells, engine, log, transport } = this.#parts;
-    const { overload } = engine.context;
+    const { overload } = engine.context.flow;
     cells.setShedsForMemory(this.#shard, overload.isForMemory);
     this.#looksUntilLog = Math.max(0, this.#looksUntilLog - 1);
     const losses = this.#losses();
@@ -53,7 +53,7 @@ export class MemoryWatch {
     return {
       closedForOutput: transport.counters[COUNTER.closedForOutput],
       closedForInput: transport.counters[COUNTER.closedForInput],
-      lostFromQueues: engine.context.overload.backlogs.sacrifices,
+      lostFromQueues: engine.context.flow.overload.backlogs.sacrifices,
     };
   }
 }

@@ -9,7 +9,7 @@ const ENTRIES_MAX = 10_000;
 /** The transactions that hold back records in the partitions of this shard, and those that this shard coordinates. */
 function openTransactions({ journal, context }: AskedShard): ShardTransactions {
   const parts = firstOf(partsOf(journal));
-  const coordinated = firstOf(context.openTransactions?.() ?? []);
+  const coordinated = firstOf(context.coordinators.openTransactions?.() ?? []);
   return { parts, coordinated, isPartial: parts.length === ENTRIES_MAX || coordinated.length === ENTRIES_MAX };
 }
 

@@ -99,7 +99,7 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     consumerGroups: () => groupsOf(context),
     grantsOf: (identity: Identity) => records.grantsOf(identity),
     admitsForwarded: (identity) => ground.settings().security.profile === 'open' || (identity !== null && !isUnverified(identity)),
-    hasTenant: (name) => context.authenticator.hasTenant(name),
+    hasTenant: (name) => context.access.authenticator.hasTenant(name),
     secretKeysOf: (tenant, name) => {
       const { scram = [], oldPassword: old } = catalogue.reader.get('user', { tenant, name }) ?? {};
       const oldKeys = old !== undefined && old.untilMs > context.clock.nowMs() ? old.scram : [];
@@ -114,7 +114,7 @@ export function openRocketMq({ broker, directory, host, catalogue, listeners, ..
     openCompanion: ground.openCompanion,
   };
   const model = new RocketMqModel(parts, codec);
-  context.guestGroups = model.homes;
+  context.coordinators.guestGroups = model.homes;
   return new RocketMqEngine(model);
 }
 

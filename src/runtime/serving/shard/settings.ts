@@ -40,7 +40,7 @@ export function takeSettings(parts: ShardParts, handOver: ShardHandOver, before:
 /** Gives the shard its share of the memory for buffers. */
 export function setBudgets({ transport, engine, cells }: ShardParts, { settings, shard, peers }: ShardHandOver): void {
   const { inputBytes, outputBytes, backlogBytes } = shardBudgets(settings, peers.length);
-  engine.context.overload.backlogs.bytesMax = backlogBytes;
+  engine.context.flow.overload.backlogs.bytesMax = backlogBytes;
   transport.setBudgets({
     inputBytes,
     outputBytes,
@@ -48,7 +48,7 @@ export function setBudgets({ transport, engine, cells }: ShardParts, { settings,
       const { context } = engine;
       const connection = context.connections[id] ?? null;
       if (connection === null || connection.phase === 'connected') return false;
-      return !context.authenticator.takesAnonymous(context.originOf(id));
+      return !context.access.authenticator.takesAnonymous(context.access.originOf(id));
     },
     oversizeLock: {
       tryLock: () => cells.tryLockOversize(shard),

@@ -216,12 +216,12 @@ export class Shard {
     if (this.#member !== null || this.#phase !== 'serving' || engine.context.delayed.count > 0) return 'none';
     if (connections.count + this.#listeners.waiting + this.#bridges.reports().length > 0) return 'bundle';
     // Clients of other shards may wait for the timers of this shard's queues and groups.
-    return cells.connections > 0 || engine.context.deadlines.length > 0 || journal.state !== 'writable' ? 'skip' : 'sleep';
+    return cells.connections > 0 || engine.context.holder.deadlines.length > 0 || journal.state !== 'writable' ? 'skip' : 'sleep';
   }
 
   #onTick(periods: number): void {
     this.#beat();
-    this.#parts.engine.context.overload.noteRest((periods - 1) * TICK_MS);
+    this.#parts.engine.context.flow.overload.noteRest((periods - 1) * TICK_MS);
     // Retention must not run before the engine has read the records that outboxes refer to.
     if (this.#hasStarted) this.#turns.onTick();
     this.#member?.onTick();

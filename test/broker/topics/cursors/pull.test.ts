@@ -39,7 +39,7 @@ function openFront(shards: number) {
     takeTicket: () => ++ticket,
   });
   const parts = { peers, journal, later: (run: () => void) => spare.push(run) } as unknown as ShardContext;
-  return { context: { ...parts, pulls: new Pulls(parts) } as ShardContext, session, durable, spare, sent };
+  return { context: { ...parts, cursors: { pulls: new Pulls(parts) } } as ShardContext, session, durable, spare, sent };
 }
 
 test('pull: pages of the own shard that have nothing for the session follow each other in turns, not on the stack', () => {
@@ -47,7 +47,7 @@ test('pull: pages of the own shard that have nothing for the session follow each
   let pages = 0;
   context.peers.serve(PULL, () => {
     pages += 1;
-    context.pulls.forget(durable);
+    context.cursors.pulls.forget(durable);
     if (pages < PAGES) pull(context, session);
   });
   pull(context, session);
@@ -70,7 +70,7 @@ for (const hasSubscribed of [false, true])
     const front = openFront(1);
     const { durable } = front;
     const limits = { queueMessagesMax: 1000, queueBytesMax: 2 ** 20 };
-    const context = { ...front.context, limits, lateProgress: new Set() } as unknown as ShardContext;
+    const context = { ...front.context, limits, cursors: { ...front.context.cursors, lateProgress: new Set() } } as unknown as ShardContext;
     const session = { ...front.session, updateReady: () => {}, drain: () => {} } as unknown as Session;
     const pulled: number[] = [];
     context.peers.serve(PULL, ({ from }) => void pulled.push(...from.map(([group]) => group)));

@@ -87,7 +87,7 @@ class FilterRig {
     this.#host = changesHost;
     this.changes = new StreamChanges(changesHost);
     this.home = journal.groups[0];
-    serveWatches({ ...host, direct: { whenPassed: (done: () => void) => done() } } as unknown as ShardContext); // As far as it goes.
+    serveWatches({ ...host, publishes: { direct: { whenPassed: (done: () => void) => done() } } } as unknown as ShardContext); // As far as it goes.
     journal.onCommitted = () => leadership.onCommitted();
     journal.onReopened = (reopened) => {
       const repeat = peers.endLeads(reopened);

@@ -35,11 +35,11 @@ function toldAfter(outcomes: readonly (readonly [packetId: number, outcome: Appe
     acknowledge: (receipt: Receipt) => told.push(`${partOf(receipt)} ${receipt.isUnheard ? 'unheard' : 'stored'}`),
     refuse: (receipt: Receipt, cause: number) => told.push(`${partOf(receipt)} ${cause === CAUSE.quotaExceeded ? 'full' : 'failed'}`),
   };
-  const parts = { receipts: new Receipts(), routes: { isEnabled: true }, counts: [], staging: { release: () => {} } };
+  const parts = { publishes: { receipts: new Receipts(), staging: { release: () => {} } }, routes: { isEnabled: true }, counts: [] };
   const context = parts as unknown as ShardContext;
   const count = outcomes.length;
   const fields = { slab: { bytes }, length: bytes.length, count, waits: count, connection, ackQos: 1, mayBeUnheard: true };
-  const receipt = Object.assign(context.receipts.take(), fields);
+  const receipt = Object.assign(context.publishes.receipts.take(), fields);
   connection.unacknowledged.push(receipt);
   for (const [packetId, outcome] of outcomes) {
     assert.equal(told.length, 0);

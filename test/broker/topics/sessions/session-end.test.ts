@@ -7,14 +7,14 @@ import { BareSession } from './bare-session.js';
 
 test('session end: a session has one deadline however often its client leaves, and none when it has moved away', () => {
   const broker = { forget: () => {}, subscriptionsOf: () => [] };
-  const holder = { giveUp: () => {} };
+  const holder = { giveUp: () => {}, deadlines: new DeadlineHeap() };
   const throttle = { releasePublishersOf: () => {} };
-  const context = { nowMs: 1000, deadlines: new DeadlineHeap(), sessions: new Map(), broker, holder, throttle } as unknown as ShardContext;
+  const context = { nowMs: 1000, sessions: new Map(), broker, holder, flow: { throttle } } as unknown as ShardContext;
   const session = new BareSession('device').hold();
   session.changeExpiry(86_400);
   for (let i = 0; i < 100; i += 1) scheduleExpiry(context, session);
-  assert.equal(context.deadlines.length, 1);
+  assert.equal(context.holder.deadlines.length, 1);
   session.loseHolding();
   endSession(context, session);
-  assert.equal(context.deadlines.length, 0);
+  assert.equal(context.holder.deadlines.length, 0);
 });

@@ -22,7 +22,8 @@ function openShard() {
   const rights = new RulesBook();
   const tenants = { facts: tenantsWith(2), update: (facts: unknown) => Object.assign(tenants, { facts }) };
   const context = {
-    rights,
+    access: { rights },
+    coordinators: { consumerGroups: null },
     tenants,
     sessions: new Map(),
     connections: Array.from({ length: CLIENTS }, (_, id) => ({ id, phase: 'connected', identity: DEVICE, end: () => ended.add(id) })),

@@ -87,7 +87,7 @@ test('catalogue changes: changes of one revision share a wait, and a silent shar
 test('catalogue changes: the client of a tenant that has no stream is refused, and does not land in the default tenant', () => {
   const directory = {
     tenants: { facts: new Map([['default', { number: 1, limits: null }]]) },
-    authenticator: { hasTenant: (name: string) => ['default', 'plant'].includes(name), hasUser: () => false },
+    access: { authenticator: { hasTenant: (name: string) => ['default', 'plant'].includes(name), hasUser: () => false } },
   };
   const choose = (clientId: string, username: string | null) =>
     chooseTenant(directory, { clientId, username, tenant: null }, { tenant: '' } as Origin);
