@@ -5,7 +5,6 @@ import { openAuthenticator } from '../../src/auth/open.js';
 import { ArrivalClock, anchorClock } from '../../src/base/arrival-clock.js';
 import { assert } from '../../src/base/assert.js';
 import { SystemClock } from '../../src/base/clock.js';
-import { needsCluster } from '../../src/base/features.js';
 import { SILENT_LOGGER } from '../../src/base/logger.js';
 import { SystemRandom } from '../../src/base/random.js';
 import { BrokerEngine } from '../../src/broker/engine.js';
@@ -172,7 +171,7 @@ export class MqttStage {
       nodeName: 'stage',
       replayLogs: () => [],
       storageUse: () => new Map(),
-      features: { has: (feature) => feature !== 'held-bytes' && !needsCluster(feature) },
+      features: { has: () => true },
       retained: { resolve: unused, targets: () => [] },
     });
     this.#engine = new MqttEngine(engine, { limits: LIMITS, connectionsOfNode: () => 0, clientEvents: null });

@@ -2,13 +2,12 @@ import type { NodeId } from '../raft/messages.js';
 import { isBrokerOnly } from './catalogue/apply-nodes.js';
 import type { NodeValue } from './catalogue/resources.js';
 import { hasStopped, liveNodes } from './cluster-records.js';
-import { hasFeature } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 /** Whether the node is a broker without state, which is a member only while it runs. A first voter votes whatever its roles are. */
-export function hasLease(reader: CatalogueReader, node: NodeValue, voters: readonly NodeId[]): boolean {
+export function hasLease(node: NodeValue, voters: readonly NodeId[]): boolean {
   if (node.state === 'leaving' || node.state === 'removed') return false;
-  return isBrokerOnly(node) && !voters.includes(node.id) && hasFeature(reader, 'broker-leases');
+  return isBrokerOnly(node) && !voters.includes(node.id);
 }
 
 /** The leader's view of the leases. A broker renews its lease by staying connected, so renewals write nothing. */
@@ -37,7 +36,7 @@ export class BrokerLeases {
     const ended: NodeId[] = [];
     this.#absentMs = new Map();
     for (const node of liveNodes(reader)) {
-      if (!hasLease(reader, node, voters)) continue;
+      if (!hasLease(node, voters)) continue;
       const soFarMs = before.get(node.revision) ?? 0;
       const absentMs = soFarMs < this.#leaseMs && this.#isConnected(node.id) ? 0 : soFarMs + passedMs;
       this.#absentMs.set(node.revision, absentMs);

@@ -1,7 +1,6 @@
 import { INVALID_PREFIX } from '../base/stream-intake.js';
 import type { StreamWish } from './catalogue/resources.js';
 import { intakeOf, mayDivert } from './catalogue/stream-intake.js';
-import { faultOfFeature } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 const BOUND_NAME_LENGTH_MAX = 249 - INVALID_PREFIX.length;
@@ -18,8 +17,5 @@ export function faultOfIntake(reader: CatalogueReader, stream: StreamWish): stri
     if (invalid !== null && (invalid.storage === 'memory' || invalid.settings.isCompacted))
       return `the stream "${invalid.name}" would lose diverted messages, because it is compacted or in memory`;
   }
-  // Earlier versions allowed a filter below $events/, and such a stream must stay changeable during an upgrade.
-  const before = reader.get('stream', { tenant, name });
-  const isAsBefore = !intake.storesOrigin && intake.binding === null && before !== null && intakeOf(before)?.storesEvents === true;
-  return isAsBefore ? null : faultOfFeature(reader, 'connectors');
+  return null;
 }

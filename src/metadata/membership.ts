@@ -4,7 +4,6 @@ import type { RaftStatus } from '../raft/status.js';
 import type { Command, CommandEnvelope } from './catalogue/commands.js';
 import type { ResourceRecord } from './catalogue/resources.js';
 import { dataNodes, isDraining, liveNodes, unionOf, zoneOf } from './cluster-records.js';
-import { hasFeature, raiseOfLevel } from './feature-level.js';
 import type { CatalogueDriver } from './node-status.js';
 import type { CatalogueReader } from './ports.js';
 import type { ProposeAnswer } from './requests.js';
@@ -79,8 +78,7 @@ function chosenVoters(catalogue: CatalogueReader, status: RaftStatus, { votersMa
     .filter(({ id, roles, state }) => roles.includes('meta') && state !== 'leaving' && learners.includes(id) && isReachable(id))
     .map(({ id }) => id);
   const preferred = new Set([status.id, ...voters.filter(isReachable), ...voters, ...eligible]);
-  const usesZones = hasFeature(catalogue, 'zones');
-  const candidates = [...preferred].map((id) => ({ id, zone: usesZones ? zoneOf(catalogue, id) : '' }));
+  const candidates = [...preferred].map((id) => ({ id, zone: zoneOf(catalogue, id) }));
   return chooseVoters(candidates, votersMax);
 }
 
@@ -96,8 +94,6 @@ export function takeMembershipStep(node: LeadingNode, driver: CatalogueDriver, f
   if (status === undefined || node.reader.get('cluster', {}) === null) return;
   const step = nextMembershipStep(node.reader, status, facts);
   const propose = (command: Command): void => node.propose([{ command, requestId: null }], CHANGE_MS_MAX, () => {});
-  const raise = raiseOfLevel(node.reader);
-  if (raise !== null) propose(raise);
   switch (step.kind) {
     case 'change': {
       const change = { transition: 'auto', changes: [{ type: step.type, node: step.node }], context: new Uint8Array(0) } as const;

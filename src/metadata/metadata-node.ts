@@ -191,7 +191,7 @@ export class MetadataNode {
   /** Whether this node is a broker without state, as far as its own catalogue says. */
   get hasLease(): boolean {
     const own = this.reader.get('node', { id: this.#identity.nodeId });
-    return own?.uuid === this.#identity.uuid && this.#canRejoin && hasLease(this.reader, own, this.#driver.configuration.voters);
+    return own?.uuid === this.#identity.uuid && this.#canRejoin && hasLease(own, this.#driver.configuration.voters);
   }
 
   /** Whether the leader has admitted this process. For the leader itself, any member counts. */
@@ -348,7 +348,7 @@ export class MetadataNode {
     if (this.#isStopped) return;
     if (this.#catalogue.compactSome(COMPACTED_PER_TICK)) this.onCompacted();
     if (this.isReplaying) return;
-    this.#registration.onTick();
+    this.#registration.takeStep();
     const isDue = this.#ticks % KEEP_TICKS === 0;
     // Each retirement takes two steps, and an autoscaler can stop many brokers at once.
     if (this.hasCommittedOwnTerm && (isDue || this.#isRetiring)) this.#keepMembers(isDue ? KEEP_TICKS * TICK_MS : 0);
@@ -362,6 +362,11 @@ export class MetadataNode {
     const expired = this.#leases.advance(this.reader, this.#driver.configuration.voters, passedMs);
     this.#isRetiring = expired.length > 0;
     takeMembershipStep(this, this.#driver, { votersMax, expired, isReachable: (id) => this.#isReachable(id) }, log);
+  }
+
+  /** See `Registration.takeStep`. */
+  takeRegistrationStep(): boolean {
+    return this.#registration.takeStep();
   }
 
   /** Proposes what encryption needs next. A step that fails is computed again later. @returns true while a step is in flight. */

@@ -57,7 +57,6 @@ export type RulePlace = Pick<AclRuleValue, 'tenant' | 'order' | 'name'>;
 
 /** Lookups of users and access rules whose cost does not depend on how many others there are. `isPersonalRule` defines personal rules. */
 export interface AccessIndexes {
-  readonly hasOldPasswords: boolean;
   usersWithSecretKeys(): ResourceRecord<'user'>[];
   countPersonalRules(tenant: string, kind: PersonalKind): number;
   personalRules(tenant: string, kind: PersonalKind, principal: string): ResourceRecord<'acl-rule'>[];
@@ -197,7 +196,7 @@ export function schemaRegistrationOf(reader: CatalogueReader, schema: StoredSche
   );
 }
 
-/** The limit of a schema's text. A command without a time may reach a node below feature level 6, which has a lower one. */
+/** The limit of a schema's text. A command without a time is from a log before format 15, which had a lower one. */
 export function schemaLengthMax(atMs: number): number {
   return atMs === 0 ? 65_536 : 1024 * 1024;
 }

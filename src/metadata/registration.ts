@@ -1,7 +1,8 @@
 import type { Logger } from '../base/logger.js';
 import type { Command, CommandEnvelope } from './catalogue/commands.js';
 import type { NodeRole } from './catalogue/resources.js';
-import { putZone, zoneOf } from './cluster-records.js';
+import { liveNodes, putZone, zoneOf } from './cluster-records.js';
+import { raiseOfLevel } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 import type { ProposeAnswer } from './requests.js';
 import type { NodeIdentity } from './store/identity.js';
@@ -24,12 +25,14 @@ export interface RegisteringNode {
   readonly reader: CatalogueReader;
   /** 0: nobody leads. */
   readonly leader: number;
+  readonly isAlone: boolean;
+  readonly hasCommittedOwnTerm: boolean;
   propose(envelopes: readonly CommandEnvelope[], deadlineMs: number, done: (answer: ProposeAnswer) => void): void;
 }
 
 /**
- * Sees to it that the catalogue knows this node as it is. A first voter has its number from the settings, and gives the catalogue its UUID; others have
- * both from joining.
+ * Keeps the catalogue's record of this node up to date, and on the leader the feature level. A first voter has its number from the settings,
+ * and gives the catalogue its UUID; others have both from joining.
  */
 export class Registration {
   readonly #node: RegisteringNode;
@@ -43,18 +46,27 @@ export class Registration {
     this.#log = log;
   }
 
-  onTick(): void {
-    const { reader, self, leader, identity } = this.#node;
+  /** Proposes what is due. A step that fails is computed again later. @returns true while a step is in flight. */
+  takeStep(): boolean {
+    const commands = this.#isUnderWay ? [] : this.#nextCommands();
+    if (commands.length > 0) this.#register(commands);
+    return this.#isUnderWay;
+  }
+
+  #nextCommands(): readonly Command[] {
+    const { reader, self, leader, identity, isAlone, hasCommittedOwnTerm } = this.#node;
     const { nodeId: id, uuid } = identity;
-    if (this.#isUnderWay || leader === 0 || reader.get('cluster', {}) === null) return;
+    if (leader === 0 || reader.get('cluster', {}) === null) return [];
     const known = reader.get('node', { id });
-    if (known === null) this.#register([{ kind: 'register-node', id, uuid, ...self }]);
-    if (known?.uuid !== uuid || known.state === 'removed') return;
+    if (known === null) return [{ kind: 'register-node', id, uuid, ...self }];
+    if (known.uuid !== uuid || known.state === 'removed') return [];
     const upgrade = [upgradeCommand(reader) ?? []].flat();
-    if (!isSame(known, self))
-      this.#register([{ kind: 'change-node', id, ...self, state: known.state, expected: known.revision }, ...upgrade]);
-    else if (upgrade.length > 0) this.#register(upgrade);
-    else if (self.roles.every((role) => role === 'meta') && zoneOf(reader, id) !== this.#zone) this.#register([putZone(id, this.#zone)]);
+    if (!isSame(known, self)) return [{ kind: 'change-node', id, ...self, state: known.state, expected: known.revision }, ...upgrade];
+    if (upgrade.length > 0) return upgrade;
+    // The founder of a new cluster does not know the versions of the other first voters yet.
+    const raise = hasCommittedOwnTerm && (isAlone || liveNodes(reader).length > 1) ? raiseOfLevel(reader) : null;
+    if (raise !== null) return [raise];
+    return self.roles.every((role) => role === 'meta') && zoneOf(reader, id) !== this.#zone ? [putZone(id, this.#zone)] : [];
   }
 
   #register(commands: readonly Command[]): void {

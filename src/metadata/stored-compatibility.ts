@@ -1,8 +1,8 @@
 import { type Compatibility, CURRENT_COMPATIBILITY } from '../base/compatibility.js';
-import { levelOfVersion } from '../base/features.js';
 import type { Command } from './catalogue/commands.js';
 import type { ResourceKey, SettingValue } from './catalogue/resources.js';
-import { hasFeature, levelOf, versionLevel } from './feature-level.js';
+import { liveNodes } from './cluster-records.js';
+import { levelOf } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 /*
@@ -15,7 +15,7 @@ import type { CatalogueReader } from './ports.js';
 
 const KEY: ResourceKey<'setting'> = { scope: 0, key: 'upgraded-from' };
 export const UPGRADED_FROM_0_9: SettingValue = { ...KEY, value: '0.9' };
-const LEVEL_OF_0_10 = levelOfVersion('0.10');
+const LEVEL_OF_0_10 = 6;
 
 /** The compatibility of a sink or token that does not record one. */
 export function impliedCompatibility(reader: CatalogueReader): Compatibility {
@@ -24,8 +24,8 @@ export function impliedCompatibility(reader: CatalogueReader): Compatibility {
 }
 
 /** The compatibility to record in a new sink or token. It is undefined while older nodes would ignore or refuse it. */
-export function newCompatibility(reader: CatalogueReader): Compatibility | undefined {
-  return hasFeature(reader, 'compatibility') ? CURRENT_COMPATIBILITY : undefined;
+export function newCompatibility(_reader: CatalogueReader): Compatibility | undefined {
+  return CURRENT_COMPATIBILITY;
 }
 
 /**
@@ -41,9 +41,9 @@ export function upgradeCommand(reader: CatalogueReader): Command | null {
 }
 
 export function isBefore010(version: string): boolean {
-  return levelOfVersion(version) < LEVEL_OF_0_10;
+  return /^0\.\d\./.test(version);
 }
 
 function hasNodeBefore010(reader: CatalogueReader): boolean {
-  return levelOf(reader) < LEVEL_OF_0_10 && versionLevel(reader) < LEVEL_OF_0_10;
+  return levelOf(reader) < LEVEL_OF_0_10 && liveNodes(reader).some(({ version }) => isBefore010(version));
 }

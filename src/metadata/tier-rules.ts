@@ -1,8 +1,5 @@
-import { FEATURES, levelHas, levelOfVersion } from '../base/features.js';
 import type { StreamWish } from './catalogue/resources.js';
 import { tierOf, wasEverTiered } from './catalogue/stream-tier.js';
-import { liveNodes } from './cluster-records.js';
-import { levelOf } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 
 /*
@@ -24,13 +21,5 @@ export function faultOfTier(reader: CatalogueReader, stream: StreamWish, remoteU
   if (remoteUrl === '') return 'a tier needs a remote store; set storage.remote.url on every node';
   if (mode === 'direct' && /^s?webhdfs:/i.test(remoteUrl))
     return 'the tier "direct" does not work with HDFS, which does not make a new file durable at once; use "behind"';
-  return faultOfLevel(reader);
-}
-
-/** The level may not be recorded yet. Then the versions decide, and `faultOfVersion` keeps older nodes out from here on. */
-function faultOfLevel(reader: CatalogueReader): string | null {
-  const nodes = liveNodes(reader);
-  if (nodes.length < 2 || levelHas(levelOf(reader), 'tiering')) return null;
-  const old = nodes.filter(({ version }) => !levelHas(levelOfVersion(version), 'tiering')).map(({ name }) => name);
-  return old.length === 0 ? null : `a tier needs feature level ${FEATURES.tiering.level}; upgrade these nodes first: ${old.join(', ')}`;
+  return null;
 }

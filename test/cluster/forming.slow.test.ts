@@ -15,7 +15,7 @@ import { expectKafka, fillKafka } from '../durability/formats/kafka-content.js';
 import { BrokerProcess } from '../harness/broker-process.js';
 import { ClusterNode, ctlAt, DEADLINE_MS, TOKEN } from '../harness/cluster-node.js';
 import { NO_ID, openClient } from '../metadata/grpc/public-client.js';
-import { answerOf, failureOf } from '../metadata/grpc/raw-calls.js';
+import { failureOf } from '../metadata/grpc/raw-calls.js';
 import { createTopic } from '../protocols/kafka/batches.js';
 import { KafkaClient } from '../protocols/kafka/kafka-client.js';
 import { eventually } from '../resilience/deadline.js';
@@ -168,34 +168,21 @@ test('forming: the survivor of two nodes begins anew with its copies, and a new 
   assert.match(await third.ctl('group', 'show', 'billing', '-o', 'json'), /\b4711\b/, 'topic ids have survived the new cluster id');
 });
 
-test('forming: brokers stay separate while a node has an old version, and until an operator unites them', OPTIONS, async (context) => {
-  const [first, second] = [await ClusterNode.startAlone(context, 'n1'), await ClusterNode.startAlone(context, 'n2')];
-  const client = openClient(context, first.grpcAddress, TOKEN);
-  // It never connects, so it does not become a voter.
-  const old = { uuid: 'of-the-old-node', name: 'old', address: '', roles: [NODE_ROLE.toWire('meta')], version: '0.3.0' };
-  await answerOf(client, ClusterService.join, old);
-  assert.match(await second.join(first), /cannot form one broker until these are upgraded: old/);
-  await publish(first, 'of the first', true);
-  await subscribeAndLeave(second);
-  await publish(second, 'of the second');
-  await assert.rejects(first.ctl('cluster', 'unite', 'n2', '--yes'), /RMQ-1034 .*must be upgraded first: old/);
-  await assert.rejects(first.ctl('cluster', 'leave', 'n2', '--yes'), /RMQ-1034 .*exist on no other node/);
-
-  await first.ctl('cluster', 'leave', 'old', '--yes');
-  await eventually('the level rises', async () => /Level +13;/.test(await first.ctl('cluster', 'status')), DEADLINE_MS);
-  const refused = await failureOf(client, ClusterService.join, { ...old, uuid: 'of-another' }, { token: TOKEN });
-  assert.match(refused.details, /feature level 13, and version 0\.3\.0 supports only level 0/);
+test('forming: a single node records its level, and refuses nodes of older versions', OPTIONS, async (context) => {
+  const node = await ClusterNode.startAlone(context, 'n1');
+  assert.match(await node.ctl('cluster', 'status'), /Level +13;/);
+  assert.equal(formatOf(node), 22);
+  const client = openClient(context, node.grpcAddress, TOKEN);
+  const refusalOf = async (version: string): Promise<string> => {
+    const old = { uuid: 'of-the-old-node', name: 'old', address: '', roles: [NODE_ROLE.toWire('meta')], version };
+    return (await failureOf(client, ClusterService.join, old, { token: TOKEN })).details;
+  };
+  assert.match(await refusalOf('0.10.0'), /version 0\.10\.0 is too old .*; stop all nodes, upgrade them and start them, or first upgrade/);
+  assert.match(await refusalOf('0.11.0'), /feature level 13, and version 0\.11\.0 supports only level 12/);
   const key = { key: { $case: 'setting', value: { scope: 0, key: 'formation.level' } } } as const;
   const deletion = CatalogueService.delete.requestDeserialize(Buffer.alloc(0));
   const guarded = await failureOf(client, CatalogueService.delete, { ...deletion, key, requestId: NO_ID }, { token: TOKEN });
   assert.match(guarded.details, /written only by the nodes/);
-
-  await assert.rejects(second.ctl('cluster', 'unite', 'n2', '--yes'), /RMQ-1034 .*n1 has \d+ stored or retained message/);
-  assert.match(await second.ctl('cluster', 'status'), /Mode +alone: n1, n2 are separate brokers/);
-  assert.deepEqual([formatOf(first), formatOf(second)], [22, 22]);
-  assert.match(await first.ctl('cluster', 'unite', 'n2', '--discard-messages', '--yes'), /this node is a member/);
-  assert.ok(existsSync(join(first.dataPath, 'journal.set-aside-1/lane-0')));
-  await expectQueue(first, ['of the second']);
 });
 
 test(

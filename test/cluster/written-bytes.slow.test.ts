@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { PRODUCE } from '../../src/protocols/kafka/messages/records.js';
-import { allowsBorrowedFiles } from '../../src/runtime/core/data-directory/journal-shape.js';
 import { Cluster } from '../harness/cluster.js';
 import { type ClusterNode, DEADLINE_MS } from '../harness/cluster-node.js';
 import { batchOfValue, createTopic, produceToAll } from '../protocols/kafka/batches.js';
@@ -29,7 +28,6 @@ test('cluster: a member writes at most 1.3 bytes for each byte of large batches,
     await cluster.startThree(undefined, () => ['runtime.shards=1', 'journal.groups=1', 'journal.flush_deadline=60s']);
     const { members } = cluster;
     if (writtenBytes(members[0]) === 0) return t.skip('TEST_DISK is not on a disk');
-    await eventually('all members have format 15', () => members.every(({ dataPath }) => allowsBorrowedFiles(dataPath)), DEADLINE_MS);
     const client = await KafkaClient.connect((await cluster.leaders())[0].ports.kafka);
     t.after(() => client.close());
     const produce = async (batch: Uint8Array): Promise<void> => {

@@ -34,7 +34,7 @@ class Cluster {
     },
   });
 
-  constructor(keys: readonly (readonly string[])[], version = '0.10.0') {
+  constructor(keys: readonly (readonly string[])[], version = '0.11.0') {
     this.catalogue.isReporting = true;
     this.apply([{ kind: 'initialise-cluster', id: randomUUID(), name: 'test', tokenHash: '', firstVoters: keys.length }]);
     for (const [at, own] of keys.entries()) {
@@ -107,9 +107,8 @@ test('encryption: a new cluster encrypts its first secret, with the length limit
   assert.throws(() => cluster.propose(putSecret(`${longest}x`)), /too long/);
 });
 
-test('encryption: it waits for older nodes and for a shared key, and says so', () => {
+test('encryption: it waits for a shared key, and says so', () => {
   for (const [cluster, reason] of [
-    [new Cluster([[OLD], [OLD]], '0.9.0'), /upgrade these nodes/],
     [new Cluster([[OLD], []]), /no encryption.key in common/],
     [new Cluster([[OLD], [NEW]]), /no encryption.key in common/],
   ] as const) {

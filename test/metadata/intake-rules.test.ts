@@ -13,11 +13,9 @@ const WITH_OPTIONS: readonly StreamWish[] = [
   { ...PLAIN, filters: ['$events/#'] },
 ];
 
-test('intake rules: origins, schemas and events wait until every node knows them', (context) => {
+test('intake rules: origins, schemas and events are allowed', (context) => {
   const cluster = new FormingCluster(context);
-  cluster.add({ version: '0.9.0' });
+  cluster.add();
   for (const stream of WITH_OPTIONS) assert.equal(faultOfIntake(cluster.reader, stream), null);
-  cluster.add({ version: '0.8.0' });
-  for (const stream of WITH_OPTIONS) assert.match(faultOfIntake(cluster.reader, stream) ?? '', /level 5; upgrade these nodes first: n2$/);
   assert.equal(faultOfIntake(cluster.reader, PLAIN), null);
 });

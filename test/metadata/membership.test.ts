@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURES } from '../../src/base/features.js';
 import { BrokerLeases } from '../../src/metadata/broker-leases.js';
 import type { NodeRole } from '../../src/metadata/catalogue/resources.js';
-import { LEVEL_KEY, putKeyIds, putStopped, putZone } from '../../src/metadata/cluster-records.js';
+import { putKeyIds, putStopped, putZone } from '../../src/metadata/cluster-records.js';
 import { faultOfLeaving, nextMembershipStep } from '../../src/metadata/membership.js';
 import type { CatalogueReader } from '../../src/metadata/ports.js';
 import type { ConfigurationState } from '../../src/raft/messages.js';
@@ -19,8 +18,7 @@ class Members {
   configuration: ConfigurationState = { voters: [1], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 
   /** @param zones one letter for each node with the role meta, in the order in which they join. */
-  constructor(zones: string, level = FEATURES['broker-leases'].level) {
-    this.machine.accept({ kind: 'put-setting', value: { ...LEVEL_KEY, value: String(level) }, expected: null });
+  constructor(zones: string) {
     for (const [at, zone] of [...zones].entries()) {
       this.machine.accept(putZone(this.register(`meta-${at}`, 'meta'), zone));
       this.settle();
@@ -113,12 +111,6 @@ test('leases: only an absent broker without state expires, and a new leader gran
   assert.deepEqual(after(1), []);
   assert.equal(members.machine.refuse({ kind: 'retire-node', id: journal, uuid: 'j' }).code, 'invalid');
   assert.equal(members.machine.refuse({ kind: 'retire-node', id: broker, uuid: 'earlier' }).code, 'not-found');
-});
-
-test('leases: none ends while a node may be too old to apply that', () => {
-  const members = new Members('a', FEATURES['broker-leases'].level - 1);
-  members.register('b', 'broker');
-  assert.deepEqual(new BrokerLeases(1, () => false).advance(members.reader, [1], 5000), []);
 });
 
 test('leases: more starts than there can be node records use two ids and leave no settings', () => {

@@ -1,4 +1,3 @@
-import { LEVEL_MAX } from '../../src/base/features.js';
 import { frontNumber, isClusterFront, nodeOfFront } from '../../src/base/shard-numbers.js';
 import type { NodeFault } from '../../src/journal/replication/node-faults.js';
 import type { ClusterPlan } from '../../src/runtime/cluster/formation/ports.js';
@@ -77,7 +76,6 @@ export class FakeClusterViews {
   #planOf(self: number): ClusterPlan {
     const roles = ['meta', 'broker', 'journal'] as const;
     return {
-      level: LEVEL_MAX,
       firstLanes: 1,
       clusterId: 'c',
       self,

@@ -153,8 +153,7 @@ test('schemas: concurrent registrations on two nodes give one version and id for
   assert.deepEqual(one.map(([, { id }]) => id).sort(), numbers);
   for (const call of calls) assert.deepEqual(await call('GET /subjects/a/versions'), [200, numbers]);
   const schema = JSON.stringify({ type: 'int', doc: 'x'.repeat(1_000_000) });
-  const isTaken = async (): Promise<boolean> => (await calls[1]('POST /subjects/long/versions', { schema }))[0] === 200;
-  await eventually('the feature level allows a long schema', isTaken, DEADLINE_MS);
+  assert.equal((await calls[1]('POST /subjects/long/versions', { schema }))[0], 200);
   await eventually(
     'the other node has it',
     async () => (await calls[0]('GET /subjects/long/versions/1'))[1].schema === schema,

@@ -33,10 +33,7 @@ const personalCounter = (tenant: string, kind: string): string => `p${join(tenan
 const USERS: TableLayout<'user'> = {
   kind: 'user',
   prefix: 'u',
-  indexKeys: (user) => [
-    ...(hasSecretKeys(user) ? [`s${join(user.tenant, user.name)}`] : []),
-    ...(user.oldPassword === undefined ? [] : [`w${join(user.tenant, user.name)}`]),
-  ],
+  indexKeys: (user) => (hasSecretKeys(user) ? [`s${join(user.tenant, user.name)}`] : []),
   counterOf: () => null,
 };
 
@@ -62,10 +59,6 @@ export class AccessTables implements AccessIndexes {
     this.store = store;
     this.users = new EncodedTable(store, USERS);
     this.rules = new EncodedTable(store, RULES);
-  }
-
-  get hasOldPasswords(): boolean {
-    return this.store.entries('w').next().done !== true;
   }
 
   usersWithSecretKeys(): User[] {

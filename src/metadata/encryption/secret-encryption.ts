@@ -174,7 +174,7 @@ export class SecretEncryption {
         );
     if (faults.length > 0) return faults.join('; ');
     if (configuredIds.length === 0 || (writeKeyId !== null && configuredIds.includes(writeKeyId))) return null;
-    const why = faultOfFeature(this.#catalogue.reader, 'encryption') ?? 'the nodes have no encryption.key in common';
+    const why = 'the nodes have no encryption.key in common';
     return writeKeyId === null
       ? `secrets are not encrypted yet: ${why}`
       : `secrets are encrypted with the key ${writeKeyId}, because ${why}`;
@@ -198,9 +198,8 @@ export class SecretEncryption {
     return this.#fileKeys.length > 0 || this.#operatorKeyId() === null;
   }
 
-  /** Null if this node lacks the key that is due, or the cluster cannot encrypt yet. */
+  /** Null if this node lacks the key that is due. */
   #writeKeyId(): string | null {
-    if (faultOfFeature(this.#catalogue.reader, 'encryption') !== null) return null;
     const { ring, generatedId } = this.#keys;
     const id = this.#operatorKeyId() ?? generatedId;
     return id !== null && ring.ids.includes(id) ? id : null;

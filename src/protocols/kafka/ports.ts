@@ -81,7 +81,7 @@ export interface KafkaNode {
   /** Only a member of a cluster has it. */
   readonly zoneReads?: ZoneReads | undefined;
   /** Shards with the same number can open each other's files. */
-  readonly fileHost?: number | undefined;
+  readonly fileHost: number;
   readonly clusterId: string;
   /** The settings in force. They can change while the node runs, so read them for each request. */
   readonly settings: KafkaNodeSettings;

@@ -3,11 +3,12 @@ import type { ClockAnchor } from '../../base/arrival-clock.js';
 import type { Clock } from '../../base/clock.js';
 import { describeError } from '../../base/errors.js';
 import type { EventLoop } from '../../base/event-loop.js';
+import { LEVEL_MIN } from '../../base/features.js';
 import type { Logger } from '../../base/logger.js';
 import type { Random } from '../../base/random.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { type JournalShape, shapeOfPlan } from '../../journal/placement.js';
-import { usableLevel } from '../../metadata/feature-level.js';
+import { levelOf } from '../../metadata/feature-level.js';
 import type { Settings } from '../../settings/schema.js';
 import type { ClusterPlan, Formation, NodeMode, Propose } from '../cluster/formation/ports.js';
 import { hubPortOf } from '../cluster/hub/message-port.js';
@@ -235,7 +236,7 @@ export class ShardSet {
 
   #markLevel(): void {
     const { metadata, markLevel } = this.#options;
-    const level = usableLevel(metadata.catalogue.reader);
+    const level = Math.max(LEVEL_MIN, levelOf(metadata.catalogue.reader));
     if (level <= this.#markedLevel) return;
     markLevel?.(level);
     this.#markedLevel = level;
@@ -243,7 +244,7 @@ export class ShardSet {
 
   /** The shards hear of a higher feature level only after this. A failure is no reason to end: the level keeps older versions out too. */
   #followLevel(): void {
-    if (this.#mode !== null) this.#tryToMarkLevel();
+    if (this.#mode !== null && this.#mode.kind !== 'waiting') this.#tryToMarkLevel();
   }
 
   #tryToMarkLevel(): void {

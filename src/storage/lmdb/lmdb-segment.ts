@@ -56,7 +56,7 @@ export interface LmdbSegmentOptions {
   /** Has entries of long commits. */
   readonly data: EntryFile;
   readonly borrowed: BorrowedFiles;
-  readonly mayLend: () => boolean;
+  readonly mayLend: boolean;
   readonly environment: Environment;
   readonly line: WriteLine;
   /** Has what was appended and is not in the file yet; null: everything is. */
@@ -96,7 +96,7 @@ export class LmdbSegment implements WritableSegment {
 
   lend(): LentFile | null {
     const { file, data, mayLend } = this.#options;
-    if (this.#isSealing || this.#isClosed || !mayLend()) return null;
+    if (this.#isSealing || this.#isClosed || !mayLend) return null;
     this.#lent ??= { segment: this.id, path: dataName(file.path), extent: data.extent };
     return this.#lent;
   }

@@ -112,12 +112,12 @@ class LmdbStore implements SegmentStore {
   #removals = 0;
   #closed: Promise<void> | null = null;
   readonly #isEntry: (entry: SegmentEntry) => boolean;
-  readonly #mayLend: () => boolean;
+  readonly #mayLend: boolean;
   readonly #borrowed: BorrowedFiles;
 
   constructor(storeOptions: LmdbStoreOptions) {
     const { directory, flushDeadlineMs, log = SILENT_LOGGER, spareTime, isEntry = hasBytes, needsWholeLog = false } = storeOptions;
-    this.#mayLend = storeOptions.mayLend ?? (() => false);
+    this.#mayLend = storeOptions.mayLend ?? false;
     this.#isEntry = isEntry;
     this.#directory = directory;
     if (needsWholeLog) checkAhead(directory);

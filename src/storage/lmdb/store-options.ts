@@ -11,8 +11,8 @@ export interface LmdbStoreOptions {
   readonly log?: Logger;
   /** The store is corrupt if its write-ahead log is lost or damaged. By default it opens with what can be read. */
   readonly needsWholeLog?: boolean;
-  /** Whether segments may lend their data files now. That needs format 15; by default they may not. */
-  readonly mayLend?: () => boolean;
+  /** Whether segments may lend their data files to a Raft log. By default they may not. */
+  readonly mayLend?: boolean;
   /** Whether an entry is as it was written: what a crash interrupted is not. Asked of the last long ones at a start. By default it has to have bytes. */
   readonly isEntry?: (entry: SegmentEntry) => boolean;
   /** The result of `checkStoreFiles`, if nothing has written to the directory since. These files are opened once without a check. */

@@ -7,7 +7,6 @@ import { identityIn, visitorIn } from '../../../src/auth/ports.js';
 import { rolesOfClaim } from '../../../src/auth/sources/outside-roles.js';
 import { SourceFault } from '../../../src/auth/sources/source.js';
 import type { Command } from '../../../src/metadata/catalogue/commands.js';
-import { faultOfCommandLevel, faultOfVersion } from '../../../src/metadata/feature-level.js';
 import { identityOfKey, userKeyOf } from '../../../src/protocols/amqp/access/user-key.js';
 import { Machine, SAMPLES } from '../../metadata/catalogue/samples.js';
 import { sharedNode } from '../../runtime/shared-node.js';
@@ -20,21 +19,6 @@ const { value: USER } = SAMPLES['put-user'];
 function putUser(roles: readonly string[]): Command {
   return { kind: 'put-user', value: { ...USER, roles }, expected: null };
 }
-
-test('roles: none is stored while a node is older, and no older node joins once there is one', () => {
-  const putRule: Command = { kind: 'put-acl-rule', value: { ...SAMPLES['put-acl-rule'].value, principal: GUESTS }, expected: null };
-  const cluster = new Machine();
-  cluster.accept(SAMPLES['initialise-cluster']);
-  for (const [name, version] of Object.entries({ new: '0.10.0', old: '0.9.0' }))
-    cluster.accept({ ...SAMPLES['register-node'], id: 0, uuid: name, name, address: `${name}:1`, version });
-  assert.equal(faultOfCommandLevel(cluster.catalogue.reader, SAMPLES['put-user']), null);
-  for (const command of [putRule, putUser(['guests'])]) {
-    assert.match(faultOfCommandLevel(cluster.catalogue.reader, command) ?? '', /upgrade these nodes first: old$/);
-    const alone = new Machine();
-    alone.accept(command);
-    assert.match(faultOfVersion(alone.catalogue.reader, '0.9.0') ?? '', /feature level 6/);
-  }
-});
 
 test('roles: the catalogue refuses invalid names and too many roles', () => {
   const machine = new Machine();

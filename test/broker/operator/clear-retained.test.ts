@@ -39,7 +39,7 @@ function slowShard(state: string): { context: ShardContext; retained: RetainedMe
     broker: { retained },
     tenants: { numberToStore: () => 0 },
     arrivals: { next: () => 0 },
-    peers: { ask },
+    peers: { ask, leaders: [] },
     retainedBatches: { sendDirect: () => {} },
     resolveRetained: () => ({ group: 0 }),
   };

@@ -9,11 +9,10 @@ import { encodeDelta } from '../../../src/metadata/catalogue/delta-codec.js';
 import { RESOURCE_KINDS } from '../../../src/metadata/catalogue/record-forms.js';
 import type { AclRuleValue, UserValue } from '../../../src/metadata/catalogue/resources.js';
 import { CatalogueView } from '../../../src/metadata/catalogue/view.js';
-import { faultOfCommandLevel, faultOfVersion } from '../../../src/metadata/feature-level.js';
 import { ThreadCatalogue } from '../../../src/runtime/core/threads/thread-catalogue.js';
 import { AccessBooks } from '../../../src/runtime/serving/shard/access-books.js';
 import { identityOf } from '../../auth/sources/real-server.js';
-import { Machine, SAMPLES, seedOf } from './samples.js';
+import { Machine, seedOf } from './samples.js';
 
 const tenant = 'default';
 
@@ -140,20 +139,12 @@ test('access tables: rules that a shard looks up decide as if it had all of them
   }
 });
 
-test('access tables: an old password is stored, and keeps nodes below feature level 10 away', () => {
+test('access tables: an old password is stored', () => {
   const oldPassword = { passwordHash: 'old', scram: ['keys'], untilMs: 5 };
   const command = putUser('ann', { oldPassword });
   const alone = new Machine();
-  assert.equal(faultOfVersion(alone.catalogue.reader, '0.11.0-dev.3'), null);
   alone.accept(command);
-  assert.match(faultOfVersion(alone.catalogue.reader, '0.11.0-dev.3') ?? '', /feature level 10/);
   const restored = new Machine();
   restored.catalogue.restore(alone.snapshot());
   assert.deepEqual(restored.catalogue.reader.get('user', { tenant, name: 'ann' })?.oldPassword, oldPassword);
-
-  const mixed = new Machine();
-  mixed.accept(SAMPLES['initialise-cluster']);
-  for (const [name, version] of Object.entries({ n1: '0.11.0-dev.4', n2: '0.11.0-dev.3' }))
-    mixed.accept({ ...SAMPLES['register-node'], id: 0, uuid: name, name, address: `${name}:1`, version });
-  assert.match(faultOfCommandLevel(mixed.catalogue.reader, command) ?? '', /feature level 10; upgrade these nodes first: n2$/);
 });

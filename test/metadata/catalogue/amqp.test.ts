@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Command } from '../../../src/metadata/catalogue/commands.js';
-import { faultOfCommandLevel, faultOfVersion } from '../../../src/metadata/feature-level.js';
 import { reachesOtherTenants } from '../../../src/metadata/ports.js';
 import { Machine, SAMPLES } from './samples.js';
 
@@ -47,23 +45,4 @@ test('amqp records: a permission needs its user and its vhost', () => {
     (fields) => machine.refuse({ kind: 'put-permission', value: { ...PERMISSION, ...fields }, expected: null }).code,
   );
   assert.deepEqual(codes, ['not-found', 'not-found', 'invalid', 'invalid', 'limit']);
-});
-
-test('amqp records: none is proposed while a node is older, and no older node joins once there is one', () => {
-  const machine = new Machine();
-  const { reader } = machine.catalogue;
-  const rule: Command = { kind: 'put-acl-rule', value: { ...SAMPLES['put-acl-rule'].value, actions: ['read-queue'] }, expected: null };
-  const gated = [rule, SAMPLES['put-vhost'], SAMPLES['put-amqp-user'], SAMPLES['put-permission'], SAMPLES['delete-permission']];
-  machine.accept(SAMPLES['initialise-cluster']);
-  for (const [name, version] of [
-    ['new', '0.6.0'],
-    ['old', '0.5.0'],
-  ]) {
-    assert.equal(faultOfCommandLevel(reader, rule), null);
-    machine.accept({ ...SAMPLES['register-node'], id: 0, uuid: name, name, address: `${name}:1`, version });
-  }
-  for (const command of gated) assert.match(faultOfCommandLevel(reader, command) ?? '', /upgrade these nodes first: old$/, command.kind);
-  assert.equal(faultOfCommandLevel(reader, SAMPLES['put-acl-rule']), null);
-  assert.equal(faultOfVersion(reader, '0.5.0'), null);
-  assert.match(faultOfVersion(machineWithPermission().catalogue.reader, '0.5.0') ?? '', /feature level 3/);
 });

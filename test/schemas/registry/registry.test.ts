@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../src/base/clock.js';
 import { BadValue } from '../../../src/base/values.js';
-import { faultOfCommandLevel } from '../../../src/metadata/feature-level.js';
 import type { StoredRecord } from '../../../src/rules/ports.js';
 import { SCHEMA_TASKS } from '../../../src/schemas/formats/all-formats.js';
 import type { SchemaSource } from '../../../src/schemas/formats/codec.js';
@@ -99,18 +98,6 @@ test('registry: a schema from before the registry has an id that lasts', async (
   await assert.rejects(registry.register('temperature', of(json({ type: 'string' }))), { errorCode: 409 });
   await registry.delete('temperature', 1, false);
   assert.equal(registry.version('temperature', 1, true).id, id);
-});
-
-test('registry: its commands wait until all nodes are upgraded', () => {
-  const machine = new Machine();
-  machine.accept(SAMPLES['initialise-cluster']);
-  const node = SAMPLES['register-node'];
-  machine.accept(node);
-  machine.accept({ ...node, id: 0, uuid: `f${node.uuid.slice(1)}`, name: 'old', address: '127.0.0.1:1', version: '0.8.0' });
-  for (const kind of ['register-schema', 'retire-schemas', 'configure-schemas'] as const)
-    assert.match(String(faultOfCommandLevel(machine.catalogue.reader, SAMPLES[kind])), /feature level 5/);
-  for (const kind of ['register-schema', 'retire-schemas'] as const)
-    assert.match(String(faultOfCommandLevel(machine.catalogue.reader, { ...SAMPLES[kind], atMs: 1 })), /feature level 6/);
 });
 
 test('checker: it follows the subject, with and without a prefix, and only in its tenant', async () => {

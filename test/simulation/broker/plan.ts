@@ -110,8 +110,6 @@ export interface Setup {
   readonly hasMixedRoles?: boolean;
   /** The nodes after these have only the broker role. */
   readonly journalNodes?: number;
-  /** The feature level of the plan until `Cluster.raiseLevel`. The default is the highest. */
-  readonly level?: number;
   /** Absent if the broker has no remote store. */
   readonly tiering?: TierSetup;
   /** Each front also publishes to queues and consumes from them. */

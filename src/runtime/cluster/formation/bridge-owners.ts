@@ -1,6 +1,5 @@
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { bridgeOwnersOf, dataNodes, profileOf, putBridgeOwners } from '../../../metadata/cluster-records.js';
-import { faultOfFeature } from '../../../metadata/feature-level.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { Settings } from '../../../settings/schema.js';
 
@@ -15,7 +14,7 @@ import type { Settings } from '../../../settings/schema.js';
  * another node has, because that may already run under its own identifier.
  */
 export function claimBridges(reader: CatalogueReader, { node, mqtt }: Settings, isFounder: boolean): Command | null {
-  if (mqtt.bridges.length === 0 || faultOfFeature(reader, 'bridge-ids') !== null) return null;
+  if (mqtt.bridges.length === 0) return null;
   const owners = bridgeOwnersOf(reader);
   const profiles = dataNodes(reader).flatMap(({ id }) => profileOf(reader, id) ?? []);
   const isTaken = (name: string): boolean => owners.has(name) || profiles.some(({ bridges }) => bridges?.includes(name) ?? true);

@@ -16,7 +16,6 @@ import {
   putUnion,
   unionOf,
 } from '../../../metadata/cluster-records.js';
-import { hasFeature } from '../../../metadata/feature-level.js';
 import type { NodeIdentity } from '../../../metadata/store/identity.js';
 import type { Settings } from '../../../settings/schema.js';
 import { readShape, shapeOfSettings } from '../../core/data-directory/journal-shape.js';
@@ -201,7 +200,7 @@ export class ClusterFormation implements Formation {
     const { reader } = metadata.catalogue;
     const node = identity.nodeId;
     // Beside other brokers, a cluster may be founded at any moment with the number of lanes that this node has published.
-    const maySplit = hasFeature(reader, 'lane-splits') && dataNodes(reader).every(({ id }) => id === node);
+    const maySplit = dataNodes(reader).every(({ id }) => id === node);
     const before = readShape(settings().data_path);
     this.#isPreparing = true;
     const shape = await this.journal.forAlone(identity, maySplit);

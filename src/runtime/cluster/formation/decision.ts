@@ -1,7 +1,7 @@
-import { levelHas, levelOfVersion } from '../../../base/features.js';
+import { LEVEL_MIN, UPGRADE_STEP } from '../../../base/features.js';
 import type { NodeRole, ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { dataNodes, liveNodes, profileOf, type Union, unionOf } from '../../../metadata/cluster-records.js';
-import { hasFeature, levelOf } from '../../../metadata/feature-level.js';
+import { levelOf, nodesBelow } from '../../../metadata/feature-level.js';
 import { recoveriesOf } from '../../../metadata/lane-recoveries.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { NodeId } from '../../../raft/messages.js';
@@ -33,6 +33,7 @@ export interface Decision {
 
 const PEERS_IGNORED =
   'metadata.peers has no effect, because this data directory has run as a single node; start with an empty data_path, or use `robust-ctl cluster join`';
+const SEPARATE_STEP = 'to form one, remove all but one with `robust-ctl cluster leave`, and join them again with an empty data_path';
 const ALONE: NodeMode = { kind: 'alone' };
 const WAITING: NodeMode = { kind: 'waiting' };
 export const UNDECIDED: Decision = forming(WAITING, 'waiting for the metadata of the cluster');
@@ -53,22 +54,24 @@ export function decide(reader: CatalogueReader, self: OwnFacts): Decision {
     return separate(hasBothRoles ? '' : `no node has the role ${lacking}; join this node to a cluster with \`robust-ctl cluster join\``);
   }
 
-  const old = liveNodes(reader).filter(({ id, version }) => id !== self.id && !levelHas(levelOfVersion(version), 'one-broker'));
-  if (old.length > 0) return separate(`the nodes cannot form one broker until these are upgraded: ${namesOf(old)}`);
+  const mode = self.journal === 'own' && hasBothRoles ? ALONE : WAITING;
+  const old = waitForOldNodes(reader, self);
+  if (old !== null) return { ...old, mode };
   const owners = nodes.filter(({ id }) => (id === self.id ? self.journal === 'own' : profileOf(reader, id)?.ownJournal));
-  if (owners.length > 1) return separate(`${namesOf(owners)} are separate brokers; \`robust-ctl cluster unite\` makes them one`);
+  if (owners.length > 1) return separate(`${namesOf(owners)} are separate brokers; ${SEPARATE_STEP}`);
   const founder = owners[0] ?? nodes.find(takesCopies);
   if (founder === undefined) return separate('no node has the role journal');
   if (!takesCopies(founder)) return separate(`${founder.name} has the messages, but is leaving or lacks the role journal`);
 
-  const mode = self.journal === 'own' && hasBothRoles ? ALONE : WAITING;
   const silent = nodes.filter(({ id }) => profileOf(reader, id) === null);
   if (silent.length > 0) return forming(mode, `waiting to hear from ${namesOf(silent)}`);
-  const founds = founder.id === self.id && hasFeature(reader, 'one-broker');
+  const founds = founder.id === self.id && levelOf(reader) >= LEVEL_MIN;
   return { ...forming(mode, `waiting for ${founder.name} to form the cluster`), founds };
 }
 
 function decideInUnion(reader: CatalogueReader, self: OwnFacts, union: Union): Decision {
+  if (levelOf(reader) < LEVEL_MIN)
+    return waitForOldNodes(reader, self) ?? forming(WAITING, 'waiting for the cluster to raise its feature level');
   if (union.state === 'founding' && union.founder !== self.id)
     return forming(WAITING, `waiting for ${reader.get('node', { id: union.founder })?.name} to form the cluster`);
   const nodes = planNodesOf(reader);
@@ -79,7 +82,6 @@ function decideInUnion(reader: CatalogueReader, self: OwnFacts, union: Union): D
     clusterId: reader.get('cluster', {})?.id ?? '',
     self: self.id,
     recoveries: recoveriesOf(reader, union.lanes),
-    level: levelOf(reader),
     groups: union.groups,
     splitsLanes: self.splitsLanes,
     firstLanes: union.firstLanes ?? union.lanes,
@@ -87,11 +89,19 @@ function decideInUnion(reader: CatalogueReader, self: OwnFacts, union: Union): D
     nodes,
     lanes,
     replicas: union.replicas,
-    isPlanning: hasFeature(reader, 'placement') && basis !== basisOf(nodes, union.lanes, union.replicas),
+    isPlanning: basis !== basisOf(nodes, union.lanes, union.replicas),
     pinned,
     drained,
   };
   return { mode: { kind: 'member', plan }, reason: '', isForming: false, founds: false };
+}
+
+/** Names the other nodes whose versions cannot run beside this one. Null if there are none. */
+function waitForOldNodes(reader: CatalogueReader, self: OwnFacts): Decision | null {
+  const old = nodesBelow(reader, LEVEL_MIN).filter(({ id }) => id !== self.id);
+  if (old.length === 0) return null;
+  const names = old.map(({ name, version }) => `${name} (${version})`).join(', ');
+  return { mode: WAITING, reason: `waiting for the upgrade of ${names}; ${UPGRADE_STEP}`, isForming: false, founds: false };
 }
 
 /** A node is in the plan once it has published its profile, so that no copy is placed before its zone is known. */

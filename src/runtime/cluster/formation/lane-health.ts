@@ -1,4 +1,3 @@
-import { levelHas } from '../../../base/features.js';
 import { lanesOfPlan } from '../../../journal/placement.js';
 import type { NodeId } from '../../../raft/messages.js';
 import type { CopyReport, LaneReport } from '../member/ports.js';
@@ -50,7 +49,7 @@ export function laneHealth(plan: ClusterPlan, reportOf: (lane: number) => LaneRe
     if (report === null || !report.isServing) verdict = 'no-leader';
     else if (inSync.length < replicas.length) verdict = 'under-replicated';
     else if (surplus.length > 0 || report.leader !== leader || next !== undefined || willChange) verdict = 'moving';
-    else if (replicas.length === 2 && levelHas(plan.level, 'placement') && copies.every(({ isVoter }) => isVoter)) verdict = 'moving';
+    else if (replicas.length === 2 && copies.every(({ isVoter }) => isVoter)) verdict = 'moving';
     return {
       lane,
       verdict,

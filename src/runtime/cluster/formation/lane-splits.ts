@@ -1,7 +1,6 @@
 import { assert } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import { BrokerError } from '../../../base/errors.js';
-import { levelHas } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import { lanesOfPlan } from '../../../journal/placement.js';
 import { newLanesOf } from '../../../journal/replication/split-row.js';
@@ -38,8 +37,8 @@ export interface LaneSplitOptions {
 }
 
 /** The number of lanes after the next split. It is the present number if every thread that can lead has a lane. */
-export function nextLaneCount({ level, splitsLanes, nodes, lanes, groups, replicas }: ClusterPlan): number {
-  if (!levelHas(level, 'lane-splits') || splitsLanes !== true) return lanes.length;
+export function nextLaneCount({ splitsLanes, nodes, lanes, groups, replicas }: ClusterPlan): number {
+  if (splitsLanes !== true) return lanes.length;
   const hosts = nodes.filter(takesCopies);
   // Of two nodes with copies, only the first leads.
   const leaders = hosts.length === 2 && replicas > 1 ? hosts.slice(0, 1) : hosts;
@@ -73,9 +72,9 @@ export function nodesWithoutRoom(view: Omit<View, 'isServing'>, plan: ClusterPla
   return [...needs].flatMap(([node, bytes]) => (bytes > (view.health.roomOf(node) ?? bytes) ? [node] : []));
 }
 
-/** The first step of a split that ends with `to` lanes. Below feature level 12 all lanes split at once. */
-export function firstStepOf({ level, lanes }: ClusterPlan, to: number): SplitStep {
-  return levelHas(level, 'rolling-splits') ? stepOf(lanes.length, to, 1) : { lanes: to, split: undefined };
+/** The first step of a split that ends with `to` lanes. */
+export function firstStepOf({ lanes }: ClusterPlan, to: number): SplitStep {
+  return stepOf(lanes.length, to, 1);
 }
 
 /** @returns null unless a split is under way, and its next lane may pause now. Copies need not be in sync, because a split should end. */

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../../base/clock.js';
 import { BrokerError } from '../../../base/errors.js';
-import { levelHas } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import { unionOf } from '../../../metadata/cluster-records.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
@@ -53,7 +52,7 @@ export class PlacementDriver {
   tick(): void {
     const { cluster, reader, clock } = this.#options;
     const plan = this.#options.plan();
-    if (plan === null || !levelHas(plan.level, 'placement')) return;
+    if (plan === null) return;
     const nowMs = clock.monotonicMs();
     if (this.#isProposing || (plan === this.#lookedAt && nowMs - this.#lookedMs < LOOK_MS)) return;
     if (unionOf(reader)?.state !== 'founded') return;

@@ -7,7 +7,7 @@ import { placeLanes, takesCopies } from './placement.js';
 import type { ClusterPlan, LanePlacement, PlanNode } from './ports.js';
 
 /*
-  The placement of all lanes, stored in the catalogue from feature level 6 on. It is one setting, which only nodes can write, and each write
+  The placement of all lanes, stored in the catalogue. It is one setting, which only nodes can write, and each write
   expects the revision that it was made from.
 
     { "cluster": id, "basis": hash, "lanes": ["2.1.3", "1.2.3>4.1.2"], "pinned": [lane], "drained": [node],

@@ -17,7 +17,7 @@ export interface PlanNode {
   readonly zone: string;
   /** The host:port of its links. Empty until the node has published it. */
   readonly linkAddress: string;
-  /** The number of its shard threads. Versions before 0.10 do not publish it. */
+  /** The number of its shard threads. */
   readonly threads?: number | undefined;
 }
 
@@ -36,8 +36,6 @@ export interface ClusterPlan {
   readonly self: NodeId;
   /** The lanes that `cluster recover-lane` has recovered. */
   readonly recoveries?: readonly LaneRecovery[];
-  /** The feature level of the cluster. It can rise while the node runs, and nodes learn that at different times. */
-  readonly level: number;
   /** The number of log groups. `shapeOfPlan` says which lane each one is in. */
   readonly groups: number;
   readonly nodes: readonly PlanNode[];

@@ -1,4 +1,3 @@
-import { FEATURES, levelHas } from '../../../base/features.js';
 import { frontNumber, nodeOfFront } from '../../../base/shard-numbers.js';
 import { generationOfTerm } from '../../../journal/log/generation.js';
 import { laneCountAt, lanesOfPlan, shapeOfPlan } from '../../../journal/placement.js';
@@ -28,7 +27,6 @@ export type SurveyedCluster = Pick<ClusterView, 'isLinked' | 'fronts' | 'askShar
 
 export async function surveyCopies(cluster: SurveyedCluster, plan: ClusterPlan): Promise<CopySurvey> {
   const nodes = plan.nodes.filter(({ id, roles }) => roles.includes('journal') && cluster.isLinked(id));
-  if (!levelHas(plan.level, 'lane-outages')) return { copies: [], silent: nodes.map(({ id }) => id) };
   const expected = nodes.flatMap(({ id, threads = 1 }) => Array.from({ length: threads }, (_, thread) => frontNumber(id, thread)));
   const announced = cluster.fronts().filter((front) => nodes.some(({ id }) => id === nodeOfFront(front)));
   const fronts = [...new Set([...expected, ...announced])];
@@ -44,7 +42,6 @@ export async function surveyCopies(cluster: SurveyedCluster, plan: ClusterPlan):
 
 /** Returns the reason why a lane without a leader must not be recovered now, or null. @param chosen defaults to the best copy. */
 export function obstacleToRecovery(plan: ClusterPlan, survey: CopySurvey, lane: number, chosen?: SurvivingCopy): string | null {
-  if (!levelHas(plan.level, 'lane-outages')) return `the cluster needs feature level ${FEATURES['lane-outages'].level}`;
   const silent = plan.nodes.filter(({ id }) => survey.silent.includes(id)).map(({ name }) => name);
   if (silent.length > 0) return `${silent.join(', ')} did not respond, and may have a better copy`;
   const copies = survey.copies.filter((copy) => copy.lane === lane);

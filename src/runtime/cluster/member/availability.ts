@@ -1,4 +1,3 @@
-import { levelHas } from '../../../base/features.js';
 import { lanesOfPlan } from '../../../journal/placement.js';
 import type { ClusterPlan } from '../formation/ports.js';
 import type { Directory } from './directory.js';
@@ -17,14 +16,10 @@ const FIRST_RETURN_MS_MAX = 30_000;
 const STARTING = 'this node has not reached the leaders of all lanes of its cluster yet';
 const MINORITY = 'this node cannot reach a majority of its cluster';
 const PAUSED = 'this node was paused, and its cluster has gone on without it';
-const LEADERLESS = 'a lane of the cluster has no leader that this node can reach';
 const NO_LANE = 'no lane of the cluster has a leader that this node can reach';
 const NO_LANES: readonly number[] = [];
 
-/**
- * Says whether a front should take clients, and which lanes the shards of its thread go on without. Below feature level 6 the other nodes
- * cannot go on without a lane, so a front needs all of them.
- */
+/** Says whether a front should take clients, and which lanes the shards of its thread go on without. */
 export class Availability {
   /** Null while the front takes clients. */
   reason: string | null = STARTING;
@@ -52,9 +47,8 @@ export class Availability {
     const { leaderless } = outages;
     const down = leaderless.filter((lane) => outages.isDown(lane));
     const laneCount = down.length === 0 ? plan.lanes.length : lanesOfPlan(plan).length;
-    const failsByLane = levelHas(plan.level, 'lane-outages');
     const lacksMajority = leaderless.some((lane) => !reachesMajority(directory, plan, lane));
-    const isMinority = lacksMajority && (!failsByLane || isCutOff(directory, plan));
+    const isMinority = lacksMajority && isCutOff(directory, plan);
     this.#minoritySinceMs = isMinority ? (this.#minoritySinceMs ?? nowMs) : null;
     if (down.length === laneCount) this.#allDownMs = nowMs;
     this.#firstLookMs ??= nowMs;
@@ -64,11 +58,10 @@ export class Availability {
     const before = this.reason;
     if (this.#wasLeftBehind(directory, plan, nowMs)) this.reason = PAUSED;
     else if (this.#minoritySinceMs !== null && nowMs - this.#minoritySinceMs >= MINORITY_MS_MAX) this.reason = MINORITY;
-    else if (down.length > 0 && !failsByLane) this.reason = LEADERLESS;
     else if (down.length === laneCount) this.reason = NO_LANE;
     else if (down.length === leaderless.length && !isMinority && !isReturning) this.reason = null;
     this.#hasServed ||= this.reason === null;
-    this.downLanes = failsByLane && !isMinority && down.length < laneCount ? down : NO_LANES;
+    this.downLanes = !isMinority && down.length < laneCount ? down : NO_LANES;
     return this.reason !== before;
   }
 

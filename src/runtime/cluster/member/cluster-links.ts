@@ -1,5 +1,4 @@
 import { BufferPool } from '../../../base/buffer-pool.js';
-import type { Features } from '../../../base/features.js';
 import { isClusterFront } from '../../../base/shard-numbers.js';
 import type { ShardId } from '../../../broker/core/model.js';
 import {
@@ -8,7 +7,6 @@ import {
   PUSH_LOG_GROUP,
   RUN_COUNT,
   RUN_LENGTH,
-  RUN_OFFSET,
   RUN_ORDER,
   RUN_WORDS,
   RunRows,
@@ -19,7 +17,6 @@ import { APPENDED, type Appended } from '../../../broker/topics/publish/appended
 import { hasLane, type LaneLayout, laneNumbersOf } from '../../../journal/placement.js';
 import type { NodeId } from '../../../raft/messages.js';
 import type { SpaceId } from '../../../transport/ports.js';
-import { topicBytesOf } from '../../../wire/frame/frame.js';
 import { WireViolation } from '../../../wire/violation.js';
 import { AnswerRanges, RANGE_TICKETS_MAX, RANGE_WORDS } from '../../core/links/answer-ranges.js';
 import { decodeControl, encodeControl, isBulk } from '../../core/links/envelope.js';
@@ -30,14 +27,10 @@ import type { ShardLinks } from '../../core/links/ports.js';
 import type { Channel } from './channel.js';
 import type { ShardAddress } from './directory.js';
 import { FRAME, type Frame, type FrameHead } from './frames.js';
-import { HEAD_WORDS, hasOlderRuns, pairsOf, readOlderRuns, writeAppendHead, writeRunHead, writeTopicNumber } from './older-runs.js';
 import { BATCHED_RUN_BYTES_MAX, RunBatches } from './run-batches.js';
 
 /** Publishers are held back while so much waits on the way to a thread, until it is half as much. */
 const CONGESTED_BYTES = 8 * 1024 * 1024;
-
-const OLDER_HEAD = new Int32Array(HEAD_WORDS);
-const OLDER_HEAD_BYTES = new Uint8Array(OLDER_HEAD.buffer);
 
 export interface ClusterLinksOptions {
   readonly self: ShardId;
@@ -47,8 +40,6 @@ export interface ClusterLinksOptions {
   /** The shards that can be reached at the start. */
   readonly shards: ReadonlyMap<ShardId, ShardAddress>;
   readonly limits: LinkLimits;
-  /** The features of the cluster's recorded level. */
-  readonly features: Features;
 }
 
 interface Peer {
@@ -81,11 +72,9 @@ export class ClusterLinks implements ShardLinks {
   onAppended: ShardLinks['onAppended'] = () => {};
   onRuns: ShardLinks['onRuns'] = () => {};
   onAppends: ShardLinks['onAppends'] = () => {};
-  numberOfTopic: NonNullable<ShardLinks['numberOfTopic']> = () => [0, 0];
   onRunDropped: ShardLinks['onRunDropped'] = () => {};
   readonly #channel: Channel;
   readonly #limits: LinkLimits;
-  readonly #features: Features;
   readonly #peers = new Map<ShardId, Peer>();
   /** The incarnation of each lane that this shard was linked to last. */
   readonly #laneIncarnations = new Map<ShardId, number>();
@@ -105,8 +94,7 @@ export class ClusterLinks implements ShardLinks {
   #layout: LaneLayout;
   #isClosed = false;
 
-  constructor({ self, incarnation, layout, channel, shards, limits, features }: ClusterLinksOptions) {
-    this.#features = features;
+  constructor({ self, incarnation, layout, channel, shards, limits }: ClusterLinksOptions) {
     this.self = self;
     this.incarnation = incarnation;
     this.#layout = layout;
@@ -199,7 +187,7 @@ export class ClusterLinks implements ShardLinks {
     if (peer === undefined) return;
     if (message.kind === 'response') peer.knowsOfDrops = false;
     this.#closeBatchesFor(to); // This comes first, because the encoded message must be copied at once.
-    this.#write(to, peer, isBulk(message) ? FRAME.bulk : FRAME.control, 0, encodeControl(message));
+    this.#write(to, peer, isBulk(message) ? FRAME.bulk : FRAME.control, encodeControl(message));
   }
 
   forward(to: ShardId, rows: RunRows, first: number, end: number): boolean {
@@ -260,7 +248,6 @@ export class ClusterLinks implements ShardLinks {
     const { kind, at, end, words } = frame;
     const address = this.#peers.get(frame.from)?.address;
     if (address?.node !== frame.node || address.thread !== frame.source || frame.incarnation !== this.incarnation) return false;
-    if (kind === FRAME.appended && (end - at) % 8 !== 0) throw new WireViolation('an answer to an append is cut short');
     if (kind === FRAME.answerRanges) checkRanges(frame);
     if ((kind === FRAME.pushBatch || kind === FRAME.appendBatch) && !placeRows(words, at, end))
       throw new WireViolation('a batch has a malformed run, or its runs do not fill it');
@@ -277,8 +264,6 @@ export class ClusterLinks implements ShardLinks {
     if (kind === FRAME.answerRanges) {
       for (let word = at >> 2; word < end >> 2; word += RANGE_WORDS)
         this.onAppended(from, words[word], words[word + 1], words[word + 2] as Appended);
-    } else if (kind === FRAME.appended) {
-      for (let word = at >> 2; word < end >> 2; word += 2) this.onAppended(from, words[word], 1, words[word + 1] as Appended);
     } else if (kind === FRAME.control) this.onMessage(from, readControl(bytes.slice(at, end)));
     else if (kind === FRAME.bulk) this.onMessage(from, readControl(this.buffers.join([bytes.subarray(at, end)])));
     else return this.#deliverRuns(frame, spaces);
@@ -293,17 +278,15 @@ export class ClusterLinks implements ShardLinks {
   }
 
   #deliverRuns(frame: Frame, spaces: Spaces): number {
-    const { kind, from, bytes, at: start } = frame;
-    const isOlder = hasOlderRuns(frame);
-    const words = isOlder ? readOlderRuns(frame) : frame.words;
-    const first = isOlder ? 0 : firstRowOf(start);
-    const end = isOlder ? words.length : endOfRows(words, start);
+    const { kind, from, bytes, words, at: start } = frame;
+    const first = firstRowOf(start);
+    const end = endOfRows(words, start);
     const rows = this.#received;
     rows.words = words;
     rows.bytes = bytes;
     rows.space = this.#spaces.get(bytes) ?? spaces.registerSpace(bytes);
     this.#spaces.set(bytes, rows.space);
-    if (kind === FRAME.pushBatch || kind === FRAME.run || kind === FRAME.runs) this.onRuns(from, rows, first, end);
+    if (kind === FRAME.pushBatch) this.onRuns(from, rows, first, end);
     else this.onAppends(from, rows, first, end);
     rows.forget();
     let latestUs = 0;
@@ -325,8 +308,7 @@ export class ClusterLinks implements ShardLinks {
       const peer = this.#peers.get(shard);
       if (peer === undefined || peer.answers.length === 0) continue;
       const { words, length } = peer.answers;
-      if (this.#features.has('row-batches')) this.#send(shard, peer, FRAME.answerRanges, 0, [new Uint8Array(words.buffer, 0, length * 4)]);
-      else this.#send(shard, peer, FRAME.appended, 0, [new Uint8Array(pairsOf(peer.answers).buffer)]);
+      this.#send(shard, peer, FRAME.answerRanges, [new Uint8Array(words.buffer, 0, length * 4)]);
       peer.answers.length = 0;
     }
     this.#answering.clear();
@@ -348,29 +330,19 @@ export class ClusterLinks implements ShardLinks {
       this.droppedMessages += rows.words[first + RUN_COUNT];
       return first;
     }
-    if (!this.#features.has('row-batches')) this.#sendOlderRun(to, peer, batches === this.#runs, rows, first);
-    else if (isShort) return batches.begin(to).add(rows, first, end, BATCHED_RUN_BYTES_MAX);
-    else this.#send(to, peer, batches.kind, 0, piecesOfRun(rows, first));
+    if (isShort) return batches.begin(to).add(rows, first, end, BATCHED_RUN_BYTES_MAX);
+    this.#send(to, peer, batches.kind, piecesOfRun(rows, first));
     return first + RUN_WORDS;
   }
 
-  #sendOlderRun(to: ShardId, peer: Peer, isPush: boolean, { words, bytes }: RunRows, at: number): void {
-    const head = OLDER_HEAD;
-    const offset = words[at + RUN_OFFSET];
-    const publisher = isPush ? writeRunHead(head, words, at, to) : writeAppendHead(head, words, at);
-    if (isPush && !this.#features.has('routing-by-lane')) writeTopicNumber(head, this.numberOfTopic(topicBytesOf(bytes, offset)));
-    const pieces = [OLDER_HEAD_BYTES, bytes.subarray(offset, offset + words[at + RUN_LENGTH])];
-    this.#send(to, peer, isPush ? FRAME.run : FRAME.append, publisher, pieces);
-  }
-
   #sendBatch(to: ShardId, kind: number, pieces: readonly Uint8Array[]): void {
-    this.#write(to, this.#peers.get(to) as Peer, kind, 0, pieces);
+    this.#write(to, this.#peers.get(to) as Peer, kind, pieces);
   }
 
   /** No frame overtakes a batch for the same shard. */
-  #send(to: ShardId, peer: Peer, kind: number, extra: number, pieces: readonly Uint8Array[]): void {
+  #send(to: ShardId, peer: Peer, kind: number, pieces: readonly Uint8Array[]): void {
     this.#closeBatchesFor(to);
-    this.#write(to, peer, kind, extra, pieces);
+    this.#write(to, peer, kind, pieces);
   }
 
   #closeBatchesFor(to: ShardId): void {
@@ -378,14 +350,13 @@ export class ClusterLinks implements ShardLinks {
     this.#appends.closeFor(to);
   }
 
-  #write(to: ShardId, { address }: Peer, kind: number, extra: number, pieces: readonly Uint8Array[]): void {
+  #write(to: ShardId, { address }: Peer, kind: number, pieces: readonly Uint8Array[]): void {
     if (this.#unlinked.size > 0 && this.#unlinked.has(to)) return;
     const head = this.#head;
     head.thread = address.thread;
     head.kind = kind;
     head.to = to;
     head.incarnation = address.incarnation;
-    head.extra = extra;
     if (this.#held === null) this.#channel.send(address.node, head, pieces);
     else this.#held.push({ node: address.node, head: { ...head }, body: Buffer.concat(pieces) });
   }

@@ -1,4 +1,3 @@
-import { levelHas } from '../../../base/features.js';
 import type { NodeId } from '../../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
 
@@ -23,7 +22,7 @@ export const FILLS = 256;
 
 export type SendStep = (step: number, route: number, id: number, packets?: number, ticket?: Uint8Array) => void;
 
-/** The host:port at which a node accepts pipes, or null while the cluster may have nodes that know none. */
-export function pipeAddressOf({ level, nodes }: ClusterPlan, node: NodeId): string | null {
-  return levelHas(level, 'pipes') ? (nodes.find(({ id }) => id === node)?.linkAddress ?? null) : null;
+/** The host:port at which a node accepts pipes, or null if it is not in the plan. */
+export function pipeAddressOf({ nodes }: ClusterPlan, node: NodeId): string | null {
+  return nodes.find(({ id }) => id === node)?.linkAddress ?? null;
 }

@@ -18,13 +18,10 @@ import { WireViolation } from '../../../wire/violation.js';
     answer          -                 of the asker     ticket         its answer
     pipe            step, 0 or FILLS  the pipe's id    packets        the ticket of an offer; see direct-steps.ts
 
-  Below feature level 8, `run`, `runs`, `append`, `appends` and `appended` stand for the three kinds about runs (older-runs.ts).
+  The numbers 2 to 4, 21 and 22 are retired.
 */
 export const FRAME = {
   state: 1,
-  run: 2,
-  append: 3,
-  appended: 4,
   control: 5,
   bulk: 6,
   raft: 7,
@@ -33,8 +30,6 @@ export const FRAME = {
   query: 10,
   answer: 11,
   pipe: 20,
-  runs: 21,
-  appends: 22,
   pushBatch: 23,
   appendBatch: 24,
   answerRanges: 25,

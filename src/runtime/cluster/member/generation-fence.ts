@@ -1,5 +1,4 @@
 import type { Clock } from '../../../base/clock.js';
-import { levelHas } from '../../../base/features.js';
 import { generationOfTerm } from '../../../journal/log/generation.js';
 import type { Message } from '../../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
@@ -58,8 +57,8 @@ export class GenerationFence {
   /** Lost nodes that start again have an old plan, and would elect one of themselves before they hear from the rest of the cluster. */
   #wouldKnowOfRecovery(): boolean {
     const { directory, clock, plan, isPlanConfirmed } = this.#parts;
-    const { self, level, nodes } = plan();
-    if (!levelHas(level, 'lane-outages') || isPlanConfirmed()) return true;
+    const { self, nodes } = plan();
+    if (isPlanConfirmed()) return true;
     const journalNodes = nodes.filter(({ roles }) => roles.includes('journal'));
     const heard = journalNodes.filter(({ id }) => id === self || directory.threadsOf(id).length > 0).length;
     if (2 * heard <= journalNodes.length) return false;

@@ -12,7 +12,6 @@ import { openLmdbStore } from '../../../storage/lmdb/lmdb-store.js';
 import type { SegmentStore, StoredVersion } from '../../../storage/ports.js';
 import { VersionFile } from '../../../storage/version-file.js';
 import { freeBytesOf } from '../../core/data-directory/free-space.js';
-import { allowsBorrowedFiles } from '../../core/data-directory/journal-shape.js';
 import { openStagedLanes, type StagedLanes, type StoreOpeners } from '../../core/data-directory/staged-lanes.js';
 
 /** The copies of lanes on this node's disk. The simulator has the other implementation. */
@@ -35,25 +34,10 @@ export interface LaneDisks {
 }
 
 const LOG_DIRECTORY = 'raft';
-const FORMAT_CHECK_MS = 1000;
-
-/** The main thread raises the format while the lanes are open, so it is read again until it allows borrowed files. */
-function watchFormat(dataPath: string): () => boolean {
-  let isAllowed = false;
-  let nextCheckMs = 0;
-  return () => {
-    if (!isAllowed && performance.now() >= nextCheckMs) {
-      nextCheckMs = performance.now() + FORMAT_CHECK_MS;
-      isAllowed = allowsBorrowedFiles(dataPath);
-    }
-    return isAllowed;
-  };
-}
 
 /** @param needsWholeLog false opens a Raft log that has lost writes, to salvage what is left of it. */
 export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = true): LaneDisks {
   const flushDeadlineMs = settings.journal.flush_deadline;
-  const mayLend = watchFormat(settings.data_path);
   const pathOf = (lane: number, part: 'log' | 'all'): string =>
     resolve(settings.data_path, 'journal', `lane-${lane}`, part === 'log' ? LOG_DIRECTORY : '');
   const versionPathOf = (lane: number): string => resolve(settings.data_path, 'journal', `raft-${lane}.version`);
@@ -81,7 +65,7 @@ export function openLaneDisks(settings: Settings, log: Logger, needsWholeLog = t
         checkedFiles: takeChecked(directory),
         flushDeadlineMs,
         log,
-        mayLend,
+        mayLend: true,
         isEntry: ({ group, index, bytes }) => checkEntry(bytes, group, index) === null,
       }),
     openLog: (lane) =>

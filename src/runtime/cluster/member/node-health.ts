@@ -1,5 +1,4 @@
 import type { Clock } from '../../../base/clock.js';
-import { levelHas } from '../../../base/features.js';
 import type { NodeFault } from '../../../journal/replication/node-faults.js';
 import type { NodeId } from '../../../raft/messages.js';
 import type { ClusterPlan } from '../formation/ports.js';
@@ -58,11 +57,11 @@ export class NodeHealth {
     return this.#heard.get(node)?.freeBytes ?? null;
   }
 
-  /** The worst fault of a node. There is none before the feature level, because an older leader would hand the lead straight back. */
+  /** The worst fault of a node. */
   faultOf(node: NodeId): NodeFault | null {
     const plan = this.#plan();
     const heard = this.#heard.get(node);
-    if (plan === null || !levelHas(plan.level, 'placement') || heard === undefined) return null;
+    if (plan === null || heard === undefined) return null;
     const clockFault = this.#clockFaultOf(plan, heard);
     if (clockFault === 'clock-wrong') return clockFault;
     if (heard.roomBytes === 0) return 'disk-full';

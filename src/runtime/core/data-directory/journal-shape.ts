@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
-import { FEATURES, formatOfLevel, LEVEL_MAX } from '../../../base/features.js';
+import { formatOfLevel, LEVEL_MAX } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import type { JournalShape } from '../../../journal/placement.js';
 import type { Settings } from '../../../settings/schema.js';
@@ -56,16 +56,6 @@ export function readShape(dataPath: string): (JournalShape & { readonly member?:
   return readJsonFile(pathOf(dataPath), SHAPE);
 }
 
-/** Whether the format keeps out the versions that cannot read a Raft log with borrowed files. An unreadable shape does not. */
-export function allowsBorrowedFiles(dataPath: string): boolean {
-  try {
-    return (readJsonFile(pathOf(dataPath), SHAPE)?.format ?? 0) >= formatOfLevel(FEATURES['borrowed-files'].level);
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error;
-    return false;
-  }
-}
-
 /** The shape of a new journal. */
 export function shapeOfSettings({ journal, runtime }: Settings): JournalShape {
   return { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
@@ -82,7 +72,7 @@ export function markAlone(settings: Settings, shape: JournalShape): void {
 }
 
 /**
- * Notes the format of a feature level from AMQP's on. That keeps out older versions, which would drop the messages that only this level has.
+ * Notes the format of a feature level. That keeps out older versions, which would drop the messages that only this level has.
  * @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
  */
 export function markLevel(dataPath: string, level: number): void {

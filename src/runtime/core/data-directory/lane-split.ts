@@ -2,7 +2,7 @@ import { existsSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { flushPath, renameDurably } from '../../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
-import { FEATURES } from '../../../base/features.js';
+import { LEVEL_MIN } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import { isFormerLaneGroup, type JournalShape } from '../../../journal/placement.js';
 import { forkStore } from '../../../journal/split/fork-store.js';
@@ -38,7 +38,7 @@ export interface LaneFork {
  */
 export async function splitJournal(settings: Settings, shape: JournalShape, to: number, log: Logger): Promise<JournalShape> {
   const from = shape.groupLanes;
-  markLevel(settings.data_path, FEATURES['lane-splits'].level);
+  markLevel(settings.data_path, LEVEL_MIN);
   try {
     await forkLanes(settings, { from, to, lanes: Array.from({ length: to - from }, (_, at) => from + at) }, log);
   } catch (error) {

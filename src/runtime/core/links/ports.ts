@@ -19,8 +19,6 @@ export interface ShardLinks extends PeerLinks, RunLinks {
   onRuns: OnBatch;
   onAppends: OnBatch;
   onRunDropped: (count: number) => void;
-  /** Gives the shard's number of a topic, which nodes of version 0.9 need with each run. */
-  numberOfTopic?: (topic: Uint8Array) => readonly [topic: number, generation: number];
   /** Ends a turn. */
   flush(): void;
 }

@@ -11,8 +11,7 @@ import { bindingOf, intakeOptionsOf, mayDivert, withIntake } from '../../../meta
 import { priorityOf, withPriority } from '../../../metadata/catalogue/stream-priority.js';
 import { type TierChange, tierOf, withModeOf, withTier } from '../../../metadata/catalogue/stream-tier.js';
 import { type NamedLimits, withCatchAllSize } from '../../../metadata/catch-all-size.js';
-import { liveNodes } from '../../../metadata/cluster-records.js';
-import { faultOfFeature, levelOf } from '../../../metadata/feature-level.js';
+import { liveNodes, unionOf } from '../../../metadata/cluster-records.js';
 import type { StreamDefaults } from '../../../metadata/grpc/ports.js';
 import { faultOfIntake } from '../../../metadata/intake-rules.js';
 import { faultOfRetainedPartitions } from '../../../metadata/retained-partitions.js';
@@ -63,10 +62,10 @@ export class StreamCatalogue {
     return this.#catalogue.streams;
   }
 
-  /** Whether this node has never formed a cluster with another. */
+  /** Whether this node is alone, and not the last member of a cluster. */
   get isOnSingleNode(): boolean {
     const { reader } = this.#catalogue;
-    return levelOf(reader) === 0 && liveNodes(reader).length < 2;
+    return unionOf(reader) === null && liveNodes(reader).length < 2;
   }
 
   find(name: string, tenant: string = TENANT_DEFAULT): StreamDefinition | undefined {
@@ -136,12 +135,7 @@ export class StreamCatalogue {
   #withOptions(stream: StreamWish, wanted: StreamSettings, changes: StreamChanges = wanted): StreamWish {
     const { reader } = this.#catalogue;
     const wish = withPriority(withIntake(withTier(stream, tierChangeOf(changes)), wanted), wanted.priority);
-    const setsPriority = wanted.priority !== 0 && wanted.priority !== this.find(stream.name, stream.tenant)?.priority;
-    const fault =
-      faultOfRetainedPartitions(reader, wish) ??
-      this.faultOfTier(wish) ??
-      faultOfIntake(reader, wish) ??
-      (setsPriority ? faultOfFeature(reader, 'stream-priority') : null);
+    const fault = faultOfRetainedPartitions(reader, wish) ?? this.faultOfTier(wish) ?? faultOfIntake(reader, wish);
     if (fault !== null) throw refusal(stream.name, fault);
     return wish;
   }

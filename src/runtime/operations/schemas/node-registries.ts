@@ -1,4 +1,3 @@
-import { faultOfCommandLevel, hasFeature } from '../../../metadata/feature-level.js';
 import type { CatalogueCommand, CatalogueOutcome } from '../../../metadata/ports.js';
 import { Registry } from '../../../schemas/registry/registry.js';
 import { RegistryError } from '../../../schemas/registry/registry-error.js';
@@ -16,7 +15,7 @@ export function registryOf(node: AskedNode, tenant: string): Registry {
   const known = tenants.get(tenant);
   if (known !== undefined) return known;
   for (const name of tenants.keys()) if (reader.get('tenant', { name }) === null) tenants.delete(name);
-  const changeTimeMs = (): number => (hasFeature(reader, 'schema-times') ? Math.floor(node.clock.nowMs()) : 0);
+  const changeTimeMs = (): number => Math.floor(node.clock.nowMs());
   const registry = new Registry({ reader, changeTimeMs, run: thread.newRunner(), propose: (command) => propose(node, command) }, tenant);
   OF_NODES.set(node, { thread, tenants: tenants.set(tenant, registry) });
   return registry;
@@ -29,8 +28,6 @@ export function shareSchemaThread(node: AskedNode, copy: AskedNode): void {
 }
 
 async function propose(node: AskedNode, command: CatalogueCommand): Promise<CatalogueOutcome> {
-  const fault = faultOfCommandLevel(node.catalogue, command);
-  if (fault !== null) throw new RegistryError('notPermitted', fault);
   const [outcome] = await node.changeCatalogue([command]);
   return outcome;
 }

@@ -18,7 +18,6 @@ import type {
   TypeDescription,
 } from '../../../connectors/control/ports.js';
 import type { NewMessage } from '../../../connectors/ports.js';
-import { faultOfFeature, hasFeature } from '../../../metadata/feature-level.js';
 import type { Settings } from '../../../settings/schema.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import type { ThreadCells } from '../../core/threads/thread-cells.js';
@@ -143,7 +142,7 @@ export class ConnectorThreads implements NodeConnectors {
     }
     if (!this.#arePlansStale) return;
     this.#arePlansStale = false;
-    const plans = hasFeature(catalogue.reader, 'connectors') ? plansOf(catalogue.reader) : [];
+    const plans = plansOf(catalogue.reader);
     this.#plans = plans.filter(({ definition }) => definition.id !== '');
     this.#postToAll({ kind: 'plans', plans: this.#plans });
     for (const plan of this.#plans) this.#threadAt(threadOfConnector(plan, this.#count));
@@ -153,8 +152,7 @@ export class ConnectorThreads implements NodeConnectors {
     name: K,
     ...args: Parameters<ConnectorCalls[K]>
   ): Promise<Awaited<ReturnType<ConnectorCalls[K]>>> {
-    const fault = this.#isStopped ? 'the node is stopping' : faultOfFeature(this.#options.catalogue.reader, 'connectors');
-    if (fault !== null) throw new BrokerError('RMQ-1046', `(${fault})`);
+    if (this.#isStopped) throw new BrokerError('RMQ-1046', '(the node is stopping)');
     this.#follow();
     // Both threads run the same build, so the answer has the type of the call.
     return (await this.#threadAt(0).call(name, args)) as Awaited<ReturnType<ConnectorCalls[K]>>;

@@ -1,7 +1,9 @@
+import { levelOfVersion } from '../../../base/features.js';
 import { SIZE_LIMIT_DEFAULT } from '../../../base/size-limit.js';
 import { CATCH_ALL, RETAINED } from '../../../broker/topics/streams/definition.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
+import { putLevel } from '../../../metadata/feature-level.js';
 import { recordFitted } from '../../../metadata/fitted-defaults.js';
 import type { StreamDefaults } from '../../../metadata/grpc/ports.js';
 import type { LegacyStreams } from '../../core/data-directory/legacy-streams.js';
@@ -50,7 +52,10 @@ export function firstCommands({
   }
   const streams = systemStreams(streamDefaults, machine);
   const creations = streams.map((stream): Command => ({ kind: 'create-stream', stream }));
-  return [cluster, member, ...creations, RECORD_DEFAULT_PARTITIONS, ...(machine === undefined ? [] : [recordFitted(streams)])];
+  const fitted = machine === undefined ? [] : [recordFitted(streams)];
+  // With further first voters, the level waits for their versions.
+  const level = firstVoters === 1 ? [putLevel(levelOfVersion(self.version), 0)] : [];
+  return [cluster, member, ...creations, RECORD_DEFAULT_PARTITIONS, ...fitted, ...level];
 }
 
 /** The catch-all keeps topics that no stream is bound to; the retained messages stay until they are cleared. */

@@ -191,7 +191,7 @@ export class MetadataHost {
       // A single node lacks a leader only because its disk is full, and then it refuses to start below.
       const mayServeStale = waitedMs > STALE_MS_MAX && !(node.isAlone && store.queue.isFull) && !node.peers.isContested;
       this.#lease?.tick();
-      if (this.#isComplete && (mayServeStale || (node.leader !== 0 && !this.#lease?.isInDoubt && !this.#awaitsEncryption()))) {
+      if (this.#isComplete && (mayServeStale || (node.leader !== 0 && !this.#lease?.isInDoubt && !this.#awaitsUpgrade()))) {
         this.#adoptToken();
         this.#serve();
         return;
@@ -219,9 +219,12 @@ export class MetadataHost {
     look();
   }
 
-  /** The key comes before the first secret, and the plain secrets of older data are encrypted before a backup can copy them. */
-  #awaitsEncryption(): boolean {
-    return !this.#parts.store.queue.isFull && this.#node.takeEncryptionStep();
+  /**
+   * The node's version comes first, so that a single node serves with all its features. The key comes before the first secret, and the plain
+   * secrets of older data are encrypted before a backup can copy them.
+   */
+  #awaitsUpgrade(): boolean {
+    return !this.#parts.store.queue.isFull && (this.#node.takeRegistrationStep() || this.#node.takeEncryptionStep());
   }
 
   /** Heard only by a main that waits for its first start: a node that serves waits for room. */

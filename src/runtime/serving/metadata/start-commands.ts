@@ -20,10 +20,9 @@ export function foundingCommands(node: MetadataNode, { settings, legacy, streamD
       { kind: 'begin-anew', id: clusterId, node: nodeId },
     ];
   const { voters } = node.status();
-  // The id of a single node is random already. Versions before 0.10 cannot adopt a drawn id.
-  const hasOldVoter = voters.flatMap((id) => node.peers.acceptor.guestOf(id) ?? []).some(({ caller }) => caller === undefined);
+  // The id of a single node is random already.
   return firstCommands({
-    clusterId: voters.length === 1 || hasOldVoter ? clusterId : drawClusterId(clusterId),
+    clusterId: voters.length === 1 ? clusterId : drawClusterId(clusterId),
     clusterName: 'robustmq',
     tokenHash: hashOfToken(settings.metadata.token),
     firstVoters: voters.length,

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { BrokerError } from '../../../base/errors.js';
-import { levelHas, levelOfVersion } from '../../../base/features.js';
+import { levelOfVersion } from '../../../base/features.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
 import type { ResourceRecord } from '../../../metadata/catalogue/resources.js';
 import { CENSUS_KEY, dataNodes, holdingsOf, liveNodes, profileOf, putUnion, unionOf } from '../../../metadata/cluster-records.js';
@@ -19,7 +19,7 @@ type Access = Pick<NodeAccess, 'reader' | 'propose'>;
 export async function unite(access: Access, founder: ResourceRecord<'node'>, discardsMessages: boolean): Promise<object> {
   const { reader } = access;
   if (unionOf(reader) !== null) throw refusal('the nodes are already one broker');
-  const old = liveNodes(reader).filter(({ version }) => !levelHas(levelOfVersion(version), 'one-broker'));
+  const old = liveNodes(reader).filter(({ version }) => levelOfVersion(version) === 0);
   if (old.length > 0) throw refusal(`these nodes must be upgraded first: ${old.map(({ name }) => name).join(', ')}`);
   const others = dataNodes(reader).filter(({ id }) => id !== founder.id);
   if (others.length === 0) throw refusal('there is no other node with the role broker or journal');

@@ -1,7 +1,6 @@
 import type { Clock } from '../../../base/clock.js';
 import type { CommandEnvelope } from '../../../metadata/catalogue/commands.js';
 import type { Delta } from '../../../metadata/catalogue/delta.js';
-import { faultOfCommandLevel } from '../../../metadata/feature-level.js';
 import type { ClusterAnswer, JoinAnswer, JoiningNode, MetadataAccess } from '../../../metadata/grpc/ports.js';
 import { faultOfIntake } from '../../../metadata/intake-rules.js';
 import type { MemberRow, NodeStatus } from '../../../metadata/node-status.js';
@@ -53,7 +52,6 @@ export class WitnessedAccess implements MetadataAccess {
       const isOfStream = command.kind === 'create-stream' || command.kind === 'change-stream';
       const why =
         faultOfCommand(command, this.#clock.nowMs()) ??
-        faultOfCommandLevel(this.reader, command) ??
         (command.kind === 'change-stream' ? faultOfRetainedPartitions(this.reader, command.stream) : null) ??
         (isOfStream ? (faultOfTier(this.reader, command.stream, this.#remoteUrl) ?? faultOfIntake(this.reader, command.stream)) : null);
       if (why === null) continue;

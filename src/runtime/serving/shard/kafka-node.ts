@@ -1,5 +1,4 @@
 import { hostname, networkInterfaces } from 'node:os';
-import { levelHas } from '../../../base/features.js';
 import type { GroupId } from '../../../journal/ports.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { KafkaAddress, KafkaCluster, KafkaNode, KafkaNodeSettings, ZoneReads } from '../../../protocols/kafka/ports.js';
@@ -41,10 +40,8 @@ export class AdvertisedNode implements KafkaNode {
     return plan?.nodes.find(({ id }) => id === plan.self)?.state === 'leaving';
   }
 
-  get fileHost(): number | undefined {
-    if (this.#directory === null) return 0;
-    const { level, self } = this.#directory.plan;
-    return levelHas(level, 'zones') ? self : undefined;
+  get fileHost(): number {
+    return this.#directory?.plan.self ?? 0;
   }
 
   get settings(): KafkaNodeSettings {

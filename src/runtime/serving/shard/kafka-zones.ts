@@ -1,4 +1,3 @@
-import { levelHas } from '../../../base/features.js';
 import { laneOfGroup, shapeOfPlan } from '../../../journal/placement.js';
 import type { KafkaCluster, ReadSource, ZoneReads } from '../../../protocols/kafka/ports.js';
 import type { ClusterDirectory } from '../../cluster/member/directory-port.js';
@@ -6,8 +5,7 @@ import type { ClusterDirectory } from '../../cluster/member/directory-port.js';
 export function zoneReadsOf(directory: ClusterDirectory, clusterFor: (listener: number) => KafkaCluster): ZoneReads {
   return {
     sourcesFor: (listener, rack) => {
-      const { level, nodes } = directory.plan;
-      if (!levelHas(level, 'zones') || !nodes.some(({ zone }) => zone === rack)) return null;
+      if (!directory.plan.nodes.some(({ zone }) => zone === rack)) return null;
       const cluster = clusterFor(listener);
       const shape = shapeOfPlan(directory.plan);
       return (group) => sourceOf(directory, cluster, laneOfGroup(group, shape), rack);

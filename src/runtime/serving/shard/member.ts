@@ -1,5 +1,4 @@
 import type { MessagePort } from 'node:worker_threads';
-import { levelHas } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import { frontNumber } from '../../../base/shard-numbers.js';
 import type { Steps } from '../../../base/steps.js';
@@ -251,7 +250,6 @@ export class Member implements ClusterDirectory {
       channel: this.#channel,
       shards,
       limits,
-      features: { has: (feature) => levelHas(this.plan.level, feature) },
     });
   }
 
@@ -324,11 +322,6 @@ export class Member implements ClusterDirectory {
       case FRAME.pushBatch:
       case FRAME.appendBatch:
       case FRAME.answerRanges:
-      case FRAME.run:
-      case FRAME.append:
-      case FRAME.runs:
-      case FRAME.appends:
-      case FRAME.appended:
       case FRAME.control:
       case FRAME.bulk:
         this.#shardOf(frame.to)?.enqueue(frame);

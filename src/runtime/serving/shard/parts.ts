@@ -13,6 +13,7 @@ import { NodeUsage } from '../../../broker/topics/retained/node-usage.js';
 import { ShardBroker } from '../../../broker/topics/shard-broker.js';
 import { StreamResolver } from '../../../broker/topics/streams/stream-resolver.js';
 import type { ShardJournal } from '../../../journal/shard-journal.js';
+import { featuresOf } from '../../../metadata/feature-level.js';
 import { CONNECT_BYTES_MAX } from '../../../protocols/mqtt/limits.js';
 import type { MqttRules } from '../../../protocols/mqtt/rules.js';
 import type { ProtocolEngine } from '../../../protocols/ports.js';
@@ -52,7 +53,6 @@ import { retainedLimits } from './retained-limits.js';
 import { retainedStream } from './retained-stream.js';
 import { RocketMqListeners } from './rocketmq-parts.js';
 import { brokerLimits, mqttRules } from './settings.js';
-import { ShardFeatures } from './shard-features.js';
 import { sharedPolicies } from './shared-policies.js';
 import { type StreamRequests, streamRegistry } from './stream-requests.js';
 
@@ -216,7 +216,7 @@ function openBroker(parts: BaseParts, handOver: ShardHandOver, catalogue: Thread
     limits: brokerLimits(handOver.settings),
     log,
     hashSeed: handOver.hashSeed,
-    features: new ShardFeatures(catalogue, parts.directory),
+    features: featuresOf(catalogue),
     awaitsHolds: true,
     resolveLog: (topic) => resolver.resolve(topic),
     // In a cluster the other shards may always be older than this one.
@@ -262,17 +262,14 @@ function openEngine(
     registry: streamRegistry(parts.streamRequests, catalogue, () => handOver.settings.journal),
     checkers: payloadCheckersOf(catalogue.reader, clock),
     nodeName: handOver.settings.node.id,
-    features: new ShardFeatures(catalogue, parts.directory),
+    features: featuresOf(catalogue),
     storageUse: storageUse(journal, resolver),
     retained: retainedStream(resolver),
   });
 }
 
 /** What other shards and the journal say goes to the broker, the protocol and the metrics. */
-function wire(
-  { rings, links, directory, journal, broker, engine, metrics, log, transport }: ShardParts,
-  post: (notice: ShardNotice) => void,
-): void {
+function wire({ rings, links, directory, journal, broker, engine, metrics, log }: ShardParts, post: (notice: ShardNotice) => void): void {
   const tellBroker = links.onPeerReplaced;
   links.onPeerReplaced = (peer, hasKeptMemory) => {
     if (directory === null) {
@@ -285,10 +282,6 @@ function wire(
   };
   links.onRuns = (from, rows, first, end) => engine.onForwarded(from, rows, first, end);
   links.onAppends = (from, rows, first, end) => engine.onAppends(from, rows, first, end);
-  links.numberOfTopic = (bytes) => {
-    const topic = transport.internTopic(bytes);
-    return [topic, transport.topicGenerations[topic]];
-  };
   links.onRunDropped = (count) => {
     metrics.counts[DROP.linkFull] += count;
   };

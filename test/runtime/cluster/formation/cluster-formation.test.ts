@@ -2,15 +2,12 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { LEVEL_MAX, levelOfVersion } from '../../../../src/base/features.js';
+import { LEVEL_MAX, LEVEL_MIN, levelOfVersion } from '../../../../src/base/features.js';
 import { PRODUCT_VERSION } from '../../../../src/base/version.js';
 import { bridgeOwnersOf, unionOf } from '../../../../src/metadata/cluster-records.js';
-import { faultOfVersion, levelOf, usableLevel } from '../../../../src/metadata/feature-level.js';
-import type { NodeAccess } from '../../../../src/metadata/node-access.js';
+import { faultOfVersion, levelOf, putLevel } from '../../../../src/metadata/feature-level.js';
 import { lanesOnDisk } from '../../../../src/runtime/core/data-directory/journal-check.js';
-import { unite } from '../../../../src/runtime/serving/metadata/uniting.js';
-import { streamWish } from '../../../metadata/catalogue/samples.js';
-import { FormingCluster, type FormingNode } from './forming-cluster.js';
+import { FormingCluster } from './forming-cluster.js';
 
 const PEERS = { metadata: { peers: ['n1=a:1', 'n2=b:1', 'n3=c:1'] } };
 
@@ -22,22 +19,12 @@ async function formed(context: TestContext): Promise<FormingCluster> {
   return cluster;
 }
 
-async function uniteUnder(cluster: FormingCluster, founder: FormingNode, discardsMessages: boolean): Promise<void> {
-  const access: Pick<NodeAccess, 'reader' | 'propose'> = {
-    reader: cluster.reader,
-    propose: (envelopes, _deadlineMs, done) =>
-      done({ kind: 'applied', result: cluster.apply(...envelopes.map(({ command }) => command)), index: 0 }),
-  };
-  await Promise.all([unite(access, cluster.recordOf(founder), discardsMessages), cluster.settle()]);
-  await cluster.settle();
-}
-
-test('formation: a single node is alone, writes nothing into the catalogue, and keeps format 9', async (context) => {
+test('formation: a single node is alone, writes nothing but its level into the catalogue, and keeps format 9', async (context) => {
   const cluster = new FormingCluster(context);
   const node = cluster.add({ past: 'own' });
   const { revision } = cluster.reader;
   await cluster.settle();
-  assert.deepEqual([node.kind, cluster.reader.revision], ['alone', revision]);
+  assert.deepEqual([node.kind, levelOf(cluster.reader), cluster.reader.revision], ['alone', LEVEL_MAX, revision + 1]);
   assert.deepEqual(node.shape, { format: 9, groups: 128, groupLanes: 2, lanes: 2 });
   cluster.add({ settings: { roles: ['meta'] } }).formation = null;
   await cluster.settle();
@@ -181,34 +168,26 @@ test('formation: after begin-anew a member is alone with its copies, says what i
   );
 });
 
-test('formation: brokers of an older cluster stay separate through an upgrade, until they are united', async (context) => {
+test('formation: separate brokers that share a catalogue keep their journals through an upgrade, until all but one leave', async (context) => {
   const cluster = new FormingCluster(context);
   const [first, second] = [cluster.add({ past: 'own' }), cluster.add({ past: 'own', version: '0.3.0' })];
-  const third = cluster.add({ past: 'joins' });
   await cluster.settle();
-  assert.deepEqual([cluster.kinds, levelOf(cluster.reader)], [['alone', 'down', 'alone'], 0]);
-  await assert.rejects(uniteUnder(cluster, first, true), /RMQ-1034 .*must be upgraded first: n2/);
+  assert.deepEqual([cluster.kinds, levelOf(cluster.reader)], [['alone', 'down'], 0]);
 
   cluster.change(second, { version: PRODUCT_VERSION });
   await cluster.settle();
   assert.equal(unionOf(cluster.reader), null, 'a node that has not said what it has may have messages');
   for (const node of cluster.nodes) node.start();
   await cluster.settle();
-  assert.deepEqual([cluster.kinds, levelOf(cluster.reader)], [['alone', 'alone', 'alone'], LEVEL_MAX]);
-  assert.match(third.formation?.decision.reason ?? '', /n1, n2, n3 are separate brokers/);
+  assert.deepEqual([cluster.kinds, levelOf(cluster.reader)], [['alone', 'alone'], LEVEL_MAX]);
+  assert.match(first.formation?.decision.reason ?? '', /n1, n2 are separate brokers/);
+  assert.ok(cluster.nodes.every((node) => existsSync(node.pathOf('journal/lane-0/earlier'))));
 
-  first.holdings = 'persistent sessions';
-  second.holdings = '5 messages';
-  await assert.rejects(uniteUnder(cluster, second, false), /RMQ-1034 .*\(n1 has persistent sessions\)/);
-  assert.deepEqual(cluster.kinds, ['alone', 'alone', 'alone']);
-  first.holdings = '';
-  await uniteUnder(cluster, second, false);
-  assert.deepEqual([cluster.kinds, second.conversions], [['member', 'member', 'member'], ['found 2']]);
-  assert.deepEqual(
-    cluster.nodes.map((node) => existsSync(node.pathOf('journal.set-aside-1/lane-0/earlier'))),
-    [true, false, true],
-  );
-  await assert.rejects(uniteUnder(cluster, first, true), /already one broker/);
+  second.formation = null;
+  assert.ok(cluster.apply({ kind: 'remove-node', id: second.identity.nodeId, expected: null })[0].isOk);
+  cluster.add({ past: 'joins' });
+  await cluster.settle();
+  assert.deepEqual([cluster.kinds, first.conversions], [['member', 'down', 'member'], ['found 2']]);
 });
 
 test('formation: two nodes of one name have different names in the plan', async (context) => {
@@ -222,61 +201,77 @@ test('formation: two nodes of one name have different names in the plan', async 
 });
 
 test('feature level: it follows from the version, and a version below the level of the cluster is refused', async (context) => {
-  assert.deepEqual(
-    [
-      '0.3.9',
-      '0.4.0',
-      '0.5.0',
-      '0.6.0',
-      '0.8.0',
-      '0.9.0',
-      '0.10.1',
-      '0.11.0-dev',
-      '0.11.0-dev.2',
-      '0.11.0-dev.3',
-      '0.11.0-dev.4',
-      '0.11.0-dev.5',
-      '0.11.0-dev.6',
-      '0.11.0',
-      '0.12.0-dev',
-      '1.0.0-rc.1',
-      'test',
-    ].map(levelOfVersion),
-    [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 12, 13, 13, 0],
-  );
+  const versions = ['0.3.9', '0.10.1', '0.11.0', '0.11.4', '0.12.0-dev', '1.0.0-rc.1', 'test'];
+  assert.deepEqual(versions.map(levelOfVersion), [0, 0, 12, 12, 13, 13, 0]);
   const cluster = await formed(context);
   assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
-  assert.match(faultOfVersion(cluster.reader, '0.3.0') ?? '', /feature level 13, and version 0\.3\.0 supports only level 0/);
+  assert.match(faultOfVersion(cluster.reader, '0.11.0') ?? '', /feature level 13, and version 0\.11\.0 supports only level 12/);
 });
 
-test('feature level: a stream with blocks of partitions keeps out every older node, also before the level is recorded', (context) => {
+test('feature level: a version before the previous release is refused with the upgrade step, also before a level is recorded', (context) => {
+  const { reader } = new FormingCluster(context);
+  assert.equal(faultOfVersion(reader, '0.11.0'), null);
+  assert.equal(
+    faultOfVersion(reader, '0.10.0'),
+    'version 0.10.0 is too old to run beside the nodes of this cluster; ' +
+      'stop all nodes, upgrade them and start them, or first upgrade each node to 0.11.0',
+  );
+});
+
+/** Three members as version 0.10 has left them. Only the first has been upgraded and started. */
+async function stoppedAtLevel6(context: TestContext): Promise<FormingCluster> {
+  const cluster = await formed(context);
+  cluster.add({ past: 'joins' });
+  await cluster.settle();
+  for (const node of cluster.nodes) node.formation = null;
+  for (const node of cluster.nodes.slice(1)) cluster.change(node, { version: '0.10.0' });
+  cluster.apply(putLevel(6, null));
+  cluster.nodes[0].start();
+  await cluster.settle();
+  return cluster;
+}
+
+test('feature level: a member below the lowest level waits, and names the nodes that are not upgraded', async (context) => {
+  const cluster = await stoppedAtLevel6(context);
+  const [first, second, third] = cluster.nodes;
+  const reason = (): string => first.formation?.decision.reason ?? '';
+  assert.deepEqual([first.kind, levelOf(cluster.reader)], ['waiting', 6]);
+  assert.match(reason(), /^waiting for the upgrade of n2 \(0\.10\.0\), n3 \(0\.10\.0\); stop all nodes/);
+
+  cluster.change(second, { version: PRODUCT_VERSION });
+  await cluster.settle();
+  assert.match(reason(), /^waiting for the upgrade of n3 \(0\.10\.0\);/);
+
+  cluster.hasLeader = false;
+  cluster.change(third, { version: '0.11.0' });
+  await cluster.settle();
+  assert.deepEqual([first.kind, reason()], ['waiting', 'waiting for the cluster to raise its feature level']);
+
+  cluster.hasLeader = true;
+  await cluster.settle();
+  assert.deepEqual([first.kind, levelOf(cluster.reader)], ['member', LEVEL_MIN]);
+});
+
+test('feature level: a leaving node holds it back only if it can run beside this version', async (context) => {
+  const cluster = await stoppedAtLevel6(context);
+  const [first, second, third] = cluster.nodes;
+  cluster.change(second, { version: '0.11.0', state: 'leaving' });
+  cluster.change(third, { state: 'leaving' });
+  await cluster.settle();
+  assert.deepEqual([first.kind, levelOf(cluster.reader)], ['member', LEVEL_MIN]);
+  cluster.change(second, { version: PRODUCT_VERSION, state: 'leaving' });
+  await cluster.settle();
+  assert.equal(levelOf(cluster.reader), LEVEL_MAX);
+});
+
+test('feature level: a new node beside one that is too old waits, and starts no broker of its own', async (context) => {
   const cluster = new FormingCluster(context);
-  cluster.add({ version: PRODUCT_VERSION });
-  assert.equal(faultOfVersion(cluster.reader, '0.3.0'), null);
-  assert.ok(cluster.apply({ kind: 'create-stream', stream: streamWish('orders'), hasBlocks: true })[0].isOk);
-  cluster.add({ version: PRODUCT_VERSION });
-  assert.equal(levelOf(cluster.reader), 0);
-  for (const version of ['0.3.0', '0.10.0', '0.11.0-dev.2']) assert.match(faultOfVersion(cluster.reader, version) ?? '', /feature level 9/);
-  assert.equal(faultOfVersion(cluster.reader, PRODUCT_VERSION), null);
+  cluster.add({ past: 'own', version: '0.10.0' });
+  const added = cluster.add({ past: 'joins' });
+  await cluster.settle();
+  assert.deepEqual([added.kind, added.formation?.decision.isForming], ['waiting', false]);
+  assert.match(added.formation?.decision.reason ?? '', /upgrade of n1 \(0\.10\.0\)/);
 });
-
-for (const [protocol, level, first, before] of [
-  ['AMQP', 3, '0.6.0', '0.5.0'],
-  ['RocketMQ', 4, '0.7.0', '0.6.0'],
-] as const)
-  test(`feature level: ${protocol} waits for the last old node, and a node that is alone keeps old ones out`, async (context) => {
-    const mixed = new FormingCluster(context);
-    for (const version of [first, before]) mixed.add({ version });
-    assert.deepEqual([usableLevel(mixed.reader) >= level, faultOfVersion(mixed.reader, before)], [false, null]);
-    const alone = new FormingCluster(context);
-    alone.add({ version: first });
-    assert.ok(usableLevel(alone.reader) >= level);
-    assert.match(
-      faultOfVersion(alone.reader, before) ?? '',
-      new RegExp(`level ${level}, and version ${before} supports only level ${level - 1}`),
-    );
-    assert.ok(usableLevel((await formed(context)).reader) >= level);
-  });
 
 function withBridges(id: string, ...names: string[]): object {
   const bridges = names.map((name) => ({ name, url: 'mqtt://127.0.0.1:1', topics: [{ direction: 'out', filter: 'a' }] }));

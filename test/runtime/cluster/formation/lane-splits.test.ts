@@ -12,7 +12,6 @@ import {
 function splitsProposed(replicas: readonly number[], isPlanning: boolean): number {
   const nodes = [1, 2, 3].map((id) => ({ id, roles: ['journal'], state: 'active', threads: 1 }));
   const plan = {
-    level: 10,
     splitsLanes: true,
     groups: 12,
     replicas: 3,
@@ -48,7 +47,7 @@ const MIB = 2 ** 20;
 /** Three nodes of two threads, with lanes whose open segments have 10 MiB. */
 function viewOf(lanes: number, split: object | undefined, roomBytes: number, pausedLane = -1) {
   const nodes = [1, 2, 3].map((id) => ({ id, roles: ['journal'], state: 'active', threads: 2 }));
-  const plan = { level: 12, splitsLanes: true, groups: 12, replicas: 3, nodes, split, lanes: Array(lanes).fill({ replicas: [1, 2, 3] }) };
+  const plan = { splitsLanes: true, groups: 12, replicas: 3, nodes, split, lanes: Array(lanes).fill({ replicas: [1, 2, 3] }) };
   const report = { isServing: true, openBytes: 10 * MIB, copies: nodes.map(({ id }) => ({ node: id, state: 'in-sync' })) };
   const health = { roomOf: (node: number) => (node === 2 ? roomBytes : null) };
   return { plan, reportOf: () => report, health, isServing: (lane: number) => lane !== pausedLane } as never;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_MAX } from '../../../../src/base/features.js';
 import type { PlanNode } from '../../../../src/runtime/cluster/formation/ports.js';
 import { riskOfStopping } from '../../../../src/runtime/cluster/formation/safe-to-stop.js';
 import type { CopyReport } from '../../../../src/runtime/cluster/member/ports.js';
@@ -18,7 +17,6 @@ function riskFor(self: number, third: Partial<CopyReport> | null, unlinked = 0):
       plan: {
         clusterId: '',
         self,
-        level: LEVEL_MAX,
         firstLanes: 1,
         groups: 1,
         nodes: NODES,

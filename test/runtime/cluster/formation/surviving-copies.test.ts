@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURES } from '../../../../src/base/features.js';
 import { nodeOfFront } from '../../../../src/base/shard-numbers.js';
 import { firstTermOf } from '../../../../src/journal/log/generation.js';
 import type { CopyFacts } from '../../../../src/journal/replication/forced-recovery.js';
@@ -16,7 +15,6 @@ import {
 const PLAN: ClusterPlan = {
   clusterId: 'id',
   self: 1,
-  level: FEATURES['lane-outages'].level,
   groups: 2,
   firstLanes: 1,
   nodes: [1, 2, 3, 4].map((id) => ({ id, uuid: `${id}`, name: `n${id}`, roles: ['journal'], state: 'active', zone: '', linkAddress: '' })),
@@ -59,10 +57,6 @@ test('surviving copies: begin-anew is told of each lane that only another runnin
   const kept = [{ lane: 0, node: 2 }];
   assert.deepEqual(lanesKeptElsewhere(PLAN, await surveyOf({ 2: {} })), kept);
   assert.deepEqual(lanesKeptElsewhere(PLAN, await surveyOf({ 1: { isIntact: false }, 2: {} })), kept);
-  assert.deepEqual(
-    lanesKeptElsewhere(PLAN, await surveyOf({ 1: {}, 2: {} }, { ...PLAN, level: FEATURES['lane-outages'].level - 1 })),
-    kept,
-  );
   assert.deepEqual(lanesKeptElsewhere(PLAN, await surveyOf({ 1: {}, 2: {} })), []);
   assert.deepEqual(lanesKeptElsewhere(PLAN, await surveyOf({})), []);
 });

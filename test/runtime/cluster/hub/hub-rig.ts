@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import { LEVEL_MAX } from '../../../../src/base/features.js';
 import { RecordingLogger } from '../../../../src/base/logger.js';
 import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
 import { splitAddress } from '../../../../src/runtime/cluster/hub/address.js';
@@ -25,7 +24,7 @@ export function planOf(self: number, addresses: readonly string[], clusterId = '
     ...{ id: at + 1, uuid: `uuid-${at + 1}`, name: `n${at + 1}`, zone: '', linkAddress },
     ...{ roles: ['broker', 'journal'] as const, state: 'active' as const },
   }));
-  return { clusterId, self, level: LEVEL_MAX, firstLanes: 1, groups: 1, nodes, lanes: [], replicas: 3 };
+  return { clusterId, self, firstLanes: 1, groups: 1, nodes, lanes: [], replicas: 3 };
 }
 
 /** A frame for `thread` that carries `number` in its field `extra`, and whose body is filled with that number's low byte. */

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURES } from '../../../../src/base/features.js';
 import type { ClusterPlan } from '../../../../src/runtime/cluster/formation/ports.js';
 import { Availability } from '../../../../src/runtime/cluster/member/availability.js';
 import type { Directory } from '../../../../src/runtime/cluster/member/directory.js';
@@ -36,10 +35,10 @@ test('availability: a thread that was busy while another node died keeps its cli
 });
 
 /** Node 1 of five has reached only these nodes for a while. Each lane is on three neighbours, and is led if two of them are reached. */
-function amongFive(reached: readonly number[], forMs: number, level: number = FEATURES['lane-outages'].level): Availability {
+function amongFive(reached: readonly number[], forMs: number): Availability {
   const ids = [1, 2, 3, 4, 5];
   const lanes = ids.map((_, lane) => ({ replicas: [0, 1, 2].map((step) => ids[(lane + step) % 5]) }));
-  const plan = { self: 1, level, nodes: ids.map((id) => ({ id })), lanes } as unknown as ClusterPlan;
+  const plan = { self: 1, nodes: ids.map((id) => ({ id })), lanes } as unknown as ClusterPlan;
   const directory = {
     lanes: new Map([...lanes.entries()].filter(([, { replicas }]) => replicas.filter((id) => reached.includes(id)).length >= 2)),
     lastVotersOf: () => null,
@@ -56,15 +55,14 @@ test('availability: three nodes of five serve without the lanes that lack a majo
   assert.deepEqual([reason, downLanes], [null, [2, 3]]);
 });
 
-test('availability: two nodes of five send their clients away, and so do three in a cluster with older nodes', () => {
-  for (const { reason, downLanes } of [amongFive([1, 2], 10_000), amongFive([1, 2, 3], 10_000, FEATURES['lane-outages'].level - 1)]) {
-    assert.match(reason ?? '', /cannot reach a majority/);
-    assert.deepEqual(downLanes, []);
-  }
+test('availability: two nodes of five send their clients away', () => {
+  const { reason, downLanes } = amongFive([1, 2], 10_000);
+  assert.match(reason ?? '', /cannot reach a majority/);
+  assert.deepEqual(downLanes, []);
 });
 
 test('availability: after all lanes were down, clients wait a second for the lanes that return later, and thirty at the start', () => {
-  const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
+  const plan = { ...PLAN, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
   const takesClients = (ledLanes: number[], afterMs: number, hasServed = true): boolean => {
     const availability = new Availability();
     const ledBy = (lanes: number[]) => ({ ...linkedTo(2, 3), lanes: new Map(lanes.map((lane) => [lane, {}])) }) as unknown as Directory;
@@ -81,7 +79,7 @@ test('availability: after all lanes were down, clients wait a second for the lan
 });
 
 test('availability: a node that starts waits for a lane that opens slowly, also if another lane has had a leader all the time', () => {
-  const plan = { ...PLAN, level: FEATURES['lane-outages'].level, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
+  const plan = { ...PLAN, lanes: [PLAN.lanes[0], PLAN.lanes[0]] };
   const waitOf = (availability: Availability): number => {
     let nowMs = 0;
     for (; availability.reason !== null; nowMs += 100) availability.look(linkedTo(2, 3), plan, nowMs);

@@ -3,10 +3,9 @@ import { test } from 'node:test';
 import { StreamVersions } from '../../../../src/broker/topics/filters/stream-versions.js';
 import { StreamResolver } from '../../../../src/broker/topics/streams/stream-resolver.js';
 import { clusterHashOf, topicIdOf } from '../../../../src/broker/topics/streams/topic-id.js';
-import { withPriority } from '../../../../src/metadata/catalogue/stream-priority.js';
-import { faultOfCommandLevel, levelOf } from '../../../../src/metadata/feature-level.js';
+import { levelOf } from '../../../../src/metadata/feature-level.js';
 import { StreamChangeQueue } from '../../../../src/runtime/main/stream-change-queue.js';
-import { StreamCatalogue, streamDefaults } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
+import { StreamCatalogue } from '../../../../src/runtime/operations/operators/stream-catalogue.js';
 import { STREAM_SCHEMA } from '../../../../src/settings/journal-schema.js';
 import { FormingCluster } from '../../cluster/formation/forming-cluster.js';
 import { OneCatalogue } from '../../one-catalogue.js';
@@ -105,28 +104,10 @@ test('stream priority: a change holds the topics that it moves, also on a shard 
   assert.deepEqual([isMovingThere('plant/1/alarm'), isMovingThere('plant/1/heat')], [true, false]);
 });
 
-test('stream priority: it is refused until every node knows it', async (context) => {
-  const cluster = new FormingCluster(context);
-  cluster.add({ version: '0.11.0-dev.5' });
-  const plain = { ...streamDefaults(), tenant: 'default', name: 'plant', origin: 'command' } as const;
-  const faultOf = (priority: number): string | null =>
-    faultOfCommandLevel(cluster.reader, { kind: 'create-stream', stream: withPriority(plain, priority) });
-  assert.equal(faultOf(1), null);
-  cluster.add({ version: '0.11.0-dev.4' });
-  assert.equal(faultOf(0), null);
-  assert.match(faultOf(1) ?? '', /level 11; upgrade these nodes first: n2$/);
-  const streams = new StreamCatalogue({ reader: cluster.reader, streams: [] }, () => assert.fail('nothing is proposed'));
-  await assert.rejects(streams.create({ ...SAFETY, priority: 1 }), /level 11/);
-  await assert.rejects(streams.takeSettings([{ ...SAFETY, priority: -1 }]), /level 11/);
-});
-
-test('stream priority: the settings may set it before the level is recorded, and an unchanged one is not checked', async (context) => {
+test('stream priority: the settings may set it before the level is recorded', async (context) => {
   const cluster = new FormingCluster(context, 3);
   for (const id of [1, 2]) cluster.add({ id });
   const streams = new StreamCatalogue(cluster.copy, async (commands) => cluster.apply(...commands));
   await streams.takeSettings([{ ...SAFETY, priority: 1 }]);
   assert.deepEqual([levelOf(cluster.reader), streams.find('safety')?.priority], [0, 1]);
-  cluster.add({ id: 3, version: '0.11.0-dev.4' });
-  await streams.takeSettings([{ ...SAFETY, priority: 1 }]);
-  await assert.rejects(streams.takeSettings([{ ...SAFETY, priority: 2 }]), /level 11/);
 });

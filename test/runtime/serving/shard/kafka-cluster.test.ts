@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_MAX } from '../../../../src/base/features.js';
 import { memoryGroupsOf } from '../../../../src/journal/placement.js';
 import type { PlanNode } from '../../../../src/runtime/cluster/formation/ports.js';
 import type { ClusterDirectory } from '../../../../src/runtime/cluster/member/directory-port.js';
@@ -18,7 +17,7 @@ function directoryOf(replicas: readonly number[] = [1, 3, 4]): ClusterDirectory 
   const nodes = [nodeOf(1, 'broker', 'journal'), nodeOf(2, 'broker'), nodeOf(3, 'broker', 'journal'), nodeOf(4, 'journal')];
   const lanes = [0, 1, 2].map(() => ({ replicas, leader: 1 }));
   return {
-    plan: { clusterId: 'id', self: 2, level: LEVEL_MAX, firstLanes: 1, groups: 6, nodes, lanes, replicas: 3 },
+    plan: { clusterId: 'id', self: 2, firstLanes: 1, groups: 6, nodes, lanes, replicas: 3 },
     brokers: () => [
       { node: 1, addresses: [['kafka.tcp', 'one', 9092]] },
       { node: 2, addresses: [['kafka.tcp', 'two', 9092]] },

@@ -1,5 +1,4 @@
 import { BrokerError } from '../../../../src/base/errors.js';
-import { LEVEL_MAX } from '../../../../src/base/features.js';
 import type { LaneRecovery } from '../../../../src/metadata/lane-recoveries.js';
 import { laneHealth } from '../../../../src/runtime/cluster/formation/lane-health.js';
 import { takesCopies } from '../../../../src/runtime/cluster/formation/placement.js';
@@ -52,7 +51,6 @@ export class Cluster {
   #leadShift = 0;
   #busyUntilMs = 0;
   #idLast = 0;
-  #level: number;
   /** When a copy was last destroyed. Reports tell of it a little later. */
   #lossMs = Number.NEGATIVE_INFINITY;
   #waitingLosses = 0;
@@ -71,7 +69,6 @@ export class Cluster {
       () => this.#splits.split,
     );
     this.#history = history;
-    this.#level = setup.level ?? LEVEL_MAX;
     this.#splits = new Splits(this.#actor, history, setup.lanes, { nodes: () => this.nodes, replan: () => this.#replan() });
     this.#disks = new DiskDamage(scheduler, history, () => this.#splits.lanes);
     this.#around = {
@@ -132,11 +129,6 @@ export class Cluster {
     if (link !== null) return link;
     const refusal = endpoint.client.after(REFUSAL_MS, () => endpoint.onClose());
     return { send: () => {}, close: () => refusal.cancel() };
-  }
-
-  raiseLevel(): void {
-    this.#level = LEVEL_MAX;
-    this.#replan();
   }
 
   changeStreams(change: (streams: StreamCatalogue) => Promise<unknown>): Promise<unknown> {
@@ -270,7 +262,6 @@ export class Cluster {
       clusterId: 'simulated',
       self,
       recoveries: this.#recoveries,
-      level: this.#level,
       firstLanes: this.#setup.lanes,
       split: this.#splits.split,
       groups: groupsOf(this.#setup),

@@ -22,7 +22,6 @@ import { type AmqpUserValue, NO_LIMIT } from '../../../../metadata/catalogue/amq
 import type { Command } from '../../../../metadata/catalogue/commands.js';
 import { keyText } from '../../../../metadata/catalogue/keys.js';
 import { NO_QUOTAS, type ResourceRecord } from '../../../../metadata/catalogue/resources.js';
-import { faultOfCommandLevel } from '../../../../metadata/feature-level.js';
 import { GUEST_RETIRED, isOpenToAnonymous } from '../../../../metadata/ports.js';
 import { listenersOf } from '../../../../settings/listeners.js';
 import { type Account, AmqpAccounts, BUILT_IN_GUEST } from '../amqp-accounts.js';
@@ -59,12 +58,6 @@ export async function untilSaved<Answer>(attempt: () => Promise<Answer>): Promis
       const isConflict = error instanceof BrokerError && (error.code === 'RMQ-1030' || error.message.includes(': already exists)'));
       if (!isConflict || conflicts >= CONFLICTS_MAX) throw error;
     }
-}
-
-/** Keeps a change of several commands from stopping halfway in a cluster that is being upgraded. */
-function checkLevel(node: AskedNode, command: Command): void {
-  const fault = faultOfCommandLevel(node.catalogue, command);
-  if (fault !== null) throw new BrokerError('RMQ-1031', `(${fault})`);
 }
 
 function vhostRow(node: AskedNode, { name: tenant, comment }: ResourceRecord<'tenant'>): VhostRow {
@@ -107,7 +100,6 @@ async function putVhost(node: AskedNode, ask: VhostPutAsk): Promise<Saved> {
     queuesMax: ask.queuesMax ?? before?.queuesMax ?? NO_LIMIT,
   };
   const command: Command = { kind: 'put-vhost', value, expected: before?.revision ?? 0 };
-  checkLevel(node, command);
   const comment = ask.description ?? known?.comment ?? '';
   if (known?.comment !== comment) {
     const asTenant = { name: tenant, quotas: known?.quotas ?? NO_QUOTAS, comment };
@@ -172,7 +164,6 @@ async function putUser(node: AskedNode, ask: AmqpUserPutAsk): Promise<Saved> {
     channelsMax: ask.channelsMax ?? before?.channelsMax ?? NO_LIMIT,
   };
   const command: Command = { kind: 'put-amqp-user', value, expected: before?.revision ?? 0 };
-  checkLevel(node, command);
   const note = known === null && account !== BUILT_IN_GUEST ? noteOfNewUser(node, account.tenant) : '';
   // No password works until the user's own tenant is closed to it. Whatever fails in between leaves a user who cannot log in.
   if (known === null && account !== BUILT_IN_GUEST) await createUser(node, account, !replacesGuest, command, what);

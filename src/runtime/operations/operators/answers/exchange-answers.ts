@@ -1,6 +1,5 @@
 import type { AMQP_EXCHANGE_LIST, AmqpExchange } from '../../../../admin/questions/amqp-routing.js';
 import type { AskOf, Page } from '../../../../admin/questions/question.js';
-import { hasFeature } from '../../../../metadata/feature-level.js';
 import type { ExchangeRow, Named } from '../../../../protocols/amqp/operator/ports.js';
 import type { ExchangeCounters } from '../../../../protocols/amqp/topology/exchange-meter.js';
 import { askAmqp, askAmqpFronts, pageOfKeyed, withKey } from './amqp-requests.js';
@@ -19,8 +18,6 @@ export async function showExchange(node: AskedNode, ask: Named): Promise<AmqpExc
 
 /** The list of exchanges is complete even if a node is down, and such a node routes nothing, so silent shards are not reported. */
 export async function withTraffic(node: AskedNode, rows: readonly ExchangeRow[]): Promise<readonly AmqpExchange[]> {
-  // Nodes below this feature level do not count.
-  if (!hasFeature(node.catalogue, 'queue-admin')) return rows;
   const { bodies } = await askAmqpFronts(node, 'exchange-traffic', { exchanges: rows.map(({ vhost, name }) => ({ vhost, name })) });
   return rows.map((row, at) => {
     const shares = bodies.flatMap(([, traffic]) => traffic[at] ?? []);

@@ -6,10 +6,8 @@ import {
   CLUSTER_UNPIN,
 } from '../../../../admin/questions/cluster-placement.js';
 import { BrokerError } from '../../../../base/errors.js';
-import { FEATURES, levelHas } from '../../../../base/features.js';
 import type { Command } from '../../../../metadata/catalogue/commands.js';
 import { putUnion, type Union, unionOf } from '../../../../metadata/cluster-records.js';
-import { faultOfFeature } from '../../../../metadata/feature-level.js';
 import { drainNode, moveLane, undrainNode, unpinLane } from '../../../cluster/formation/placement-changes.js';
 import { placementOfPlan, putPlacement, type StoredPlacement } from '../../../cluster/formation/placement-record.js';
 import type { ClusterPlan } from '../../../cluster/formation/ports.js';
@@ -64,10 +62,5 @@ function currentOf({ cluster, catalogue }: AskedNode): Current {
     throw new BrokerError('RMQ-1031', '(this node has no replicated lanes)', {
       cure: 'Ask a member of a cluster that has the role broker or journal',
     });
-  if (!levelHas(plan.level, 'placement'))
-    throw new BrokerError(
-      'RMQ-1031',
-      `(${faultOfFeature(catalogue, 'placement') ?? `this change needs feature level ${FEATURES.placement.level}`})`,
-    );
   return { cluster, plan, union, placement: placementOfPlan(catalogue, plan) };
 }

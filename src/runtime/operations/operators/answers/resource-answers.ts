@@ -10,7 +10,7 @@ import { DEFAULT_TENANT } from '../../../../base/tenant-names.js';
 import type { Command } from '../../../../metadata/catalogue/commands.js';
 import { keyText, listPrefix } from '../../../../metadata/catalogue/keys.js';
 import type { KeyByKind, ResourceKind, ResourceRecord, ValueByKind } from '../../../../metadata/catalogue/resources.js';
-import { faultOfCommandLevel, hasFeature } from '../../../../metadata/feature-level.js';
+import { hasFeature } from '../../../../metadata/feature-level.js';
 import { faultOfCommand } from '../../../serving/metadata/command-faults.js';
 import { clearTenant } from '../../../serving/metadata/tenant-clearing.js';
 import { LongDeletions, type Tally } from '../long-deletions.js';
@@ -59,7 +59,7 @@ function withPrefixInAnyTenant<K extends ResourceKind>(
 
 /** @throws BrokerError RMQ-1023, RMQ-1029, RMQ-1030, RMQ-1031. */
 export async function change(node: AskedNode, command: Command, what: string, inSameEntry: readonly Command[] = []): Promise<void> {
-  const fault = faultOfCommand(command, node.clock.nowMs()) ?? faultOfCommandLevel(node.catalogue, command);
+  const fault = faultOfCommand(command, node.clock.nowMs());
   if (fault !== null) throw new BrokerError('RMQ-1031', `(${what}: ${fault})`);
   const outcome = (await node.changeCatalogue([command, ...inSameEntry])).find(({ isOk }) => !isOk);
   if (outcome === undefined || outcome.isOk) return;

@@ -12,7 +12,6 @@ import {
 } from '../../../../admin/questions/mqtt-retained.js';
 import type { AnswerOf, Done, Page } from '../../../../admin/questions/question.js';
 import { BrokerError } from '../../../../base/errors.js';
-import { levelHas } from '../../../../base/features.js';
 import { plainName, routingFilter, routingName } from '../../../../base/tenant-names.js';
 import type { ClearAsk } from '../../../../broker/operator/clear-retained.js';
 import type { RetainedFacts } from '../../../../broker/operator/retained.js';
@@ -72,12 +71,8 @@ async function* clearInRounds(node: AskedNode, filter: string, deletedBefore: nu
   }
 }
 
-async function clearRetained(node: AskedNode, filter: string, resume: string | undefined): Promise<AnswerOf<typeof RETAINED_CLEAR>> {
-  const { plan } = node.shards;
-  if (plan === null || levelHas(plan.level, 'retained-clear-rounds'))
-    return await CLEARS.run(node.clock, filter, resume, (deletedBefore) => clearInRounds(node, filter, deletedBefore));
-  const { bodies, silent } = await node.askAll('delete-retained', { filter });
-  return { deleted: bodies.reduce((sum, [, count]) => sum + count, 0), silent };
+function clearRetained(node: AskedNode, filter: string, resume: string | undefined): Promise<AnswerOf<typeof RETAINED_CLEAR>> {
+  return CLEARS.run(node.clock, filter, resume, (deletedBefore) => clearInRounds(node, filter, deletedBefore));
 }
 
 function rowOf(tenant: string, { topic, expiresAtMs, ...facts }: RetainedFacts): RetainedRow {

@@ -12,7 +12,6 @@ import { BrokerError } from '../../../../base/errors.js';
 import type { AffectedClient } from '../../../../broker/operator/ports.js';
 import type { ClientCount } from '../../../../broker/operator/rule-impact.js';
 import { faultOfAclRule } from '../../../../metadata/catalogue/apply-plain.js';
-import { faultOfCommandLevel } from '../../../../metadata/feature-level.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { closingRulesAfter, hasRuleAbout } from './resource-answers.js';
 import { restRulesOf } from './rest-rules.js';
@@ -23,9 +22,6 @@ async function testPut(node: AskedNode, ask: RulePutTestAsk): Promise<RuleTestAn
   const { tenant, name, limit } = ask;
   const rule = ruleOf(ask);
   if (node.catalogue.get('tenant', { name: tenant }) === null) throw new BrokerError('RMQ-1023', `(tenant "${tenant}")`);
-  // An older node could not evaluate the rule.
-  const fault = faultOfCommandLevel(node.catalogue, { kind: 'put-acl-rule', value: rule, expected: null });
-  if (fault !== null) throw new BrokerError('RMQ-1031', `(rule "${name}": ${fault})`);
   const thing = thingOf(rule.actions);
   const replaced = node.catalogue.get('acl-rule', { tenant, name });
   const isFirst = !hasRuleAbout(node, tenant, thing);

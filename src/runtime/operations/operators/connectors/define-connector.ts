@@ -43,8 +43,6 @@ export async function defineConnector(ground: ConnectorGround, draft: Draft, wis
     origin,
     ...(kind === 'sink' && stored === null && { compatibility: newCompatibility(ground.catalogue) }),
   };
-  const levelFault = definition.options.compatibility === undefined ? null : faultOfFeature(ground.catalogue, 'compatibility');
-  if (levelFault !== null) throw refused(levelFault, 'Set the option compatibility when all nodes run version 0.11 or later');
   const qos0Fault = kind === 'sink' && definition.options.qos0 !== undefined ? faultOfFeature(ground.catalogue, 'sink-qos0') : null;
   if (qos0Fault !== null) throw refused(qos0Fault, 'Set the option qos0 when all nodes run version 0.12 or later');
   const isEnabled = wish.isPaused === undefined ? (stored?.isEnabled ?? true) : !wish.isPaused;

@@ -3,7 +3,6 @@ import { BrokerError } from '../../../../base/errors.js';
 import type { Command } from '../../../../metadata/catalogue/commands.js';
 import { ResourceTables } from '../../../../metadata/catalogue/resource-tables.js';
 import type { ResourceRecord, ValueByKind } from '../../../../metadata/catalogue/resources.js';
-import { faultOfFeature } from '../../../../metadata/feature-level.js';
 import type { CatalogueReader } from '../../../../metadata/ports.js';
 import { plansOf } from '../../../serving/connectors/plans.js';
 import { CONNECTOR_KINDS } from '../../../serving/connectors/settings-origin.js';
@@ -101,8 +100,6 @@ export async function deleteOrphanedSecrets(ground: ConnectorGround, tenant: str
 
 /** @returns the revision of each command. */
 async function propose(ground: ConnectorGround, commands: readonly Command[]): Promise<number[]> {
-  const fault = faultOfFeature(ground.catalogue, 'connectors');
-  if (fault !== null) throw refused(fault, 'Upgrade all nodes to version 0.9 or later');
   return (await ground.changeCatalogue(commands)).map((outcome) => {
     if (outcome.isOk) return outcome.revision;
     if (outcome.code === 'invalid' || outcome.code === 'limit') throw new BrokerError('RMQ-1031', `(${outcome.detail})`);

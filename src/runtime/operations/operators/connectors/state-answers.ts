@@ -11,7 +11,6 @@ import {
 import type { Done, Page, PageAsk } from '../../../../admin/questions/question.js';
 import type { ConnectorKind, ConnectorName } from '../../../../connectors/control/ports.js';
 import type { ConnectorValue } from '../../../../metadata/catalogue/resources.js';
-import { faultOfFeature } from '../../../../metadata/feature-level.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { notACursor, pageOfAll } from '../answers/pages.js';
 import { RecordDecoding } from '../answers/record-decoding.js';
@@ -109,8 +108,6 @@ async function settle(node: AskedNode, kind: ConnectorKind, ask: RetryAsk, mark:
 
 async function skip(node: AskedNode, key: ConnectorName): Promise<Done> {
   const record = findConnector(node.catalogue, 'sink', key);
-  const levelFault = faultOfFeature(node.catalogue, 'sink-skip');
-  if (levelFault !== null) throw refused(levelFault, 'Finish the upgrade, and try again');
   const before = await reportOf(node, key);
   const state = record.isEnabled ? (before?.state ?? 'starting') : 'paused';
   if (before === undefined || (state !== 'misconfigured' && state !== 'unavailable'))

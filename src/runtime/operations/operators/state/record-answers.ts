@@ -6,7 +6,6 @@ import { isRoutingName } from '../../../../base/tenant-names.js';
 import { parseShared } from '../../../../broker/topics/names/topic-syntax.js';
 import { NO_LIMIT } from '../../../../metadata/catalogue/amqp-resources.js';
 import type { Command } from '../../../../metadata/catalogue/commands.js';
-import { faultOfCommandLevel } from '../../../../metadata/feature-level.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import { change } from '../answers/resource-answers.js';
 import { notFound, ownedBySettings } from '../connectors/ground.js';
@@ -26,11 +25,9 @@ export function checkedAsk<Ask extends object>(question: Pick<Question<Ask, obje
 async function putRules(node: AskedNode, ask: AskOf<typeof STATE_RULES>): Promise<Done> {
   const puts = ask.put.map((fields): Command => {
     const { expected, ...value } = checkedAsk(ACL_RULES.put, fields);
-    const command: Command = { kind: 'put-acl-rule', value, expected };
-    const isReserved = isRoutingName(parseShared(value.filter)?.filter ?? value.filter);
-    const fault = isReserved ? '$tenant is reserved' : faultOfCommandLevel(node.catalogue, command);
-    if (fault !== null) throw new BrokerError('RMQ-1031', `(rule "${value.name}": ${fault})`);
-    return command;
+    if (isRoutingName(parseShared(value.filter)?.filter ?? value.filter))
+      throw new BrokerError('RMQ-1031', `(rule "${value.name}": $tenant is reserved)`);
+    return { kind: 'put-acl-rule', value, expected };
   });
   const deletions = ask.delete
     .map((fields) => checkedAsk(ACL_RULES.delete, fields))

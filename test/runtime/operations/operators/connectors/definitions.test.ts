@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import { SystemClock } from '../../../../../src/base/clock.js';
-import { faultOfCommandLevel } from '../../../../../src/metadata/feature-level.js';
 import { Draft, TENANT_LIMITS } from '../../../../../src/runtime/operations/operators/connectors/draft.js';
 import { periodOf } from '../../../../../src/runtime/operations/operators/connectors/given-times.js';
 import { readUrl } from '../../../../../src/runtime/operations/operators/connectors/given-url.js';
@@ -70,7 +69,7 @@ test("plans: foreign records are ignored, broken ones have a fault, and a tenant
   assert.match(b.fault ?? '', /its definition has no valid/);
 });
 
-test("drafts: simultaneous commits cannot pass a tenant's limit, and an old node holds them back", async () => {
+test("drafts: simultaneous commits cannot pass a tenant's limit", async () => {
   const machine = newMachine();
   const { reader } = machine.catalogue;
   const ground: ConnectorGround = {
@@ -89,11 +88,6 @@ test("drafts: simultaneous commits cannot pass a tenant's limit, and an old node
   await Promise.allSettled(Array.from({ length: TENANT_LIMITS.connector + 5 }, (_, index) => commit(`c${index}`)));
   assert.equal(reader.count('connector'), TENANT_LIMITS.connector);
   await assert.rejects(commit('more'), /at most 200 connectors/);
-
-  for (const version of ['0.8.0', '0.9.0'])
-    machine.accept({ ...SAMPLES['register-node'], id: 0, uuid: randomUUID(), name: version, version });
-  await assert.rejects(commit('early', 'default'), /feature level 5; upgrade these nodes first: 0\.8\.0\)/);
-  assert.match(faultOfCommandLevel(reader, SAMPLES['put-secret']) ?? '', /feature level 5/);
 });
 
 test('a URL with several hosts loses its password, which is bound to all of them', () => {
