@@ -49,19 +49,7 @@ const ROOMS: Readonly<Record<string, readonly string[]>> = {
   dashboard: ['admin'], // Types of what it asks: nothing of the broker runs in a browser.
   main: ['base', 'settings', 'runtime', 'launcher'],
   'bench/robust-bench': ['base', 'wire', 'native', 'transport', 'settings', 'clients', 'journal', 'protocols/kafka', 'protocols/amqp'], // settings: units of its flags; the last four: codecs.
-  'bench/macro': [
-    'base',
-    'wire',
-    'native',
-    'storage',
-    'journal',
-    'metadata',
-    'raft',
-    'runtime',
-    'settings',
-    'transport',
-    'bench/robust-bench',
-  ],
+  'bench/macro': ['native', 'transport', 'bench/robust-bench'],
   'bench/micro': ['*', 'bench/robust-bench'], // Measures one function of any room.
   test: ['*', 'bench/robust-bench', 'bench/macro', 'bench/micro', 'launcher', 'main'],
 };

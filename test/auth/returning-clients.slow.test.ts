@@ -8,7 +8,7 @@ import { eventually } from '../resilience/deadline.js';
 
 /*
   Everybody comes at once and has a password of its own. RETURNING_CLIENTS=1000 plays it with the times of real clients; few are played with short ones, so
-  that many of them hear first that the server is busy. The whole, with a restart and its figures: bench/macro/auth/after-restart.ts.
+  that many of them hear first that the server is busy.
 */
 const COUNT = Number(process.env.RETURNING_CLIENTS ?? 24);
 const IS_WHOLE = COUNT >= 1000;

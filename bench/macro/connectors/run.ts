@@ -9,7 +9,6 @@ import pg from 'pg';
 import { BrokerProcess } from '../../robust-bench/broker-process.js';
 import { BrokerUnderTest } from '../../robust-bench/broker-under-test.js';
 import { describeMachine } from '../../robust-bench/machine.js';
-import { median } from '../journal/bench-journal.js';
 import { FILTER, publishBacklog, publishPaced } from './fleet.js';
 import { startPostgresql } from './postgresql-server.js';
 import { createTable, rateOf, watchCommits } from './readings-table.js';
@@ -41,6 +40,10 @@ const sizes = [values.rows, values.rounds, values.rate, values.seconds].map(Numb
 if (!sizes.every((size) => Number.isInteger(size) && size > 0)) throw new Error('each flag takes a whole number above 0');
 if (!positionals.every((part) => PARTS.includes(part))) throw new Error(`the parts are ${PARTS.join(', ')}`);
 const [ROWS, ROUNDS, RATE, SECONDS] = sizes;
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
+}
 
 interface Stage {
   readonly folder: string;

@@ -66,15 +66,6 @@ export class NodeProcess {
   }
 }
 
-/** What a process has had of the processors. A thread that ended counts no more. */
-export function cpuMsOf(pid: number): number {
-  const tasks = `/proc/${pid}/task`;
-  return readdirSync(tasks).reduce(
-    (sum, task) => sum + Number(readFileSync(join(tasks, task, 'schedstat'), 'latin1').split(' ')[0]) / 1e6,
-    0,
-  );
-}
-
 /** Bytes that the files below a directory take on the disk. */
 export function diskBytes(directory: string): number {
   let bytes = 0;

@@ -1,13 +1,28 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { compareCarriers, runOn } from '../../bench/macro/carriers.js';
-import { CARRIER_SCENARIOS, MACRO_SCENARIOS, smallOf } from '../../bench/macro/scenarios.js';
 import { BrokerUnderTest } from '../../bench/robust-bench/broker-under-test.js';
 import { faultsOf, type LoadOutcome } from '../../bench/robust-bench/load-outcome.js';
 import { type LoadPlan, planOfScenario } from '../../bench/robust-bench/load-plan.js';
 import { LoadFailure, runLoad } from '../../bench/robust-bench/run-load.js';
 
-/* The loads of the results page against our broker in a process of its own, in small: they have to work, not to be fast. */
+/* Small loads of the generator against our broker in a process of its own: they have to work, not to be fast. */
+
+const SHORT = { warmupMs: 20, durationMs: 100, drainMsMax: 3000 };
+const FAN_OUT = { ...SHORT, subscribers: 20 };
+const FAN_IN = { ...SHORT, publishers: 20 };
+const PAIRS = { ...SHORT, publishers: 20, subscribers: 20, topics: 20 };
+const PLANS: Readonly<Record<string, LoadPlan>> = {
+  'fanout-q0': planOfScenario('fanout', FAN_OUT),
+  'fanout-q1': planOfScenario('fanout', { ...FAN_OUT, qos: 1 }),
+  'fanin-q0': planOfScenario('fanin', FAN_IN),
+  'fanin-q1': planOfScenario('fanin', { ...FAN_IN, qos: 1 }),
+  'p2p-q1': planOfScenario('p2p', { ...PAIRS, qos: 1 }),
+  'fleet-q1': planOfScenario('fanin', { ...FAN_IN, qos: 1, window: 1 }),
+  'pairs-q1': planOfScenario('p2p', { ...PAIRS, qos: 1, window: 1 }),
+  'paced-fanout': planOfScenario('fanout', { ...FAN_OUT, rate: 40 }),
+  'paced-p2p': planOfScenario('p2p', { ...PAIRS, qos: 1, rate: 500 }),
+  idle: planOfScenario('conn', { ...SHORT, idle: 20 }),
+};
 
 const unwatched = (): void => undefined;
 const { signal } = new AbortController();
@@ -31,8 +46,8 @@ after(async () => {
   assert.equal(await broker.stop(), 0, 'the broker ends with 0 when it is asked to');
 });
 
-for (const { name, plan } of MACRO_SCENARIOS.map(smallOf)) {
-  test(`macro bench: ${name} in small: everything arrives once and in order`, async () => {
+for (const [name, plan] of Object.entries(PLANS)) {
+  test(`bench loads: ${name} in small: everything arrives once and in order`, async () => {
     const outcome = await measured(plan, (longer) => runLoad(longer, broker.target, unwatched, signal));
     assert.deepEqual(faultsOf(outcome, plan), []);
     assert.equal(outcome.connected, plan.publishers + plan.subscribers + plan.idle);
@@ -43,18 +58,22 @@ for (const { name, plan } of MACRO_SCENARIOS.map(smallOf)) {
   });
 }
 
-for (const scenario of CARRIER_SCENARIOS.filter(({ scheme }) => scheme !== undefined).map(smallOf)) {
-  test(`macro bench: ${scenario.name} in small: everything arrives once and in order`, async () => {
-    const outcome = await measured(scenario.plan, (plan) => runOn(broker, { ...scenario, plan }));
-    assert.deepEqual(faultsOf(outcome, scenario.plan), []);
-    assert.equal(outcome.connected, scenario.plan.publishers + scenario.plan.subscribers);
-    assert.ok(outcome.received > 0 && outcome.receivedPerSecond > 0);
-  });
+for (const scheme of ['mqtts', 'ws'] as const) {
+  for (const name of ['fanin-q0', 'fanin-q1']) {
+    test(`bench loads: ${name} with publishers over ${scheme}: everything arrives once and in order`, async () => {
+      const plan = PLANS[name];
+      const target = await broker.targetOver(scheme);
+      const outcome = await measured(plan, (longer) => runLoad(longer, target, unwatched, signal));
+      assert.deepEqual(faultsOf(outcome, plan), []);
+      assert.equal(outcome.connected, plan.publishers + plan.subscribers);
+      assert.ok(outcome.received > 0 && outcome.receivedPerSecond > 0);
+    });
+  }
 }
 
 for (const scheme of ['mqtts', 'ws', 'wss'] as const) {
   for (const transport of ['native', 'node'] as const) {
-    test(`macro bench: both ends over ${scheme}, version 5, QoS 2, payloads of 20 KB, on the ${transport} transport: everything arrives once and in order`, async () => {
+    test(`bench loads: both ends over ${scheme}, version 5, QoS 2, payloads of 20 KB, on the ${transport} transport: everything arrives once and in order`, async () => {
       const small = { publishers: 4, subscribers: 4, topics: 2, warmupMs: 20, durationMs: 100 };
       const plan = planOfScenario('p2p', { ...small, version: 5, qos: 2, size: 20_000, transport });
       const target = { ...(await broker.targetOver(scheme)), subscribersTo: null };
@@ -65,7 +84,7 @@ for (const scheme of ['mqtts', 'ws', 'wss'] as const) {
   }
 }
 
-test('macro bench: a certificate that nobody vouches for is refused by the generator, and said so', async () => {
+test('bench loads: a certificate that nobody vouches for is refused by the generator, and said so', async () => {
   const plan = planOfScenario('fanin', { publishers: 2 });
   const target = await broker.targetOver('mqtts');
   const { carrier } = target;
@@ -78,7 +97,7 @@ test('macro bench: a certificate that nobody vouches for is refused by the gener
   });
 });
 
-test('macro bench: where no WebSocket is served the load fails at once and says so', async () => {
+test('bench loads: where no WebSocket is served the load fails at once and says so', async () => {
   const plan = planOfScenario('fanin', { publishers: 2 });
   const target = await broker.targetOver('ws');
   const { carrier } = target;
@@ -86,26 +105,8 @@ test('macro bench: where no WebSocket is served the load fails at once and says 
   await assert.rejects(runLoad(plan, { ...target, carrier: { ...carrier, path: '/elsewhere' } }, unwatched, signal), /no WebSocket: HTTP/);
 });
 
-test('macro bench: the comparison of carriers prints each of them with its ratio to plain TCP', async () => {
-  const scenarios = CARRIER_SCENARIOS.slice(0, 3)
-    .map(smallOf)
-    .map(({ plan, ...rest }) => ({ ...rest, plan: { ...plan, durationMs: 300 } }));
-  let text = '';
-  // A busy machine may have had no time for one of them: then there is nothing to compare.
-  for (let tries = 0; text === '' || (tries < 5 && text.includes('NaN')); tries += 1) {
-    text = '';
-    const isSound = await compareCarriers(scenarios, 1, (part) => {
-      text += part;
-    });
-    assert.ok(isSound, text);
-  }
-  assert.match(text, /\| fanin-q0 \| [\d,]+ \| 1\.00 \|/);
-  assert.match(text, /\| fanin-q0-tls \| [\d,]+ \| \d+\.\d\d \|/);
-  assert.match(text, /\| fanin-q0-ws \| [\d,]+ \| \d+\.\d\d \|/);
-});
-
 for (const transport of ['native', 'node'] as const) {
-  test(`macro bench: version 5, QoS 2, two threads, generator on the ${transport} transport: everything arrives once and in order`, async (t) => {
+  test(`bench loads: version 5, QoS 2, two threads, generator on the ${transport} transport: everything arrives once and in order`, async (t) => {
     const small = { publishers: 6, subscribers: 6, topics: 3, warmupMs: 20, durationMs: 100 };
     const plan = planOfScenario('p2p', { ...small, version: 5, qos: 2, threads: 2, transport });
     try {
@@ -119,7 +120,7 @@ for (const transport of ['native', 'node'] as const) {
   });
 }
 
-test('macro bench: where nobody listens the load fails at once and says so', async () => {
+test('bench loads: where nobody listens the load fails at once and says so', async () => {
   const plan = planOfScenario('fanout', { subscribers: 5 });
   await assert.rejects(runLoad(plan, { host: '127.0.0.1', port: 1, pid: 0 }, unwatched, signal), (error) => {
     assert.ok(error instanceof LoadFailure);
