@@ -5,7 +5,6 @@ import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
 import { brokerErrorOf, isWorthRepeating } from './call-errors.js';
 import type { ClientTls } from './channels.js';
 import { Endpoints, metadataOf } from './endpoints.js';
-import { MetadataSession } from './metadata-session.js';
 
 export const DEADLINE_MS_DEFAULT = 10_000;
 /** Of several nodes one that hangs must not take all the time. */
@@ -68,13 +67,6 @@ export class MetadataClient {
     }
   }
 
-  /** For many callers at once: their commands share messages. */
-  session(): MetadataSession {
-    const { clock, fillRandom } = this.#options;
-    return new MetadataSession({ endpoints: this.#endpoints, metadata: this.#metadata, clock, fillRandom });
-  }
-
-  /** Sessions are closed before. */
   close(): void {
     this.#endpoints.close();
   }

@@ -14,7 +14,7 @@ const RESERVE_MS = 100;
 /** Nobody waits longer for one answer. */
 const DEADLINE_MS_MAX = 60_000;
 const CALLS_MAX = 10_000;
-/** Watches and sessions, of all connections together. */
+/** Watches, of all connections together. */
 const STREAMS_MAX = 1024;
 /** Most clients show only the text of a status, and not the remedy in its metadata. */
 const WHICH_TOKEN =
@@ -49,7 +49,7 @@ interface AnyCall {
   getPeer(): string;
 }
 
-/** A watch or a session: a call that stays. */
+/** A watch: a call that stays. */
 export interface StreamCall extends AnyCall {
   on(event: 'cancelled' | 'close', listener: () => void): unknown;
   emit(event: 'error', error: unknown): boolean;
@@ -154,7 +154,7 @@ export class CallGate {
       const facts = {
         deadlineMs: deadlineMs - Math.min(RESERVE_MS, deadlineMs / 10),
         token: tokenOf(call.metadata),
-        by: callerOf(call),
+        by: `grpc ${call.getPeer()}`,
       };
       run(call.request, facts)
         .then(
@@ -206,11 +206,6 @@ export class CallGate {
     if (!Number.isFinite(deadline)) return DEADLINE_MS_DEFAULT;
     return Math.max(1, Math.min(DEADLINE_MS_MAX, deadline - this.#options.clock.nowMs()));
   }
-}
-
-/** For the audit log: `grpc 10.0.0.7:49152`. */
-export function callerOf(call: Pick<AnyCall, 'getPeer'>): string {
-  return `grpc ${call.getPeer()}`;
 }
 
 function isForwardedCall(metadata: Metadata): boolean {

@@ -1,20 +1,12 @@
-import type { ServerDuplexStream, ServerWritableStream } from '@grpc/grpc-js';
+import type { ServerWritableStream } from '@grpc/grpc-js';
 import type { ResourceRecord } from '../catalogue/resources.js';
 import { freshen, propose } from './answers.js';
 import type { CallGate } from './call-gate.js';
 import { CatalogueWatch } from './catalogue-watch.js';
 import type { ChangeHistory } from './change-history.js';
-import { commitFromWire, deleteFromWire, envelopeOf, keepingStoredFields, putFromWire } from './command-conversion.js';
-import { CommandSession } from './command-session.js';
+import { deleteFromWire, envelopeOf, keepingStoredFields, putFromWire } from './command-conversion.js';
 import { CallFailure, invalidRequest, notFound } from './error-status.js';
-import {
-  type CatalogueServer,
-  Consistency,
-  type SessionRequest,
-  type SessionResponse,
-  type WatchRequest,
-  type WatchResponse,
-} from './generated/robustmq/v1/catalogue.js';
+import { type CatalogueServer, Consistency, type WatchRequest, type WatchResponse } from './generated/robustmq/v1/catalogue.js';
 import type { Record as RecordMessage } from './generated/robustmq/v1/resources.js';
 import { type KindedKey, keyFromWire } from './key-conversion.js';
 import { readPage } from './pages.js';
@@ -44,10 +36,6 @@ export function catalogueCalls(access: MetadataAccess, gate: CallGate, history: 
       const { revision } = await propose(access, envelopeOf(deleteFromWire(key, expectedRevision, withEverything), requestId), facts);
       return { revision };
     }),
-    commitOffsets: gate.unary(async ({ commit, requestId }, facts) => {
-      const { revision } = await propose(access, envelopeOf(commitFromWire(commit), requestId), facts);
-      return { revision };
-    }),
     watch(call: ServerWritableStream<WatchRequest, WatchResponse>) {
       if (!gate.admit(call)) return;
       try {
@@ -56,9 +44,6 @@ export function catalogueCalls(access: MetadataAccess, gate: CallGate, history: 
         if (!(error instanceof CallFailure)) throw error;
         call.emit('error', gate.statusOf(error));
       }
-    },
-    session(call: ServerDuplexStream<SessionRequest, SessionResponse>) {
-      if (gate.admit(call)) new CommandSession(call, access);
     },
   };
 }

@@ -1,14 +1,13 @@
-import type { Command, CommandEnvelope, CommandOutcome, RefusalCode } from '../catalogue/commands.js';
+import type { Command, CommandEnvelope } from '../catalogue/commands.js';
 import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
 import type { ResourceKey } from '../catalogue/resources.js';
 import { isReservedSetting } from '../cluster-records.js';
 import type { CatalogueReader } from '../ports.js';
 import { newCompatibility } from '../stored-compatibility.js';
 import { invalidRequest } from './error-status.js';
-import { type Command as CommandMessage, type OffsetCommit, type Outcome, Refusal } from './generated/robustmq/v1/catalogue.js';
 import type { Key, Resource } from './generated/robustmq/v1/resources.js';
 import { keyFromWire } from './key-conversion.js';
-import { epochFromWire, resourceFromWire, tenantOf } from './resource-conversion.js';
+import { resourceFromWire } from './resource-conversion.js';
 
 /*
   What clients may ask for, as commands of the catalogue. Nodes register by Cluster.Join, and tell their own shape; nobody else does it for
@@ -123,52 +122,11 @@ function refuseReserved(setting: ResourceKey<'setting'>): void {
   if (isReservedSetting(setting)) throw invalidRequest(`the setting ${setting.key} is written only by the nodes of the cluster`);
 }
 
-/** @throws CallFailure */
-export function commitFromWire(commit: OffsetCommit | undefined): Command {
-  if (commit === undefined) throw invalidRequest('no offsets are given');
-  const { tenant, group, generation, offsets } = commit;
-  return {
-    kind: 'commit-offsets',
-    tenant: tenantOf(tenant),
-    group,
-    generation,
-    offsets: offsets.map((position) => ({ ...position, leaderEpoch: epochFromWire(position.leaderEpoch) })),
-  };
-}
-
-/** @throws CallFailure */
-export function commandFromWire({ command }: CommandMessage): Command {
-  switch (command?.$case) {
-    case 'put':
-      return putFromWire(command.value.resource, command.value.expectedRevision);
-    case 'delete':
-      return deleteFromWire(command.value.key, command.value.expectedRevision);
-    case 'commitOffsets':
-      return commitFromWire(command.value);
-    default:
-      throw invalidRequest('no command is given');
-  }
-}
-
 /** @param requestId empty: it is applied each time. @throws CallFailure */
 export function envelopeOf(command: Command, requestId: Uint8Array): CommandEnvelope {
   if (requestId.length === 0) return { command, requestId: null };
   if (requestId.length !== REQUEST_ID_BYTES) throw invalidRequest('a request id must be empty or have 16 bytes');
   return { command, requestId };
-}
-
-const REFUSALS = {
-  conflict: Refusal.CONFLICT,
-  'not-found': Refusal.NOT_FOUND,
-  exists: Refusal.EXISTS,
-  invalid: Refusal.INVALID,
-  limit: Refusal.LIMIT,
-  'in-use': Refusal.IN_USE,
-} as const satisfies Record<RefusalCode, Refusal>;
-
-export function outcomeToWire(outcome: CommandOutcome): Outcome {
-  if (outcome.isOk) return { refusal: Refusal.NONE, revision: outcome.revision, id: outcome.id, detail: '' };
-  return { refusal: REFUSALS[outcome.code], revision: outcome.currentRevision, id: 0, detail: outcome.detail };
 }
 
 /** Completes a put with the fields that gRPC's message lacks, so that it does not erase them. */

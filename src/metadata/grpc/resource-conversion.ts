@@ -96,7 +96,7 @@ function plainInTenant<T extends { readonly tenant: string }>(): Conversion<T, T
 export const tenantOf = (tenant: string): string => (tenant === '' ? TENANT_DEFAULT : tenant);
 /** -1, not known, is a number that has no place on the wire. */
 export const epochToWire = (epoch: number): number | undefined => (epoch < 0 ? undefined : epoch);
-export const epochFromWire = (epoch: number | undefined): number => epoch ?? -1;
+const epochFromWire = (epoch: number | undefined): number => epoch ?? -1;
 const limitToWire = (limit: number): number | undefined => (limit === NO_LIMIT ? undefined : limit);
 
 /** How messages call the kinds. */

@@ -150,7 +150,7 @@ export class GrpcServer {
     this.#introspection.setServing(isServing);
   }
 
-  /** Watches and sessions end at once; calls have so long to be answered. */
+  /** Watches end at once; calls have so long to be answered. */
   async stop(drainMs: number): Promise<void> {
     this.#unwatch();
     this.#parts.unwatchConnections();

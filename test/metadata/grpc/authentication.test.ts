@@ -29,9 +29,6 @@ test('authentication: calls without the token or with another are refused', asyn
   const watch = client.watch({ kinds: [], tenant: '', startRevision: undefined });
   watch.on('data', () => assert.fail('a stranger is told something'));
   assert.equal((await endOf(watch)).status, status.UNAUTHENTICATED);
-  const session = client.session(metadataOf('wrong'));
-  session.on('data', () => assert.fail('a stranger is answered'));
-  assert.equal((await endOf(session)).status, status.UNAUTHENTICATED);
 });
 
 test('authentication: a call that a proxy has forwarded needs a token, and is never taken for a local node', async (context) => {

@@ -3,16 +3,8 @@ import { test } from 'node:test';
 import { keysOf } from '../../../src/metadata/catalogue/forms.js';
 import { RESOURCE_KINDS, RESOURCE_NUMBERS } from '../../../src/metadata/catalogue/record-forms.js';
 import { NO_QUOTAS, type ResourceKind, TENANT_DEFAULT, type ValueByKind } from '../../../src/metadata/catalogue/resources.js';
-import {
-  commandFromWire,
-  commitFromWire,
-  deleteFromWire,
-  keepingStoredFields,
-  outcomeToWire,
-  putFromWire,
-} from '../../../src/metadata/grpc/command-conversion.js';
+import { deleteFromWire, keepingStoredFields, putFromWire } from '../../../src/metadata/grpc/command-conversion.js';
 import { CallFailure } from '../../../src/metadata/grpc/error-status.js';
-import { Command, Refusal } from '../../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { Key, Kind, Resource } from '../../../src/metadata/grpc/generated/robustmq/v1/resources.js';
 import { keyFromWire, keyToWire } from '../../../src/metadata/grpc/key-conversion.js';
 import { CASES, kindFromWire, kindOfCase, resourceFromWire, resourceToWire } from '../../../src/metadata/grpc/resource-conversion.js';
@@ -196,23 +188,6 @@ test('conversion: a stream that must not be there is created, and always by comm
   assert.ok(created.kind === 'create-stream' && created.stream.origin === 'command');
   const changed = putFromWire(resource, undefined);
   assert.ok(changed.kind === 'change-stream' && changed.stream.origin === 'settings' && changed.expected === null);
-});
-
-test('conversion: offsets whose leader epoch is not known have -1', () => {
-  const position = { stream: 1, partition: 0, offset: 5, leaderEpoch: undefined, metadata: '' };
-  const command = commitFromWire({ tenant: '', group: 'g', generation: 0, offsets: [position, { ...position, leaderEpoch: 3 }] });
-  assert.ok(command.kind === 'commit-offsets');
-  assert.deepEqual(
-    command.offsets.map(({ leaderEpoch }) => leaderEpoch),
-    [-1, 3],
-  );
-  assert.throws(() => commandFromWire(Command.decode(new Uint8Array(0))), /no command is given/);
-});
-
-test('conversion: a refusal says why, and the revision that is there', () => {
-  assert.deepEqual(outcomeToWire({ isOk: true, revision: 9, id: 4 }), { refusal: Refusal.NONE, revision: 9, id: 4, detail: '' });
-  const refused = outcomeToWire({ isOk: false, code: 'in-use', detail: 'why', currentRevision: 5 });
-  assert.deepEqual(refused, { refusal: Refusal.IN_USE, revision: 5, id: 0, detail: 'why' });
 });
 
 test('conversion: a put of an API token keeps its stored compatibility, which the message lacks', () => {

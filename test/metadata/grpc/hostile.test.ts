@@ -47,10 +47,6 @@ test('hostile: bytes that are no request are refused as such, by every method', 
   const watch = client.makeServerStreamRequest(catalogue.watch.path, identity, identity, Buffer.from([0xff]));
   watch.on('data', () => assert.fail('it is answered'));
   assert.equal((await endOf(watch)).status, status.INVALID_ARGUMENT);
-  const session = client.makeBidiStreamRequest(catalogue.session.path, identity, identity);
-  session.on('data', () => assert.fail('it is answered'));
-  session.write(Buffer.from([0xff]));
-  assert.equal((await endOf(session)).status, status.INVALID_ARGUMENT);
 });
 
 test('hostile: a number that is not safe is refused, and nothing is rounded', async (context) => {
@@ -75,30 +71,6 @@ test('hostile: whatever bytes arrive, the node answers them and goes on', async 
     assert.notEqual(ended, status.DEADLINE_EXCEEDED, `seed ${seed} round ${round}`);
   }
   await answerOf(client, cluster.status, {});
-});
-
-test('hostile: whatever a session sends, its end is a status', async (context) => {
-  const seed = seedOf();
-  const draw = drawer(seed);
-  const { address, server } = await startStub(context);
-  const client = openClient(context, address);
-  const command = {
-    command: { $case: 'put', value: { resource: userOf('a'), expectedRevision: 1 } },
-    requestId: Buffer.alloc(16),
-  } as const;
-  const good = catalogue.session.requestSerialize({ sequence: 1, commands: [command, command], reads: [], timeoutMs: 5 });
-  for (let round = 0; round < 100; round += 1) {
-    const session = client.makeBidiStreamRequest(catalogue.session.path, identity, identity);
-    session.on('data', () => undefined);
-    const ended = endOf(session);
-    const bytes = Buffer.from(good);
-    for (let flips = 1 + draw(4); flips > 0; flips -= 1) bytes[draw(bytes.length)] = draw(256);
-    session.write(bytes);
-    session.end();
-    const { status: code } = await ended;
-    assert.ok(code === status.OK || code === status.INVALID_ARGUMENT, `seed ${seed} round ${round}: ${status[code]}`);
-  }
-  while (server.callsUnderWay > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
 test('hostile: a request that is too large is refused, and the connection stays', async (context) => {

@@ -87,6 +87,8 @@ test('introspection: reflection has every part with all its messages, in both ve
       files.parts.map((part) => partsOf(part)[0].bytes.toString()).toSorted(),
       ['catalogue', 'cluster', 'resources', 'streams'].map((name) => `robustmq/v1/${name}.proto`),
     );
+    for (const gone of ['Catalogue.Session', 'Catalogue.CommitOffsets'])
+      assert.equal((await reflect(client, path, REQUEST.fileContainingSymbol, `robustmq.v1.${gone}`)).field, RESPONSE.error, gone);
     const file = await reflect(client, path, REQUEST.fileByFilename, 'robustmq/v1/errors.proto');
     assert.equal(file.parts.length, 1);
     const healthFile = await reflect(client, path, REQUEST.fileContainingSymbol, 'grpc.health.v1.Health');
@@ -122,7 +124,7 @@ test('introspection: an independent client calls everything with what reflection
     'put 3',
     'listed python',
     'conflict ABORTED RMQ-1030',
-    'session 4',
+    'methods Get List Put Delete Watch',
     'watched python',
     'client sensor-1',
   ]);

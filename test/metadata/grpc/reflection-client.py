@@ -22,7 +22,6 @@ def method(part, name):
     kinds = {
         (False, False): channel.unary_unary,
         (False, True): channel.unary_stream,
-        (True, True): channel.stream_stream,
     }
     make = kinds[(found.client_streaming, found.server_streaming)]
     request = message_factory.GetMessageClass(found.input_type)
@@ -46,9 +45,7 @@ try:
 except grpc.RpcError as error:
     print("conflict", error.code().name, dict(error.trailing_metadata())["rmq-code"])
 
-batch = message("SessionRequest", sequence=1, commands=[message("Command", put=message("Put", resource=user))])
-for response in method("Catalogue", "Session")(iter([batch]), timeout=10):
-    print("session", response.outcomes[0].revision)
+print("methods", *[one.name for one in pool.FindServiceByName("robustmq.v1.Catalogue").methods])
 
 watch = method("Catalogue", "Watch")(message("WatchRequest", kinds=[kind]), timeout=10)
 for response in watch:

@@ -12,6 +12,7 @@ import { MetadataLink } from '../../../src/runtime/main/metadata-link.js';
 import { type SpawnMetadata, spawnMetadata } from '../../../src/runtime/serving/metadata/spawn.js';
 import { SETTINGS_SCHEMA } from '../../../src/settings/schema.js';
 import { withoutOpenssl } from '../../harness/requirements.js';
+import { streamWish } from '../../metadata/catalogue/samples.js';
 import { eventually } from '../../resilience/deadline.js';
 import { TestAuthority } from '../test-authority.js';
 
@@ -143,4 +144,29 @@ test('metadata link: a node that restarts without a majority has its last change
   assert.equal(restarted.catalogue.isConfirmed, false);
   start('second', second.grpcAddress);
   await eventually('both catalogues are confirmed', () => links.every(({ catalogue }) => catalogue.isConfirmed), BACK_MS_MAX);
+});
+
+test('metadata link: a catalogue with stored offsets of a consumer group opens again with them', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'robustmq-metadata-link-'));
+  context.after(() => rmSync(directory, { recursive: true, force: true }));
+  const settings = SETTINGS_SCHEMA.parse({ data_path: directory, roles: ['meta'], grpc: { port: 0 }, http: { port: 0 } });
+  const open = async (): Promise<MetadataLink> => {
+    const handOver = { settings, cells: ThreadCells.create(1).memory, shape: null, hasJournal: false, legacy: null };
+    const link = new MetadataLink(handOver, new RecordingLogger(), spawnMetadata);
+    context.after(() => link.stop());
+    await link.ready();
+    return link;
+  };
+  const first = await open();
+  const [created] = await first.propose([{ kind: 'create-stream', stream: streamWish('orders', { tenant: 'default' }) }]);
+  assert.ok(created.isOk);
+  const offsets = [{ stream: created.id, partition: 0, offset: 128, leaderEpoch: -1, metadata: 'm' }];
+  const [committed] = await first.propose([{ kind: 'commit-offsets', tenant: 'default', group: 'billing', generation: 7, offsets }]);
+  assert.ok(committed.isOk);
+  await first.stop();
+
+  const second = await open();
+  const [stale] = await second.propose([{ kind: 'commit-offsets', tenant: 'default', group: 'billing', generation: 6, offsets }]);
+  assert.ok(!stale.isOk, 'the group has kept its generation');
+  assert.equal(stale.currentRevision, committed.revision);
 });

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../../src/base/clock.js';
 import type { Command } from '../../../../src/metadata/catalogue/commands.js';
-import { CatalogueService, SessionRequest } from '../../../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
+import { CatalogueService } from '../../../../src/metadata/grpc/generated/robustmq/v1/catalogue.js';
 import { ClusterService } from '../../../../src/metadata/grpc/generated/robustmq/v1/cluster.js';
 import type { WitnessedChange } from '../../../../src/runtime/core/audit/audited-changes.js';
 import { WitnessedAccess } from '../../../../src/runtime/serving/metadata/witnessed-access.js';
 import { streamWish } from '../../../metadata/catalogue/samples.js';
 import { NO_ID, openClient, userOf } from '../../../metadata/grpc/public-client.js';
-import { answerOf, endOf, failureOf } from '../../../metadata/grpc/raw-calls.js';
+import { answerOf, failureOf } from '../../../metadata/grpc/raw-calls.js';
 import { StubAccess, startStub } from '../../../metadata/grpc/stub-access.js';
 
 const NOW_MS = Date.parse('2026-05-01T12:00:00Z');
@@ -42,23 +42,15 @@ test('witnessed access: each change by gRPC is told with its caller and what bec
   access.changeAnswer = { kind: 'refused', why: 'it is the last' };
   await failureOf(client, ClusterService.leave, { nodeId: 1, discardMessages: true });
 
-  const session = client.session();
-  const ended = endOf(session);
-  const command = { command: { $case: 'put', value: { resource: userOf('bob') } }, requestId: NO_ID } as const;
-  session.write({ ...SessionRequest.decode(new Uint8Array()), sequence: 1, commands: [command] });
-  session.on('data', () => session.end());
-  await ended;
-
   for (const { by } of changes) assert.match(by, /^grpc 127\.0\.0\.1:\d+$/);
   const shown = { tenant: 'default', passwordHash: '(not shown)', isSuperuser: false, scram: '(not shown)' };
-  const [made, again, deleted, left, ofSession] = changes.map(told);
+  const [made, again, deleted, left] = changes.map(told);
   assert.deepEqual(made, ['put-user', { ...shown, name: 'ann', comment: 'x', expected: 0 }, null]);
   assert.deepEqual(again[0], 'put-user');
   assert.match(String(again[2]), /^exists: /);
   assert.deepEqual(deleted, ['delete-user', { tenant: 'default', name: 'ann', expected: null }, null]);
   assert.deepEqual(left, ['cluster-leave', { node: 1 }, 'it is the last']);
-  assert.deepEqual(ofSession, ['put-user', { ...shown, name: 'bob', comment: '', expected: null }, null]);
-  assert.equal(changes.length, 5);
+  assert.equal(changes.length, 4);
 });
 
 test('witnessed access: what nobody answered is told as unknown, and offsets and tokens are not told', async () => {

@@ -485,7 +485,7 @@ export interface Placement {
   readonly leader: number;
 }
 
-/** Of consumers. The first commit of offsets makes it. */
+/** A consumer group whose offsets are stored in the catalogue. It can be read and deleted; no call creates one. */
 export interface Group {
   readonly tenant: string;
   readonly name: string;
