@@ -4,7 +4,6 @@ import type { ShardMetrics } from '../telemetry/metrics/shard-metrics.js';
 import type { EventsAsk, NodeEvent } from './questions/events.js';
 import type { Role } from './questions/operators.js';
 import type { AnyQuestion } from './questions/question.js';
-import type { VerbRequest } from './questions/socket-verbs.js';
 
 /* What the HTTP admin needs of the node. `runtime/main/admin-access.ts` is it. */
 
@@ -118,14 +117,6 @@ export interface RegistryResponse {
   readonly text: string;
 }
 
-/** The verbs of the control socket, for a remote robust-ctl. The rights must have been checked. `by` names the caller in the audit log. */
-export interface ControlAccess {
-  send(request: VerbRequest, by: string): Promise<object>;
-  /** The bytes of a backup. It is absent on a node that has only the role meta. */
-  backup?(order: string | null, by: string): AsyncIterable<Uint8Array>;
-  streamOfId(id: number): { readonly name: string; readonly tenant: string } | null;
-}
-
 export interface AdminAccess {
   readonly version: string;
   /** The setting node.advertised_host. */
@@ -149,7 +140,8 @@ export interface AdminAccess {
   /** Whether somebody may sign in with this key, of a link that the node made. Only once. */
   takeKey(key: string): boolean;
   readonly events: NodeEvents;
-  readonly control: ControlAccess;
+  /** The bytes of a backup. It is absent on a node that has only the role meta. @param by the caller, for the audit log. */
+  backup?(order: string | null, by: string): AsyncIterable<Uint8Array>;
   /** Absent on a node without a broker. @param tenant null is the default tenant. */
   httpSource?(tenant: string | null, name: string): Promise<HttpSource | null>;
   /** Those that there are: the API has a route for each. */

@@ -270,7 +270,7 @@ export interface Rights {
   rulingOn(action: NamedAction, name: string): Ruling;
   /** The answer of `mayPublish` or `maySubscribe`, and which rules decide. */
   decide(action: TopicAction, topic: string, qos: 0 | 1 | 2, isRetained: boolean): Decision;
-  /** In words: which rule decides, for `robust-ctl mqtt explain`. */
+  /** In words: which rule decides, for `robust-ctl explain`. */
   explain(action: TopicAction | 'receive', topic: string, qos: 0 | 1 | 2, isRetained: boolean): string;
 }
 

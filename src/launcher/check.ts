@@ -118,7 +118,8 @@ async function statusOf(dataPath: string): Promise<StatusReport | null> {
 /** Returns false if the running server cannot tell, as while it starts. */
 async function hasOtherMembers(dataPath: string): Promise<boolean> {
   try {
-    const { data } = CLUSTER_STATUS.safeParse((await askControl(dataPath, { verb: 'cluster-status' }, ANSWER_MS_MAX))?.body);
+    const answer = await askControl(dataPath, { verb: 'ask', question: 'cluster-show', ask: {} }, ANSWER_MS_MAX);
+    const { data } = CLUSTER_STATUS.safeParse(answer?.body);
     return data !== undefined && data.voters.length + data.learners.length > 1;
   } catch (error) {
     if (error instanceof RemoteError) return false;

@@ -1,16 +1,17 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { BACKUP_ORDER_BYTES_MAX, BACKUP_SILENCE_MS_MAX } from '../admin/backup-limits.js';
-import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../admin/questions/question.js';
 import { BrokerError, describeError, systemCodeOf } from '../base/errors.js';
 import { hasLongList, jsonPieces } from '../base/json-pieces.js';
 import { askControl } from './control-client.js';
 import {
+  CONTROL_REQUEST,
   type ControlAnswer,
   type ControlRequest,
   controlPathOf,
   LineBuffer,
-  parseRequest,
+  parseLine,
   REQUEST_BYTES_MAX,
   type ReloadRequest,
 } from './control-wire.js';
@@ -86,7 +87,7 @@ function serve(socket: Socket, verbs: ControlVerbs): void {
       if (line === null) return;
       socket.removeAllListeners('data');
       socket.setTimeout(ANSWER_MS_MAX);
-      const request = await parseRequest(line);
+      const request = parseLine(line, CONTROL_REQUEST);
       if (request === null)
         throw new BrokerError('RMQ-1015', '(the request has an unexpected format)', {
           cure: 'Use the robust-ctl that has the same version as the server',
@@ -153,7 +154,7 @@ function bodyOf(request: Exclude<ControlRequest, { verb: 'backup' }>, verbs: Con
     case 'reload':
     case 'compare':
       return verbs.reload(request);
-    default:
+    case 'ask':
       return verbs.ask(request);
   }
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../admin/questions/question.js';
 import { BrokerError } from '../base/errors.js';
 
 /*
@@ -12,7 +12,10 @@ import { BrokerError } from '../base/errors.js';
     {"verb":"status"}                                            ->   {"ok":true,"body":{...}}
     {"verb":"reload"}                                            ->   {"ok":false,"code":"RMQ-1002","error":"RMQ-1002 settings are ..."}
     {"verb":"compare","other":{"config":"/etc/b.toml","set":[]}}  ->   {"ok":true,"body":{"changes":[...]}}
-    {"verb":"stream-read","stream":3,"from":[[0,1200],[1,0]]}    ->   {"ok":true,"body":{"partitions":[...],"silent":[]}}
+    {"verb":"ask","question":"stream-list","ask":{"limit":2}}    ->   {"ok":true,"body":{"items":[...],"silent":[]}}
+
+  `ask` calls an operation of the registry. The other requests are the launcher's own. An upgrade sends `status`, `arguments` and `stop` to the
+  server of the previous release, so their formats must stay readable in both directions.
 */
 
 export const REQUEST_BYTES_MAX = 1_048_576;
@@ -42,7 +45,7 @@ export interface ReloadRequest {
   readonly other?: OtherSettings | undefined;
 }
 
-const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
+export const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion('verb', [
   z.strictObject({ verb: z.enum(['status', 'arguments', 'stop']) }),
   z.strictObject({ verb: z.literal('backup'), hasOrder: z.literal(true).optional() }),
   z.strictObject({
@@ -51,14 +54,6 @@ const CONTROL_REQUEST: z.ZodType<ControlRequest, unknown> = z.discriminatedUnion
   }),
   z.strictObject({ verb: z.literal('ask'), question: z.string(), ask: z.unknown() }),
 ]);
-const ANY_REQUEST = z.looseObject({ verb: z.string() });
-
-/** The schemas of the other verbs are loaded at first use, to keep the start short. @returns null if the request is invalid. */
-export async function parseRequest(line: string): Promise<ControlRequest | null> {
-  const request = parseLine(line, ANY_REQUEST);
-  if (request === null) return null;
-  return CONTROL_REQUEST.safeParse(request).data ?? (await import('../admin/questions/socket-verbs.js')).parseVerb(request);
-}
 
 export const CONTROL_ANSWER: z.ZodType<ControlAnswer> = z.union([
   z.strictObject({ ok: z.literal(true), body: z.unknown() }),

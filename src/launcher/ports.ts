@@ -1,5 +1,5 @@
 import type { BackupProgress, BackupRestoreReport, BackupRestoreRequest, SavedBackupReport, SaveRequest } from '../admin/backup-report.js';
-import type { NodeQuestion } from '../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../admin/questions/question.js';
 import type { RestoreReport, RestoreRequest } from '../admin/restore-report.js';
 import type { BrokerError } from '../base/errors.js';
 import type { Logger } from '../base/logger.js';

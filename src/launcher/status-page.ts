@@ -86,7 +86,7 @@ export const STATUS_REPORT: z.ZodType<StatusReport> = z.object({
   connections: z.int(),
   transport: z.string(),
   webSocketEngine: z.string(),
-  tlsEngine: z.string().default('node:tls'), // Older servers have no other engine, and do not report it.
+  tlsEngine: z.string(),
   grpcAddress: z.string(),
   httpAddress: z.string(),
   settings: z.record(z.string(), z.object({ value: z.unknown(), source: z.string(), where: z.string() })),

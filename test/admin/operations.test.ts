@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { z } from 'zod';
 import type { AnyQuestion } from '../../src/admin/questions/question.js';
 import { secret, withoutSecrets } from '../../src/admin/questions/secret-fields.js';
-import { SOCKET_VERBS } from '../../src/admin/questions/socket-verbs.js';
 import { fieldsOf } from '../../src/launcher/ctl/question-fields.js';
 import { QUESTIONS } from '../../src/runtime/operations/operators/answers/all-answers.js';
 import { auditedRequest } from '../../src/runtime/operations/operators/requests.js';
@@ -15,7 +14,7 @@ const RELEASED = {
     address-list sink-type-list source-type-list`,
   'viewer none': `
     alarm-list amqp-permission-list amqp-topic-permission-list amqp-user-list amqp-vhost-list audit-list auth-source-list bridge-list
-    cluster-lanes cluster-lost-lanes cluster-show
+    cluster-health cluster-lanes cluster-lost-lanes cluster-show journal-status
     mqtt-slow-list mqtt-trace-list mqtt-trace-read node-show overview rates secret-status setting-list storage-show
     storage-status`,
   'viewer own': `
@@ -26,7 +25,8 @@ const RELEASED = {
     mqtt-explain mqtt-retained-list mqtt-retained-show mqtt-session-list mqtt-session-show mqtt-shared-list mqtt-subscription-list
     mqtt-tenant-list mqtt-topic-list mqtt-topic-rewrite-list mqtt-user-list rule-list rule-show schema-list schema-show
     sink-dead-letter-list sink-explain sink-list sink-show slow-subscriber-list source-dead-letter-list source-list source-show
-    stream-list stream-record-list stream-show tenant-usage-list topic-delayed-list topic-list topic-show transaction-list role-list role-show`,
+    stream-list stream-record-list stream-show tenant-usage-list topic-delayed-list topic-list topic-show transaction-list role-list role-show
+    stream-describe stream-read stream-seek`,
   'operator none audited': `
     mqtt-delayed-cancel mqtt-trace-delete mqtt-trace-start mqtt-trace-stop`,
   'operator own': `
@@ -42,6 +42,7 @@ const RELEASED = {
   'admin none audited': `
     amqp-permission-delete amqp-permission-put amqp-topic-permission-delete amqp-topic-permission-put amqp-user-delete
     amqp-user-put(password,passwordHash) amqp-vhost-delete amqp-vhost-put cluster-leave cluster-recover-lane
+    cluster-begin-anew cluster-join(token) cluster-transfer
     dashboard-link mqtt-tenant-clear
     mqtt-tenant-delete mqtt-tenant-put operator-add(password) operator-change(password) operator-delete storage-evict storage-gc
     storage-probe storage-upload token-add token-delete cluster-drain cluster-move cluster-replicas cluster-undrain cluster-unpin`,
@@ -57,16 +58,6 @@ const RELEASED = {
     sink-propose-table(url,options,secrets)
     sink-test(url,options,secrets) sink-update(url,options,secrets) source-create(url,options,secrets) source-delete(withDeadLetters)
     source-discard source-reset source-test(url,options,secrets) source-update(url,options,secrets) stream-change stream-create
-    stream-delete`,
-};
-
-/** The same for the requests that only the control socket has. */
-const RELEASED_VERBS = {
-  'admin none': `
-    cluster-health cluster-members cluster-status journal-status session-list session-show stream-describe stream-list stream-read
-    stream-seek`,
-  'admin none audited': `
-    cluster-begin-anew cluster-join(token) cluster-leave cluster-transfer cluster-unite session-delete stream-change stream-create
     stream-delete`,
 };
 
@@ -89,7 +80,6 @@ test('operations: the released ones keep their role, tenant scope, auditing and 
   const rows = new Map(QUESTIONS.map((question) => [question.name, rowOf(question)]));
   assert.equal(rows.size, QUESTIONS.length, 'two operations have the same name');
   for (const row of rowsOf(RELEASED)) assert.equal(rows.get(row.split(/[ (]/)[0]), row);
-  assert.deepEqual(SOCKET_VERBS.map(rowOf).sort(), rowsOf(RELEASED_VERBS).sort());
 });
 
 test('operations: the declarations of each one agree with its route and fields', () => {
@@ -105,12 +95,6 @@ test('operations: the declarations of each one agree with its route and fields',
     for (const field of fields.filter((it) => isAudited && /^(password|passwordHash|token|payload)$/.test(it)))
       assert.ok(maskedFields(question).includes(field), `wrap the field "${field}" of ${name} in secret()`);
   }
-});
-
-test('operations: the registry, which HTTP and gRPC serve, has no verb of the control socket', () => {
-  const shared = SOCKET_VERBS.map(({ name }) => name).filter((name) => QUESTIONS.some((question) => question.name === name));
-  assert.deepEqual(shared, ['stream-list', 'stream-create', 'stream-change', 'stream-delete', 'cluster-leave'], 'these are namesakes');
-  for (const verb of SOCKET_VERBS) assert.ok(!QUESTIONS.includes(verb), verb.name);
 });
 
 test('secret fields: a mark counts inside other schemas, and does not spread to fields that share the schema', () => {

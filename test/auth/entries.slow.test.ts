@@ -205,7 +205,7 @@ suite('entries', { concurrency: 3 }, () => {
     const client = scene.remoting('user');
     const retry = (retries: number) => client.send('%RETRY%billing', 'invented', { RETRY_TOPIC: 't|data' }, { j: retries });
     for (const retries of [1, 99]) assert.match((await retry(retries)).remark, /needs the right write-stream/);
-    assert.doesNotMatch(JSON.stringify(await node.query({ verb: 'stream-list', tenant: 'retries' })), /billing/);
+    assert.doesNotMatch(JSON.stringify(await node.query({ verb: 'ask', question: 'stream-list', ask: { tenant: 'retries' } })), /billing/);
     await ok(client.join('member', 'billing', { topic: 't|data' }));
     assert.match((await retry(1)).remark, /needs the right write-stream/);
     await ok(retry(99)); // An orderly consumer gives up on a message in this way.

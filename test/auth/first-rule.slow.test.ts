@@ -15,7 +15,7 @@ import { Operator } from './operator.js';
 /* What operators are told before the first rule or user changes things for everybody. */
 
 const REST = ['the-rest', 'the-rest-of-exchanges', 'the-rest-of-queues'];
-const ADD = ['mqtt', 'acl', 'add', 'no-guest', 'deny', 'cmd/#', '--user', 'guest'];
+const ADD = ['acl', 'add', 'no-guest', 'deny', 'cmd/#', '--user', 'guest'];
 
 /** Adds the rule in a terminal. @returns what the operator saw. */
 async function addInTerminal(broker: BrokerProcess, answer: 'yes' | 'no' | 'interrupt'): Promise<string> {
@@ -46,8 +46,8 @@ test('first rule: robust-ctl says how many clients it restricts, and offers to a
   await broker.start();
   for (let i = 0; i < 2; i += 1) await connectClient(context, `mqtt://127.0.0.1:${broker.portOf('mqtt.tcp')}`);
   const deleteRules = async (): Promise<string[]> => {
-    const names: string[] = (await read(broker, 'mqtt', 'acl', 'list')).items.map(({ name }: { name: string }) => name);
-    for (const name of names) await said(broker, 'mqtt', 'acl', 'delete', name, '--yes');
+    const names: string[] = (await read(broker, 'acl', 'list')).items.map(({ name }: { name: string }) => name);
+    for (const name of names) await said(broker, 'acl', 'delete', name, '--yes');
     return names;
   };
   /** Also deletes the closing rules that the others leave. */

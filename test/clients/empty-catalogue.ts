@@ -30,7 +30,7 @@ export async function forgetUsers(node: RunningNode): Promise<void> {
   for (let users = await ask(USER_LIST, some); users.items.length > 0; users = await ask(USER_LIST, some))
     await Promise.all(users.items.map(({ tenant, name }) => ask(USER_DELETE, { tenant, name })));
   await node.metadata.propose([{ kind: 'delete-setting', key: CREDENTIALS_MARK_KEY, expected: null }]);
-  await node.query({ verb: 'stream-list' }); // Changes come to the shards before questions.
+  await node.query({ verb: 'ask', question: 'stream-list', ask: {} }); // Changes come to the shards before questions.
 }
 
 function askerOf(node: RunningNode) {

@@ -54,8 +54,8 @@ async function makeRules(node: RunningNode, settings: Settings): Promise<void> {
       pattern: '^rewritten/(.*)$',
       target: 'much/longer/than/before/$1',
     });
-    await put('/mqtt/acl-rules/no', { tenant, permission: 'deny', filter: 'forbidden/#' });
-    await put('/mqtt/acl-rules/yes', { tenant, permission: 'allow', order: 200, filter: '#' });
+    await put('/acl-rules/no', { tenant, permission: 'deny', filter: 'forbidden/#' });
+    await put('/acl-rules/yes', { tenant, permission: 'allow', order: 200, filter: '#' });
     await ask(node, settings, 'POST', '/mqtt/traces', { name: `all-${tenant}`, kind: 'client', value: '*', tenant, payloadBytesMax: 100 });
   }
 }

@@ -79,10 +79,10 @@ test('operators: one of a tenant sees its users alone', async () => {
   const { token: all } = await put(TOKEN_ADD, { name: 'all', role: 'admin', tenant: null, endsAtMs: 0, comment: '' });
   const authorization = `Bearer ${token}`;
   for (const tenant of tenants)
-    assert.equal((await call('/api/v1/mqtt/users/u', 'PUT', { authorization: `Bearer ${all}` }, { tenant, password: '' })).status, 200);
+    assert.equal((await call('/api/v1/users/u', 'PUT', { authorization: `Bearer ${all}` }, { tenant, password: '' })).status, 200);
   const rows = async (path: string): Promise<unknown> =>
     ((await (await call(path, 'GET', { authorization })).json()) as { items: unknown }).items;
-  const users = (await rows('/api/v1/mqtt/users')) as { tenant: string }[];
+  const users = (await rows('/api/v1/users')) as { tenant: string }[];
   assert.deepEqual(
     users.map(({ tenant }) => tenant),
     ['acme'],
@@ -94,7 +94,7 @@ test('operators: one of a tenant sees its users alone', async () => {
   );
   for (const name of ['acme-app', 'all']) await put(TOKEN_DELETE, { name });
   for (const name of tenants) await put(TENANT_CLEAR, { name, expected: null });
-  assert.equal((await call('/api/v1/mqtt/users', 'GET', { authorization })).status, 401);
+  assert.equal((await call('/api/v1/users', 'GET', { authorization })).status, 401);
 });
 
 test('dashboard: the link of robust-ctl signs in once', async () => {

@@ -339,12 +339,12 @@ test('robust-ctl: the demo says what is missing for Kafka', async () => {
 
 test('robust-ctl: acl test says whether somebody may do something, and which rule decides', async (context) => {
   const broker = await runningBroker();
-  assert.equal(await said(broker, 'mqtt', 'acl', 'test', 'c1', 'publish', 'a/b'), 'allow (no rule)\nthere are no rules\n');
-  assert.match(await said(broker, 'mqtt', 'acl', 'test', 'publish', 'a/b', '--user', 'alice'), /^allow/, 'of a user alone');
-  await said(broker, 'mqtt', 'acl', 'add', 'own', 'allow', '${clientid}/#');
-  await said(broker, 'mqtt', 'acl', 'add', 'reads', 'allow', 'site/#', '--user', 'alice', '--action', 'subscribe');
+  assert.equal(await said(broker, 'acl', 'test', 'c1', 'publish', 'a/b'), 'allow (no rule)\nthere are no rules\n');
+  assert.match(await said(broker, 'acl', 'test', 'publish', 'a/b', '--user', 'alice'), /^allow/, 'of a user alone');
+  await said(broker, 'acl', 'add', 'own', 'allow', '${clientid}/#');
+  await said(broker, 'acl', 'add', 'reads', 'allow', 'site/#', '--user', 'alice', '--action', 'subscribe');
   await said(broker, 'mqtt', 'rewrite', 'add', 'short', 's/#', '^s/(.*)$', 'site/$1');
-  const test = (...args: string[]): Promise<ReturnType<typeof JSON.parse>> => read(broker, 'mqtt', 'acl', 'test', ...args);
+  const test = (...args: string[]): Promise<ReturnType<typeof JSON.parse>> => read(broker, 'acl', 'test', ...args);
   const summary = async (...args: string[]): Promise<readonly unknown[]> => {
     const { verdict, rules, topic } = await test(...args);
     return [verdict, rules, topic];
@@ -355,12 +355,12 @@ test('robust-ctl: acl test says whether somebody may do something, and which rul
   assert.deepEqual(await summary('-', 'subscribe', '$share/g/site/+', '--user', 'alice'), ['allow', ['reads'], 'site/+']);
   await connectClient(context, broker.url, { clientId: 'c1', protocolVersion: 5 });
   assert.equal((await test('c1', 'publish', 'c1/x')).isOfSession, true);
-  const text = await said(broker, 'mqtt', 'acl', 'test', '-', 'publish', 's/1');
+  const text = await said(broker, 'acl', 'test', '-', 'publish', 's/1');
   const unfit = "1 cannot be applied to the client's name (own)";
   assert.equal(
     text,
     `deny (no rule)\npublishing to site/1: denied, because no rule allows it; ${unfit}\nThe rules were checked against site/1.\n`,
   );
-  const wrong = await run(broker, 'mqtt', 'acl', 'test', 'c1', 'publish', 'a/#');
+  const wrong = await run(broker, 'acl', 'test', 'c1', 'publish', 'a/#');
   assert.match(wrong.err, /RMQ-1036/);
 });

@@ -8,7 +8,7 @@ const MEMBERS = z.object({ members: z.array(z.object({ id: z.int(), name: z.stri
 
 async function untilMembers(node: ClusterNode, expected: string): Promise<void> {
   const listed = async (): Promise<string> => {
-    const { members } = MEMBERS.parse(await node.ask({ verb: 'cluster-members' }));
+    const { members } = MEMBERS.parse(await node.ask({ verb: 'ask', question: 'cluster-show', ask: {} }));
     return members.map(({ id, name }) => `${id}=${name}`).join(' ');
   };
   await eventually(`the members are ${expected}`, async () => (await listed()) === expected, DEADLINE_MS);
@@ -53,6 +53,6 @@ test('stateless brokers: they leave nothing behind, and return by themselves unl
   await untilMembers(core, '1=core 3=first');
   await untilServes(first);
 
-  await core.ask({ verb: 'cluster-leave', node: 'first', discardsMessages: false });
+  await core.ask({ verb: 'ask', question: 'cluster-leave', ask: { node: 'first', discardsMessages: false } });
   await eventually('the removed broker ends', () => /RMQ-1028.*was removed/.test(first.output), DEADLINE_MS);
 });

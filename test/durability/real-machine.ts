@@ -45,7 +45,7 @@ export class RealMachine {
 
   async begin(shards: number): Promise<void> {
     await this.#start(shards);
-    await this.#ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse(ORDERS) });
+    await this.#ask({ verb: 'ask', question: 'stream-create', ask: ORDERS });
   }
 
   /** Crashes, and starts again with this number of shards. @param waitsForAcknowledgement crashes when the next PUBACK or PUBREC arrives. */
@@ -99,9 +99,10 @@ export class RealMachine {
   async changeStream({ stream: name, filters, addedPartitions }: Extract<Step, { kind: 'change-stream' }>): Promise<void> {
     const partitions = (this.#partitions.get(name) ?? 1) + addedPartitions;
     this.#partitions.set(name, partitions);
-    const change = (): Promise<void> => this.#ask({ verb: 'stream-change', name, changes: { partitions, filters: filters ?? undefined } });
+    const change = (): Promise<void> =>
+      this.#ask({ verb: 'ask', question: 'stream-change', ask: { name, partitions, filters: filters ?? undefined } });
     const create = (): Promise<void> =>
-      this.#ask({ verb: 'stream-create', stream: STREAM_SCHEMA.parse({ name, filters, partitions, priority: priorityOfDrawn(name) }) });
+      this.#ask({ verb: 'ask', question: 'stream-create', ask: { name, filters, partitions, priority: priorityOfDrawn(name) } });
     const [{ status }] = await Promise.allSettled([change().catch(create)]);
     if (status === 'fulfilled') this.streamChanges += 1;
   }

@@ -5,7 +5,7 @@ import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../src/admin/questions/question.js';
 import { BrokerError } from '../../src/base/errors.js';
 import { askControl, RemoteError } from '../../src/launcher/control-client.js';
 import { openControlServer } from '../../src/launcher/control-server.js';
@@ -56,23 +56,22 @@ test('control: a question carries its arguments, checked, and its answer may tak
     ...verbs,
     ask: async (question: NodeQuestion) => {
       await new Promise((resolve) => setImmediate(resolve));
-      if (question.verb === 'session-show') throw new BrokerError('RMQ-1023', `(session "${question.clientId}")`);
+      if (question.question === 'mqtt-session-show') throw new BrokerError('RMQ-1023', '(session "c")');
       return { asked: question, long: 'x'.repeat(3 * 2 ** 20) };
     },
   });
-  const question = { verb: 'stream-read', stream: 3, from: [[0, 1200]] } as const;
+  const question = { verb: 'ask', question: 'stream-read', ask: { name: 'orders', from: [[0, 1200]] } } as const;
   const answer = await askControl(directory, question, 5000);
   assert.deepEqual(answer, { body: { asked: question, long: 'x'.repeat(3 * 2 ** 20) } });
-  await assert.rejects(askControl(directory, { verb: 'session-show', clientId: 'c' }, 5000), (error: unknown) => {
-    assert.ok(error instanceof RemoteError);
-    assert.equal(error.code, 'RMQ-1023');
-    return true;
-  });
-  const wrong = [
-    { verb: 'stream-read', stream: -1, from: [] },
-    { verb: 'session-list', after: '', limit: 1e6, match: '' },
-    { verb: 'stream-describe' },
-  ];
+  await assert.rejects(
+    askControl(directory, { verb: 'ask', question: 'mqtt-session-show', ask: { clientId: 'c' } }, 5000),
+    (error: unknown) => {
+      assert.ok(error instanceof RemoteError);
+      assert.equal(error.code, 'RMQ-1023');
+      return true;
+    },
+  );
+  const wrong = [{ verb: 'ask', question: 7, ask: {} }, { verb: 'ask', question: 'overview', ask: {}, more: 1 }, { verb: 'stream-list' }];
   for (const request of wrong) {
     const socket = connect(controlPathOf(directory)).setEncoding('utf8');
     socket.write(`${JSON.stringify(request)}\n`);

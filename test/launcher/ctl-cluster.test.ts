@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Membership } from '../../src/admin/questions/socket-responses.js';
+import type { Membership } from '../../src/admin/questions/cluster.js';
 import { BrokerError } from '../../src/base/errors.js';
 import type { ClusterHealth } from '../../src/launcher/ctl/cluster-health.js';
 import { follow, joinProgress, leaveProgress } from '../../src/launcher/ctl/cluster-progress.js';
@@ -67,7 +67,7 @@ test('ctl cluster leave: it says what blocks, and ends when the node is removed 
 
 test('cluster leave: a node whose metadata thread ends before its process counts as stopped', async () => {
   const errors = [new BrokerError('RMQ-1029', ''), new BrokerError('RMQ-1009', '')];
-  const node = { send: () => Promise.reject(errors.shift()) };
+  const node = { put: () => Promise.reject(errors.shift()) };
   const call = { node, terminal: { signal: new AbortController().signal, hasProgress: false } } as unknown as RunCall;
   assert.equal(await follow(call, () => assert.fail('it gives no answer'), 'it has stopped'), 'it has stopped');
 });

@@ -49,35 +49,37 @@ test('ctl command line: a stream to create is checked and complete', async () =>
     ],
   );
   assert.deepEqual(request, {
-    verb: 'stream-create',
-    stream: {
+    verb: 'ask',
+    question: 'stream-create',
+    ask: {
       name: 'orders',
+      tenant: 'default',
+      priority: 0,
       partitions: 8,
       filters: ['a/#', 'b/+', 'c'],
       key: '{level:2}',
       flush: 'interval',
       storage: 'lmdb',
-      retention_time: 604_800_000,
-      retention_bytes: 2 ** 30,
+      retention_time: '604800000ms',
+      retention_bytes: '1073741824B',
       retention_records: 10,
       compact: true,
-      tombstone_time: 86_400_000,
+      tombstone_time: '86400000ms',
       qos0: false,
       tier: 'off',
-      local_retention_time: 86_400_000,
-      local_retention_bytes: 2 ** 30,
+      local_retention_time: '86400000ms',
+      local_retention_bytes: '1073741824B',
       store_origin: false,
       schema_subject: '',
       schema_message: '',
       schema_action: 'refuse',
     },
-    tenant: 'default',
   });
 });
 
 test('ctl command line: a stream in memory has nothing to flush unless it is said', async () => {
   const { request } = await firstRequest('stream', 'create', 'ticks', '--storage', 'memory');
-  assert.equal(request.stream.flush, 'none');
+  assert.equal(request.ask.flush, 'none');
   assert.match(
     refused('stream', 'create', 'x', '--storage', 'memory', '--flush', 'commit').err,
     /^error: storage = "memory" has nothing to flush/,
@@ -105,7 +107,7 @@ test('ctl command line: what a stream cannot be is a usage error that names the 
 
 test('ctl command line: a number that was milliseconds all along is taken, and spelled out', async () => {
   const { request, err } = await firstRequest('stream', 'create', 'x', '--retention-time', '3600000', '--tombstone-time', '1 day');
-  assert.deepEqual([request.stream.retention_time, request.stream.tombstone_time], [3_600_000, 86_400_000]);
+  assert.deepEqual([request.ask.retention_time, request.ask.tombstone_time], ['3600000ms', '86400000ms']);
   assert.equal(err, '--retention-time 3600000 is read as 1 h; write "1h"\n');
   assert.match((await firstRequest('ban', 'add', 'client', 'x', '--for', '600000')).err, /^--for 600000 is read as 10 m/);
 });
@@ -121,7 +123,7 @@ test('ctl command line: tail begins at an offset, an end, a time or some time ag
 
 test('ctl command line: export takes a file, and -o json like every other verb', async () => {
   const { request } = await firstRequest('stream', 'export', 'orders', '-o', 'json', '--output', 'x.jsonl');
-  assert.deepEqual(request, { verb: 'stream-describe', name: 'orders', tenant: 'default' });
+  assert.deepEqual(request, { verb: 'ask', question: 'stream-describe', ask: { name: 'orders', tenant: 'default' } });
 });
 
 test('ctl command line: what is not understood is a usage error', () => {
@@ -165,12 +167,10 @@ test('ctl command line: every question is served by a command, and no two comman
   assert.equal(new Set(verbs.map(({ words }) => words.join(' '))).size, verbs.length);
 });
 
-test('ctl command line: commands for all protocols are at the top, and their names below mqtt send the same request', async () => {
-  for (const line of ['user list', 'acl list', 'ban list', 'tenant list', 'alarm list', 'session list', 'ask overview']) {
-    const words = line.split(' ');
-    assert.deepEqual(await firstRequest('mqtt', ...words), await firstRequest(...words), line);
-    assert.match(refused('--help').out, new RegExp(`\\n  ${words[0]} `));
-    assert.match(refused('mqtt', '--help').out, new RegExp(`\\n  ${words[0]} .*Same as robust-ctl ${words[0]}\\n`));
+test('ctl command line: commands for all protocols are at the top, and not below mqtt', () => {
+  for (const word of ['user', 'acl', 'ban', 'tenant', 'alarm', 'session', 'ask', 'explain', 'follow']) {
+    assert.match(refused('--help').out, new RegExp(`\\n  ${word} `));
+    assert.match(refused('mqtt', word).err, /unknown command/, word);
   }
   assert.match(refused('help', 'stream').out, /describe \[options\] <stream>/);
 });
@@ -185,33 +185,33 @@ test('ctl command line: what a verb that is one piece cannot do is a usage error
     [/a duration such as 10m/, 'ban', 'add', 'client', 'x', '--for', 'soon'],
     [/10 has no unit: write "10h", "10s" or "10ms"/, 'ban', 'add', 'client', 'x', '--for', '10'],
     [/That time is in the past/, 'ban', 'add', 'client', 'x', '--until', '2020-01-01T00:00:00Z'],
-    [/Must be whole seconds/, 'publish', 'a', 'b', '--expiry', '1500ms'],
+    [/Must be whole seconds/, 'mqtt', 'publish', 'a', 'b', '--expiry', '1500ms'],
     [/10 has no unit: write "10MiB"/, 'tenant', 'set', 'acme', '--storage', '10'],
-    [/Must be 0, 1 or 2/, 'subscription', 'add', 'c', 'a', '--qos', '3'],
+    [/Must be 0, 1 or 2/, 'mqtt', 'subscription', 'add', 'c', 'a', '--qos', '3'],
     [/must be yes or no/, 'user', 'superuser', 'alice', 'perhaps'],
     [/a size such as 4MiB/, 'tenant', 'set', 'acme', '--storage', 'big'],
-    [/missing required argument 'client-id'/, 'client', 'show'],
+    [/missing required argument 'client-id'/, 'mqtt', 'client', 'show'],
     [/too many arguments for 'add'.* but got 2\.\n/, 'user', 'add', 'alice', 'a-password'],
   ];
   for (const [message, ...args] of wrong) {
-    const { exitCode, err } = refused('mqtt', ...args);
+    const { exitCode, err } = refused(...args);
     assert.equal(exitCode, EXIT.usage, args.join(' '));
     assert.match(err, message);
   }
 });
 
 test('ctl command line: a usage error names the help of the command that it is about', () => {
-  assert.match(refused('mqtt', 'acl', 'add', 'a').err, /\(robust-ctl mqtt acl add --help shows its options and examples\)/);
-  assert.match(refused('mqtt', 'ban', 'add', 'planet', 'x').err, /\(robust-ctl mqtt ban add --help /);
-  assert.match(refused('mqtt', 'acl', 'bogus').err, /\(robust-ctl mqtt acl --help lists the commands\)/);
+  assert.match(refused('acl', 'add', 'a').err, /\(robust-ctl acl add --help shows its options and examples\)/);
+  assert.match(refused('ban', 'add', 'planet', 'x').err, /\(robust-ctl ban add --help /);
+  assert.match(refused('acl', 'bogus').err, /\(robust-ctl acl --help lists the commands\)/);
   assert.match(refused('stream', 'describe').err, /\(robust-ctl stream describe --help /);
   assert.match(refused('bogus').err, /\(robust-ctl --help lists the commands\)/);
 });
 
 test('ctl command line: help has defaults, but those that are nothing', () => {
-  const { out } = refused('mqtt', 'acl', 'list', '--help');
+  const { out } = refused('acl', 'list', '--help');
   assert.match(out, /--limit <count> .*\(default: 100\)/);
-  for (const words of [['mqtt', 'acl', 'list'], ['mqtt', 'acl', 'add'], ['session', 'list'], ['events']])
+  for (const words of [['acl', 'list'], ['acl', 'add'], ['session', 'list'], ['events']])
     assert.doesNotMatch(refused(...words, '--help').out, /default: (?:""|\[\])/, words.join(' '));
 });
 

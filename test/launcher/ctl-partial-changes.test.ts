@@ -8,10 +8,10 @@ import { BrokerProcess } from '../harness/broker-process.js';
 test('robust-ctl: commands that change a tenant or an operator change only what they name', async (context) => {
   const broker = await BrokerProcess.start(context, 'runtime.shards=3');
   const tenantOf = async (name: string): Promise<object> => {
-    const { quotas, comment } = (await read(broker, 'mqtt', 'tenant', 'list')).items.find((row: { name: string }) => row.name === name);
+    const { quotas, comment } = (await read(broker, 'tenant', 'list')).items.find((row: { name: string }) => row.name === name);
     return { ...Object.fromEntries(Object.entries(quotas).filter(([, value]) => value !== 0)), comment };
   };
-  const set = (...args: string[]): Promise<string> => said(broker, 'mqtt', 'tenant', 'set', ...args);
+  const set = (...args: string[]): Promise<string> => said(broker, 'tenant', 'set', ...args);
   await set('qq', '--streams', '1');
   await set('q', '--connections', '10', '--comment', 'on trial');
   await set('q', '--storage', '1GiB');

@@ -3,7 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../src/admin/questions/question.js';
+import { STREAM_READ } from '../../src/admin/questions/stream-partitions.js';
 import { type ControlServer, openControlServer } from '../../src/launcher/control-server.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { type Hole, holeText, jsonLine, readSpans, type StreamRecord, textLine } from '../../src/launcher/ctl/records.js';
@@ -17,6 +18,8 @@ function record(offset: number): Record<string, unknown> {
   return { offset, timestampMs: offset, key: 'k', value: `v${offset}`, headers: [] };
 }
 
+const STREAM = { name: 'orders', tenant: 'default', id: 7 };
+
 /** A node whose streams have offsets 0 to 9 in each partition, and that gives three records of a partition at a time. */
 async function serve(
   bend: (page: Record<string, unknown>) => Record<string, unknown> = (page) => page,
@@ -29,8 +32,8 @@ async function serve(
     stop: () => {},
     ask: (question) => {
       asked.push(question);
-      assert.equal(question.verb, 'stream-read');
-      const from = question.verb === 'stream-read' ? question.from : [];
+      assert.equal(question.question, 'stream-read');
+      const { from } = STREAM_READ.asks.parse(question.ask);
       const partitions = from.map(([partition, offset]) => {
         const records = [0, 1, 2].map((more) => offset + more).filter((it) => it < 10);
         return bend({ partition, status: 'ok', start: 0, end: 10, next: Math.min(10, offset + PAGE), records: records.map(record) });
@@ -54,10 +57,10 @@ test('ctl records: spans are read page by page to their ends and no further, eac
     { partition: 4, next: 9, end: 10 },
     { partition: 5, next: 3, end: 3 },
   ];
-  const places = await all(readSpans(new NodeClient(directory), 7, spans, () => assert.fail('there are no holes')));
+  const places = await all(readSpans(new NodeClient(directory), STREAM, spans, () => assert.fail('there are no holes')));
   assert.deepEqual(places, ['0:2', '0:3', '0:4', '4:9', '0:5', '0:6']);
   assert.deepEqual(
-    asked.map((question) => question.verb === 'stream-read' && question.from),
+    asked.map((question) => STREAM_READ.asks.parse(question.ask).from),
     [
       [
         [0, 2],
@@ -78,7 +81,7 @@ test('ctl records: what has expired or cannot be read is told, and reading goes 
   });
   const holes: Hole[] = [];
   const spans = [{ partition: 1, next: 0, end: 10 }];
-  const places = await all(readSpans(new NodeClient(directory), 7, spans, (hole) => holes.push(hole)));
+  const places = await all(readSpans(new NodeClient(directory), STREAM, spans, (hole) => holes.push(hole)));
   assert.deepEqual(places, ['1:0', '1:8', '1:9']);
   assert.deepEqual(holes, [
     { partition: 1, from: 1, to: 5, isCorrupt: true },

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { NodeQuestion } from '../../src/admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../src/admin/questions/question.js';
 import type { CtlLine } from '../../src/launcher/ctl/command-line.js';
 import { NodeClient } from '../../src/launcher/ctl/node-client.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/core/data-directory/journal-check.js';

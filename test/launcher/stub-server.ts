@@ -24,7 +24,7 @@ async function startStub(settings: Settings): Promise<RunningNode> {
     httpAddress: '127.0.0.1:58080',
     dashboardUrl: () => 'http://127.0.0.1:58080/dashboard/',
     connections: () => 3,
-    query: (question) => Promise.resolve({ asked: question.verb }),
+    query: (question) => Promise.resolve({ asked: question.question }),
     takeSettings: async () => {},
     noteReload: (by, outcome) => process.stdout.write(`${JSON.stringify({ event: 'noted', by, ...outcome })}\n`),
     status: () => ({ stub: true }),

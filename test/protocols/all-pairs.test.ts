@@ -135,7 +135,7 @@ test('all protocols: each receives what each has sent, with its key and header, 
   await operator.allow('plant', STREAM, { actions: ['read-stream', 'write-stream'], principal: { kind: 'user', value: 'allowed' } });
   await operator.allow('queues', '*', { actions: ['configure-queue', 'write-queue', 'read-queue'] });
   await operator.allow('exchanges', '*', { actions: ['write-exchange', 'read-exchange'] });
-  await stage.node.query({ verb: 'stream-list' }); // The shards get the changes before this question.
+  await stage.node.query({ verb: 'ask', question: 'stream-list', ask: {} }); // The shards get the changes before this question.
 
   const names = Object.keys(SIDES);
   const sides: Side[] = [];

@@ -29,7 +29,7 @@ test('retained limits: the shards reach the limit of the node together, also aft
 
 test('retained limits: the shards reach the quota of a tenant together, and deletions make room on all of them', async (context) => {
   const broker = await BrokerProcess.start(context, `runtime.shards=${SHARDS}`);
-  await said(broker, 'mqtt', 'tenant', 'set', 'default', '--retained', '50');
+  await said(broker, 'tenant', 'set', 'default', '--retained', '50');
   assert.equal(await retain(context, broker, 0, 50), 50);
   assert.equal(await retain(context, broker, 50, 70), 50);
   await said(broker, 'mqtt', 'retained', 'clear', 'devices/7/state', '--yes');
@@ -89,7 +89,7 @@ test('limit alarms: they come before a limit of the node or a tenant is reached,
     (await read(broker, 'alarm', 'list')).items.flatMap(({ name, message }: { name: string; message: string }) =>
       name === 'limit-near' ? [message] : [],
     );
-  await said(broker, 'mqtt', 'tenant', 'set', 'default', '--retained', '48', '--connections', '1', '--sessions', '100');
+  await said(broker, 'tenant', 'set', 'default', '--retained', '48', '--connections', '1', '--sessions', '100');
   const client = await mqtt.connectAsync(broker.url, { reconnectPeriod: 0 });
   context.after(() => client.end(true));
   for (let device = 0; device < 46; device += 1) await client.publishAsync(`devices/${device}`, 'on', { qos: 1, retain: true });

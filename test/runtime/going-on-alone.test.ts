@@ -30,7 +30,7 @@ async function startNode(context: TestContext, name: string): Promise<Node> {
 }
 
 async function statusOf(node: Node): Promise<{ readonly clusterId: string; readonly leader: number; readonly voters: readonly number[] }> {
-  const status = await node.query({ verb: 'cluster-status' });
+  const status = await node.query({ verb: 'ask', question: 'cluster-show', ask: {} });
   assert.ok('clusterId' in status && 'leader' in status && 'voters' in status);
   return status as Awaited<ReturnType<typeof statusOf>>;
 }
@@ -40,21 +40,24 @@ test('going on alone: the last of two nodes keeps what the cluster knew, and nob
   // The leader makes itself active a moment after it serves: that is one more change.
   await eventually(
     'it is active',
-    async () => /"state":"active"/.test(JSON.stringify(await second.query({ verb: 'cluster-members' }))),
+    async () => /"state":"active"/.test(JSON.stringify(await second.query({ verb: 'ask', question: 'cluster-show', ask: {} }))),
     DEADLINE_MS,
   );
   const before = await statusOf(second);
-  await assert.rejects(second.query({ verb: 'cluster-join', address: second.grpcAddress, token: TOKEN }), /RMQ-1034 .*is this node itself/);
+  await assert.rejects(
+    second.query({ verb: 'ask', question: 'cluster-join', ask: { address: second.grpcAddress, token: TOKEN } }),
+    /RMQ-1034 .*is this node itself/,
+  );
   assert.deepEqual(await statusOf(second), before, 'nothing came of it');
-  await assert.rejects(second.query({ verb: 'cluster-begin-anew' }), /already a single-node cluster/);
+  await assert.rejects(second.query({ verb: 'ask', question: 'cluster-begin-anew', ask: {} }), /already a single-node cluster/);
 
-  await second.query({ verb: 'cluster-join', address: first.grpcAddress, token: TOKEN });
+  await second.query({ verb: 'ask', question: 'cluster-join', ask: { address: first.grpcAddress, token: TOKEN } });
   await eventually('both vote', async () => (await statusOf(second)).voters.length === 2, DEADLINE_MS);
   const { clusterId } = await statusOf(first);
-  await assert.rejects(second.query({ verb: 'cluster-begin-anew' }), /the cluster has a leader/);
+  await assert.rejects(second.query({ verb: 'ask', question: 'cluster-begin-anew', ask: {} }), /the cluster has a leader/);
   await first.stop();
   await eventually('nobody leads', async () => (await statusOf(second)).leader === 0, DEADLINE_MS);
-  await second.query({ verb: 'cluster-begin-anew' });
+  await second.query({ verb: 'ask', question: 'cluster-begin-anew', ask: {} });
   await eventually('it leads itself', async () => (await statusOf(second)).leader === 2, DEADLINE_MS);
   const alone = await statusOf(second);
   assert.deepEqual(alone.voters, [2]);
@@ -62,8 +65,8 @@ test('going on alone: the last of two nodes keeps what the cluster knew, and nob
   await eventually(
     'the other one is gone for good',
     async () =>
-      JSON.stringify(await second.query({ verb: 'cluster-members' })).includes('"name":"n1","address":') &&
-      /removed/.test(JSON.stringify(await second.query({ verb: 'cluster-members' }))),
+      JSON.stringify(await second.query({ verb: 'ask', question: 'cluster-show', ask: {} })).includes('"name":"n1","address":') &&
+      /removed/.test(JSON.stringify(await second.query({ verb: 'ask', question: 'cluster-show', ask: {} }))),
     DEADLINE_MS,
   );
 });

@@ -102,7 +102,7 @@ test('grpc token: a generated token lets no node join', async () => {
   await withNodes(all, async ([first, second]) => {
     const token = generatedToken(all[0].data_path);
     await assert.rejects(
-      second.query({ verb: 'cluster-join', address: first.grpcAddress, token }),
+      second.query({ verb: 'ask', question: 'cluster-join', ask: { address: first.grpcAddress, token } }),
       /RMQ-1032 .*only with the metadata\.token/,
     );
   });
@@ -112,7 +112,7 @@ test("grpc token: a node that joins takes the cluster's at once, and members nee
   const all = [settingsWith({ ...WITH_TOKEN, grpc: { port: await freePort() } }), settingsWith({ node: { id: 'second' } })];
   await withNodes(all, async ([first, second]) => {
     const former = openClient(context, second.grpcAddress, generatedToken(all[1].data_path));
-    await second.query({ verb: 'cluster-join', address: first.grpcAddress, token: CLUSTER_TOKEN });
+    await second.query({ verb: 'ask', question: 'cluster-join', ask: { address: first.grpcAddress, token: CLUSTER_TOKEN } });
     assert.equal((await failureOf(former, ClusterService.status, {})).status, status.UNAUTHENTICATED);
     const client = openClient(context, second.grpcAddress, CLUSTER_TOKEN);
     await eventually('both nodes vote', async () => (await answerOf(client, ClusterService.status, {})).voters.length === 2);

@@ -124,7 +124,7 @@ test('limits: quotas of a tenant are those of the catalogue, and take effect at 
   await withSharedNode(async (node) => {
     const put = async (quotas: Partial<TenantQuotas>): Promise<void> => {
       await node.query({ verb: 'ask', question: TENANTS.put.name, ask: { name: 'default', quotas } });
-      await node.query({ verb: 'stream-list' }); // Every shard takes the change before it answers this.
+      await node.query({ verb: 'ask', question: 'stream-list', ask: {} }); // Every shard takes the change before it answers this.
     };
     const first = await enter(context, node, { clientId: 'first', clean: false, properties: { sessionExpiryInterval: 60 } });
     await first.subscribeAsync(['a', 'b'], { qos: 1 });

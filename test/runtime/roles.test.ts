@@ -23,10 +23,10 @@ test('roles: a node with meta alone keeps the metadata, and serves no clients', 
   try {
     assert.deepEqual([node.listeners, node.shardCount], [[], 0]);
     assert.match(node.grpcAddress, /^127\.0\.0\.1:\d+$/);
-    const status = await node.query({ verb: 'cluster-status' });
+    const status = await node.query({ verb: 'ask', question: 'cluster-show', ask: {} });
     assert.ok('role' in status && 'voters' in status);
     assert.deepEqual([status.role, status.voters], ['leader', [1]]);
-    await assert.rejects(node.query({ verb: 'stream-list' }), /RMQ-1024 .*only the role meta/);
+    await assert.rejects(node.query({ verb: 'ask', question: 'stream-list', ask: {} }), /RMQ-1024 .*only the role meta/);
     const asked = await failureOf(openClient(context, node.grpcAddress, generatedToken(directory)), MqttService.listTraces, {
       pageSize: 0,
       pageToken: '',

@@ -43,7 +43,7 @@ test('durations: 6M is refused in every setting, because it may be months or min
 });
 
 test('durations: 6M is refused by commands and by the API', () => {
-  for (const line of ['stream create a --retention-time 6M', 'stream change a --tombstone-time 6M', 'mqtt ban add client x --for 6M'])
+  for (const line of ['stream create a --retention-time 6M', 'stream change a --tombstone-time 6M', 'ban add client x --for 6M'])
     assert.match(refusalOf(line), AMBIGUOUS);
   assert.match(refusalOf('stream tail a --from 6M'), AMBIGUOUS);
   assert.throws(() => startOf('6M', 0), AMBIGUOUS);

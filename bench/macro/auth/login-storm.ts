@@ -37,7 +37,7 @@ async function main(perSecond: number, rounds: number): Promise<void> {
   const broker = await BrokerUnderTest.start();
   const { host, port } = broker.target;
   const headers = { authorization: `Bearer ${broker.token}`, 'content-type': 'application/json' };
-  const made = await fetch(`${broker.httpUrl}/api/v1/mqtt/users/good`, { method: 'PUT', headers, body: '{"password":"good"}' });
+  const made = await fetch(`${broker.httpUrl}/api/v1/users/good`, { method: 'PUT', headers, body: '{"password":"good"}' });
   if (!made.ok) throw new Error(`the user: ${made.status} ${await made.text()}`);
   const client = await mqtt.connectAsync(`mqtt://${host}:${port}`, { username: 'good', password: 'good' });
   if (client.stream instanceof Socket) client.stream.setNoDelay(true); // Else Nagle's 40 ms are all that is seen.

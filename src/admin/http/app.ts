@@ -157,7 +157,7 @@ export async function openAdminApp(given: AdminAppOptions): Promise<AdminApp> {
   const questions = await access.questions();
   await nextTurn();
   addControlRoutes(app, access, callers, questions);
-  addBackupRoute(app, access.control, callers);
+  addBackupRoute(app, access, callers);
   const routes = routesOf(questions);
   for (const route of routes) {
     const { url, http, question } = route;

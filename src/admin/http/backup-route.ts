@@ -2,12 +2,12 @@ import type { ServerResponse } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import { BrokerError } from '../../base/errors.js';
 import { BACKUP_ORDER_BYTES_MAX, BACKUP_SILENCE_MS_MAX } from '../backup-limits.js';
-import type { ControlAccess } from '../ports.js';
+import type { AdminAccess } from '../ports.js';
 import type { Callers } from './callers.js';
 import { ADMIN_OF_ALL, checkLaterRight } from './roles.js';
 
 /** Streams a backup to a remote robust-ctl. The body is the backup's order as plain text, since it may exceed the API's limits for JSON. */
-export function addBackupRoute(app: FastifyInstance, control: ControlAccess, callers: Callers): void {
+export function addBackupRoute(app: FastifyInstance, access: Pick<AdminAccess, 'backup'>, callers: Callers): void {
   const options = { config: { needs: ADMIN_OF_ALL }, bodyLimit: BACKUP_ORDER_BYTES_MAX };
   app.post('/api/control/backup', options, async ({ headers, ip, body }, reply) => {
     const authorization = headers.authorization ?? '';
@@ -15,7 +15,7 @@ export function addBackupRoute(app: FastifyInstance, control: ControlAccess, cal
     if (caller === null) throw new BrokerError('RMQ-1032', '(this route needs a token)', { cure: 'Use an API token' });
     checkLaterRight(caller, 'take a backup, which contains secrets');
     if (typeof body !== 'string') throw new BrokerError('RMQ-1036', '(the body must be the order of a backup, as text/plain)');
-    const source = control.backup?.(body === '' ? null : body, caller.by);
+    const source = access.backup?.(body === '' ? null : body, caller.by);
     if (source === undefined) throw new BrokerError('RMQ-1043', '(this node has only the role meta)');
     const response = reply.hijack().raw;
     response.setTimeout(BACKUP_SILENCE_MS_MAX, () => response.destroy());

@@ -3,26 +3,23 @@ import * as z from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import type { AdminAccess } from '../ports.js';
 import type { AnyQuestion, Need } from '../questions/question.js';
-import { parseVerb, SOCKET_VERBS } from '../questions/socket-verbs.js';
 import type { Caller, Callers } from './callers.js';
-import { askOfCaller, checkNeed } from './roles.js';
+import { askOfCaller, checkLaterRight, checkNeed } from './roles.js';
 import { bodyOf } from './state-body.js';
-import { verbOfCaller } from './verb-rights.js';
 
 /*
-  The routes of a robust-ctl on another machine. They take the requests of the control socket, with the rights of the caller's token.
+  The routes of a robust-ctl on another machine. They take the operations as the control socket does, with the rights of the caller's token.
 
     GET  /api/control    the caller's name, role and tenant, and the names of the audited operations
-    POST /api/control    one request
+    POST /api/control    one operation
 
-  The launcher's own verbs, such as `stop` and `reload`, cannot be reached here.
+  The launcher's own requests, such as `stop` and `reload`, cannot be reached here.
 */
 
 const PATH = '/api/control';
 /** Each request is checked again, against the rights that its own operation needs. */
 const TO_VIEWERS: Need = { role: 'viewer', tenantScope: 'any' };
 const ASK = z.strictObject({ verb: z.literal('ask'), question: z.string().max(255), ask: z.looseObject({}) });
-const VERB = z.looseObject({ verb: z.string() });
 
 export function addControlRoutes(app: FastifyInstance, access: AdminAccess, callers: Callers, questions: readonly AnyQuestion[]): void {
   const options = { config: { needs: TO_VIEWERS } };
@@ -35,25 +32,21 @@ export function addControlRoutes(app: FastifyInstance, access: AdminAccess, call
 
   app.get(PATH, options, async (request) => {
     const { name, role, tenant } = callerOf(request);
-    const audited = [...questions, ...SOCKET_VERBS].filter(({ isAudited }) => isAudited).map((question) => question.name);
+    const audited = questions.filter(({ isAudited }) => isAudited).map((question) => question.name);
     return { name, role, tenant, audited };
   });
 
   app.post(PATH, options, async (request, reply) => {
     const caller = callerOf(request);
     const asked = ASK.safeParse(request.body).data;
-    if (asked !== undefined) {
-      const question = servedQuestion(questions, asked.question);
-      checkNeed(question, caller);
-      return bodyOf(question, await access.ask(question.name, askOfCaller(question, asked.ask, caller), caller.by), reply);
-    }
-    const fields = VERB.safeParse(request.body).data;
-    const verb = fields === undefined ? null : parseVerb(fields);
-    if (verb === null)
+    if (asked === undefined)
       throw new BrokerError('RMQ-1036', '(the request has an unexpected format)', {
         cure: 'Use the robust-ctl that has the same version as the server',
       });
-    return await access.control.send(verbOfCaller(verb, caller, access.control), caller.by);
+    const question = servedQuestion(questions, asked.question);
+    checkNeed(question, caller);
+    if (question.isAllowedWithoutAuditLog === true) checkLaterRight(caller, 'change the members of the cluster');
+    return bodyOf(question, await access.ask(question.name, askOfCaller(question, asked.ask, caller), caller.by), reply);
   });
 }
 

@@ -53,7 +53,7 @@ const PROBLEM_ANSWER = {
   content: { [PROBLEM_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },
 };
 
-function operationOf({ question, http, hasBody, fields, required, isFormer }: QuestionRoute): object {
+function operationOf({ question, http, hasBody, fields, required }: QuestionRoute): object {
   const inPath = pathFields(http.path);
   const others = Object.entries(fields).filter(([name]) => !inPath.includes(name));
   const parameters = [
@@ -67,7 +67,7 @@ function operationOf({ question, http, hasBody, fields, required, isFormer }: Qu
     additionalProperties: false,
   };
   return {
-    ...(isFormer ? { deprecated: true } : { operationId: question.name }), // An operationId must be unique.
+    operationId: question.name,
     summary: question.summary,
     parameters,
     ...(hasBody ? { requestBody: { required: true, content: { 'application/json': { schema: body } } } } : {}),

@@ -22,8 +22,6 @@ export interface QuestionRoute {
   /** JSON schemas of the fields that are asked. */
   readonly fields: Readonly<Record<string, FieldSchema>>;
   readonly required: readonly string[];
-  /** The route is the `formerPath` of its question. */
-  readonly isFormer: boolean;
 }
 
 export type FieldSchema = z.core.JSONSchema.BaseSchema;
@@ -40,10 +38,10 @@ export function routesOf(questions: readonly AnyQuestion[]): readonly QuestionRo
       converted ??= requestFieldsOf(asks);
       return converted;
     };
-    return [http.path, ...(http.formerPath === undefined ? [] : [http.formerPath])].map((path) => ({
+    return {
       question,
-      http: { method: http.method, path },
-      url: API_PREFIX + path.replace(/\{(\w+)\}/g, ':$1'),
+      http,
+      url: API_PREFIX + http.path.replace(/\{(\w+)\}/g, ':$1'),
       hasBody: http.method === 'POST' || http.method === 'PUT',
       get fields() {
         return request().fields;
@@ -51,8 +49,7 @@ export function routesOf(questions: readonly AnyQuestion[]): readonly QuestionRo
       get required() {
         return request().required;
       },
-      isFormer: path !== http.path,
-    }));
+    };
   });
 }
 
@@ -90,10 +87,10 @@ function typed(value: unknown, schema: FieldSchema | undefined): unknown {
   const isNumber = type === 'integer' || type === 'number' || isOneOf(schema, 'number') || isOneOf(schema, 'integer');
   if (isNumber && /^-?\d+(\.\d+)?$/.test(value)) return Number(value);
   if (type === 'boolean' || isOneOf(schema, 'boolean')) return value === 'true' ? true : value === 'false' ? false : value;
-  return type === 'object' ? objectOf(value) : value;
+  return type === 'object' || type === 'array' ? objectOf(value) : value;
 }
 
-/** An object in a query is written as JSON. Other text stays as it is, and the form of the question refuses it. */
+/** An object or array in a query is written as JSON. Other text stays as it is, and the form of the question refuses it. */
 function objectOf(text: string): unknown {
   try {
     return parseBoundedJson(text);

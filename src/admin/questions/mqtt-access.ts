@@ -35,7 +35,6 @@ const users = resourceQuestions({
   changedBy: { role: 'admin', tenantScope: 'own' },
   plural: 'users',
   path: '/users',
-  formerPath: '/mqtt/users',
   keyPath: '/{name}',
   value: { tenant: tenantAsk, name, isSuperuser: z.boolean(), comment, hasPassword: z.boolean(), hasSecretKey },
   key: { tenant: tenantAsk, name },
@@ -76,7 +75,7 @@ export const USER_PUT = defineQuestion({
     expected: z.int().min(0).nullable().default(null).describe('Fail unless the user has this revision'),
   }),
   answers: DONE,
-  http: { method: 'PUT', path: '/users/{name}', formerPath: '/mqtt/users/{name}' },
+  http: { method: 'PUT', path: '/users/{name}' },
   role: 'admin',
   tenantScope: 'own',
   isAudited: true,
@@ -130,7 +129,6 @@ export const ACL_RULES = resourceQuestions({
   changedBy: { role: 'admin', tenantScope: 'own' },
   plural: 'access rules',
   path: '/acl-rules',
-  formerPath: '/mqtt/acl-rules',
   keyPath: '/{name}',
   order: 'by tenant, in evaluation order',
   value: {
@@ -175,7 +173,6 @@ export const BANS = resourceQuestions({
   plural: 'bans',
   order: 'by tenant, kind and value',
   path: '/bans',
-  formerPath: '/mqtt/bans',
   keyPath: '/{kind}/{value}',
   value: {
     tenant: tenantAsk,

@@ -12,8 +12,6 @@ export interface HttpPlace {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** `/mqtt/clients/{clientId}` */
   readonly path: string;
-  /** The path under which the route was released, if it has moved since. It keeps working. */
-  readonly formerPath?: string;
 }
 
 /** The rights that a caller of the HTTP API needs. */
@@ -54,6 +52,13 @@ export function defineQuestion<A extends object, R extends object, Name extends 
 ): Question<DeepReadonly<A>, DeepReadonly<R>, Name, DeepReadonly<Input>>;
 export function defineQuestion(question: AnyQuestion): AnyQuestion {
   return question;
+}
+
+/** A call of an operation, as the control socket and `/api/control` carry it. Its fields are not validated yet. */
+export interface NodeQuestion {
+  readonly verb: 'ask';
+  readonly question: string;
+  readonly ask: unknown;
 }
 
 export type AskOf<Q extends AnyQuestion> = z.output<Q['asks']>;

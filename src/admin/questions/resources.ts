@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import type { DeepReadonly, Infer, InferFields } from '../../settings/infer.js';
-import { DONE, type Done, type HttpPlace, type Need, openObject, type Page, pageAsk, pageOf, type Question } from './question.js';
+import { DONE, type Done, type Need, openObject, type Page, pageAsk, pageOf, type Question } from './question.js';
 
 /*
   Resources of the catalogue: lists, and what is written and deleted whole. Every kind is asked for alike. What a value must be like beyond its
@@ -37,8 +37,6 @@ interface ResourcePlan<Noun, Value, Key> {
   /** Of the list; one resource is below it, by `keyPath`: `/{name}`. */
   readonly path: string;
   readonly keyPath: string;
-  /** The path under which the list was released, if it has moved since. */
-  readonly formerPath?: string;
   /** How the list is sorted, in words; without it by tenant and name. */
   readonly order?: string;
   /** The callers that may write and delete. Every viewer may list the resources of its tenant. */
@@ -54,15 +52,13 @@ export function resourceQuestions<Noun extends string, Value extends z.ZodRawSha
 export function resourceQuestions(plan: ResourcePlan<string, object, object>): ResourceQuestions<object, object> {
   const one = `${/^[aeio]/.test(plan.plural) ? 'an' : 'a'} ${plan.plural.replace(/s$/, '')}`;
   const { noun, plural, path, keyPath, order = 'by tenant and name' } = plan;
-  const at = (method: HttpPlace['method'], below: string): HttpPlace =>
-    plan.formerPath === undefined ? { method, path: path + below } : { method, path: path + below, formerPath: plan.formerPath + below };
   return {
     list: {
       name: `mqtt-${noun}-list`,
       summary: `Lists ${plural}, ${order}`,
       asks: listAsk,
       answers: pageOf(openObject({ ...plan.value, revision: z.int() })),
-      http: at('GET', ''),
+      http: { method: 'GET', path },
       role: 'viewer',
       tenantScope: 'own',
       isAudited: false,
@@ -72,7 +68,7 @@ export function resourceQuestions(plan: ResourcePlan<string, object, object>): R
       summary: `Creates or replaces ${one}`,
       asks: z.strictObject({ ...plan.value, expected }),
       answers: DONE,
-      http: at('PUT', keyPath),
+      http: { method: 'PUT', path: path + keyPath },
       ...plan.changedBy,
       isAudited: true,
     },
@@ -81,7 +77,7 @@ export function resourceQuestions(plan: ResourcePlan<string, object, object>): R
       summary: `Deletes ${one}`,
       asks: z.strictObject({ ...plan.key, expected }),
       answers: DONE,
-      http: at('DELETE', keyPath),
+      http: { method: 'DELETE', path: path + keyPath },
       ...plan.changedBy,
       isAudited: true,
     },

@@ -26,3 +26,38 @@ export const STORAGE_SHOW = defineQuestion({
 });
 /** journalBytes + pendingBytes = streamsBytes + internalBytes + overheadBytes. `text` explains them. */
 export type StorageUse = AnswerOf<typeof STORAGE_SHOW>;
+
+export const JOURNAL_STATUS = defineQuestion({
+  name: 'journal-status',
+  summary: 'Shows the state of the journal of each shard, with its lanes',
+  asks: z.strictObject({}),
+  answers: openObject({
+    shards: z.array(
+      openObject({
+        shard: z.int(),
+        state: z.string(),
+        commits: z.number(),
+        pendingBytes: z.number(),
+        corruptEntries: z.number(),
+        lanes: z.array(
+          openObject({
+            lane: z.int(),
+            groups: z.array(z.int()),
+            segments: z.int(),
+            sealed: z.int(),
+            quarantined: z.int(),
+            bytes: z.number(),
+            freeBytes: z.number().nullable(),
+            segmentsRemoved: z.int(),
+          }),
+        ),
+      }),
+    ),
+    silent: silentField,
+  }),
+  http: { method: 'GET', path: '/journal' },
+  role: 'viewer',
+  tenantScope: 'none',
+  isAudited: false,
+});
+export type JournalStatus = AnswerOf<typeof JOURNAL_STATUS>;

@@ -15,6 +15,7 @@ import {
   silentField,
   tenantAsk,
 } from './question.js';
+import { STREAM_DEFINITION, streamAsk } from './stream-partitions.js';
 import { TRANSACTION_ROW } from './transactions.js';
 
 /* Streams: what they are like, and how much is in them. What is in their records is asked in stream-records.ts. */
@@ -68,6 +69,7 @@ export type StreamActivity = Infer<typeof activity>;
 const streamListRow = openObject({
   ...row,
   activity: activity.nullable().describe('Rate and consumer groups; null unless `activity` was requested'),
+  definition: STREAM_DEFINITION.optional().describe('The stored definition; absent unless `definitions` was requested'),
 });
 export type StreamListRow = Infer<typeof streamListRow>;
 
@@ -80,6 +82,7 @@ export const STREAM_LIST = defineQuestion({
     tenant: z.string().max(255).default('').describe('Only this tenant; all tenants by default'),
     sort: z.enum(['name', 'bytes', 'records', 'rate']).default('name').describe('name: by tenant and name; the others: highest first'),
     activity: z.boolean().default(false).describe('Also measure the rate of each stream and list its consumer groups'),
+    definitions: z.boolean().optional().describe('Also return the stored definition of each stream'),
   }),
   answers: countedPageOf(streamListRow),
   http: { method: 'GET', path: '/streams' },
@@ -89,12 +92,11 @@ export const STREAM_LIST = defineQuestion({
 });
 export type StreamListAsk = AskOf<typeof STREAM_LIST>;
 
-const streamAsk = { name: z.string().min(1).max(249).describe('Name of the stream'), tenant: tenantAsk };
-
 const warnings = z.array(z.string()).default([]);
 
 const changed = openObject({
   text: z.string().describe('A sentence that says what was changed'),
+  definition: STREAM_DEFINITION.describe('The stored definition; after a deletion, the last one'),
   warnings: warnings.describe('Filters that are now hidden by another stream, and topics that have moved to weaker storage'),
 });
 export type StreamChanged = Infer<typeof changed>;
@@ -185,6 +187,16 @@ export const STREAM_DELETE = defineQuestion({
   isAudited: true,
   streamField: 'name',
 });
+
+/** Writes the durations and sizes of parsed settings with their units, because a request with a bare number may be refused. */
+export function withUnits(settings: StreamChanges): Record<string, unknown> {
+  const ask: Record<string, unknown> = { ...settings };
+  for (const [key, field] of Object.entries(STREAM_FIELDS)) {
+    const scale = field.meta()?.scale;
+    if (isScale(scale) && ask[key] !== undefined) ask[key] = `${ask[key]}${scale.kind === 'duration' ? 'ms' : 'B'}`;
+  }
+  return ask;
+}
 
 /** Fields as they are asked for. A number without a unit is refused where nobody can want it, as in the settings file: 30 as a retention would delete all. */
 function formsOf(fields: Readonly<Record<string, z.ZodType>>, formOf: (field: z.ZodType) => z.ZodType): Record<string, z.ZodType> {

@@ -1,5 +1,5 @@
+import { CLUSTER_HEALTH, type Membership } from '../../admin/questions/cluster.js';
 import { CLUSTER_LANES, type ClusterLanes, type LaneCopyRow } from '../../admin/questions/cluster-lanes.js';
-import type { Membership } from '../../admin/questions/socket-responses.js';
 import { bytesText, counted, numberText } from './columns.js';
 import type { NodeClient } from './node-client.js';
 
@@ -13,7 +13,7 @@ export interface ClusterHealth {
 
 /** @throws as `NodeClient.ask`. */
 export async function askHealth(node: NodeClient): Promise<ClusterHealth> {
-  const membership = await node.send({ verb: 'cluster-health' });
+  const membership = await node.put(CLUSTER_HEALTH, {});
   return { membership, placement: membership.mode === 'member' ? await node.put(CLUSTER_LANES, {}) : { nodes: [], lanes: [] } };
 }
 

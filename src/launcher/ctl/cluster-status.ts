@@ -1,5 +1,5 @@
+import { CLUSTER_SHOW, type Membership } from '../../admin/questions/cluster.js';
 import type { LaneRow } from '../../admin/questions/cluster-lanes.js';
-import type { Membership } from '../../admin/questions/socket-responses.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { askHealth, type ClusterHealth, copyText, lanesText } from './cluster-health.js';
@@ -9,7 +9,7 @@ import type { RunCall } from './verb.js';
 /* `cluster status` and `cluster groups`. */
 
 export async function showCluster({ node, form, terminal }: RunCall): Promise<number> {
-  const status = await node.send({ verb: 'cluster-status' });
+  const { members: _, ...status } = await node.put(CLUSTER_SHOW, {});
   const health = await askHealth(node);
   const { mode, reason, level, levelMax, replicas } = health.membership;
   const { nodes, lanes } = health.placement;

@@ -1,8 +1,15 @@
 import { Option } from 'commander';
-import { CLUSTER_LEAVE, CLUSTER_SHOW } from '../../admin/questions/cluster.js';
+import {
+  CLUSTER_BEGIN_ANEW,
+  CLUSTER_HEALTH,
+  CLUSTER_JOIN,
+  CLUSTER_LEAVE,
+  CLUSTER_SHOW,
+  CLUSTER_TRANSFER,
+  CLUSTER_UNITE,
+} from '../../admin/questions/cluster.js';
 import { CLUSTER_LANES } from '../../admin/questions/cluster-lanes.js';
-import { DONE } from '../../admin/questions/question.js';
-import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
+import type { Done, Question } from '../../admin/questions/question.js';
 import { EXIT } from '../command-line.js';
 import { askHealth } from './cluster-health.js';
 import { follow, joinProgress, leaveProgress, noWait, showChange } from './cluster-progress.js';
@@ -35,7 +42,7 @@ export const CLUSTER: VerbGroup = {
       args: [],
       options: [],
       examples: ['cluster status', 'cluster status -o json', 'cluster status --data-path ./data'],
-      covers: [CLUSTER_SHOW],
+      covers: [CLUSTER_SHOW, CLUSTER_HEALTH],
       run: showCluster,
     }),
     verb({
@@ -76,15 +83,16 @@ export const CLUSTER: VerbGroup = {
         'cluster join node-1.example.org:1228 --token "$TOKEN" --data-path ./data',
         'cluster join 127.0.0.1:1228 --token "$TOKEN" -o json',
       ],
+      covers: [CLUSTER_JOIN],
       faultOf: ([address], { token, tokenFile }) => {
         if (token === undefined && tokenFile === undefined) return 'pass the token of the cluster with --token-file or --token';
         return /^\S+:\d{1,5}$/.test(address) ? null : 'the address must be host:port';
       },
       run: (call, [address], { token: given = '', tokenFile, discardMessages, wait }) => {
         const token = tokenFile === undefined ? given : firstLine(tokenFile).trim();
-        const question = { verb: 'cluster-join', address, token, discardsMessages: discardMessages === true } as const;
+        const ask = { address, token, discardsMessages: discardMessages === true };
         if (call.form !== 'json') call.terminal.err(`${JOIN_WARNING}.\n`);
-        return change(call, question, wait ? () => follow(call, joinProgress) : null);
+        return change(call, CLUSTER_JOIN, ask, wait ? () => follow(call, joinProgress) : null);
       },
     }),
     verb<LeaveFlags>({
@@ -114,14 +122,15 @@ export const CLUSTER: VerbGroup = {
       args: ['<node>'],
       options: [new Option('--discard-messages', 'go on although other nodes have messages or persistent sessions'), noWait(), yes()],
       examples: ['cluster unite node-1', 'cluster unite node-1 --discard-messages', 'cluster unite 1 --yes -o json'],
+      covers: [CLUSTER_UNITE],
       run: async (call, [node], flags) => {
         await confirm(
           call.terminal,
           flags.yes === true,
           `Make all nodes one broker with the messages of ${node}? All clients have to reconnect.`,
         );
-        const question = { verb: 'cluster-unite', node, discardsMessages: flags.discardMessages === true } as const;
-        return await change(call, question, flags.wait ? () => follow(call, joinProgress) : null);
+        const ask = { node, discardsMessages: flags.discardMessages === true };
+        return await change(call, CLUSTER_UNITE, ask, flags.wait ? () => follow(call, joinProgress) : null);
       },
     }),
     RECOVER_LANE,
@@ -134,6 +143,7 @@ export const CLUSTER: VerbGroup = {
       args: [],
       options: [new Option('--discard-lanes', 'go on although other running nodes have lanes that this node lacks'), yes()],
       examples: ['cluster begin-anew', 'cluster begin-anew --yes', 'cluster begin-anew --data-path ./data'],
+      covers: [CLUSTER_BEGIN_ANEW],
       run: (call, _args, flags) => beginAnew(call, flags.yes === true, flags.discardLanes === true),
     }),
     verb({
@@ -142,13 +152,14 @@ export const CLUSTER: VerbGroup = {
       args: ['<node>'],
       options: [],
       examples: ['cluster transfer node-2', 'cluster transfer 2', 'cluster transfer node-2 -o json'],
-      run: (call, [node]) => change(call, { verb: 'cluster-transfer', node }),
+      covers: [CLUSTER_TRANSFER],
+      run: (call, [node]) => change(call, CLUSTER_TRANSFER, { node }),
     }),
   ],
 };
 
 async function listMembers({ node, form, terminal }: RunCall): Promise<number> {
-  const { members } = await node.send({ verb: 'cluster-members' });
+  const { members } = await node.put(CLUSTER_SHOW, {});
   if (form === 'json') {
     await terminal.out(json({ members }));
     return EXIT.ok;
@@ -169,21 +180,19 @@ async function listMembers({ node, form, terminal }: RunCall): Promise<number> {
 }
 
 async function beginAnew(call: RunCall, isConfirmed: boolean, discardsLanes: boolean): Promise<number> {
-  const { members } = await call.node.send({ verb: 'cluster-members' });
-  const { nodeId } = await call.node.send({ verb: 'cluster-status' });
+  const { members, nodeId } = await call.node.put(CLUSTER_SHOW, {});
   const others = members.filter(({ id, state }) => id !== nodeId && state !== 'removed').map(({ name }) => name);
   await confirm(
     call.terminal,
     isConfirmed,
     `Continue permanently without ${others.join(', ') || 'the other nodes'}? Messages that only they have will be lost.`,
   );
-  // Earlier versions refuse a field that they do not know.
-  return await change(call, { verb: 'cluster-begin-anew', discardsLanes: discardsLanes || undefined });
+  return await change(call, CLUSTER_BEGIN_ANEW, { discardsLanes });
 }
 
 async function leave(call: RunCall, wanted: string, flags: LeaveFlags): Promise<number> {
-  const question = { verb: 'cluster-leave', node: wanted, discardsMessages: flags.discardMessages === true } as const;
-  if (flags.cancel === true) return await change(call, { ...question, cancels: true });
+  const ask = { node: wanted, discardsMessages: flags.discardMessages === true, cancels: flags.cancel === true };
+  if (ask.cancels) return await change(call, CLUSTER_LEAVE, ask);
   const { nodes, nodeId, isOneBroker, replicas } = (await askHealth(call.node)).membership;
   const node = nodes.find(({ id }) => String(id) === wanted) ?? nodes.find(({ name }) => name === wanted);
   const hasCopies = isOneBroker && node?.roles.includes('journal') === true;
@@ -193,12 +202,17 @@ async function leave(call: RunCall, wanted: string, flags: LeaveFlags): Promise<
   // The last journal node is refused by the server, so there is nothing to confirm.
   if (!hasCopies || remaining > 0)
     await confirm(call.terminal, flags.yes === true, `${warning}Remove ${wanted} from the cluster permanently?`);
-  if (node === undefined || !hasCopies || !flags.wait) return await change(call, question);
+  if (node === undefined || !hasCopies || !flags.wait) return await change(call, CLUSTER_LEAVE, ask);
   const ifStopped =
     node.id === nodeId ? 'this node has stopped; `robust-ctl cluster members` on another node shows whether it has left' : null;
-  return await change(call, question, () => follow(call, (health) => leaveProgress(health, node.id, node.name), ifStopped));
+  return await change(call, CLUSTER_LEAVE, ask, () => follow(call, (health) => leaveProgress(health, node.id, node.name), ifStopped));
 }
 
-async function change(call: RunCall, question: NodeQuestion, wait: (() => Promise<string>) | null = null): Promise<number> {
-  return await showChange(call, await call.node.ask(question, DONE), wait);
+async function change<A extends object>(
+  call: RunCall,
+  question: Question<A, Done>,
+  ask: A,
+  wait: (() => Promise<string>) | null = null,
+): Promise<number> {
+  return await showChange(call, await call.node.put(question, ask), wait);
 }

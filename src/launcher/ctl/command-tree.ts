@@ -26,8 +26,7 @@ import { IMPORT } from './import/import-verbs.js';
 import { JOURNAL } from './journal-verbs.js';
 import { CLIENTS } from './mqtt/clients.js';
 import { DELAYED, SHARED, SUBSCRIPTIONS, TOPICS } from './mqtt/delivery.js';
-import { MQTT_EXPLAIN_VERB } from './mqtt/explain.js';
-import { FOLLOW_VERB, MQTT_FOLLOW_VERB } from './mqtt/follow.js';
+import { FOLLOW_VERB } from './mqtt/follow.js';
 import { PUBLISH_VERB } from './mqtt/publish.js';
 import { RETAINED } from './mqtt/retained.js';
 import { SLOW } from './mqtt/slow.js';
@@ -54,9 +53,6 @@ type CommandTable = Readonly<Record<string, (wordsBelow: readonly string[]) => V
 const MQTT_COMMANDS: CommandTable = {
   publish: () => PUBLISH_VERB,
   subscribe: () => SUBSCRIBE_VERB,
-  explain: () => formerName(MQTT_EXPLAIN_VERB),
-  follow: () => formerName(MQTT_FOLLOW_VERB),
-  ask: () => formerName(ASK_VERB),
   subscription: () => SUBSCRIPTIONS,
   shared: () => SHARED,
   retained: () => RETAINED,
@@ -67,12 +63,6 @@ const MQTT_COMMANDS: CommandTable = {
   slow: () => SLOW,
   trace: () => TRACES,
   client: () => CLIENTS,
-  session: () => formerName(SESSIONS),
-  user: () => formerName(USERS),
-  acl: () => formerName(ACL),
-  ban: () => formerName(BAN_VERBS),
-  tenant: () => formerName(TENANT_VERBS),
-  alarm: () => formerName(ALARMS),
 };
 
 const COMMANDS: CommandTable = {
@@ -134,11 +124,6 @@ export function commandTree(words: readonly string[] = []): VerbGroup {
 function select(table: CommandTable, [word = '', ...wordsBelow]: readonly string[]): Pick<VerbGroup, 'verbs' | 'groups'> {
   const commands = Object.hasOwn(table, word) ? [table[word](wordsBelow)] : Object.values(table).map((load) => load([]));
   return { verbs: commands.filter((command) => 'verb' in command), groups: commands.filter((command) => 'topic' in command) };
-}
-
-/** A command that was released below `mqtt` stays there too, and its help points to the current name. */
-function formerName(command: Verb | VerbGroup): Verb | VerbGroup {
-  return { ...command, summary: `Same as robust-ctl ${'verb' in command ? command.verb : command.topic}` };
 }
 
 /** Every verb of a group and of the groups below it, with the words that lead to it. */

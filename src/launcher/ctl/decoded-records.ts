@@ -1,4 +1,4 @@
-import type { Field } from '../../admin/questions/socket-responses.js';
+import type { Field } from '../../admin/questions/stream-partitions.js';
 import { type DecodedRecord, type RecordsAsk, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
 import type { NodeClient } from './node-client.js';
 import type { StreamRecord, WantedRecords } from './records.js';
@@ -7,8 +7,8 @@ import type { NamedStream } from './stream-verbs.js';
 const PAGE_LENGTH_MAX = 200;
 
 /**
- * The verb `stream-read` returns only stored bytes, so records that may have a schema are read again through the operation that decodes
- * them. With a broker that is too old for this, they stay as they are. The list must not be empty.
+ * `stream-read` returns only stored bytes, so records that may have a schema are read again through the operation that decodes
+ * them. The list must not be empty.
  */
 export async function withDecoded(
   node: NodeClient,
@@ -17,8 +17,7 @@ export async function withDecoded(
 ): Promise<readonly StreamRecord[]> {
   const askAt = ({ partition, offset }: StreamRecord): RecordsAsk =>
     STREAM_RECORDS.asks.parse({ name, tenant, partition, from: String(offset), limit: 1 });
-  const probe = await node.putIfPossible(STREAM_RECORDS, { ...askAt(records[0]), ...wanted });
-  if (probe === null) return records;
+  const probe = await node.put(STREAM_RECORDS, { ...askAt(records[0]), ...wanted });
   const encoded = records.filter(({ key, value }) => probe.decodesAll || mayHavePrefix(key) || mayHavePrefix(value));
   const results = new Map<string, DecodedRecord>();
   for (const record of encoded.sort((left, right) => left.offset - right.offset)) {

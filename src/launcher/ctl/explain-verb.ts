@@ -1,3 +1,4 @@
+import { EXPLAIN } from '../../admin/questions/mqtt-explain.js';
 import { SINK_EXPLAIN, type SinkExplanation } from '../../admin/questions/sink-explain.js';
 import { printable, timeText } from './columns.js';
 import { CLIENT_EXPLAIN_VERB } from './mqtt/explain.js';
@@ -14,7 +15,7 @@ const SINK_EXPLAIN_VERB = questionVerb('explain', SINK_EXPLAIN, {
 export const EXPLAIN_VERB: Verb = {
   verb: 'explain',
   summary: 'Explain why a client or a sink does or does not get a message',
-  covers: [...CLIENT_EXPLAIN_VERB.covers, ...SINK_EXPLAIN_VERB.covers],
+  covers: [...CLIENT_EXPLAIN_VERB.covers, ...SINK_EXPLAIN_VERB.covers, EXPLAIN],
   form: (): VerbForm => {
     const ofClient = CLIENT_EXPLAIN_VERB.form();
     const ofSinks = SINK_EXPLAIN_VERB.form();

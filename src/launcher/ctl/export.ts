@@ -1,4 +1,5 @@
 import { type FileHandle, open, rm } from 'node:fs/promises';
+import { STREAM_DESCRIBE } from '../../admin/questions/stream-partitions.js';
 import { renameDurably } from '../../base/durable-file.js';
 import { BrokerError, systemCodeOf } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
@@ -15,7 +16,7 @@ const PROGRESS_PLAIN_MS = 10_000;
 
 /** Writes what the stream has now; what comes meanwhile is left out. */
 export async function exportStream({ node, terminal }: RunCall, stream: NamedStream, path: string | null): Promise<number> {
-  const page = await node.send({ verb: 'stream-describe', ...stream });
+  const page = await node.put(STREAM_DESCRIBE, stream);
   const { definition, partitions } = page;
   if (page.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(page)})`); // Half of a stream is not the stream.
   const spans = partitions.map(({ partition, start, end }) => ({ partition, next: start, end }));
@@ -25,7 +26,7 @@ export async function exportStream({ node, terminal }: RunCall, stream: NamedStr
   );
   const file = path === null ? null : await OutputFile.create(path);
   let isDamaged = false;
-  const pages = readSpans(node, definition.id, spans, (hole) => {
+  const pages = readSpans(node, definition, spans, (hole) => {
     progress.clear();
     terminal.err(holeText(hole));
     isDamaged ||= hole.isCorrupt;

@@ -1,6 +1,5 @@
 import { statSync } from 'node:fs';
-import type { JournalStatus } from '../../admin/questions/socket-responses.js';
-import { STORAGE_SHOW } from '../../admin/questions/stream-storage.js';
+import { JOURNAL_STATUS, type JournalStatus, STORAGE_SHOW } from '../../admin/questions/stream-storage.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
 import { askControl } from '../control-client.js';
@@ -26,6 +25,7 @@ export const JOURNAL: VerbGroup = {
       args: [],
       options: [],
       examples: ['journal status', 'journal status -o json', 'journal status --data-path ./data'],
+      covers: [JOURNAL_STATUS],
       run: showJournal,
     }),
     questionVerb('journal usage', STORAGE_SHOW, { text: ({ text }) => `${text}\n` }),
@@ -52,7 +52,7 @@ export const JOURNAL: VerbGroup = {
 };
 
 async function showJournal({ node, form, terminal }: RunCall): Promise<number> {
-  const answer = await node.send({ verb: 'journal-status' });
+  const answer = await node.put(JOURNAL_STATUS, {});
   const usage = form === 'table' && answer.silent.length === 0 ? await node.putIfPossible(STORAGE_SHOW, {}) : null;
   await terminal.out(form === 'json' ? json(answer) : `${statusText(answer)}${usage === null ? '' : `\n${usage.text}\n`}`);
   return warnOfSilence(terminal, answer) ? EXIT.failure : EXIT.ok;

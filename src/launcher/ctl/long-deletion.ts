@@ -14,7 +14,7 @@ export async function deleteToEnd<A extends Resumable, R extends Resumable>(
   ask: A,
   progressText: (answer: R) => string,
 ): Promise<R> {
-  let answer = await call.node.putOrElse(question, { ...ask, resume: '' }, ask);
+  let answer = await call.node.put(question, { ...ask, resume: '' });
   if (answer.resume === undefined) return answer;
   const progress = new ProgressLine(call.terminal);
   try {

@@ -1,6 +1,5 @@
 import type { z } from 'zod';
-import type { Question, Silence } from '../../admin/questions/question.js';
-import { findVerb, type NodeQuestion, type VerbRequest, type VerbResponse } from '../../admin/questions/socket-verbs.js';
+import type { NodeQuestion, Question, Silence } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { notRunning } from '../background.js';
 import { askControl, RemoteError } from '../control-client.js';
@@ -57,21 +56,6 @@ export class NodeClient {
   /** One of admin/questions. @throws as `ask`. */
   put<A extends object, R extends object>(question: Question<A, R>, ask: A): Promise<R> {
     return this.ask({ verb: 'ask', question: question.name, ask }, question.answers);
-  }
-
-  /** Like `put`. A server of an earlier version refuses fields that it does not know, and is then asked without them. */
-  async putOrElse<A extends object, R extends object>(question: Question<A, R>, ask: A, askOfEarlierVersion: A): Promise<R> {
-    try {
-      return await this.put(question, ask);
-    } catch (error) {
-      if (!(error instanceof RemoteError) || error.code !== 'RMQ-1036') throw error;
-      return await this.put(question, askOfEarlierVersion);
-    }
-  }
-
-  /** Sends a verb of the control socket, and validates the response with that verb's schema. @throws as `ask`. */
-  send<Request extends VerbRequest>(request: Request): Promise<VerbResponse<Request['verb']>> {
-    return this.ask(request, findVerb(request.verb)?.answers as z.ZodType<VerbResponse<Request['verb']>>);
   }
 
   /** For details that a command can do without. @returns null if the server answers with an error. */

@@ -1,5 +1,11 @@
-import type { Field, PageRecord, PartitionPage } from '../../admin/questions/socket-responses.js';
-import { PLACES_MAX } from '../../admin/questions/socket-verbs.js';
+import {
+  type Field,
+  type PageRecord,
+  type PartitionPage,
+  PLACES_MAX,
+  STREAM_READ,
+  type StreamDefinition,
+} from '../../admin/questions/stream-partitions.js';
 import type { DecodedField, DecodedRecord } from '../../admin/questions/stream-records.js';
 import { BrokerError } from '../../base/errors.js';
 import { printable, timeText } from './columns.js';
@@ -38,7 +44,7 @@ export interface Hole {
  */
 export async function* readSpans(
   node: NodeClient,
-  stream: number,
+  { name, tenant, id }: Pick<StreamDefinition, 'name' | 'tenant' | 'id'>,
   spans: readonly Span[],
   onHole: (hole: Hole) => void,
   wanted: WantedRecords = {},
@@ -47,7 +53,7 @@ export async function* readSpans(
   while (open.length > 0) {
     const asked = open.slice(0, PLACES_MAX);
     const from = asked.map(({ partition, next }) => [partition, next] as const);
-    const { partitions, ...silence } = await node.send({ verb: 'stream-read', stream, from, ...wanted });
+    const { partitions, ...silence } = await node.put(STREAM_READ, { name, tenant, id, from, ...wanted });
     if (silence.silent.length > 0) throw new BrokerError('RMQ-1024', `(${silenceText(silence)})`);
     const byPartition = new Map(partitions.map((page) => [page.partition, page]));
     const records: StreamRecord[] = [];

@@ -9,7 +9,6 @@ import {
   type SessionsAsk,
 } from '../../admin/questions/mqtt-sessions.js';
 import { type CountedPage, PAGE_MAX } from '../../admin/questions/question.js';
-import { sessionKey } from '../../base/tenant-names.js';
 import { formatDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
 import { bytesText, columns, counted, facts, json, numberText, secondText } from './columns.js';
@@ -98,8 +97,7 @@ async function deleteSession(
   const also = session.state === 'away' ? '' : ' and close its connection';
   const question = `Delete the session of "${clientId}"${also}? ${counted(session.waiting, 'queued message')} will be lost.`;
   await confirm(terminal, flags.yes === true, question);
-  // The control socket's own request, whose answer is what `-o json` has always printed.
-  const answer = await node.send({ verb: 'session-delete', clientId: sessionKey(flags.tenant, clientId) });
+  const answer = await node.put(SESSION_DELETE, ask);
   await terminal.out(form === 'json' ? json(answer) : `deleted the session of "${clientId}"\n`);
   return EXIT.ok;
 }

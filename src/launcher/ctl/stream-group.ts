@@ -1,5 +1,6 @@
 import { Option } from 'commander';
 import type { z } from 'zod';
+import { STREAM_DESCRIBE, STREAM_READ, STREAM_SEEK } from '../../admin/questions/stream-partitions.js';
 import { STREAM_PRODUCE, STREAM_RECORDS } from '../../admin/questions/stream-records.js';
 import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, STREAM_SHOW } from '../../admin/questions/streams.js';
 import { assert } from '../../base/assert.js';
@@ -87,7 +88,7 @@ export const STREAMS: VerbGroup = {
       args: ['<stream>'],
       options: [tenantOption()],
       examples: ['stream describe mqtt', 'stream describe orders -o json', 'stream describe orders --config config/server.toml'],
-      covers: [STREAM_SHOW],
+      covers: [STREAM_SHOW, STREAM_DESCRIBE],
       run: (call, [name], { tenant }) => describeStream(call, { name, tenant }),
     }),
     verb<SettingFlags & { readonly ifNotExists?: boolean }>({
@@ -171,7 +172,7 @@ export const STREAMS: VerbGroup = {
         new Option('-n, --count <records>', 'number of records (default: 20; all with both --from and --follow)').argParser(wholeNumber),
       ],
       examples: ['stream tail mqtt -n 5', 'stream tail orders --from 10m --follow', 'stream tail orders --search 4711 -o json'],
-      covers: [STREAM_RECORDS],
+      covers: [STREAM_RECORDS, STREAM_READ, STREAM_SEEK],
       run: (call, [name], { tenant, partition = null, from = null, follow = false, count = null, key, search, raw = false }) => {
         const wanted = { ...(key === undefined ? {} : { key }), ...(search === undefined ? {} : { search }) };
         return tailStream({ ...call, action: { name, tenant, partition, from, isFollowing: follow, isRaw: raw, count, wanted } });

@@ -1,7 +1,10 @@
 import { CONSUMER_LIST, type ConsumerPage } from '../../admin/questions/consumers.js';
 import { TENANTS } from '../../admin/questions/mqtt-rules.js';
-import type { StreamDefinition, StreamPage } from '../../admin/questions/socket-responses.js';
+import { type AnswerOf, PAGE_MAX, type Silence } from '../../admin/questions/question.js';
+import { STREAM_DESCRIBE, type StreamDefinition, type StreamPage } from '../../admin/questions/stream-partitions.js';
+import { STREAM_CHANGE, STREAM_CREATE, STREAM_DELETE, STREAM_LIST, type StreamChanged, withUnits } from '../../admin/questions/streams.js';
 import { TRANSACTION_LIST } from '../../admin/questions/transactions.js';
+import { BrokerError } from '../../base/errors.js';
 import { DEFAULT_TENANT } from '../../base/tenant-names.js';
 import { doubtOfTier, type StreamChanges, type StreamSettings } from '../../settings/journal-schema.js';
 import { formatDuration, formatSize } from '../../settings/units.js';
@@ -10,7 +13,7 @@ import { RemoteError } from '../control-client.js';
 import { sections } from './answer-text.js';
 import { bytesText, columns, counted, facts, json, numberText, printable } from './columns.js';
 import { readersText, transactionsText } from './consumer-verbs.js';
-import { type NodeClient, warnOfSilence } from './node-client.js';
+import { joinSilence, type NodeClient, warnOfSilence } from './node-client.js';
 import { confirm } from './terminal.js';
 import type { RunCall } from './verb.js';
 
@@ -24,9 +27,35 @@ export interface NamedStream {
   readonly tenant: string;
 }
 
+interface ListedStream {
+  readonly stream: number;
+  readonly definition: StreamDefinition;
+  readonly records: number;
+  readonly bytes: number;
+}
+
+/** Reads all pages. @throws BrokerError RMQ-1023 if the tenant does not exist. */
+async function readStreams(node: NodeClient, tenant: string | null): Promise<Silence & { readonly streams: readonly ListedStream[] }> {
+  const ask = { limit: PAGE_MAX, match: '', tenant: tenant ?? '', sort: 'name', activity: false, definitions: true } as const;
+  const streams: ListedStream[] = [];
+  let silence = joinSilence();
+  for (let after: string | null = ''; after !== null;) {
+    const page: AnswerOf<typeof STREAM_LIST> = await node.put(STREAM_LIST, { ...ask, after });
+    for (const { definition, records, bytes } of page.items)
+      if (definition !== undefined) streams.push({ stream: definition.id, definition, records, bytes });
+    silence = joinSilence(silence, page);
+    after = page.next;
+  }
+  if (tenant !== null && streams.length === 0) {
+    const { items } = await node.put(TENANTS.list, { after: '', limit: 1, tenant: '', prefix: tenant });
+    if (items[0]?.name !== tenant) throw new BrokerError('RMQ-1023', `(tenant "${tenant}")`);
+  }
+  return { streams, ...silence };
+}
+
 /** @param tenant null lists the streams of all tenants. */
 export async function listStreams({ node, form, terminal }: RunCall, tenant: string | null, sort: StreamOrder): Promise<number> {
-  const listed = await node.send({ verb: 'stream-list', tenant });
+  const listed = await readStreams(node, tenant);
   const answer = sort === 'name' ? listed : { ...listed, streams: [...listed.streams].sort((a, b) => b[sort] - a[sort]) };
   const hasTiers = answer.streams.some(({ definition }) => definition.settings.tier !== undefined);
   const hasPriorities = answer.streams.some(({ definition }) => definition.priority !== undefined);
@@ -67,7 +96,7 @@ export async function listStreams({ node, form, terminal }: RunCall, tenant: str
 }
 
 export async function describeStream({ node, form, terminal }: RunCall, stream: NamedStream): Promise<number> {
-  const answer = await node.send({ verb: 'stream-describe', ...stream });
+  const answer = await node.put(STREAM_DESCRIBE, stream);
   const open = await node.putIfPossible(TRANSACTION_LIST, {
     after: '',
     limit: TRANSACTIONS_SHOWN,
@@ -101,9 +130,7 @@ export async function createStream(
     await terminal.out(form === 'json' ? json(known.definition) : `stream "${known.definition.name}" already exists; it was not changed\n`);
     return EXIT.ok;
   }
-  // Servers of earlier versions refuse a priority, and the others fill in the default.
-  const { priority, ...withoutPriority } = stream;
-  const answer = await node.send({ verb: 'stream-create', stream: priority === 0 ? (withoutPriority as StreamSettings) : stream, tenant });
+  const answer = await putSettings(node, STREAM_CREATE, { name: stream.name, tenant }, stream);
   const { name, partitions } = answer.definition;
   await terminal.out(form === 'json' ? json(answer.definition) : `created stream "${name}" with ${counted(partitions, 'partition')}\n`);
   warn(terminal, answer.warnings);
@@ -115,13 +142,23 @@ export async function changeStream(
   { name, tenant }: NamedStream,
   changes: StreamChanges,
 ): Promise<number> {
-  const { definition, warnings } = await node.send({ verb: 'stream-change', name, tenant, changes });
+  const { definition, warnings } = await putSettings(node, STREAM_CHANGE, { name, tenant }, changes);
   await terminal.out(form === 'json' ? json(definition) : `changed stream "${name}"\n`);
   const { tier, retention } = definition.settings;
   const doubt = changes.tier === undefined || tier === undefined ? null : doubtOfTier(retention.bytes, tier.localBytes);
   if (doubt !== null) terminal.err(`${doubt}\n`);
   warn(terminal, warnings);
   return EXIT.ok;
+}
+
+function putSettings(
+  node: NodeClient,
+  question: typeof STREAM_CREATE | typeof STREAM_CHANGE,
+  stream: NamedStream,
+  settings: StreamChanges,
+): Promise<StreamChanged> {
+  const ask = { ...withUnits(settings), ...stream };
+  return node.ask({ verb: 'ask', question: question.name, ask }, question.answers);
 }
 
 function warn(terminal: RunCall['terminal'], warnings: readonly string[]): void {
@@ -131,7 +168,7 @@ function warn(terminal: RunCall['terminal'], warnings: readonly string[]): void 
 /** Null: there is none. */
 async function find(node: NodeClient, name: string, tenant: string): Promise<StreamPage | null> {
   try {
-    return await node.send({ verb: 'stream-describe', name, tenant });
+    return await node.put(STREAM_DESCRIBE, { name, tenant });
   } catch (error) {
     if (error instanceof RemoteError && error.code === 'RMQ-1023') return null;
     throw error;
@@ -144,7 +181,7 @@ export async function deleteStream(
   isConfirmed: boolean,
   mayBeGone: boolean,
 ): Promise<number> {
-  const known = mayBeGone ? await find(node, name, tenant) : await node.send({ verb: 'stream-describe', name, tenant });
+  const known = mayBeGone ? await find(node, name, tenant) : await node.put(STREAM_DESCRIBE, { name, tenant });
   if (known === null) {
     await terminal.out(form === 'json' ? json(null) : `stream "${name}" does not exist\n`);
     return EXIT.ok;
@@ -155,7 +192,7 @@ export async function deleteStream(
   const readers = readersText(await readersOf(node, { name, tenant }));
   if (readers !== '') terminal.err(readers);
   await confirm(terminal, isConfirmed, `Permanently delete stream "${name}"${ofTenant} and its ${counted(records, 'record')}?`);
-  const answer = await node.send({ verb: 'stream-delete', name, tenant });
+  const answer = await node.put(STREAM_DELETE, { name, tenant });
   await terminal.out(form === 'json' ? json(answer.definition) : `deleted stream "${name}" and its ${counted(records, 'record')}\n`);
   warn(terminal, answer.warnings);
   return EXIT.ok;

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander';
-import type { PartitionRow, StreamPage } from '../../admin/questions/socket-responses.js';
+import { type PartitionRow, STREAM_DESCRIBE, STREAM_SEEK, type StreamPage } from '../../admin/questions/stream-partitions.js';
 import { BrokerError } from '../../base/errors.js';
 import { parseDuration } from '../../settings/units.js';
 import { EXIT } from '../command-line.js';
@@ -43,7 +43,7 @@ const FOLLOW_MS = 250;
 /** Ends with what there is, or with Ctrl-C. */
 export async function tailStream(call: TailCall): Promise<number> {
   const { action, node, terminal } = call;
-  const page = await node.send({ verb: 'stream-describe', name: action.name, tenant: action.tenant });
+  const page = await node.put(STREAM_DESCRIBE, { name: action.name, tenant: action.tenant });
   const isSilent = warnOfSilence(terminal, page);
   if (action.from?.kind === 'offset' && action.partition === null && page.definition.partitions > 1) {
     terminal.err('error: an offset applies to one partition; add --partition\n');
@@ -115,7 +115,8 @@ class Tail {
     if (from.kind === 'earliest' || from.kind === 'latest') return null;
     if (from.kind === 'offset') return new Map(this.#rows.map(({ partition }) => [partition, from.offset]));
     const timestampMs = from.kind === 'time' ? from.timestampMs : Date.now() - from.ms;
-    const answer = await this.#call.node.send({ verb: 'stream-seek', stream: this.#page.definition.id, timestampMs });
+    const { name, tenant, id } = this.#page.definition;
+    const answer = await this.#call.node.put(STREAM_SEEK, { name, tenant, id, timestampMs });
     return new Map(answer.places);
   }
 
@@ -136,7 +137,7 @@ class Tail {
   async #follow(): Promise<void> {
     const { action, node, terminal } = this.#call;
     while (this.#room > 0 && !terminal.signal.aborted) {
-      const page = await node.send({ verb: 'stream-describe', name: action.name, tenant: action.tenant });
+      const page = await node.put(STREAM_DESCRIBE, { name: action.name, tenant: action.tenant });
       if (page.definition.id !== this.#page.definition.id)
         throw new BrokerError('RMQ-1023', `(stream "${action.name}" was deleted and created again)`);
       // A partition that is new begins to be followed where it begins.
@@ -154,7 +155,7 @@ class Tail {
       terminal.err(holeText(hole));
       this.hasFailed ||= hole.isCorrupt;
     };
-    return readSpans(node, this.#page.definition.id, spans, onHole, action.wanted);
+    return readSpans(node, this.#page.definition, spans, onHole, action.wanted);
   }
 
   async #print(records: readonly StreamRecord[]): Promise<void> {

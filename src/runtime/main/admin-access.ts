@@ -57,7 +57,7 @@ export interface NodeFacts {
   readonly connectors: ConnectorCalls;
   readonly isServing: () => boolean;
   readonly ask: AdminAccess['ask'];
-  readonly control: AdminAccess['control'];
+  readonly backup: NonNullable<AdminAccess['backup']>;
 }
 
 export function adminAccess(node: NodeFacts): AdminAccess {
@@ -102,7 +102,7 @@ export function adminAccess(node: NodeFacts): AdminAccess {
     },
     questions: async () => (await import('../operations/operators/answers/all-answers.js')).QUESTIONS,
     ask: node.ask,
-    control: node.control,
+    backup: node.backup,
     registry: async (request) => {
       const { answerRegistry } = await import('../operations/schemas/registry-requests.js');
       return await answerRegistry({ node: node.answers.asked, settings: node.settings.inForce, audit: node.audit }, request);

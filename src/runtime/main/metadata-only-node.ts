@@ -1,5 +1,5 @@
 import type { Accounts, AdminAccess } from '../../admin/ports.js';
-import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../admin/questions/question.js';
 import { SystemClock } from '../../base/clock.js';
 import type { Logger } from '../../base/logger.js';
 import { PRODUCT_VERSION } from '../../base/version.js';
@@ -200,7 +200,6 @@ export class MetadataOnlyNode {
         listen: () => Promise.reject(noShards()),
       },
       ask: (question, ask) => this.query({ verb: 'ask', question, ask }),
-      control: { send: (request) => this.query(request), streamOfId: () => null },
     };
     this.#served = { access, dataPath, log };
     this.#http?.serve(this.#served);

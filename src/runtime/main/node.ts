@@ -1,4 +1,4 @@
-import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../admin/questions/question.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { hasHadCredentials } from '../../metadata/ports.js';
@@ -265,11 +265,7 @@ export class RunningNode {
       ...this.#parts,
       isServing: () => this.#stopped === null,
       ask: (question, ask, by) => this.query({ verb: 'ask', question, ask }, by),
-      control: {
-        send: (request, by) => this.query(request, by),
-        backup: (order, by) => this.backup(order, by),
-        streamOfId: (id) => this.#parts.metadata.catalogue.reader.streamOfId(id),
-      },
+      backup: (order, by) => this.backup(order, by),
     };
   }
 

@@ -61,12 +61,12 @@ test('http: fields come from path, query and body in the form that the question 
   assert.deepEqual(retained.json(), { question: 'mqtt-retained-show', ask: { topic: 'a/b c/é', tenant: 'acme' } });
   const put = await app.inject({
     method: 'PUT',
-    url: '/api/v1/mqtt/users/alice?name=mallory&tenant=acme&password=y&unknown=1',
+    url: '/api/v1/users/alice?name=mallory&tenant=acme&password=y&unknown=1',
     headers: BEARER,
     payload: { password: 'x' },
   });
   assert.deepEqual(put.json(), { question: 'mqtt-user-put', ask: { password: 'x', name: 'alice', tenant: 'acme' } });
-  const gone = await app.inject({ method: 'DELETE', url: '/api/v1/mqtt/bans/address/10.0.0.0%2F8?expected=3', headers: BEARER });
+  const gone = await app.inject({ method: 'DELETE', url: '/api/v1/bans/address/10.0.0.0%2F8?expected=3', headers: BEARER });
   assert.deepEqual(gone.json(), { question: 'mqtt-ban-delete', ask: { expected: 3, kind: 'address', value: '10.0.0.0/8' } });
 });
 
@@ -90,7 +90,7 @@ test('http: errors are problems with code and hint; bugs tell nothing and are lo
   assert.ok(log.records.some(({ event }) => event === 'http.failed'));
   const notJson = await app.inject({
     method: 'PUT',
-    url: '/api/v1/mqtt/users/a',
+    url: '/api/v1/users/a',
     headers: { ...BEARER, 'content-type': 'application/json' },
     payload: '{"password":',
   });
@@ -199,11 +199,7 @@ test('http: the description names every question with its fields, and each has a
     (path) => Object.values(path),
   );
   const asked = QUESTIONS.filter(({ http }) => http !== null).map(({ name }) => name);
-  for (const noun of ['users', 'acl-rules', 'bans']) {
-    const { operationId: _, ...current } = paths[`/api/v1/${noun}`].get;
-    assert.deepEqual(paths[`/api/v1/mqtt/${noun}`].get, { ...current, deprecated: true }, 'the former path is described alike');
-  }
-  assert.deepEqual(operations.flatMap(({ operationId }) => operationId ?? []).sort(), [...asked, EVENTS_READ.name].sort());
+  assert.deepEqual(operations.map(({ operationId }) => operationId).sort(), [...asked, EVENTS_READ.name].sort());
   for (const { operationId, summary } of operations) assert.ok(summary.length > 10 && !summary.endsWith('.'), operationId);
   const list = paths['/api/v1/mqtt/clients'].get;
   assert.deepEqual(list.parameters.map(({ name }: { name: string }) => name).sort(), [

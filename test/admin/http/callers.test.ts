@@ -54,7 +54,7 @@ test('http: a name that does not fit into a path is taken from the query, where 
   const askOf = async (method: 'PUT' | 'DELETE', path: string): Promise<unknown> =>
     (await app.inject({ method, url: `/api/v1${path}`, headers: { authorization: `Bearer ${TOKEN}` } })).json().ask;
   assert.deepEqual(await askOf('DELETE', '/mqtt/retained/-?topic=..'), { topic: '..' });
-  assert.deepEqual(await askOf('PUT', '/mqtt/users/-?name=.'), { name: '.' });
+  assert.deepEqual(await askOf('PUT', '/users/-?name=.'), { name: '.' });
   assert.deepEqual(await askOf('DELETE', '/mqtt/retained/-'), { topic: '-' });
   assert.deepEqual(await askOf('DELETE', '/mqtt/retained/a?topic=b'), { topic: 'a' });
 });

@@ -39,8 +39,7 @@ async function describedOperations(): Promise<Operation[]> {
     Object.entries(methods).map(([method, { operationId, parameters, requestBody }]) => ({
       method: method.toUpperCase() as Operation['method'],
       url: path.replace(/\{\w+\}/g, 'x'),
-      name: operationId ?? paths[path.replace('/mqtt/', '/')][method].operationId, // A former path has none of its own.
-
+      name: operationId,
       hasTenant: parameters.some(({ name }) => name === 'tenant') || JSON.stringify(requestBody ?? {}).includes('"tenant":{'),
     })),
   );
@@ -105,7 +104,7 @@ test('roles: a viewer changes nothing, an operator acts on clients alone, and th
     const isForAdmins = ['operator-list', 'token-list', 'secret-list', 'amqp-hash-get'].includes(name);
     assert.deepEqual(await ask({ url, headers: { cookie: viewer } }), isForAdmins ? [403, false] : [200, true], name);
   }
-  const refused = await app.inject({ method: 'DELETE', url: '/api/v1/mqtt/users/x', headers: { authorization: 'Bearer vic' } });
+  const refused = await app.inject({ method: 'DELETE', url: '/api/v1/users/x', headers: { authorization: 'Bearer vic' } });
   assert.match(refused.json().hint, /role admin/, 'of a program with a token, too');
 });
 
@@ -160,10 +159,10 @@ test('roles: a token from version 0.9 takes no backup, changes no members, and c
       headers: { authorization: 'Bearer pipeline', ...(typeof payload === 'string' && { 'content-type': 'text/plain' }) },
       payload,
     });
-  const leave = { verb: 'cluster-leave', node: 'n2', discardsMessages: false };
+  const leave = { verb: 'ask', question: 'cluster-leave', ask: { node: 'n2', discardsMessages: false } };
   for (const reply of [await post('/api/control/backup', '{}'), await post('/api/control', leave)])
     assert.deepEqual([reply.statusCode, /rights of version 0\.9/.test(reply.body)], [403, true]);
-  assert.equal((await post('/api/control', { verb: 'cluster-members' })).statusCode, 200);
+  assert.equal((await post('/api/control', { verb: 'ask', question: 'cluster-show', ask: {} })).statusCode, 200);
   access.answer = async (_question, given) => ({ ask: given });
   const ask = { name: 'next', role: 'admin' };
   for (const reply of [await post('/api/v1/tokens', ask), await post('/api/control', { verb: 'ask', question: 'token-add', ask })])

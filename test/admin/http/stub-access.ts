@@ -67,8 +67,6 @@ export class StubAccess implements AdminAccess {
     this.signIns.push(error === null ? by : `${by}: ${error}`);
   }
 
-  readonly control: AdminAccess['control'] = { send: async (request) => request, streamOfId: () => null };
-
   takeKey(key: string): boolean {
     return this.keys.delete(key);
   }

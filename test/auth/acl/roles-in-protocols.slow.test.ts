@@ -23,7 +23,7 @@ function tokenOf(user: string, ...roles: string[]): Promise<string> {
 test('access in all protocols', async (suite) => {
   const broker = await BrokerProcess.start(suite, ...ALL_PROTOCOLS, 'auth.chain=tokens,users', `auth.sources=${JSON.stringify([TOKENS])}`);
   /** Shards get the changes of the catalogue before a later query. */
-  const settle = () => broker.ask({ verb: 'stream-list' });
+  const settle = () => broker.ask({ verb: 'ask', question: 'stream-list', ask: {} });
   const ctl = (line: string) => said(broker, ...line.split(' ')).finally(settle);
   const json = (line: string) => read(broker, ...line.split(' '));
   const ruleNames = async (): Promise<string[]> => (await json('acl list')).items.map(({ name }: { name: string }) => name);

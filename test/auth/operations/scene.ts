@@ -100,7 +100,7 @@ export class Scene {
 
   /** Returns when all shards know the catalogue as it is: they get its changes before a later question. */
   async settle(): Promise<void> {
-    await this.#node.query({ verb: 'stream-list' });
+    await this.#node.query({ verb: 'ask', question: 'stream-list', ask: {} });
   }
 
   /** @returns the client and the reason code of its CONNACK. */

@@ -135,7 +135,7 @@ async function damageLanes(
 async function damageNode(rig: Rig, file: string, catalogueLeader: ClusterNode): Promise<void> {
   const { victim, intact } = rig;
   await retry('the lead of the catalogue moves', async () => {
-    await intact.ask({ verb: 'cluster-transfer', node: catalogueLeader.name });
+    await intact.ask({ verb: 'ask', question: 'cluster-transfer', ask: { node: catalogueLeader.name } });
   });
   const earlier = await writeHistory(rig, false);
   const path = join(victim.dataPath, file);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Random } from '../../../src/base/random.js';
-import { STREAM_SCHEMA, type StreamSettings } from '../../../src/settings/journal-schema.js';
 import type { Cluster } from '../../harness/cluster.js';
 import { eventually, pass } from '../../resilience/deadline.js';
 import { CHECKERS } from '../../simulation/broker/checkers/all.js';
@@ -60,11 +59,8 @@ export class Load {
     scenario: (load: Load) => Promise<void>,
     tier: 'off' | 'direct' = 'off',
   ): Promise<void> {
-    for (const wish of [ORDERS, KCAT_TOPIC]) {
-      // The nodes may be of a release that knows no priorities.
-      const { priority: _priority, ...stream } = STREAM_SCHEMA.parse({ ...wish, tier });
-      await cluster.members[0].ask({ verb: 'stream-create', stream: stream as StreamSettings });
-    }
+    for (const wish of [ORDERS, KCAT_TOPIC])
+      await cluster.members[0].ask({ verb: 'ask', question: 'stream-create', ask: { ...wish, tier } });
     const load = new Load(cluster, seed);
     const kcat = HAS_KCAT ? new KcatLoad(cluster.members) : null;
     const play = async (): Promise<void> => {

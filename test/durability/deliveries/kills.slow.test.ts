@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withUnits } from '../../../src/admin/questions/streams.js';
 import { pass } from '../../resilience/deadline.js';
 import { History } from '../../simulation/broker/history.js';
 import { Actor, Scheduler } from '../../simulation/broker/scheduler.js';
@@ -58,7 +59,7 @@ test('ledger: on three shards with kills, every acknowledged message arrives or 
   context.diagnostic(`TEST_SEED=${random.seed}`);
   context.after(() => machine.dispose());
   await machine.begin(SHARDS);
-  for (const stream of ledgerStreams(LIMITS)) await machine.broker.ask({ verb: 'stream-create', stream });
+  for (const stream of ledgerStreams(LIMITS)) await machine.broker.ask({ verb: 'ask', question: 'stream-create', ask: withUnits(stream) });
   const scheduler = new Scheduler(random.seed, null, Date.now());
   const director = new Actor(scheduler, 'director');
   const operator = new RealOperator(machine);

@@ -1,6 +1,6 @@
+import { withUnits } from '../../../src/admin/questions/streams.js';
 import { RemoteError } from '../../../src/launcher/control-client.js';
 import type { ControlRequest } from '../../../src/launcher/control-wire.js';
-import { STREAM_SCHEMA } from '../../../src/settings/journal-schema.js';
 import { Receiver } from '../../connectors/http/receiver.js';
 import { pass } from '../../resilience/deadline.js';
 import type { RealMachine } from '../real-machine.js';
@@ -21,11 +21,11 @@ export class RealOperator implements Operator {
 
   async putStream(name: string, options: StreamOptions): Promise<boolean> {
     const { storage: _storage, ...changes } = options;
-    let code = await this.#send({ verb: 'stream-change', name, changes }, NOT_FOUND, STREAM_REFUSED);
+    let code = await this.#ask('stream-change', { name, ...withUnits(changes) }, NOT_FOUND, STREAM_REFUSED);
     if (code === NOT_FOUND) {
-      await this.#send({ verb: 'stream-create', stream: STREAM_SCHEMA.parse({ name, ...options }) }, STREAM_REFUSED);
+      await this.#ask('stream-create', { name, ...withUnits(options) }, STREAM_REFUSED);
       // A crash may have hidden that the stream was created.
-      code = await this.#send({ verb: 'stream-change', name, changes }, NOT_FOUND, STREAM_REFUSED);
+      code = await this.#ask('stream-change', { name, ...withUnits(changes) }, NOT_FOUND, STREAM_REFUSED);
     }
     return code === null;
   }

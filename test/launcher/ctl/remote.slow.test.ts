@@ -7,7 +7,6 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { sessionKey } from '../../../src/base/tenant-names.js';
 import type { Environment } from '../../../src/launcher/ctl/remote/contexts.js';
 import { type Ended, read, said } from '../../clients/run-ctl.js';
 import { BrokerProcess } from '../../harness/broker-process.js';
@@ -93,16 +92,21 @@ test('remote: the token of a tenant works in that tenant by default, and reaches
     [acme, 'private', 'default'],
     [ofDefault, 'mqtt.retained', 'acme'],
   ] as const) {
-    const stream: number = (await read(broker, 'stream', 'show', name)).definition.id;
-    for (const request of [
-      { verb: 'stream-read', stream, from: [[0, 0]] },
-      { verb: 'stream-seek', stream, timestampMs: 0 },
-      { verb: 'stream-delete', name, tenant: 'default' },
-      { verb: 'session-list', after: '', limit: 1, match: '' },
-      { verb: 'session-show', clientId: sessionKey(otherTenant, 'c') },
-      { verb: 'session-delete', clientId: sessionKey(otherTenant, 'c') },
+    const id: number = (await read(broker, 'stream', 'show', name)).definition.id;
+    for (const [question, ask] of [
+      ['stream-describe', { name, tenant: 'default' }],
+      ['stream-read', { name, tenant: 'default', id, from: [[0, 0]] }],
+      ['stream-seek', { name, tenant: 'default', id, timestampMs: 0 }],
+      ['stream-delete', { name, tenant: 'default' }],
+      ['mqtt-session-list', { tenant: otherTenant }],
+      ['mqtt-session-show', { clientId: 'c', tenant: otherTenant }],
+      ['mqtt-session-delete', { clientId: 'c', tenant: otherTenant }],
     ] as const)
-      await assert.rejects(clientOf(environment).ask(request), { code: 'RMQ-1040' }, request.verb);
+      await assert.rejects(clientOf(environment).ask({ verb: 'ask', question, ask }), { code: 'RMQ-1040' }, question);
+    const byId = { verb: 'ask', question: 'stream-read', ask: { name: 'own', id, from: [[0, 0]] } } as const;
+    await assert.rejects(clientOf(environment).ask(byId), { code: 'RMQ-1023' }, 'an id does not lead to the stream of another tenant');
+    const byKey = { verb: 'ask', question: 'mqtt-session-show', ask: { clientId: `${otherTenant}\0c` } } as const;
+    await assert.rejects(clientOf(environment).ask(byKey), { code: 'RMQ-1036' }, 'a session key is no client id');
   }
 });
 

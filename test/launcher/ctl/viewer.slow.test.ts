@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { SOCKET_VERBS } from '../../../src/admin/questions/socket-verbs.js';
 import { commandTree, verbsOf, withQuestions } from '../../../src/launcher/ctl/command-tree.js';
 import type { Environment } from '../../../src/launcher/ctl/remote/contexts.js';
 import { withStandardVerbs } from '../../../src/launcher/ctl/standard-verbs.js';
@@ -63,22 +62,6 @@ test('viewer: every operation is refused that is audited or is not a GET', async
   for (const { name, isAudited, http, role } of QUESTIONS)
     if (isAudited || http?.method !== 'GET' || role !== 'viewer')
       await assert.rejects(client.ask({ verb: 'ask', question: name, ask: {} }), { code: 'RMQ-1040' }, name);
-});
-
-test('viewer: every verb of the control socket that changes something is refused', async () => {
-  const samples = [
-    {},
-    { name: 'orders' },
-    { name: 'orders', changes: { partitions: 99 } },
-    { stream: { name: 'new' } },
-    { clientId: 'c' },
-    { node: 'n2' },
-    { address: new URL(broker.urlOf('http')).host, token: 'a' },
-  ];
-  for (const { name, asks } of SOCKET_VERBS.filter(({ isAudited }) => isAudited)) {
-    const body = { verb: name, ...samples.find((sample) => asks.safeParse(sample).success) };
-    await assert.rejects(clientOf(viewer).stream('/api/control', { body }).next(), { code: 'RMQ-1040' }, name);
-  }
 });
 
 test('viewer: no command changes anything', async () => {

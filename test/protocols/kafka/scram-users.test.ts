@@ -65,7 +65,7 @@ test('kafka users: superusers set passwords, by which their users log in with ea
   );
 
   await operator.ask(USER_PUT, { name: 'carol', roles: ['billing'] });
-  await node.query({ verb: 'stream-list' }); // Shards get the change before this query.
+  await node.query({ verb: 'ask', question: 'stream-list', ask: {} }); // Shards get the change before this query.
   assert.deepEqual(await alter(root, { upsertions: [setting('carol', 'first')] }), [0]);
   assert.deepEqual(await alter(root, { deletions: [{ name: 'carol', mechanism: SHA512 }] }), [91]);
   assert.deepEqual(await alter(root, { deletions: [{ name: 'carol', mechanism: SHA256 }] }), [0]);

@@ -72,7 +72,7 @@ test('kafka topics: more topics than one round holds are created, up to journal.
 test('robust-ctl: the verbs of streams act in the tenant that --tenant names', async (context) => {
   const broker = newBroker(context);
   await broker.start();
-  await said(broker, 'mqtt', 'tenant', 'set', 'acme');
+  await said(broker, 'tenant', 'set', 'acme');
   const acme = ['--tenant', 'acme'];
   assert.match(await said(broker, 'stream', 'create', 'orders', ...acme), /with 16 partitions/);
   await said(broker, 'stream', 'change', 'orders', '--partitions', '17', ...acme);

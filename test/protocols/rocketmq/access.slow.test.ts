@@ -18,7 +18,7 @@ async function openWithUsers(context: TestContext, ...tenants: readonly string[]
     await operator.ask(TENANTS.put, { name: tenant });
     await operator.ask(USER_PUT, { tenant, name: 'shop', password: `secret of ${tenant}`, hasSecretKey: true });
   }
-  await stage.node.query({ verb: 'stream-list' }); // The shards get the changes before this question.
+  await stage.node.query({ verb: 'ask', question: 'stream-list', ask: {} }); // The shards get the changes before this question.
   return { stage, operator };
 }
 
@@ -83,7 +83,7 @@ test('rocketmq access: a waiting request and a retry topic give nothing of a top
   await ok(client.pull('readers', '%RETRY%readers', 0, { suspendTimeoutMillis: 30_000 }));
   const waiting = client.pull('readers', 'orders', 1, { suspendTimeoutMillis: 30_000 });
   await operator.write('write-only', '*', { permission: 'allow', actions: ['write-stream'] }, 'revoked');
-  await stage.node.query({ verb: 'stream-list' });
+  await stage.node.query({ verb: 'ask', question: 'stream-list', ask: {} });
   await ok(client.send('orders', 'new'));
   assert.match((await waiting).remark, /may not read topic "orders"/);
   assert.match((await client.pull('readers', '%RETRY%readers', 0)).remark, /may not read topic "orders"/);
@@ -95,7 +95,7 @@ test('rocketmq access: a vhost permission limits sending, reading and deleting i
   const grpc = stage.grpc().sign('limited@shop', 'secret of limited');
   await ok(client.send('payroll', 'salary'));
   await operator.ask(PERMISSION_PUT, { vhost: 'limited', user: 'limited@shop', configure: '^own', write: '^own', read: '^own' });
-  await stage.node.query({ verb: 'stream-list' });
+  await stage.node.query({ verb: 'ask', question: 'stream-list', ask: {} });
   await ok(client.send('own-topic', 'mine'));
   assert.deepEqual(bodiesOf(await client.pull('readers', 'own-topic', 0)), ['mine']);
   assert.equal((await client.send('payroll', 'x')).code, 16);

@@ -108,7 +108,7 @@ function http(path: string, token = ''): (stage: Stage) => Promise<number> {
 }
 
 async function hasStream(stage: Stage): Promise<boolean> {
-  const answer = await askControl(stage.broker.dataPath, { verb: 'stream-list' }, 5000);
+  const answer = await askControl(stage.broker.dataPath, { verb: 'ask', question: 'stream-list', ask: {} }, 5000);
   return JSON.stringify(answer?.body).includes('"meters/#"');
 }
 

@@ -101,7 +101,7 @@ function* batchesOf(entries: readonly UserLine[]): Generator<readonly UserLine[]
   if (batch.length > 0) yield batch;
 }
 
-/** @returns false if the batch was refused as a whole: one of its lines is malformed, or the broker is of an older version. */
+/** @returns false if the batch was refused as a whole, because one of its lines is malformed. */
 async function importBatch({ node }: RunCall, batch: readonly UserLine[], flags: ImportFlags, report: ImportReport): Promise<boolean> {
   const ask = { tenant: flags.tenant, users: batch.map(({ name, account }) => ({ name, ...account })), replace: flags.replace === true };
   try {

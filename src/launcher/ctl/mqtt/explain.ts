@@ -1,4 +1,4 @@
-import { CLIENT_EXPLAIN, EXPLAIN, type ExplainAnswer, type ExplainAsk } from '../../../admin/questions/mqtt-explain.js';
+import { CLIENT_EXPLAIN, type ExplainAnswer, type ExplainAsk } from '../../../admin/questions/mqtt-explain.js';
 import { printable, timeText } from '../columns.js';
 import { type Layout, questionVerb } from '../question-verb.js';
 import type { Verb } from '../verb.js';
@@ -32,7 +32,6 @@ const LAYOUT: Layout<ExplainAsk, ExplainAnswer> = {
 };
 
 export const CLIENT_EXPLAIN_VERB: Verb = questionVerb<ExplainAsk, ExplainAnswer>('explain', CLIENT_EXPLAIN, LAYOUT);
-export const MQTT_EXPLAIN_VERB: Verb = questionVerb('mqtt explain', EXPLAIN, LAYOUT);
 
 function pageText({ verdict, sentences, publishing, isRetained, events, shard }: ExplainAnswer): string {
   const lines = [VERDICTS[verdict], ...sentences];

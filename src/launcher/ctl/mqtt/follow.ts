@@ -12,8 +12,7 @@ const LAYOUT: Layout<FollowAsk, FollowAnswer> = {
   hasFailed: ({ isPublished }) => !isPublished,
 };
 
-export const FOLLOW_VERB: Verb = questionVerb('follow', MESSAGE_FOLLOW, LAYOUT);
-export const MQTT_FOLLOW_VERB: Verb = questionVerb('mqtt follow', FOLLOW, LAYOUT);
+export const FOLLOW_VERB: Verb = { ...questionVerb('follow', MESSAGE_FOLLOW, LAYOUT), covers: [MESSAGE_FOLLOW, FOLLOW] };
 
 function pageText({
   isPublished,

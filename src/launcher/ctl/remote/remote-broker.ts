@@ -1,7 +1,7 @@
 import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import * as z from 'zod';
-import type { NodeQuestion } from '../../../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../../admin/questions/question.js';
 import { BrokerError, describeError, systemCodeOf } from '../../../base/errors.js';
 import { strictPem } from '../../../base/pem-file.js';
 import { RemoteError } from '../../control-client.js';
@@ -68,7 +68,7 @@ export class RemoteBroker {
   /** @throws as `stream`. */
   async ask(request: NodeQuestion): Promise<unknown> {
     const { audited } = await this.identity();
-    if (audited.includes(request.verb === 'ask' ? request.question : request.verb)) this.announce();
+    if (audited.includes(request.question)) this.announce();
     return await this.#read(z.unknown(), { body: request });
   }
 

@@ -36,7 +36,7 @@ interface Plan {
 
 async function readEntries(call: RunCall, tenant: string): Promise<readonly StateEntry[]> {
   const progress = new ProgressLine(call.terminal);
-  const first = await call.node.putOrElse(STATE_READ, { tenant, page: '' }, { tenant });
+  const first = await call.node.put(STATE_READ, { tenant, page: '' });
   const entries = [...first.entries];
   try {
     for (let page = first.nextPage; page !== undefined;) {
@@ -49,15 +49,10 @@ async function readEntries(call: RunCall, tenant: string): Promise<readonly Stat
   } finally {
     progress.clear();
   }
-  if (entries.every(({ kind }) => KINDS.includes(kind))) return entries.map(withDefaultPriority).map(withUsualSchemaAction);
+  if (entries.every(({ kind }) => KINDS.includes(kind))) return entries.map(withUsualSchemaAction);
   throw new BrokerError('RMQ-1015', '(the state has entries of an unknown kind)', {
     cure: 'Use the robust-ctl that has the same version as the server',
   });
-}
-
-/** Servers before 0.11 report streams without a priority. */
-function withDefaultPriority(entry: StateEntry): StateEntry {
-  return entry.kind === 'streams' ? { ...entry, value: { ...entry.value, priority: entry.value.priority ?? 0 } } : entry;
 }
 
 async function readCurrent(call: RunCall, file: StateFile): Promise<Entries> {

@@ -1,5 +1,5 @@
 import type { NodeSample } from '../../../admin/ports.js';
-import type { NodeQuestion } from '../../../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../../admin/questions/question.js';
 import type { Clock } from '../../../base/clock.js';
 import { BrokerError } from '../../../base/errors.js';
 import { type Logger, SILENT_LOGGER } from '../../../base/logger.js';
@@ -10,7 +10,6 @@ import type { StreamDefinition } from '../../../broker/topics/streams/definition
 import type { JournalShape } from '../../../journal/placement.js';
 import type { StreamId } from '../../../journal/ports.js';
 import type { Command, CommandOutcome } from '../../../metadata/catalogue/commands.js';
-import { TENANT_DEFAULT } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
 import type { StreamChanges } from '../../../settings/journal-schema.js';
 import { formatSize } from '../../../settings/units.js';
@@ -25,7 +24,7 @@ import { BrokerShards } from './broker-shards.js';
 import { CatalogueChanges } from './catalogue-changes.js';
 import type { Enquiries } from './enquiries.js';
 import { OtherNodes } from './other-nodes.js';
-import type { ChangedStream, PartitionRow, SessionPage, SessionRow, Silent, StreamExtent, StreamRow, Waiting } from './questions.js';
+import type { ChangedStream, PartitionRow, SessionPage, SessionRow, Silent, StreamExtent, Waiting } from './questions.js';
 import { answerRequest, auditedRequest } from './requests.js';
 import { warningsOfChange } from './routing-warnings.js';
 import { noShards, ShardPoll } from './shard-poll.js';
@@ -112,7 +111,6 @@ export class NodeAnswers {
         describe: (name, tenant) => this.#describe(name, tenant),
         read: (stream, from, look) => this.#read(stream, from, look),
         seek: (stream, timestampMs) => this.#seek(stream, timestampMs),
-        list: (tenant) => this.#listStreams(tenant),
         create: (stream, tenant) => this.#changed(() => node.catalogue.create(stream, tenant)),
         change: (name, changes, tenant) => this.#alter(name, changes, tenant),
         delete: (name, tenant) => this.#changed(() => node.catalogue.delete(name, tenant)),
@@ -167,8 +165,7 @@ export class NodeAnswers {
 
   /** @throws BrokerError RMQ-1018, RMQ-1022, RMQ-1023, RMQ-1024, and what answers of questions throw. */
   async answer(question: NodeQuestion): Promise<object> {
-    const name = question.verb === 'ask' ? question.question : question.verb;
-    const isAboutCluster = name.startsWith('cluster-');
+    const isAboutCluster = question.question.startsWith('cluster-');
     if (this.#node.isJoining?.() === true && !isAboutCluster)
       throw new BrokerError('RMQ-1029', '(this node is joining a cluster, and does not have its catalogue yet)');
     const { confirmations } = this.changes;
@@ -180,22 +177,6 @@ export class NodeAnswers {
       return { ...answer, text: `${answer.text}. The change is not yet confirmed by ${this.#shards.text(silent)}` };
     if (this.#shards.plan === null || !('silent' in answer) || !Array.isArray(answer.silent) || answer.silent.length === 0) return answer;
     return { ...answer, silentNames: this.#shards.namesOf(answer.silent) };
-  }
-
-  async #listStreams(tenant: string | null = TENANT_DEFAULT): Promise<Silent & { readonly streams: readonly StreamRow[] }> {
-    const { catalogue, reader } = this.#node;
-    if (tenant !== null && reader.get('tenant', { name: tenant }) === null) throw new BrokerError('RMQ-1023', `(tenant "${tenant}")`);
-    const { bodies, silent } = await this.#poll.all({ kind: 'totals', streams: null });
-    const sums = new Map<StreamId, { records: number; bytes: number }>();
-    for (const [, totals] of bodies)
-      for (const { stream, records, bytes } of totals) {
-        const sum = sums.get(stream) ?? { records: 0, bytes: 0 };
-        sums.set(stream, { records: sum.records + records, bytes: sum.bytes + bytes });
-      }
-    const streams = catalogue.all
-      .filter((definition) => tenant === null || definition.tenant === tenant)
-      .map((definition): StreamRow => ({ stream: definition.id, definition, records: 0, bytes: 0, ...sums.get(definition.id) }));
-    return { streams, silent };
   }
 
   /** Partitions of silent shards are missing. */

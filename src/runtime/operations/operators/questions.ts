@@ -4,15 +4,11 @@ import type { SharedDropFacts } from '../../../broker/topics/observe/session-dro
 import type { StreamDefinition } from '../../../broker/topics/streams/definition.js';
 import type { GroupId, StreamId } from '../../../journal/ports.js';
 import type { StreamChanges, StreamSettings } from '../../../settings/journal-schema.js';
-import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook, StreamTotals } from '../../serving/shard/questions.js';
+import type { PartitionExtent, PartitionPage, PartitionPlace, RecordLook } from '../../serving/shard/questions.js';
 
 /** Shards that did not answer: what they have is missing. */
 export interface Silent {
   readonly silent: readonly ShardId[];
-}
-
-export interface StreamRow extends StreamTotals {
-  readonly definition: StreamDefinition;
 }
 
 export interface PartitionRow extends PartitionExtent {
@@ -29,8 +25,6 @@ export interface ChangedStream extends Silent {
 
 /** The streams of all tenants, and their records. An absent tenant is the default one. */
 export interface NodeStreams {
-  /** @param tenant null lists the streams of all tenants. */
-  list(tenant?: string | null): Promise<Silent & { readonly streams: readonly StreamRow[] }>;
   create(stream: StreamSettings, tenant?: string): Promise<ChangedStream>;
   change(name: string, changes: StreamChanges, tenant?: string): Promise<ChangedStream>;
   delete(name: string, tenant?: string): Promise<ChangedStream>;

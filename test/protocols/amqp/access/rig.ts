@@ -58,7 +58,7 @@ export class Rig extends Operator {
 
   /** Returns when all shards have the catalogue as it is. */
   async settle(): Promise<void> {
-    await this.node.query({ verb: 'stream-list' });
+    await this.node.query({ verb: 'ask', question: 'stream-list', ask: {} });
   }
 
   async mqtt(username: string, clientId = ''): Promise<{ readonly client: RawClient; readonly code: number }> {

@@ -27,7 +27,7 @@ test('audited changes: no password, key, token or value of a setting is in what 
       question: 'stream-produce',
       ask: { name: 's', key: 'S8', headers: [['token', 'S9']], payload: 'S7' },
     }),
-    await auditedRequest({ verb: 'cluster-join', address: 'a:1', token: 'S6' }),
+    await auditedRequest({ verb: 'ask', question: 'cluster-join', ask: { address: 'a:1', token: 'S6' } }),
   ];
   const text = JSON.stringify(written);
   assert.doesNotMatch(text, /S[1-9]/);
@@ -38,7 +38,7 @@ test('audited changes: who only looks changes nothing, and what is deleted is to
   for (const question of ['mqtt-client-list', 'mqtt-acl-test', 'mqtt-trace-read', 'mqtt-explain', 'overview', 'rates'])
     assert.equal(await auditedRequest({ verb: 'ask', question, ask: {} }), null);
   assert.notEqual(await auditedRequest({ verb: 'ask', question: 'mqtt-trace-start', ask: {} }), null);
-  assert.equal(await auditedRequest({ verb: 'stream-list' }), null);
+  assert.equal(await auditedRequest({ verb: 'ask', question: 'stream-list', ask: {} }), null);
   const key = { tenant: 't', kind: 'client', value: 'c' } as const;
   assert.deepEqual(recordOf({ kind: 'ban', key, record: null }), ['ban.deleted', { key }]);
 });

@@ -161,8 +161,8 @@ test('http: the API answers with the token that the first start made, and change
     await client.publishAsync('x/y', 'hello', { retain: true, qos: 1 });
     assert.equal(await message, 'x/y hello');
     assert.equal((await ask('GET', '/api/v1/mqtt/retained/x%2Fy'))[1].message !== undefined, true);
-    assert.equal((await ask('PUT', '/api/v1/mqtt/acl-rules/r', { permission: 'deny' }))[0], 400);
-    assert.equal((await ask('PUT', '/api/v1/mqtt/acl-rules/r', { permission: 'deny', filter: 'z/#' }))[0], 200);
+    assert.equal((await ask('PUT', '/api/v1/acl-rules/r', { permission: 'deny' }))[0], 400);
+    assert.equal((await ask('PUT', '/api/v1/acl-rules/r', { permission: 'deny', filter: 'z/#' }))[0], 200);
     const closed = new Promise((resolve) => client.once('close', () => resolve(null)));
     assert.equal((await ask('DELETE', '/api/v1/mqtt/clients/c%2F1'))[0], 200);
     await closed;

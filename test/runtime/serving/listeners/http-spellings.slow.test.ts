@@ -144,16 +144,16 @@ test('http: every operation asks for the token in each spelling that leads to it
 });
 
 test('http: what there is not is refused alike, and no method goes around the token', async () => {
-  const targets = ['/nothing', '/api/v1/nothing', '/%2e%2e/api/v1/mqtt/users', '//api/v1/mqtt/users', '/API/v1/mqtt/users'];
+  const targets = ['/nothing', '/api/v1/nothing', '/%2e%2e/api/v1/users', '//api/v1/users', '/API/v1/users'];
   const requests = targets.flatMap((target) =>
     ['GET', 'HEAD', 'OPTIONS', 'TRACE', 'POST'].map((method) => ({ method, target, headers: [] })),
   );
   const answers = await askRaw(port.port, requests);
   assert.deepEqual([...new Set(answers.map(({ status }) => status))], [401]);
-  const upgrade = { method: 'GET', target: '/%61pi/v1/mqtt/users', headers: ['connection: upgrade, close', 'upgrade: websocket'] };
+  const upgrade = { method: 'GET', target: '/%61pi/v1/users', headers: ['connection: upgrade, close', 'upgrade: websocket'] };
   assert.equal((await askRaw(port.port, [upgrade]))[0].status, 401);
   // No HTTP at all, or a tunnel: the connection ends.
-  const others = ['CONNECT /api/v1/mqtt/users', 'get /api/v1/mqtt/users', 'GET .api/v1/mqtt/users', 'GET /\u00e1pi/v1/mqtt/users'];
+  const others = ['CONNECT /api/v1/users', 'get /api/v1/users', 'GET .api/v1/users', 'GET /\u00e1pi/v1/users'];
   for (const line of others) {
     const [method, target] = line.split(' ');
     const [{ status }] = await askRaw(port.port, [{ method, target, headers: [] }]);

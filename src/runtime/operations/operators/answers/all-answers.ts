@@ -29,6 +29,7 @@ import { LANE_ANSWERS } from './lane-answers.js';
 import { MESSAGE_ANSWERS } from './message-answers.js';
 import { OPERATOR_ANSWERS } from './operator-answers.js';
 import { OVERVIEW_ANSWERS } from './overview-answers.js';
+import { PARTITION_ANSWERS } from './partition-answers.js';
 import { PLACEMENT_ANSWERS } from './placement-answers.js';
 import { RECORD_ANSWERS } from './record-answers.js';
 import { RECOVERY_ANSWERS } from './recovery-answers.js';
@@ -95,6 +96,7 @@ const ANSWERS: readonly Answerer[] = [
   ...AMQP_ANSWERS,
   ...DASHBOARD_ANSWERS,
   ...STREAM_ANSWERS,
+  ...PARTITION_ANSWERS,
   ...RECORD_ANSWERS,
   ...SCHEMA_ANSWERS,
   ...stateAnswers(answerQuestion),

@@ -52,7 +52,7 @@ async function listStreams(node: AskedNode, ask: StreamListAsk): Promise<Counted
         );
   const rows = items.map(({ stream, size }): StreamListRow => {
     const activity = rates === null || readers === null ? null : { recordsRate: rates(stream.id), ...readers(stream) };
-    return { ...rowOf(node, stream, [size]), activity };
+    return { ...rowOf(node, stream, [size]), activity, ...(ask.definitions === true ? { definition: stream } : {}) };
   });
   return { items: rows, next, total, silent: sizes.silent };
 }
@@ -87,18 +87,18 @@ export const STREAM_ANSWERS: readonly Answerer[] = [
   answerer(STREAM_SHOW, showStream),
   answerer(STREAM_CREATE, async (node, { tenant, ...given }): Promise<StreamChanged> => {
     const stream = { ...given, retention_bytes: given.retention_bytes ?? defaultSizeLimitOf(given.storage) };
-    const { warnings } = await node.streams.create(stream, tenant);
-    return { text: `created ${named({ name: stream.name, tenant })}`, warnings };
+    const { definition, warnings } = await node.streams.create(stream, tenant);
+    return { text: `created ${named({ name: stream.name, tenant })}`, definition, warnings };
   }),
   answerer(STREAM_CHANGE, async (node, { name, tenant, ...changes }): Promise<StreamChanged> => {
-    const { warnings } = await node.streams.change(name, changes, tenant);
-    const settings = node.streams.all.find((stream) => stream.name === name && stream.tenant === tenant)?.settings;
+    const { definition, warnings } = await node.streams.change(name, changes, tenant);
+    const { settings } = definition;
     const doubt =
-      changes.tier === undefined || settings?.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
-    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}`, warnings };
+      changes.tier === undefined || settings.tier === undefined ? null : doubtOfTier(settings.retention.bytes, settings.tier.localBytes);
+    return { text: `changed ${named({ name, tenant })}${doubt === null ? '' : `; ${doubt}`}`, definition, warnings };
   }),
   answerer(STREAM_DELETE, async (node, { name, tenant }): Promise<StreamChanged> => {
-    const { warnings } = await node.streams.delete(name, tenant);
-    return { text: `deleted ${named({ name, tenant })} with its records`, warnings };
+    const { definition, warnings } = await node.streams.delete(name, tenant);
+    return { text: `deleted ${named({ name, tenant })} with its records`, definition, warnings };
   }),
 ];

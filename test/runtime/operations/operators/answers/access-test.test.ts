@@ -5,7 +5,7 @@ import { ACCESS_TEST, type AccessTestAnswer, type AccessTestAsk } from '../../..
 import { ACCESS_ACTION_WORDS } from '../../../../../src/base/access-actions.js';
 import { withSharedNode } from '../../../shared-node.js';
 
-/* What `mqtt acl test` says of things that have a name. test/protocols/kafka/rights.test.ts has what the broker then does. */
+/* What `acl test` says of things that have a name. test/protocols/kafka/rights.test.ts has what the broker then does. */
 
 test('access test: every action that a rule can have can be tested, and the answer is what Kafka clients get', async () => {
   await withSharedNode(async (node) => {

@@ -182,7 +182,7 @@ test('mqtt api: a user gets a password, rules are tested, and the audit log says
       });
     await rule('not-b', 1, 'deny', 'a/b');
     await rule('rest', 2, 'allow', 'a/#');
-    await node.query({ verb: 'stream-list' }); // The shards have the rules when they answer: orders come before questions.
+    await node.query({ verb: 'ask', question: 'stream-list', ask: {} }); // The shards have the rules when they answer: orders come before questions.
     assert.deepEqual(await may({ user: 'ann' }), [AccessVerdict.DENY, 'not-b']);
     assert.deepEqual(await may({ user: 'ann', topic: 'a/c' }), [AccessVerdict.ALLOW, 'rest']);
     assert.deepEqual(await may({ user: 'bob', topic: 'a/c' }), [AccessVerdict.DENY]);
