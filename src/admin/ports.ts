@@ -34,8 +34,6 @@ export interface Grant {
   readonly tenant: string | null;
   /** Of the password or token: it changes with it, and tells nothing of it. */
   readonly proof: string;
-  /** The caller has an API token with the compatibility 0.9, which lacks the rights that later versions gave to tokens. */
-  readonly isTokenOf09?: boolean;
   /** All roles of a person who has several by single sign-on, the highest first. `role` and `tenant` are those of one of them. */
   readonly grants?: readonly Pick<Grant, 'role' | 'tenant'>[];
 }

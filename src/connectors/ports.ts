@@ -1,5 +1,4 @@
 import type { ZodType } from 'zod';
-import type { Compatibility } from '../base/compatibility.js';
 import type { Fields } from '../base/values.js';
 import type { StoredRecord } from '../rules/ports.js';
 
@@ -16,8 +15,6 @@ export interface Row {
   /** The sink has no rule. Then the fields are those of the payload, or none if the writer `takesRawPayloads`. */
   readonly isPlain: boolean;
   readonly fields: Fields;
-  /** The version whose mapping and conversions apply. Absent: the current one. */
-  readonly compatibility?: Compatibility;
   /** The writer sets it when it converts a row that carries no reading: the columns for readings, all of which stay empty. */
   emptyColumns?: readonly string[];
 }

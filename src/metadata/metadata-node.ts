@@ -19,7 +19,7 @@ import type { Refusal } from './peers/frames.js';
 import { hasPeerWithoutToken, peerAddresses, refusalOf } from './peers/known-peers.js';
 import { type PeerTls, PeerTransport } from './peers/peer-transport.js';
 import type { CatalogueReader } from './ports.js';
-import { Registration, type SelfDescription } from './registration.js';
+import { type Migration, Registration, type SelfDescription } from './registration.js';
 import { type ProposeAnswer, Requests } from './requests.js';
 import type { NodeIdentity } from './store/identity.js';
 import type { MetadataStore } from './store/metadata-store.js';
@@ -40,6 +40,7 @@ export interface MetadataNodeOptions {
   readonly firstPeers: ReadonlyMap<NodeId, string>;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly zone: string;
+  readonly migration: Migration;
   /** The addresses of `metadata.peers` by name. They are tried for nodes that do not answer at the catalogue's addresses. */
   readonly namedPeers: ReadonlyMap<string, string>;
   readonly leaseMs: number;
@@ -141,7 +142,7 @@ export class MetadataNode {
     this.#driver.onWork = () => this.#wantTurn();
     this.#driver.onFatal = (error) => this.onFatal(new BrokerError('RMQ-1027', `(${error.message})`, { cause: error }));
     this.#driver.onLeader = (leader, term) => this.#onLeader(leader, term);
-    this.#registration = new Registration(this, options.zone, log);
+    this.#registration = new Registration(this, options.zone, options.migration, log);
     this.#leases = new BrokerLeases(options.leaseMs, (node) => !this.#canRejoin || this.#isReachable(node));
     this.#timer = setInterval(() => this.#onTick(), TICK_MS);
   }

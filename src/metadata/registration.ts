@@ -6,7 +6,6 @@ import { raiseOfLevel } from './feature-level.js';
 import type { CatalogueReader } from './ports.js';
 import type { ProposeAnswer } from './requests.js';
 import type { NodeIdentity } from './store/identity.js';
-import { upgradeCommand } from './stored-compatibility.js';
 
 const REGISTER_MS_MAX = 5000;
 
@@ -18,6 +17,9 @@ export interface SelfDescription {
   readonly roles: readonly NodeRole[];
   readonly version: string;
 }
+
+/** The next commands that bring the records of older versions up to date. It returns none when that is done. */
+export type Migration = (reader: CatalogueReader) => readonly Command[];
 
 export interface RegisteringNode {
   readonly identity: NodeIdentity;
@@ -31,16 +33,20 @@ export interface RegisteringNode {
 }
 
 /**
- * Keeps the catalogue's record of this node up to date, and on the leader the feature level. A first voter has its number from the settings,
- * and gives the catalogue its UUID; others have both from joining.
+ * Keeps the catalogue's record of this node up to date, migrates the catalogue, and then, on the leader, raises the feature level. A
+ * first voter has its number from the settings, and gives the catalogue its UUID; others have both from joining.
  */
 export class Registration {
   readonly #node: RegisteringNode;
   readonly #zone: string;
+  readonly #migration: Migration;
   readonly #log: Logger;
+  /** The revision of the catalogue at which the migration last found nothing to do. */
+  #migratedRevision = -1;
   #isUnderWay = false;
 
-  constructor(node: RegisteringNode, zone: string, log: Logger) {
+  constructor(node: RegisteringNode, zone: string, migration: Migration, log: Logger) {
+    this.#migration = migration;
     this.#zone = zone;
     this.#node = node;
     this.#log = log;
@@ -60,9 +66,10 @@ export class Registration {
     const known = reader.get('node', { id });
     if (known === null) return [{ kind: 'register-node', id, uuid, ...self }];
     if (known.uuid !== uuid || known.state === 'removed') return [];
-    const upgrade = [upgradeCommand(reader) ?? []].flat();
-    if (!isSame(known, self)) return [{ kind: 'change-node', id, ...self, state: known.state, expected: known.revision }, ...upgrade];
-    if (upgrade.length > 0) return upgrade;
+    const migration = reader.revision === this.#migratedRevision ? [] : this.#migration(reader);
+    if (migration.length === 0) this.#migratedRevision = reader.revision;
+    if (!isSame(known, self)) return [{ kind: 'change-node', id, ...self, state: known.state, expected: known.revision }, ...migration];
+    if (migration.length > 0) return migration;
     // The founder of a new cluster does not know the versions of the other first voters yet.
     const raise = hasCommittedOwnTerm && (isAlone || liveNodes(reader).length > 1) ? raiseOfLevel(reader) : null;
     if (raise !== null) return [raise];

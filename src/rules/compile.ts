@@ -1,4 +1,3 @@
-import { type Compatibility, CURRENT_COMPATIBILITY } from '../base/compatibility.js';
 import { BadValue, type Fields, isFields, ownField, type Value } from '../base/values.js';
 import { Evaluation, PENDING } from './evaluation.js';
 import { ExpressionCompiler } from './expressions.js';
@@ -25,10 +24,10 @@ type MakeRows = (evaluation: Evaluation) => readonly Fields[];
 type AddFields = (row: Record<string, Value>, evaluation: Evaluation) => void;
 
 /** @throws RuleMistake. */
-export function compileRule(sql: string, compatibility: Compatibility = CURRENT_COMPATIBILITY): CompiledRule {
+export function compileRule(sql: string): CompiledRule {
   const statement = parseRule(sql);
   const selected = inputOf(sql, statement.sources);
-  const compiler = new ExpressionCompiler(sql, compatibility);
+  const compiler = new ExpressionCompiler(sql);
   const makeRows = statement.each.length === 0 ? compileSelect(statement, compiler) : compileForeach(statement, compiler, sql);
   const { patterns, slotCount, calledFunctions } = compiler;
   const needsBirths = calledFunctions.has('spb_decode') || calledFunctions.has('sparkplug_decode');

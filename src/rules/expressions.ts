@@ -1,4 +1,3 @@
-import type { Compatibility } from '../base/compatibility.js';
 import { nearest } from '../base/nearest.js';
 import { BadValue, isFields, ownField, type Value } from '../base/values.js';
 import { type Evaluate, type Evaluation, PENDING, WORK_MIN } from './evaluation.js';
@@ -23,12 +22,6 @@ interface Alias {
   readonly depth: number;
 }
 
-/** In version 0.9, a key with dots was no path, as is still true of `mget` and `mput`. */
-const FUNCTIONS_OF_0_9: ReadonlyMap<string, string> = new Map([
-  ['map_get', 'mget'],
-  ['map_put', 'mput'],
-]);
-
 /** Turns the expressions of one rule into closures. An expression sees the aliases that were defined before it. @throws RuleMistake. */
 export class ExpressionCompiler {
   readonly patterns: Patterns = new Patterns();
@@ -38,15 +31,13 @@ export class ExpressionCompiler {
   slotCount = 0;
   nodeCount = 0;
   readonly #sql: string;
-  readonly #compatibility: Compatibility;
   readonly #aliases = new Map<string, Alias>();
   readonly #budget = new Budget(WORK_MIN);
   #depth = 0;
   #deepest = 0;
   #openCalls = 0;
 
-  constructor(sql: string, compatibility: Compatibility) {
-    this.#compatibility = compatibility;
+  constructor(sql: string) {
     this.#sql = sql;
   }
 
@@ -190,8 +181,7 @@ export class ExpressionCompiler {
   }
 
   #call({ name, operands, at }: ExpressionOf<'call'>): Evaluate {
-    const meant = (this.#compatibility === '0.9' ? FUNCTIONS_OF_0_9.get(name) : undefined) ?? name;
-    const { parameters, apply } = this.#checked(at, () => signatureOf(meant, operands.length));
+    const { parameters, apply } = this.#checked(at, () => signatureOf(name, operands.length));
     this.calledFunctions.add(name);
     operands.forEach((operand, place) => {
       if (operand.kind === 'literal')

@@ -46,7 +46,7 @@ async function expectWhole(context: TestContext, archive: string, format: number
     await broker.start();
   }
   await expectContent(broker.url);
-  if (format >= 5) await expectAccounts(dataPath, format);
+  if (format >= 5) await expectAccounts(dataPath);
   if (format >= 12) await expectQueues(broker.portOf('amqp.tcp'));
   if (format >= 13) await expectRocketMq(broker.portOf('rocketmq.broker'));
   if (format >= 14) await expectConnectors(context, dataPath, format);

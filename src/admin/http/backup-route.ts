@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.js';
 import { BACKUP_ORDER_BYTES_MAX, BACKUP_SILENCE_MS_MAX } from '../backup-limits.js';
 import type { AdminAccess } from '../ports.js';
 import type { Callers } from './callers.js';
-import { ADMIN_OF_ALL, checkLaterRight } from './roles.js';
+import { ADMIN_OF_ALL } from './roles.js';
 
 /** Streams a backup to a remote robust-ctl. The body is the backup's order as plain text, since it may exceed the API's limits for JSON. */
 export function addBackupRoute(app: FastifyInstance, access: Pick<AdminAccess, 'backup'>, callers: Callers): void {
@@ -13,7 +13,6 @@ export function addBackupRoute(app: FastifyInstance, access: Pick<AdminAccess, '
     const authorization = headers.authorization ?? '';
     const caller = callers.ofToken(authorization, ip);
     if (caller === null) throw new BrokerError('RMQ-1032', '(this route needs a token)', { cure: 'Use an API token' });
-    checkLaterRight(caller, 'take a backup, which contains secrets');
     if (typeof body !== 'string') throw new BrokerError('RMQ-1036', '(the body must be the order of a backup, as text/plain)');
     const source = access.backup?.(body === '' ? null : body, caller.by);
     if (source === undefined) throw new BrokerError('RMQ-1043', '(this node has only the role meta)');

@@ -4,7 +4,7 @@ import { BrokerError } from '../../base/errors.js';
 import type { AdminAccess } from '../ports.js';
 import type { AnyQuestion, Need } from '../questions/question.js';
 import type { Caller, Callers } from './callers.js';
-import { askOfCaller, checkLaterRight, checkNeed } from './roles.js';
+import { askOfCaller, checkNeed } from './roles.js';
 import { bodyOf } from './state-body.js';
 
 /*
@@ -45,7 +45,6 @@ export function addControlRoutes(app: FastifyInstance, access: AdminAccess, call
       });
     const question = servedQuestion(questions, asked.question);
     checkNeed(question, caller);
-    if (question.isAllowedWithoutAuditLog === true) checkLaterRight(caller, 'change the members of the cluster');
     return bodyOf(question, await access.ask(question.name, askOfCaller(question, asked.ask, caller), caller.by), reply);
   });
 }

@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import * as z from 'zod';
 import { BrokerError } from '../../base/errors.js';
 import { patternOfTenant } from '../../base/tenant-patterns.js';
-import { type Role, TOKEN_ADD } from '../questions/operators.js';
+import type { Role } from '../questions/operators.js';
 import { type AnyQuestion, type Need, takesTenantPattern } from '../questions/question.js';
 import type { Caller } from './callers.js';
 
@@ -70,14 +70,6 @@ export function checkNeed({ role, tenantScope }: Need, caller: Caller): void {
   if (caller.tenant !== null && tenantScope === 'none') throw aboutAll(role, caller);
 }
 
-/** Refuses what no token could do in version 0.9. @param what completes "may not". @throws BrokerError RMQ-1040. */
-export function checkLaterRight({ name, isTokenOf09 }: Caller, what: string): void {
-  if (isTokenOf09 === true)
-    throw new BrokerError('RMQ-1040', `(the token ${name} has the rights of version 0.9, so it may not ${what})`, {
-      cure: 'Let an admin issue a new token with `robust-ctl token add NAME --role admin`',
-    });
-}
-
 function aboutAll(role: Role, { name, tenant }: Caller): BrokerError {
   return new BrokerError('RMQ-1040', `(this request covers all tenants, and ${name} is restricted to tenant "${tenant}")`, {
     cure: `Sign in as an operator without a tenant restriction and with the role ${role}`,
@@ -88,8 +80,6 @@ function aboutAll(role: Role, { name, tenant }: Caller): BrokerError {
 export function askOfCaller(question: AnyQuestion, ask: object, caller: Caller): object {
   const { tenant, name } = caller;
   const { role, tenantScope, asks, streamField = 'stream' } = question;
-  // A token must not gain a right by issuing another one.
-  if (question.name === TOKEN_ADD.name && caller.isTokenOf09 === true) return { ...ask, compatibility: '0.9' };
   if (tenant === null || tenantScope !== 'own') return ask;
   // A request about several kinds of object names a stream as `{ kind: 'stream', name }`.
   const namesRetained = 'kind' in ask && ask.kind === 'stream' && 'name' in ask && ask.name === RETAINED_STREAM;

@@ -56,8 +56,7 @@ export const CONNECTOR_ROW = openObject({
   })
     .optional()
     .describe('Number of written rows that carried no reading, and the last of them; absent if there were none'),
-  compatibility: z.string().optional().describe('The version whose rows a sink writes, such as `0.9`'),
-  upgradeAdvice: advice.optional().describe('Present if an upgrade may have changed the rows of the sink'),
+  upgradeAdvice: advice.optional().describe('Present if an upgrade has paused the sink, because its rows could change'),
 });
 /** A connector that no node reports is `starting`, and its numbers are 0. */
 export type ConnectorRow = Infer<typeof CONNECTOR_ROW>;
@@ -73,7 +72,7 @@ const PARTITIONS = z.array(
   }),
 );
 
-export const CONNECTOR_REPORT = CONNECTOR_ROW.omit({ url: true, origin: true, compatibility: true, upgradeAdvice: true }).extend({
+export const CONNECTOR_REPORT = CONNECTOR_ROW.omit({ url: true, origin: true, upgradeAdvice: true }).extend({
   epoch: z.number().describe('Rises each time the connector starts; if two nodes report a connector, the higher epoch counts'),
   selectionDigest: z.string().optional().describe('Identifies the filters, rule and end that the reporting run has'),
   partitions: PARTITIONS,

@@ -81,7 +81,6 @@ export const OPERATOR_DELETE = defineQuestion({
 const tokenRow = openObject({
   ...rowFields,
   endsAtMs: z.number().describe('Expiry, in milliseconds since the epoch; 0: never'),
-  compatibility: z.string().optional().describe('The version whose rights the token has; see `compatibility` of a new token'),
 });
 export type TokenRow = Infer<typeof tokenRow>;
 
@@ -105,7 +104,6 @@ export const TOKEN_ADD = defineQuestion({
     tenant: tenant.default(null),
     endsAtMs: z.int().min(0).default(0).describe('Expiry, in milliseconds since the epoch; 0: never'),
     comment,
-    compatibility: z.literal('0.9').optional().describe('With 0.9 the token may not take backups or change the members of the cluster'),
   }),
   answers: openObject({ text: z.string(), token: z.string() }),
   http: { method: 'POST', path: '/tokens' },

@@ -82,7 +82,6 @@ function nestedColumnsOf(described: readonly DescribedColumn[], own: readonly Co
     isTime: false,
     convert: (value, row) => {
       const cells: MemberCells = new Map();
-      if (row.compatibility === '0.9') return cells;
       if (isFields(value)) return cells; // The arrays within an object are matched by their paths.
       if (!Array.isArray(value) || !value.every(isFields)) throw misfit(value, 'is not a list of objects');
       for (const place of members) {

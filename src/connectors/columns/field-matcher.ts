@@ -59,19 +59,16 @@ export class FieldMatcher {
   readonly #selected = rootStep('payload', RANK.selected);
   readonly #unpacked = rootStep('payload', RANK.unpacked);
   readonly #valuePlace: number | undefined;
-  readonly #isFlat: boolean;
   #cachedNames = 0;
   #matches = 0;
 
-  /** @param isFlat only the top-level fields count, by their exact names or in another case. */
-  constructor(names: readonly string[], isFlat = false) {
-    this.#isFlat = isFlat;
+  constructor(names: readonly string[]) {
     this.paths = names.map(() => null);
     this.values = names.map(() => undefined);
     this.#ranks = names.map(() => RANK.none);
     this.#exactPlaces = new Map(names.map((name, place) => [name, place]));
     this.#foldedPlaces = new Map(names.map((name, place) => [name.toLowerCase(), place]));
-    this.#plainPlaces = new Map(isFlat ? [] : names.map((name, place) => [columnNameOf(name), place]));
+    this.#plainPlaces = new Map(names.map((name, place) => [columnNameOf(name), place]));
     this.keepsPayload = this.#foldedPlaces.has('payload');
     this.#valuePlace = this.#foldedPlaces.get(PLAIN_FIELD);
     for (const name of this.#plainPlaces.keys()) {
@@ -90,7 +87,7 @@ export class FieldMatcher {
     this.#matches = 0;
     this.#visit(row.fields, this.#top);
     // A table that stores a rule's payload whole has not asked for its fields, which could replace defaults such as a serial `id`.
-    const inner = this.#isFlat || this.keepsPayload || this.#matches === paths.length ? null : payloadFieldsOf(row);
+    const inner = this.keepsPayload || this.#matches === paths.length ? null : payloadFieldsOf(row);
     if (inner !== null) {
       const isSelected = inner === row.fields.payload && !selectsAll(row);
       this.#visit(inner, isSelected ? this.#selected : this.#unpacked);

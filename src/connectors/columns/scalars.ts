@@ -53,10 +53,7 @@ export function toBytes(value: Value, bytesMax: number = Number.POSITIVE_INFINIT
 
 /** A text stands for the JSON in it if that is an object, an array or the row's whole payload. Any other text is a JSON string. */
 export function toJson(value: Value, row?: Row): string {
-  if (
-    typeof value === 'string' &&
-    (DOCUMENT_START.test(value) || (row !== undefined && row.compatibility !== '0.9' && isWholePayload(value, row)))
-  ) {
+  if (typeof value === 'string' && (DOCUMENT_START.test(value) || (row !== undefined && isWholePayload(value, row)))) {
     try {
       parseJson(value);
       return toText(value).trim();

@@ -52,11 +52,11 @@ class ColumnFiller {
   readonly #meansLog: readonly boolean[];
   readonly #takesRecordTime: readonly boolean[];
 
-  constructor(columns: readonly ColumnShape[], keyPlaces: readonly number[], isOf09: boolean) {
+  constructor(columns: readonly ColumnShape[], keyPlaces: readonly number[]) {
     const names = columns.map(({ name }) => name);
     const folded = names.map((name) => name.toLowerCase());
     const tracksLog = folded.includes('partition') && folded.includes('offset');
-    this.matcher = new FieldMatcher(names, isOf09);
+    this.matcher = new FieldMatcher(names);
     this.#unwanted = folded.map((name, place) =>
       isLogName(name) && !tracksLog && (isUpdated(place, keyPlaces) || columns[place].isFloat) ? recordFieldOf(name) : undefined,
     );
@@ -67,8 +67,7 @@ class ColumnFiller {
     this.#factNames = folded.map((name, place) => (this.#standIns[place] !== undefined || isOriginName(name) ? name : ''));
     this.#meansLog = folded.map((_, place) => tracksLog || keyPlaces.includes(place));
     this.#takesRecordTime = columns.map(
-      ({ name, isRequired, isTime }, place) =>
-        isRequired && isTime && (isOf09 || !isUpdated(place, keyPlaces) || UPDATE_TIME_NAME.test(name)),
+      ({ name, isRequired, isTime }, place) => isRequired && isTime && (!isUpdated(place, keyPlaces) || UPDATE_TIME_NAME.test(name)),
     );
   }
 
@@ -86,17 +85,6 @@ class ColumnFiller {
   }
 }
 
-/** With the compatibility 0.9, only top-level fields fill columns, and an upsert takes the record's time as an insert does. */
-function fillerChooser(columns: readonly ColumnShape[], keyPlaces: readonly number[]): (row: Row) => ColumnFiller {
-  const current = new ColumnFiller(columns, keyPlaces, false);
-  let former: ColumnFiller | undefined;
-  return ({ compatibility }) => {
-    if (compatibility !== '0.9') return current;
-    former ??= new ColumnFiller(columns, keyPlaces, true);
-    return former;
-  };
-}
-
 function isUpdated(place: number, keyPlaces: readonly number[]): boolean {
   return keyPlaces.length > 0 && !keyPlaces.includes(place);
 }
@@ -106,10 +94,9 @@ function isUpdated(place: number, keyPlaces: readonly number[]): boolean {
  * @param keyPlaces the key of an upsert. Then even a required column may stay undefined, because the stored row may have its value.
  */
 export function cellsReader<Cell>(columns: readonly Column<Cell>[], keyPlaces: readonly number[] = []): (row: Row) => Cells<Cell> {
-  const fillerOf = fillerChooser(columns, keyPlaces);
+  const filler = new ColumnFiller(columns, keyPlaces);
   const checkReading = readingCheck(columns, keyPlaces);
   return (row) => {
-    const filler = fillerOf(row);
     if (!filler.matcher.match(row) && !filler.matcher.keepsPayload) throw withoutColumn(row);
     const cells: Cells<Cell> = new Array(columns.length);
     for (let place = 0; place < columns.length; place += 1) {
@@ -123,9 +110,8 @@ export function cellsReader<Cell>(columns: readonly Column<Cell>[], keyPlaces: r
 
 /** Explains what `cellsReader` does with a row: one source for each column. The result does not throw. */
 export function sourcesReader(columns: readonly ColumnShape[], keyPlaces: readonly number[] = []): (row: Row) => ColumnSource[] {
-  const fillerOf = fillerChooser(columns, keyPlaces);
+  const filler = new ColumnFiller(columns, keyPlaces);
   return (row) => {
-    const filler = fillerOf(row);
     const { matcher } = filler;
     matcher.match(row);
     return matcher.paths.map((path, place): ColumnSource => {

@@ -1,4 +1,3 @@
-import type { Compatibility } from '../../base/compatibility.js';
 import type { GateRefusal } from '../../base/entries.js';
 import type { MappedCell, NewMessage } from '../ports.js';
 
@@ -46,8 +45,8 @@ export interface ConnectorDefinition {
   readonly skips?: number | undefined;
   /** A restore has paused it, and no operator has paused or resumed it since. `robust-ctl node resume` resumes it. */
   readonly isPausedByRestore?: boolean | undefined;
-  /** The version under which a sink was made. A plan has the implied one if none is stored. Read it with `compatibilityOf`. */
-  readonly compatibility?: Compatibility | undefined;
+  /** Why an upgrade has paused it: how its rows can differ from those before. It is removed when an operator resumes the sink. */
+  readonly pausedByUpgrade?: string | undefined;
 }
 
 /** A connector with everything that its definition refers to. */
@@ -192,7 +191,7 @@ export interface ShownRecord extends RecordPlace {
   readonly payloadBytes: number;
 }
 
-export interface DryRunRequest extends Pick<ConnectorDefinition, 'filters' | 'streams' | 'sql' | 'compatibility'> {
+export interface DryRunRequest extends Pick<ConnectorDefinition, 'filters' | 'streams' | 'sql'> {
   readonly tenant: string;
   /** The newest stored records that the input matches (0 to 1,000), one stored record, or a message that is made up. */
   readonly on:

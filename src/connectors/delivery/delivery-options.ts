@@ -1,6 +1,5 @@
 import * as z from 'zod';
-import { COMPATIBILITIES, CURRENT_COMPATIBILITY } from '../../base/compatibility.js';
-import { booleanOption, bytesOption, choiceOption, durationOption, integerOption } from '../options/forms.js';
+import { booleanOption, bytesOption, durationOption, integerOption } from '../options/forms.js';
 import type { BatchLimits } from '../ports.js';
 
 /** The options that every sink has. */
@@ -10,15 +9,7 @@ export interface DeliveryOptions {
   readonly refusalsMax: number;
 }
 
-export const DELIVERY_OPTION_NAMES: readonly string[] = [
-  'batch_rows',
-  'batch_bytes',
-  'linger',
-  'timeout',
-  'refusals_max',
-  'qos0',
-  'compatibility',
-];
+export const DELIVERY_OPTION_NAMES: readonly string[] = ['batch_rows', 'batch_bytes', 'linger', 'timeout', 'refusals_max', 'qos0'];
 
 /** The shards read this option, because they decide what is stored. */
 export const QOS0_OPTION: z.ZodType<boolean> = booleanOption(true, 'Store the QoS 0 messages of its topics even if their stream would not');
@@ -34,11 +25,6 @@ export function deliveryForm({ rowsMax, bytesMax, lingerMs }: BatchLimits): z.Zo
       timeout: durationOption(60_000, 100, HOUR_MS, 'How long connecting, or writing one batch, may take before it is tried again'),
       refusals_max: integerOption(1000, 0, 1_000_000_000, 'The sink waits after this many refusals in a row from many topics; 0: never'),
       qos0: QOS0_OPTION,
-      compatibility: choiceOption(
-        COMPATIBILITIES,
-        CURRENT_COMPATIBILITY,
-        'The version whose rows the sink writes; without this option, the version that created the sink',
-      ),
     })
     .transform((options) => ({
       batch: { rowsMax: options.batch_rows, bytesMax: options.batch_bytes, lingerMs: options.linger },

@@ -1,8 +1,7 @@
-import { ZodObject, type ZodType } from 'zod';
+import type { ZodType } from 'zod';
 import { parseConnectorUrl } from '../../base/connector-url.js';
 import type { OutgoingRecord } from '../../broker/queues/connectors/ports.js';
 import type { ConnectorPlan } from '../control/ports.js';
-import { formerDefaultsOf } from '../options/compatibility.js';
 import type { SinkType, SinkWriter, SourceReader, Target } from '../ports.js';
 import { reachOf } from '../reach/allow-list.js';
 import { SINK_TYPES } from '../types/sink-types.js';
@@ -41,8 +40,7 @@ export function sinkOf(
     return { type: REPUBLISH, delivery: parsed(deliveryForm(REPUBLISH.batch), all), open: async () => writer };
   }
   const type = typeAmong(SINK_TYPES, plan);
-  const defaults = formerDefaultsOf(plan.definition, type.options instanceof ZodObject ? Object.keys(type.options.shape) : []);
-  const target = targetOf(site, plan, parsed(type.options, { ...defaults, ...own }));
+  const target = targetOf(site, plan, parsed(type.options, own));
   return { type, delivery: parsed(deliveryForm(type.batch), all), open: () => type.open(target) };
 }
 

@@ -57,8 +57,7 @@ export function lineReader(options: LineOptions, places = 9): (row: Row) => Line
     const start = BigInt(time.seconds) * 1_000_000_000n + BigInt(time.nanos - (time.nanos % stepNanos));
     if (!separates || !isCoarse(point, options)) return { series, fields, time: String(start) };
     const timeOfPlace = timeInSlot(start, slotOf(row), stepNanos);
-    const mergesEqual = options.same_time === 'merge-equal' || row.compatibility === '0.10';
-    if (point.ownTime === undefined || !mergesEqual) return { series, fields, time: timeOfPlace };
+    if (point.ownTime === undefined || options.same_time !== 'merge-equal') return { series, fields, time: timeOfPlace };
     // A reading that a device sends twice has two places in the stream, so its values choose the slot.
     const slot = murmur2(Buffer.from(fields.toSorted(([one], [other]) => (one < other ? -1 : 1)).join())) >>> 0;
     return { series, fields, time: timeInSlot(start, slot, stepNanos), spareTime: timeOfPlace };

@@ -117,7 +117,7 @@ function timeReader(options: PointOptions, places: number): (row: Row, leaves: R
     return null;
   };
   return (row, leaves) => {
-    const guessed = field === 'time' && !leaves.has(field) && row.compatibility !== '0.9' ? guess(row, leaves) : null;
+    const guessed = field === 'time' && !leaves.has(field) ? guess(row, leaves) : null;
     if (guessed !== null) return guessed;
     const value = standIn(row) ?? leaves.get(field) ?? null;
     if (value === null) throw new BadValue(`the time field "${field}" is missing`);

@@ -11,10 +11,10 @@ type Points = Map<string, Map<string, string>>;
 
 /**
  * Returns what a row claims of its series and time. Unless `same_time` allows it, equal values of two rows are a conflict too, because the
- * server would store one point for two messages. Sinks from before version 0.11 did not notice that.
+ * server would store one point for two messages.
  */
 export function claimsOf(fields: WrittenFields, row: Row, sameTime: string): WrittenFields {
-  if (sameTime === 'merge-equal' || row.compatibility === '0.9' || row.compatibility === '0.10') return fields;
+  if (sameTime === 'merge-equal') return fields;
   const { record, index } = row;
   const owner = `${record.stream} ${record.partition} ${record.offset} ${index}`;
   return fields.map(([name, value]) => [name, `${value} ${owner}`]);

@@ -36,8 +36,7 @@ export function documentConversion(sink: string, options: MongodbOptions, series
       const value = read(row) ?? (name === seriesField ? timestampMs : null);
       try {
         if (value !== null) document[name] = taggedDateOf(value) ?? dateOf(value, row);
-        else if (name.includes('.') && row.compatibility !== '0.9')
-          convertWithin(document, row.fields, name.split('.'), (inner) => dateOf(inner, row));
+        else if (name.includes('.')) convertWithin(document, row.fields, name.split('.'), (inner) => dateOf(inner, row));
       } catch (error) {
         throw inColumn(name, error);
       }

@@ -337,7 +337,7 @@ export interface ApiTokenValue {
   /** 0: never. */
   readonly endsAtMs: number;
   readonly comment: string;
-  /** One of `COMPATIBILITIES`. If it is absent or empty, `impliedCompatibility` applies. */
+  /** Version 0.11 stored it. It is kept for the codec, and has no effect. */
   readonly compatibility?: string | undefined;
 }
 

@@ -3,7 +3,6 @@ import { REQUEST_ID_BYTES } from '../catalogue/commands.js';
 import type { ResourceKey } from '../catalogue/resources.js';
 import { isReservedSetting } from '../cluster-records.js';
 import type { CatalogueReader } from '../ports.js';
-import { newCompatibility } from '../stored-compatibility.js';
 import { invalidRequest } from './error-status.js';
 import type { Key, Resource } from './generated/robustmq/v1/resources.js';
 import { keyFromWire } from './key-conversion.js';
@@ -131,9 +130,7 @@ export function envelopeOf(command: Command, requestId: Uint8Array): CommandEnve
 
 /** Completes a put with the fields that gRPC's message lacks, so that it does not erase them. */
 export function keepingStoredFields(command: Command, given: Resource | undefined, reader: CatalogueReader): Command {
-  if (command.kind !== 'put-api-token') return keepingOldPassword(keepingRoles(command, given, reader), reader);
-  const known = reader.get('api-token', command.value);
-  return { ...command, value: { ...command.value, compatibility: known === null ? newCompatibility(reader) : known.compatibility } };
+  return keepingOldPassword(keepingRoles(command, given, reader), reader);
 }
 
 /** A program that does not know roles must not remove them. The expected revision keeps a stale copy from restoring a revoked role. */

@@ -149,22 +149,3 @@ test('roles: who is deleted between the headers of a request and its body is ref
   payload.end('{}');
   assert.deepEqual(await outcome, [401, false]);
 });
-
-test('roles: a token from version 0.9 takes no backup, changes no members, and cannot issue a token that may', async () => {
-  access.grants.set('pipeline', { name: 'pipeline', role: 'admin', tenant: null, proof: 'p', isTokenOf09: true });
-  const post = (url: string, payload: string | object) =>
-    app.inject({
-      method: 'POST',
-      url,
-      headers: { authorization: 'Bearer pipeline', ...(typeof payload === 'string' && { 'content-type': 'text/plain' }) },
-      payload,
-    });
-  const leave = { verb: 'ask', question: 'cluster-leave', ask: { node: 'n2', discardsMessages: false } };
-  for (const reply of [await post('/api/control/backup', '{}'), await post('/api/control', leave)])
-    assert.deepEqual([reply.statusCode, /rights of version 0\.9/.test(reply.body)], [403, true]);
-  assert.equal((await post('/api/control', { verb: 'ask', question: 'cluster-show', ask: {} })).statusCode, 200);
-  access.answer = async (_question, given) => ({ ask: given });
-  const ask = { name: 'next', role: 'admin' };
-  for (const reply of [await post('/api/v1/tokens', ask), await post('/api/control', { verb: 'ask', question: 'token-add', ask })])
-    assert.equal(reply.json().ask.compatibility, '0.9');
-});

@@ -1,7 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { ServerOptions } from 'node:https';
 import type { TestContext } from 'node:test';
-import type { Compatibility } from '../../../src/base/compatibility.js';
 import { type Batch, type Reach, Refused, type Row, type SinkType, type SinkWriter, Unavailable } from '../../../src/connectors/ports.js';
 import { rowOf } from '../databases/driven-writer.js';
 import { Receiver } from './receiver.js';
@@ -45,10 +44,6 @@ export function batchOf(rows: readonly Row[]): Batch {
 /** Records of one topic and millisecond, with consecutive offsets. */
 export function rowsOf(payloads: readonly (string | object)[], firstOffset = 0): Row[] {
   return payloads.map((payload, at) => rowOf(payload, { offset: firstOffset + at }));
-}
-
-export function withCompatibility(compatibility: Compatibility, rows: readonly Row[]): Row[] {
-  return rows.map((row) => ({ ...row, compatibility }));
 }
 
 /** `done`, or the kind of fault with its message. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LINE_PROTOCOL_SINK } from '../../../src/connectors/line-protocol/line-type.js';
 import { RECORD_MS, rowOf } from '../databases/driven-writer.js';
-import { batchOf, deliver, openWriter, outcomeOf, receiverFor, rowsOf, withCompatibility } from '../http/web-writer.js';
+import { batchOf, deliver, openWriter, outcomeOf, receiverFor, rowsOf } from '../http/web-writer.js';
 import { refusedRows } from '../messaging/port-rig.js';
 import { LINE_PROTOCOL_RIG, startInflux } from '../suite/rigs/influxdb.js';
 import { PASSWORD } from '../suite/stored-reading.js';
@@ -17,8 +17,6 @@ test('line protocol: values are typed and escaped, and what would be lost is ref
   const line = String.raw`a\ b,at.site=x\=1\,\ y,topic=plant/1 t=1,n=9007199254740993i,at.up=true,s="\"\\",clientid="real" 1500000000`;
   assert.equal(receiver.last.body.toString(), `${line}\n`);
   const equal = rowsOf([{ t: 1 }, { t: 1 }, { other: 2 }]);
-  const merging = await openWriter(context, LINE_PROTOCOL_SINK, `influxdb://db.test:${receiver.port}/fleet`, options);
-  assert.deepEqual(await deliver(merging, withCompatibility('0.10', equal)), {});
   assert.deepEqual(Object.keys(await deliver(writer, equal)), ['1']);
   const cases = [
     [{ t: 2 }, /would overwrite/],
@@ -98,18 +96,18 @@ test("line protocol: a payload's own time counts if it is plausible, and equal r
   assert.equal(new Set(await timesOf({}, burst[0], ...burst)).size, burst.length + 1);
 });
 
-test('line protocol: a stored sink keeps the times and the merging of its version', async (context) => {
+test('line protocol: a timestamp in the payload is the time of its point, and only merge-equal makes equal messages one point', async (context) => {
   const receiver = await receiverFor(context);
   const litres = rowsOf(Array.from({ length: 5 }, () => ({ timestamp: 1_600_000_000, litres: 1 })));
-  for (const [compatibility, points, ms] of [
-    ['0.9', 5, RECORD_MS],
-    ['0.10', 1, 1_600_000_000_000],
-    ['0.11', 5, 1_600_000_000_000],
+  for (const [sameTime, points] of [
+    ['merge-equal', 1],
+    ['separate', 5],
   ] as const) {
-    const writer = await openWriter(context, LINE_PROTOCOL_SINK, `influxdb://db.test:${receiver.port}/f`, { table: 'm' });
-    await writer.write(batchOf(withCompatibility(compatibility, litres)));
+    const options = { table: 'm', same_time: sameTime };
+    const writer = await openWriter(context, LINE_PROTOCOL_SINK, `influxdb://db.test:${receiver.port}/f`, options);
+    await writer.write(batchOf(litres));
     const times = String(receiver.last.body).match(/\d+$/gm) ?? [];
-    assert.deepEqual([new Set(times).size, times[0]?.slice(0, -6)], [points, String(ms)], compatibility);
+    assert.deepEqual([new Set(times).size, times[0]?.slice(0, -6)], [points, '1600000000000'], sameTime);
   }
 });
 

@@ -44,7 +44,7 @@ test('backup: the first format of backups restores sessions, retained messages, 
   writeFileSync(file, gunzipSync(readFileSync(join(ROOT, 'test/durability/backup/backup-1.gz'))));
   await withRestored(file, { settings: ALL_PROTOCOLS, environment: clockOf('format-13.gz') }, async (broker) => {
     await expectContent(broker.url);
-    await expectAccounts(broker.dataPath, 13);
+    await expectAccounts(broker.dataPath);
     await expectQueues(broker.portOf('amqp.tcp'));
     await expectRocketMq(broker.portOf('rocketmq.broker'));
   });

@@ -6,7 +6,6 @@ import { NodeClient } from '../../../src/launcher/ctl/node-client.js';
 import { read, said } from '../../clients/run-ctl.js';
 import { eventually } from '../../resilience/deadline.js';
 import { Receiver } from '../../runtime/operations/operators/connectors/receiver.js';
-import { compatibilityOfFormat } from './content.js';
 
 /* What the archives have since format 14: a paused sink with a position and a dead letter, its rule, the rule's schema, and a secret. */
 
@@ -39,14 +38,14 @@ export async function expectConnectors(context: TestContext, dataPath: string, f
   const node = { dataPath };
   await untilCounted(dataPath, 1);
   assert.match(await said(node, 'sink', 'dead-letters', 'copy'), /readings:0@1 .*not Avro/);
+  const { upgradeAdvice } = await read(node, 'sink', 'show', 'copy');
+  assert.equal(upgradeAdvice?.command, format === 14 ? 'robust-ctl sink test copy' : undefined);
   await said(node, 'sink', 'resume', 'copy');
   await untilCounted(dataPath, 2);
   await said(node, 'sink', 'update', 'copy', '--option', 'batch_rows=10');
-  const { compatibility, upgradeAdvice } = await read(node, 'sink', 'show', 'copy');
-  assert.deepEqual([compatibility, upgradeAdvice !== undefined], [compatibilityOfFormat(format), format === 15]);
+  assert.equal((await read(node, 'sink', 'show', 'copy')).upgradeAdvice, undefined);
   const receiver = await Receiver.start(context);
   const flags = ['--stream', 'copies', '--from', 'earliest', '--option', 'envelope=false', '--secret', 'header.X-Key=key'];
   await said(node, 'sink', 'create', 'hook', '--to', receiver.url, ...flags);
-  assert.equal((await read(node, 'sink', 'show', 'hook')).compatibility, '0.11');
   assert.deepEqual([await receiver.until(2), receiver.last.headers['x-key']], [[{ n: 33 }, { n: 34 }], SECRET]);
 }

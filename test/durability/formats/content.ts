@@ -65,16 +65,11 @@ export async function fillAccounts(dataPath: string): Promise<void> {
   await node.put(TOKEN_ADD, TOKEN);
 }
 
-/** The compatibility of the sinks and tokens in data of this format. */
-export function compatibilityOfFormat(format: number): string {
-  return format <= 14 ? '0.9' : format === 15 ? '0.10' : '0.11';
-}
-
 /** @throws Error if they are not as they were stored. */
-export async function expectAccounts(dataPath: string, format: number): Promise<void> {
+export async function expectAccounts(dataPath: string): Promise<void> {
   const node = new NodeClient(dataPath);
   const page = { after: '', limit: 10 };
   const operators = (await node.put(OPERATOR_LIST, page)).items.map(({ revision: _, ...operator }) => operator);
   const tokens = (await node.put(TOKEN_LIST, page)).items.map(({ revision: _, ...token }) => token);
-  assert.deepEqual([operators, tokens], [[OPERATOR], [{ ...TOKEN, compatibility: compatibilityOfFormat(format) }]]);
+  assert.deepEqual([operators, tokens], [[OPERATOR], [TOKEN]]);
 }

@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { keysOf } from '../../../src/metadata/catalogue/forms.js';
 import { RESOURCE_KINDS, RESOURCE_NUMBERS } from '../../../src/metadata/catalogue/record-forms.js';
 import { NO_QUOTAS, type ResourceKind, TENANT_DEFAULT, type ValueByKind } from '../../../src/metadata/catalogue/resources.js';
-import { deleteFromWire, keepingStoredFields, putFromWire } from '../../../src/metadata/grpc/command-conversion.js';
+import { deleteFromWire, putFromWire } from '../../../src/metadata/grpc/command-conversion.js';
 import { CallFailure } from '../../../src/metadata/grpc/error-status.js';
 import { Key, Kind, Resource } from '../../../src/metadata/grpc/generated/robustmq/v1/resources.js';
 import { keyFromWire, keyToWire } from '../../../src/metadata/grpc/key-conversion.js';
 import { CASES, kindFromWire, kindOfCase, resourceFromWire, resourceToWire } from '../../../src/metadata/grpc/resource-conversion.js';
-import { Machine, SAMPLES, streamWish, UUID } from '../catalogue/samples.js';
+import { SAMPLES, streamWish, UUID } from '../catalogue/samples.js';
 
 const T = TENANT_DEFAULT;
 
@@ -188,13 +188,4 @@ test('conversion: a stream that must not be there is created, and always by comm
   assert.ok(created.kind === 'create-stream' && created.stream.origin === 'command');
   const changed = putFromWire(resource, undefined);
   assert.ok(changed.kind === 'change-stream' && changed.stream.origin === 'settings' && changed.expected === null);
-});
-
-test('conversion: a put of an API token keeps its stored compatibility, which the message lacks', () => {
-  const machine = new Machine();
-  const put = { ...SAMPLES['put-api-token'], value: { ...SAMPLES['put-api-token'].value, tenant: '' } };
-  machine.accept(SAMPLES['initialise-cluster']);
-  machine.accept({ ...put, value: { ...put.value, compatibility: '0.9' } });
-  const kept = keepingStoredFields(put, undefined, machine.catalogue.reader);
-  assert.deepEqual(kept, { ...put, value: { ...put.value, compatibility: '0.9' } });
 });

@@ -1,7 +1,6 @@
 import type { ConnectorDetails, ConnectorRow } from '../../../admin/questions/connector-forms.js';
 import { type ConnectorQuestions, SINK_RETRY, SINK_SKIP, SINKS, SOURCES } from '../../../admin/questions/connectors.js';
 import { PAGE_MAX } from '../../../admin/questions/question.js';
-import { CURRENT_COMPATIBILITY } from '../../../base/compatibility.js';
 import { BrokerError } from '../../../base/errors.js';
 import { EXIT } from '../../command-line.js';
 import { sections, tableText } from '../answer-text.js';
@@ -15,7 +14,7 @@ import { lines, payloadText, placeText } from './findings-text.js';
 /* The command groups `sink` and `source`. */
 
 function detailsText(details: ConnectorDetails): string {
-  const { counts, lag, fromMs, untilMs, withoutReading, compatibility, upgradeAdvice } = details;
+  const { counts, lag, fromMs, untilMs, withoutReading, upgradeAdvice } = details;
   const isSink = details.kind === 'sink';
   const timed = (sentence: ConnectorDetails['lastError']): string =>
     sentence === null ? '' : `${secondText(sentence.atMs)} ${sentence.text}`;
@@ -33,7 +32,6 @@ function detailsText(details: ConnectorDetails): string {
     ['until', untilMs === null ? '' : secondText(untilMs)],
     ['defined by', details.origin === 'settings' ? 'the settings file' : ''],
     ['restricted', details.isRestricted ? 'to connectors.allow' : ''],
-    ['compatibility', compatibility === CURRENT_COMPATIBILITY ? '' : (compatibility ?? '')],
     ['state', `${details.state} since ${secondText(details.sinceMs)}`],
     ['node', details.node ?? ''],
     ['lag', `${counted(lag, 'record')}${details.lagMs > 0 ? `, ${durationText(details.lagMs)}` : ''}`],
@@ -57,7 +55,7 @@ function detailsText(details: ConnectorDetails): string {
 function problemText({ state, lastError, withoutReading, upgradeAdvice }: ConnectorRow): string {
   if (state === 'unavailable' || state === 'misconfigured') return lastError?.text ?? '-';
   if (withoutReading?.isRecent) return `${counted(withoutReading.rows, 'row')} without a reading`;
-  return upgradeAdvice === undefined ? '-' : 'rows may have changed with 0.10; see `sink show`';
+  return upgradeAdvice === undefined ? '-' : 'paused by an upgrade; see `sink show`';
 }
 
 function typesVerb(kind: Kind, { types }: ConnectorQuestions): Verb {

@@ -4,7 +4,6 @@ import type { BackOff } from '../../../auth/chain/failed-logins.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/logger.js';
 import type { OperatorValue, ResourceRecord } from '../../../metadata/catalogue/resources.js';
-import { impliedCompatibility } from '../../../metadata/stored-compatibility.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import type { OperatorPasswords } from './operator-passwords.js';
 
@@ -41,8 +40,7 @@ export class OperatorAccounts implements Accounts {
   token(name: string): Grant | null {
     const record = this.#options.catalogue.reader.get('api-token', { name });
     if (record === null || (record.endsAtMs !== 0 && record.endsAtMs <= this.#options.clock.nowMs())) return null;
-    const isTokenOf09 = (record.compatibility || impliedCompatibility(this.#options.catalogue.reader)) === '0.9';
-    return { ...grantOf(record, record.hash), ...(isTokenOf09 && { isTokenOf09 }) };
+    return grantOf(record, record.hash);
   }
 
   tokenOf(secret: string): Grant | null {

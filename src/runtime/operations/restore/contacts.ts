@@ -10,9 +10,10 @@ import type { RestoredCatalogue } from './restored-catalogue.js';
 export function pauseContacts({ tables, head }: RestoredCatalogue): void {
   tables.put('setting', { ...RESTORE_PAUSE_KEY, value: 'true', revision: head.revision });
   for (const record of tables.capture('connector')) {
-    const definition = definitionOf(record);
-    if (record.isEnabled && typeof definition !== 'string')
-      tables.put('connector', { ...record, isEnabled: false, settings: JSON.stringify({ ...definition, isPausedByRestore: true }) });
+    if (!record.isEnabled || typeof definitionOf(record) === 'string') continue;
+    // The stored text also has the marks of migrations, which a definition lacks.
+    const settings = JSON.stringify({ ...JSON.parse(record.settings), isPausedByRestore: true });
+    tables.put('connector', { ...record, isEnabled: false, settings });
   }
 }
 

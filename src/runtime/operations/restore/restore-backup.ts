@@ -51,7 +51,7 @@ async function restore(settings: Settings, request: BackupRestoreRequest, onProg
   const id = randomUUID();
   const catalogue = new RestoredCatalogue(archive.catalogue, { ...cluster, id, tokenHash: '' });
   catalogue.keepTopicIds(cluster.id);
-  catalogue.keepCompatibility(archive.header.version);
+  catalogue.noteVersion(archive.header.version);
   pauseContacts(catalogue);
   if (!request.isDryRun) {
     keepKeys(settings.data_path, keys.given);

@@ -8,8 +8,8 @@ import type { ClusterValue, ResourceKind, ResourceRecord } from '../../../metada
 import { wasEverTiered, withTier } from '../../../metadata/catalogue/stream-tier.js';
 import { isReservedSetting } from '../../../metadata/cluster-records.js';
 import { tryKeys } from '../../../metadata/encryption/try-keys.js';
-import { isBefore010, UPGRADED_FROM_0_9 } from '../../../metadata/stored-compatibility.js';
 import { SEED_KEY, seedSetting } from '../../../metadata/topic-id-seed.js';
+import { originOfBackup } from '../../core/migrations/former-sinks.js';
 import { refusal } from './find-checkpoints.js';
 
 /** The restored node is the first of its cluster, and registers itself when it starts. */
@@ -46,9 +46,9 @@ export class RestoredCatalogue {
       this.tables.put('setting', { ...seedSetting(oldClusterId), revision: this.#head.revision });
   }
 
-  /** The sinks and tokens of an older backup keep the behaviour of the version that made it. */
-  keepCompatibility(version: string): void {
-    if (isBefore010(version)) this.tables.put('setting', { ...UPGRADED_FROM_0_9, revision: this.#head.revision });
+  /** The first start migrates the sinks of an older backup, and must know which version made it. */
+  noteVersion(version: string): void {
+    for (const setting of originOfBackup(version)) this.tables.put('setting', { ...setting, revision: this.#head.revision });
   }
 
   /** Decrypts the secrets with the keys that the restored broker will have. */

@@ -19,6 +19,7 @@ import type {
 } from '../../../connectors/control/ports.js';
 import type { NewMessage } from '../../../connectors/ports.js';
 import type { Settings } from '../../../settings/schema.js';
+import { hasFormerSinks } from '../../core/migrations/former-sinks.js';
 import type { ThreadCatalogue } from '../../core/threads/thread-catalogue.js';
 import type { ThreadCells } from '../../core/threads/thread-cells.js';
 import type { ConnectorOrder } from './orders.js';
@@ -142,7 +143,7 @@ export class ConnectorThreads implements NodeConnectors {
     }
     if (!this.#arePlansStale) return;
     this.#arePlansStale = false;
-    const plans = plansOf(catalogue.reader);
+    const plans = hasFormerSinks(catalogue.reader) ? [] : plansOf(catalogue.reader);
     this.#plans = plans.filter(({ definition }) => definition.id !== '');
     this.#postToAll({ kind: 'plans', plans: this.#plans });
     for (const plan of this.#plans) this.#threadAt(threadOfConnector(plan, this.#count));

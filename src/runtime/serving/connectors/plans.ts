@@ -1,5 +1,4 @@
 import * as z from 'zod';
-import { COMPATIBILITIES, type Compatibility } from '../../../base/compatibility.js';
 import { serverOf } from '../../../base/connector-url.js';
 import { faultOfDecryption } from '../../../base/encrypted-text.js';
 import { DEFAULT_TENANT } from '../../../base/tenant-names.js';
@@ -7,7 +6,6 @@ import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../..
 import { RECORDS_MAX } from '../../../metadata/catalogue/limits.js';
 import type { ConnectorValue } from '../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../metadata/ports.js';
-import { impliedCompatibility } from '../../../metadata/stored-compatibility.js';
 import { CONNECTOR_NAME } from '../../../settings/connector-names.js';
 import { endpointOf } from './endpoint.js';
 
@@ -39,15 +37,14 @@ const DEFINITION: z.ZodType<ConnectorDefinition> = z.object({
   forceBelow: WHOLE.optional(),
   skips: WHOLE.optional(),
   isPausedByRestore: z.boolean().optional(),
-  compatibility: z.enum(COMPATIBILITIES).optional(),
+  pausedByUpgrade: z.string().optional(),
 });
 
 /** The sinks and sources of all tenants, or of one. The plan of an unreadable record has a fault and an empty `definition.id`. */
 export function plansOf(reader: CatalogueReader, tenant?: string): ConnectorPlan[] {
-  const implied = impliedCompatibility(reader);
   return reader
     .list('connector', { limit: RECORDS_MAX.connector, ...(tenant === undefined ? {} : { tenant }) })
-    .flatMap((record) => (record.type === 'sink' || record.type === 'source' ? [planOf(reader, record.type, record, implied)] : []));
+    .flatMap((record) => (record.type === 'sink' || record.type === 'source' ? [planOf(reader, record.type, record)] : []));
 }
 
 /** @returns the definition as it is stored, or why it cannot be read. */
@@ -57,13 +54,7 @@ export function definitionOf({ name, settings }: ConnectorValue): ConnectorDefin
   return data ?? `its definition has no valid "${String(error?.issues[0].path[0] ?? 'id')}"; delete it and create it again`;
 }
 
-/** @param implied the compatibility of a sink that records none. A draft does not know it, so its caller asks the catalogue. */
-export function planOf(
-  reader: CatalogueReader,
-  kind: ConnectorKind,
-  record: ConnectorValue,
-  implied: Compatibility = impliedCompatibility(reader),
-): ConnectorPlan {
+export function planOf(reader: CatalogueReader, kind: ConnectorKind, record: ConnectorValue): ConnectorPlan {
   const { tenant, name, isEnabled } = record;
   const stored = definitionOf(record);
   if (typeof stored === 'string') return { tenant, name, kind, isEnabled, definition: EMPTY_DEFINITION, secretValues: {}, fault: stored };
@@ -72,7 +63,6 @@ export function planOf(
     ...stored,
     sql: rule?.sql ?? stored.sql,
     isRestricted: stored.isRestricted || tenant !== DEFAULT_TENANT,
-    ...(kind === 'sink' && { compatibility: stored.compatibility ?? implied }),
   };
   const broken = (fault: string): ConnectorPlan => ({ tenant, name, kind, isEnabled, definition, secretValues: {}, fault });
   if (stored.rule !== '' && rule === null) return broken(`the rule "${stored.rule}" does not exist`);

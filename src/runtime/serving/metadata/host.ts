@@ -220,8 +220,8 @@ export class MetadataHost {
   }
 
   /**
-   * The node's version comes first, so that a single node serves with all its features. The key comes before the first secret, and the plain
-   * secrets of older data are encrypted before a backup can copy them.
+   * The node's version and the migration come first, so that a single node serves with all its features. The key comes before the first
+   * secret, and the plain secrets of older data are encrypted before a backup can copy them.
    */
   #awaitsUpgrade(): boolean {
     return !this.#parts.store.queue.isFull && (this.#node.takeRegistrationStep() || this.#node.takeEncryptionStep());

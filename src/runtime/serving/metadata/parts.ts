@@ -16,6 +16,7 @@ import type { MetadataSettings } from '../../../settings/metadata-schema.js';
 import { peersOf, VOTERS_MAX } from '../../../settings/peers.js';
 import { StoreError } from '../../../storage/ports.js';
 import { withJoinToken } from '../../core/data-directory/join-token.js';
+import { sinkMigrationOf } from '../../core/migrations/former-sinks.js';
 import { CorrectedClock } from '../../core/threads/corrected-clock.js';
 import { PortLogger } from '../../core/threads/port-logger.js';
 import { ThreadCells } from '../../core/threads/thread-cells.js';
@@ -116,6 +117,7 @@ export function buildNode(
       firstPeers,
       self: { name: settings.node.id, roles: settings.roles, version },
       zone: settings.node.zone,
+      migration: sinkMigrationOf,
       namedPeers: new Map(peersOf(settings.metadata).map(({ name, address }) => [name, address])),
       leaseMs: settings.cluster.broker_lease,
       tls,

@@ -13,7 +13,6 @@ import {
 } from '../../../../admin/questions/operators.js';
 import type { Done } from '../../../../admin/questions/question.js';
 import { BrokerError } from '../../../../base/errors.js';
-import { impliedCompatibility, newCompatibility } from '../../../../metadata/stored-compatibility.js';
 import { type Answerer, type AskedNode, answerer } from './answerer.js';
 import { change, listOf } from './resource-answers.js';
 import { credentialsOf } from './user-answers.js';
@@ -52,17 +51,10 @@ async function changeOperator(node: AskedNode, ask: OperatorChangeAsk): Promise<
   return { text: `changed operator "${name}"` };
 }
 
-async function addToken(
-  node: AskedNode,
-  { tenant, compatibility: wanted, ...ask }: TokenAddAsk,
-): Promise<Done & { readonly token: string }> {
+async function addToken(node: AskedNode, { tenant, ...ask }: TokenAddAsk): Promise<Done & { readonly token: string }> {
   refuseKnown(node, 'api-token', ask.name);
   const token = TOKEN_PREFIX + randomBytes(TOKEN_BYTES).toString('base64url');
-  const { catalogue } = node;
-  // While older nodes remain, a token cannot record its compatibility, and can have only the implied one.
-  const current = newCompatibility(catalogue);
-  const compatibility = current === undefined && wanted === impliedCompatibility(catalogue) ? undefined : (wanted ?? current);
-  const value = { ...ask, hash: createHash('sha256').update(token).digest('hex'), tenant: tenant ?? '', compatibility };
+  const value = { ...ask, hash: createHash('sha256').update(token).digest('hex'), tenant: tenant ?? '' };
   await change(node, { kind: 'put-api-token', value, expected: 0 }, `token "${ask.name}"`);
   return { text: `created token "${ask.name}" with the role ${ask.role}; it will not be shown again`, token };
 }
@@ -84,9 +76,11 @@ export const OPERATOR_ANSWERS: readonly Answerer[] = [
     return { text: `deleted operator "${key.name}"` };
   }),
   answerer(TOKEN_LIST, async (node, ask) => {
-    const implied = impliedCompatibility(node.catalogue);
     const { items, ...page } = listOf(node, 'api-token', { ...ask, tenant: '', prefix: '' });
-    return { ...page, items: items.map(({ hash: _, ...token }) => shown({ ...token, compatibility: token.compatibility || implied })) };
+    return {
+      ...page,
+      items: items.map(({ name, role, tenant, endsAtMs, comment, revision }) => shown({ name, role, tenant, endsAtMs, comment, revision })),
+    };
   }),
   answerer(TOKEN_ADD, addToken),
   answerer(TOKEN_DELETE, async (node, key) => {

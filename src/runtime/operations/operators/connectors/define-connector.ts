@@ -7,7 +7,7 @@ import { isStreamName } from '../../../../broker/topics/streams/topic-name.js';
 import type { ConnectorDefinition, ConnectorKind, ConnectorPlan } from '../../../../connectors/control/ports.js';
 import { JSON_LENGTH_MAX } from '../../../../metadata/catalogue/limits.js';
 import { faultOfFeature } from '../../../../metadata/feature-level.js';
-import { impliedCompatibility, newCompatibility } from '../../../../metadata/stored-compatibility.js';
+import { migrationMarkOf } from '../../../core/migrations/former-sinks.js';
 import { EMPTY_DEFINITION, planOf } from '../../../serving/connectors/plans.js';
 import { commandLine } from './advice.js';
 import { defineTarget } from './define-target.js';
@@ -41,14 +41,15 @@ export async function defineConnector(ground: ConnectorGround, draft: Draft, wis
     // A change by another admin does not lift the restriction, because parts of the tenant's definition remain.
     isRestricted: wish.isConfined || tenant !== DEFAULT_TENANT || (before.isRestricted && origin === 'command'),
     origin,
-    ...(kind === 'sink' && stored === null && { compatibility: newCompatibility(ground.catalogue) }),
   };
   const qos0Fault = kind === 'sink' && definition.options.qos0 !== undefined ? faultOfFeature(ground.catalogue, 'sink-qos0') : null;
   if (qos0Fault !== null) throw refused(qos0Fault, 'Set the option qos0 when all nodes run version 0.12 or later');
   const isEnabled = wish.isPaused === undefined ? (stored?.isEnabled ?? true) : !wish.isPaused;
-  const record = { tenant, name, type: kind, settings: JSON.stringify(definition), isEnabled };
+  const pausedByUpgrade = isEnabled ? undefined : definition.pausedByUpgrade;
+  const settings = JSON.stringify({ ...definition, pausedByUpgrade, ...(kind === 'sink' && migrationMarkOf(stored)) });
+  const record = { tenant, name, type: kind, settings, isEnabled };
   if (record.settings.length > DEFINITION_LENGTH_MAX) throw invalid(`it has more than ${DEFINITION_LENGTH_MAX} characters`);
-  const plan = planOf(draft.reader, kind, record, impliedCompatibility(ground.catalogue));
+  const plan = planOf(draft.reader, kind, record);
   if (plan.fault !== null) throw invalid(plan.fault);
   draft.put('connector', record);
   return plan;

@@ -39,15 +39,18 @@ export function storedDefinition(record: ConnectorValue): ConnectorDefinition {
   return definition;
 }
 
+/** Keeps the stored fields that a definition lacks, such as the marks of migrations. @throws BrokerError RMQ-1047 if the record is unreadable. */
 export function withDefinition(record: ConnectorValue, change: Partial<ConnectorDefinition>): ConnectorValue {
-  return { ...record, settings: JSON.stringify({ ...storedDefinition(record), ...change }) };
+  return { ...record, settings: JSON.stringify({ ...JSON.parse(record.settings), ...storedDefinition(record), ...change }) };
 }
 
-/** Pauses or resumes a connector. That replaces the pause of a restore. */
+/** Pauses or resumes a connector. That replaces the pause of a restore. The notice of an upgrade stays until the connector is resumed. */
 export function withEnabled(record: ConnectorValue, isEnabled: boolean): ConnectorValue {
   const definition = definitionOf(record);
-  const isMarked = typeof definition !== 'string' && definition.isPausedByRestore === true;
-  return { ...(isMarked ? withDefinition(record, { isPausedByRestore: undefined }) : record), isEnabled };
+  if (typeof definition === 'string') return { ...record, isEnabled };
+  const pausedByUpgrade = isEnabled ? undefined : definition.pausedByUpgrade;
+  const isMarked = definition.isPausedByRestore === true || pausedByUpgrade !== definition.pausedByUpgrade;
+  return { ...(isMarked ? withDefinition(record, { isPausedByRestore: undefined, pausedByUpgrade }) : record), isEnabled };
 }
 
 /** @throws BrokerError RMQ-1023. */

@@ -1,16 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod';
+import type { Advice } from '../../../../admin/questions/connector-forms.js';
 import { CONNECTOR_REPORT, type ConnectorDetails } from '../../../../admin/questions/connector-forms.js';
 import type { OnNode, Question } from '../../../../admin/questions/question.js';
 import type { ConnectorName, ConnectorPlan, ConnectorReport } from '../../../../connectors/control/ports.js';
 import { digestOfSelection } from '../../../../connectors/delivery/selection-digest.js';
-import { compatibilityOf } from '../../../../connectors/options/compatibility.js';
 import { plansOf } from '../../../serving/connectors/plans.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
 import type { Silent } from '../questions.js';
+import { commandLine } from './advice.js';
 import { schemeOf } from './given-url.js';
 import { connectorsOf } from './ground.js';
-import { upgradeAdviceOf } from './upgrade-advice.js';
 
 /* Joins the definitions in the catalogue with what the nodes report about running them. */
 
@@ -87,7 +87,7 @@ function rowOf(plan: ConnectorPlan, report: NodeReport | undefined, nowMs: numbe
     discardBelow: _discardBelow,
     forceBelow: _forceBelow,
     skips: _skips,
-    compatibility: _compatibility,
+    pausedByUpgrade,
     ...defined
   } = definition;
   const {
@@ -104,17 +104,22 @@ function rowOf(plan: ConnectorPlan, report: NodeReport | undefined, nowMs: numbe
   const state = isEnabled ? active : 'paused';
   const sinceMs = state === reported.state ? reported.sinceMs : nowMs;
   const { withoutReading } = reported;
-  const upgradeAdvice = upgradeAdviceOf(plan);
   const isCurrent = selectionDigest === digestOfSelection(definition);
   return {
     ...reported,
     ...defined,
     partitions: isCurrent ? reported.partitions : reported.partitions.map((one) => ({ ...one, unchangedFrom: one.next })),
-    ...(kind === 'sink' && { compatibility: compatibilityOf(definition) }),
-    ...(upgradeAdvice !== null && { upgradeAdvice }),
+    ...(pausedByUpgrade !== undefined && { upgradeAdvice: upgradeAdviceOf(plan, pausedByUpgrade) }),
     ...(withoutReading && { withoutReading: { ...withoutReading, isRecent: nowMs - withoutReading.atMs < RECENT_MS } }),
     state,
     sinceMs,
     lastError: fault === null ? reported.lastError : { text: fault, atMs: sinceMs },
+  };
+}
+
+function upgradeAdviceOf({ tenant, name }: ConnectorPlan, differences: string): Advice {
+  return {
+    text: `An upgrade has paused this sink at its position, because its rows could change: ${differences}. Check its rows, and then resume it.`,
+    command: commandLine(tenant, ['sink', 'test', name]),
   };
 }

@@ -15,10 +15,8 @@ import {
 import { BrokerError } from '../../../../base/errors.js';
 import { isTopicName } from '../../../../broker/topics/names/topic-syntax.js';
 import type { ConnectorName, ConnectorPlan, DryRunRequest, InputFindings } from '../../../../connectors/control/ports.js';
-import { compatibilityOf } from '../../../../connectors/options/compatibility.js';
 import type { ResourceRecord, RuleValue } from '../../../../metadata/catalogue/resources.js';
 import type { CatalogueReader } from '../../../../metadata/ports.js';
-import { impliedCompatibility } from '../../../../metadata/stored-compatibility.js';
 import { plansOf } from '../../../serving/connectors/plans.js';
 import { isFromSettings, ruleValue } from '../../../serving/connectors/settings-origin.js';
 import { type Answerer, type AskedNode, answerer } from '../answers/answerer.js';
@@ -124,12 +122,8 @@ function inputOf(reader: CatalogueReader, ask: DryRunAsk): Omit<DryRunRequest, '
   if ([ask.sql, name, sink].filter((text) => text !== '').length !== 1)
     throw new BrokerError('RMQ-1036', '(give exactly one of these: SQL, the name of a rule, or the name of a sink)');
   if (sink === '') return { filters: [], streams: [], sql: name === '' ? ask.sql : findRule(reader, { tenant, name }).sql };
-  const stored = storedDefinition(findConnector(reader, 'sink', { tenant, name: sink }));
-  const { filters, streams, sql, rule, options } = stored;
-  // Without a rule the compatibility only decides whether plain payloads are refused, and sinks that pass payloads on never refuse them.
-  if (sql === '' && rule === '') return { filters, streams, sql };
-  const compatibility = compatibilityOf({ options, compatibility: stored.compatibility ?? impliedCompatibility(reader) });
-  return { filters, streams, compatibility, sql: rule === '' ? sql : findRule(reader, { tenant, name: rule }).sql };
+  const { filters, streams, sql, rule } = storedDefinition(findConnector(reader, 'sink', { tenant, name: sink }));
+  return { filters, streams, sql: rule === '' ? sql : findRule(reader, { tenant, name: rule }).sql };
 }
 
 function recordsFor({ last, topic, payload, encoding, clientId, user }: DryRunAsk): DryRunRequest['on'] {

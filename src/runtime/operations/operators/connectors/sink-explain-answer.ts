@@ -6,7 +6,6 @@ import {
   type SinkExplanation,
   type SinkVerdict,
 } from '../../../../admin/questions/sink-explain.js';
-import { COMPATIBILITIES } from '../../../../base/compatibility.js';
 import { BrokerError } from '../../../../base/errors.js';
 import { isTopicName } from '../../../../broker/topics/names/topic-syntax.js';
 import type { ConnectorCalls, DryRunRequest } from '../../../../connectors/control/ports.js';
@@ -33,8 +32,7 @@ async function explain(node: AskedNode, ask: SinkExplainAsk): Promise<SinkExplan
   const endMs = node.clock.monotonicMs() + SEARCH_MS_MAX;
   const judge = async (sink: ConnectorDetails): Promise<SinkVerdict> => {
     const { tenant, filters, streams, sql } = sink;
-    const compatibility = COMPATIBILITIES.find((one) => one === sink.compatibility);
-    const run = await connectors.dryRun({ tenant, filters, streams, sql, compatibility, on: { place: record } });
+    const run = await connectors.dryRun({ tenant, filters, streams, sql, on: { place: record } });
     const { expiresAtMs = Number.POSITIVE_INFINITY } = run.results.at(0) ?? {};
     const mayHaveExpired = sink.counts.expired !== undefined && expiresAtMs <= node.clock.nowMs();
     return await verdictOf({ sink, record, run, mayHaveExpired, findLetter: () => findDeadLetter(node, connectors, sink, record, endMs) });

@@ -126,17 +126,12 @@ test('rule commands: a rule in use stays, and events and origins are stored when
   await broker.ctl('rule delete who --yes');
 });
 
-test("sink commands: a dry run follows the sink's compatibility, and refuses no payload that a webhook passes on", async (context) => {
+test("sink commands: a dry run follows the sink's rule, and refuses no payload that a webhook passes on", async (context) => {
   const { url } = await Receiver.start(context);
   const sql = `SELECT map_get('a.b', payload, 7) AS found FROM "dotted"`;
-  for (const [name, version, found] of [
-    ['former', '0.9', 7],
-    ['current', '0.11', 1],
-  ] as const) {
-    await broker.ctl(`sink create ${name} --to ${url} --option compatibility=${version} --sql`, sql);
-    assert.ok((await broker.ctl(`rule test --sink ${name} --topic dotted --payload {"a":{"b":1}}`)).includes(`{"found":${found}}`));
-  }
-  await broker.ctl(`sink create plain --to ${url} --filter plain --option compatibility=0.9`);
+  await broker.ctl(`sink create dotted --to ${url} --sql`, sql);
+  assert.ok((await broker.ctl('rule test --sink dotted --topic dotted --payload {"a":{"b":1}}')).includes('{"found":1}'));
+  await broker.ctl(`sink create plain --to ${url} --filter plain`);
   assert.match(await broker.ctl('rule test --sink plain --topic plain --payload 21.5'), /1 record, 1 row/);
-  for (const name of ['former', 'current', 'plain']) await broker.ctl(`sink delete ${name} --yes`);
+  for (const name of ['dotted', 'plain']) await broker.ctl(`sink delete ${name} --yes`);
 });
