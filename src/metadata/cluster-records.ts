@@ -10,13 +10,11 @@ import type { CatalogueReader } from './ports.js';
     of the cluster    formation.level      see base/features.ts
                       formation.union      the nodes are one broker
                       formation.placement  where the lanes are; see runtime/cluster/formation/placement-record.ts
-                      formation.census     `cluster unite` asks what the nodes have stored
                       formation.bridges    the node ids that bridges keep in their client identifiers
                       formation.session.*  the dashboard's sessions; see runtime/operations/operators/session-table.ts
                       formation.store-claims  the claims to the remote store; see runtime/serving/storage/claim-record.ts
                       formation.encryption-key  see encryption/generated-key.ts
     of a node         formation.profile    what the node says of itself
-                      formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more
                       formation.keys       the ids of the encryption keys in its settings
                       formation.zone       the zone of a node with only the role meta, which has no profile
@@ -28,13 +26,11 @@ import type { CatalogueReader } from './ports.js';
 const PREFIX = 'formation.';
 export const SESSION_PREFIX: string = `${PREFIX}session.`;
 export const LEVEL_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}level` };
-export const CENSUS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}census` };
 export const PLACEMENT_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}placement` };
 export const STORE_CLAIMS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}store-claims` };
 const UNION_KEY = { scope: 0, key: `${PREFIX}union` };
 const BRIDGES_KEY = { scope: 0, key: `${PREFIX}bridges` };
 const profileKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}profile` });
-const holdingsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}holdings` });
 const drainedKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}drained` });
 const keyIdsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}keys` });
 const zoneKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}zone` });
@@ -128,16 +124,6 @@ export function bridgeOwnersOf(reader: CatalogueReader): Map<string, string> {
 /** The command is refused if another node has written the record meanwhile. */
 export function putBridgeOwners(reader: CatalogueReader, owners: ReadonlyMap<string, string>): Command {
   return put(BRIDGES_KEY, { owners: Object.fromEntries(owners) }, reader.get('setting', BRIDGES_KEY)?.revision ?? 0);
-}
-
-/** Describes the data that a node has stored; empty if it has none. Null until the node has answered the census of this revision. */
-export function holdingsOf(reader: CatalogueReader, node: number, revision: number): string | null {
-  const { census, text } = fieldsOf(reader, holdingsKey(node));
-  return census === revision && typeof text === 'string' ? text : null;
-}
-
-export function putHoldings(node: number, census: number, text: string): Command {
-  return put(holdingsKey(node), { census, text }, null);
 }
 
 /** Whether a leaving node may not be removed yet, because lanes may have copies on it. */

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import { encryptedBodyOf, encryptedText, encryptionKeyIdOf } from '../../src/base/encrypted-text.js';
 import { secretKeyIn, secretKeyText } from '../../src/base/secret-keys.js';
+import { PRODUCT_VERSION } from '../../src/base/version.js';
 import { Catalogue } from '../../src/metadata/catalogue/catalogue.js';
 import { encodeBatch } from '../../src/metadata/catalogue/command-codec.js';
 import type { Command } from '../../src/metadata/catalogue/commands.js';
@@ -34,7 +35,8 @@ class Cluster {
     },
   });
 
-  constructor(keys: readonly (readonly string[])[], version = '0.11.0') {
+  /** @param version by default several nodes have a version without generated keys. */
+  constructor(keys: readonly (readonly string[])[], version = keys.length === 1 ? PRODUCT_VERSION : '0.11.0') {
     this.catalogue.isReporting = true;
     this.apply([{ kind: 'initialise-cluster', id: randomUUID(), name: 'test', tokenHash: '', firstVoters: keys.length }]);
     for (const [at, own] of keys.entries()) {

@@ -130,11 +130,3 @@ export const CLUSTER_BEGIN_ANEW = defineQuestion({
   }),
   http: { method: 'POST', path: '/cluster/begin-anew' },
 });
-
-export const CLUSTER_UNITE = defineQuestion({
-  ...CHANGE,
-  name: 'cluster-unite',
-  summary: 'Makes the separate brokers of an older cluster one broker',
-  asks: z.strictObject({ node, discardsMessages: z.boolean().default(false).describe('Go on although other nodes have messages') }),
-  http: { method: 'POST', path: '/cluster/unite' },
-});

@@ -6,7 +6,6 @@ import {
   CLUSTER_LEAVE,
   CLUSTER_SHOW,
   CLUSTER_TRANSFER,
-  CLUSTER_UNITE,
 } from '../../admin/questions/cluster.js';
 import { CLUSTER_LANES } from '../../admin/questions/cluster-lanes.js';
 import type { Done, Question } from '../../admin/questions/question.js';
@@ -113,26 +112,6 @@ export const CLUSTER: VerbGroup = {
       run: (call, [node], flags) => leave(call, node, flags),
     }),
     ...PLACEMENT_VERBS,
-    verb<YesFlag & ChangeFlags>({
-      verb: 'unite',
-      summary: 'Make the separate brokers of an older cluster one broker',
-      description:
-        'Make the separate brokers of a cluster from before version 0.4 one broker. The messages and sessions of the named node become those ' +
-        'of the cluster. The other nodes set their journals aside',
-      args: ['<node>'],
-      options: [new Option('--discard-messages', 'go on although other nodes have messages or persistent sessions'), noWait(), yes()],
-      examples: ['cluster unite node-1', 'cluster unite node-1 --discard-messages', 'cluster unite 1 --yes -o json'],
-      covers: [CLUSTER_UNITE],
-      run: async (call, [node], flags) => {
-        await confirm(
-          call.terminal,
-          flags.yes === true,
-          `Make all nodes one broker with the messages of ${node}? All clients have to reconnect.`,
-        );
-        const ask = { node, discardsMessages: flags.discardMessages === true };
-        return await change(call, CLUSTER_UNITE, ask, flags.wait ? () => follow(call, joinProgress) : null);
-      },
-    }),
     RECOVER_LANE,
     verb<YesFlag & { readonly discardLanes?: boolean }>({
       verb: 'begin-anew',

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import type { RetainStatus } from '../../../src/broker/core/model.js';
 import { CLEAR_RETAINED_QUERIES, type ClearResult } from '../../../src/broker/operator/clear-retained.js';
 import type { ShardContext } from '../../../src/broker/topics/context.js';
+import type { ChangeView } from '../../../src/broker/topics/retained/change-batch.js';
 import { RetainedMessages } from '../../../src/broker/topics/retained/retained-messages.js';
 
 const TOPICS = 20_000;
@@ -22,10 +23,13 @@ function slowShard(state: string): { context: ShardContext; retained: RetainedMe
   const commit = (): void => {
     for (const done of waiting.splice(0)) done('stored');
   };
-  const ask = (_kind: unknown, _group: number, { topic }: { topic: string }, done: (status: RetainStatus) => void): void => {
-    assert.ok(store.remove(topic), topic);
+  const awaitLast = (done: (status: RetainStatus) => void): void => {
     peak = Math.max(peak, waiting.push(done));
     if (waiting.length === 1) setImmediate(commit);
+  };
+  const addDirect = ({ key }: ChangeView): object => {
+    assert.ok(store.remove(key), key);
+    return { awaitLast };
   };
   const later = (run: () => void): void => {
     nowMs += 20;
@@ -39,9 +43,8 @@ function slowShard(state: string): { context: ShardContext; retained: RetainedMe
     broker: { retained },
     tenants: { numberToStore: () => 0 },
     arrivals: { next: () => 0 },
-    peers: { ask, leaders: [] },
-    retainedBatches: { sendDirect: () => {} },
-    resolveRetained: () => ({ group: 0 }),
+    peers: { leaders: [] },
+    retainedBatches: { addDirect },
   };
   return { context: context as unknown as ShardContext, retained, peak: () => peak };
 }

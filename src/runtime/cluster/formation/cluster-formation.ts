@@ -4,18 +4,7 @@ import { BrokerError } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
 import type { JournalShape } from '../../../journal/placement.js';
 import type { Command } from '../../../metadata/catalogue/commands.js';
-import {
-  CENSUS_KEY,
-  dataNodes,
-  holdingsOf,
-  type Layout,
-  type Profile,
-  profileOf,
-  putHoldings,
-  putProfile,
-  putUnion,
-  unionOf,
-} from '../../../metadata/cluster-records.js';
+import { dataNodes, type Layout, type Profile, profileOf, putProfile, putUnion, unionOf } from '../../../metadata/cluster-records.js';
 import type { NodeIdentity } from '../../../metadata/store/identity.js';
 import type { Settings } from '../../../settings/schema.js';
 import { readShape, shapeOfSettings } from '../../core/data-directory/journal-shape.js';
@@ -33,8 +22,6 @@ export interface FormationOptions {
   readonly metadata: Pick<MetadataPort, 'catalogue' | 'identity' | 'isJoining' | 'propose'>;
   /** It is loaded when it is first needed, which a node that stays alone never does. */
   readonly conversion: () => Promise<LaneConversion>;
-  /** What this node has stored as a separate broker, in words; empty if nothing. @throws BrokerError. */
-  readonly holdings: () => Promise<string>;
   readonly log: Logger;
 }
 
@@ -158,7 +145,6 @@ export class ClusterFormation implements Formation {
     if (reader.count('node') === 1 && !this.#decision.isForming) return; // A single node writes nothing.
     const known = profileOf(reader, identity.nodeId);
     const union = unionOf(reader);
-    const census = reader.get('setting', CENSUS_KEY)?.revision;
     const isOwn = this.#state === 'own';
     const profile: Profile = {
       linkAddress: this.#linkAddress ?? known?.linkAddress ?? '',
@@ -176,8 +162,6 @@ export class ClusterFormation implements Formation {
       void this.#propose(async () => putUnion(reader, { ...layout, founder: identity.nodeId, state: 'founding' }));
     } else if (union?.state === 'founding' && union.founder === identity.nodeId && this.#state === 'member')
       void this.#propose(async () => putUnion(reader, { ...union, state: 'founded' }));
-    else if (census !== undefined && isOwn && holdingsOf(reader, identity.nodeId, census) === null)
-      void this.#propose(async () => putHoldings(identity.nodeId, census, await this.#options.holdings()));
     else this.#ticksUntilLook = SETTLED_TICKS;
   }
 

@@ -65,7 +65,7 @@ export function decide(reader: CatalogueReader, self: OwnFacts): Decision {
 
   const silent = nodes.filter(({ id }) => profileOf(reader, id) === null);
   if (silent.length > 0) return forming(mode, `waiting to hear from ${namesOf(silent)}`);
-  const founds = founder.id === self.id && levelOf(reader) >= LEVEL_MIN;
+  const founds = founder.id === self.id && liveNodes(reader).length > 1 && levelOf(reader) >= LEVEL_MIN;
   return { ...forming(mode, `waiting for ${founder.name} to form the cluster`), founds };
 }
 

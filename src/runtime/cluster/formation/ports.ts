@@ -102,9 +102,7 @@ export type ClusterQuestion =
   /** `node` is a name or a number. */
   | { readonly verb: 'cluster-transfer'; readonly node: string }
   /** `discardsMessages`: what only that node has is given up. `cancels`: a node that is leaving stays. */
-  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined }
-  /** `discardsMessages`: what the other nodes have is given up. */
-  | { readonly verb: 'cluster-unite'; readonly node: string; readonly discardsMessages: boolean };
+  | { readonly verb: 'cluster-leave'; readonly node: string; readonly discardsMessages: boolean; readonly cancels?: boolean | undefined };
 
 /** The formation reaches the metadata thread through this interface, which `main/metadata-link.ts` implements. */
 export interface MetadataPort {

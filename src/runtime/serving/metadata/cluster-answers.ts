@@ -7,7 +7,6 @@ import type { ClusterAnswer } from '../../../metadata/grpc/ports.js';
 import { lossByLeaving } from '../../../metadata/membership.js';
 import type { NodeAccess } from '../../../metadata/node-access.js';
 import type { ClusterQuestion } from '../../cluster/formation/ports.js';
-import { unite } from './uniting.js';
 
 const ANSWER_MS_MAX = 15_000;
 
@@ -28,8 +27,6 @@ export async function answerCluster(
       return healthOf(access);
     case 'cluster-leave':
       return await leave(access, question);
-    case 'cluster-unite':
-      return await unite(access, findNode(access, question.node), question.discardsMessages);
     case 'cluster-transfer': {
       const { id, name } = findNode(access, question.node);
       const isDone = succeeded(await new Promise<ClusterAnswer>((resolve) => access.transfer(id, ANSWER_MS_MAX, resolve)));

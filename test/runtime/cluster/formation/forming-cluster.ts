@@ -40,7 +40,6 @@ export class FormingNode {
   readonly identity: { -readonly [K in keyof NodeIdentity]: NodeIdentity[K] };
   /** The conversions of its lanes, in order. */
   readonly conversions: string[] = [];
-  holdings = '';
   /** Null while the node is down. */
   formation: ClusterFormation | null = null;
   readonly #cluster: FormingCluster;
@@ -93,7 +92,6 @@ export class FormingNode {
           return { lanes, missing: [1] };
         },
       }),
-      holdings: async () => this.holdings,
       log: SILENT_LOGGER,
     });
     this.formation = formation;

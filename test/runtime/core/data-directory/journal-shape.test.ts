@@ -54,22 +54,18 @@ test('shape: an old directory with a remote store becomes format 11 only after i
   assert.equal(format(), 11);
 });
 
-test('shape: a directory that may have queues keeps format 12, alone, as a member and with a remote store', (context) => {
+test('shape: a directory keeps the format of its feature level, alone, as a member and with a remote store', (context) => {
   const { local, remote, format } = newDirectory(context);
   const shape = openShape(local, null);
   markMember(local, shape, MEMBER);
-  markLevel(local.data_path, 3);
-  assert.deepEqual([format(), readShape(local.data_path)?.member], [12, MEMBER]);
+  markLevel(local.data_path, 12);
+  assert.deepEqual([format(), readShape(local.data_path)?.member], [21, MEMBER]);
   for (const step of [() => markAlone(local, shape), () => openShape(remote, null), () => markMember(remote, shape, MEMBER)]) {
     step();
     openShape(local, null);
-    assert.equal(format(), 12);
+    assert.equal(format(), 21);
   }
-  for (const level of [4, 3]) markLevel(local.data_path, level);
+  for (const level of [13, 12]) markLevel(local.data_path, level);
   openShape(local, null);
-  assert.deepEqual([format(), readShape(local.data_path)?.member], [13, MEMBER]);
-  markLevel(local.data_path, 5);
-  assert.equal(format(), 14);
-  markLevel(local.data_path, 6);
-  assert.equal(format(), 15);
+  assert.deepEqual([format(), readShape(local.data_path)?.member], [22, MEMBER]);
 });

@@ -7,7 +7,6 @@ import {
   CLUSTER_SHOW,
   CLUSTER_STATUS,
   CLUSTER_TRANSFER,
-  CLUSTER_UNITE,
   type ClusterPage,
 } from '../../../../admin/questions/cluster.js';
 import { NODE_SHOW, SETTING_LIST, type SettingListAsk, type SettingRow } from '../../../../admin/questions/node.js';
@@ -52,6 +51,5 @@ export const ABOUT_ANSWERS: readonly Answerer[] = [
   answerer(CLUSTER_LEAVE, (node, ask) => changeCluster(node, { verb: 'cluster-leave', ...ask })),
   answerer(CLUSTER_TRANSFER, (node, ask) => changeCluster(node, { verb: 'cluster-transfer', ...ask })),
   answerer(CLUSTER_BEGIN_ANEW, (node, ask) => changeCluster(node, { verb: 'cluster-begin-anew', ...ask })),
-  answerer(CLUSTER_UNITE, (node, ask) => changeCluster(node, { verb: 'cluster-unite', ...ask })),
   answerer(SETTING_LIST, listSettings),
 ];
