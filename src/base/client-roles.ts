@@ -4,7 +4,7 @@ export const USER_ROLES_MAX = 64;
 
 export const NO_ROLES: readonly string[] = [];
 
-/** The field `roles` of a stored record or an identity: sorted, without duplicates, and absent if empty, as in older versions. */
+/** The field `roles` of a stored record or an identity: sorted, without duplicates, and absent if empty. */
 export function rolesField(roles: readonly string[] = NO_ROLES): { readonly roles?: readonly string[] } {
   return roles.length === 0 ? {} : { roles: [...new Set(roles)].sort() };
 }

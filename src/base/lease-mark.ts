@@ -2,7 +2,7 @@
   The metadata of an offset that a cursor of leases has stored (broker/queues/leases/progress.ts). It is part of the data format.
 
     lease:<epoch>              the offset is that of the oldest message that is not settled
-    lease:<epoch>+<settled>    from feature level 6: this number of later messages is settled, and is no part of the lag
+    lease:<epoch>+<settled>    this number of later messages is settled, and is no part of the lag
 */
 
 const MARK = /^lease:(\d{1,15})(?:\+(\d{1,15}))?$/;

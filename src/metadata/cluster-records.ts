@@ -5,7 +5,7 @@ import type { CatalogueReader } from './ports.js';
 
 /*
   What the catalogue says about nodes that form one broker. The records are JSON in the kind `setting`, under reserved keys that only nodes
-  may write. Every version can apply and store such a record, so a node that is not upgraded yet keeps running.
+  may write. Every version can apply and store such a record, so a new key needs no feature.
 
     of the cluster    formation.level      see base/features.ts
                       formation.union      the nodes are one broker
@@ -46,7 +46,7 @@ export interface Layout {
 export interface Union extends Layout {
   /** The number of lanes before the first split; absent until then. */
   readonly firstLanes?: number;
-  /** Set while the lanes split one after another to reach `lanes`. It needs feature level 12. */
+  /** Set while the lanes split one after another to reach `lanes`. */
   readonly split?: { readonly from: number; readonly begun: number } | undefined;
   /** The node whose journal became that of the cluster. */
   readonly founder: number;
@@ -58,9 +58,9 @@ export interface Profile {
   /** Empty until the node has opened its port. */
   readonly linkAddress: string;
   readonly zone: string;
-  /** The number of its shard threads. Versions before 0.10 do not publish it. */
+  /** The number of its shard threads. A profile that was stored before format 15 lacks it. */
   readonly threads?: number | undefined;
-  /** The names of the bridges in its settings. Versions before feature level 11 do not publish them. */
+  /** The names of the bridges in its settings. A profile that was stored before format 20 lacks them. */
   readonly bridges?: readonly string[] | undefined;
   /** The layout that the node would found, if it has a journal of its own as a separate broker. Null if it has none. */
   readonly ownJournal: Layout | null;

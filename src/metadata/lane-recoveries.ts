@@ -3,7 +3,7 @@ import type { ResourceKey } from './catalogue/resources.js';
 import type { CatalogueReader } from './ports.js';
 
 /*
-  The latest forced recovery of each lane, in reserved settings like those of cluster-records.ts. They need feature level 6.
+  The latest forced recovery of each lane, in reserved settings like those of cluster-records.ts.
 
     formation.recovery.LANE    { cluster, generation, node }
 */

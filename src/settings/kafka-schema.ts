@@ -43,7 +43,7 @@ export const KAFKA_SCHEMA = z.strictObject({
     0,
     0,
     PARTITIONS_MAX,
-    "Partitions of a topic that a client creates without a number (Kafka's num.partitions); 0: one, but 16 with a data directory of version 0.1",
+    "Partitions of a topic that a client creates without a number (Kafka's num.partitions); 0: one, but 16 with a data directory that was created with that default",
   ),
   partition_blocks: z
     .boolean()

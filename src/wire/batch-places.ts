@@ -11,7 +11,7 @@ export interface BatchPlace {
 }
 
 /*
-  Places cross between nodes, from feature level 6 on:
+  Places cross between nodes:
 
     place    segment u48 | index u48 | group u32 | checksum u32 | at u32 | length u32
 */

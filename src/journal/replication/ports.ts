@@ -17,7 +17,7 @@ export type FillRequest =
   /** The rows of the table from a key on. */
   | { readonly kind: 'rows'; readonly from: Uint8Array };
 
-/** Asks for the entries of a segment from a group and index on. Versions before 0.11 ignore the optional fields, and send all entries. */
+/** Asks for the entries of a segment from a group and index on. */
 export interface EntriesRequest {
   readonly kind: 'entries';
   readonly segment: SegmentId;
@@ -38,7 +38,7 @@ export interface Manifest {
   readonly mark: Uint8Array;
   readonly commit: LogIndex;
   readonly segments: readonly (readonly [id: SegmentId, bytes: number, isSealed: boolean])[];
-  /** The log groups that a copy needs. Segments from before a split have others too. Versions before 0.11 do not send it. */
+  /** The log groups that a copy needs. Segments from before a split have others too. */
   readonly share?: LaneShare | undefined;
 }
 
@@ -50,7 +50,7 @@ export interface SplitPause {
 }
 
 export type FillAnswer = FillContent & {
-  /** `SplitRow.to` of the leader's copy. Versions before 0.10 do not send it. */
+  /** `SplitRow.to` of the leader's copy. */
   readonly lanes?: number;
   /** Set while the lane and its members have not changed since the start of that split. */
   readonly paused?: SplitPause | undefined;

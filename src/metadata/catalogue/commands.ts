@@ -81,7 +81,7 @@ interface SpecialCommands {
     readonly state: Exclude<NodeState, 'removed'>;
     readonly expected: Expected;
   };
-  /** Ends the lease of a node with only the role broker, and frees its id for the next such node. It needs feature level 6. */
+  /** Ends the lease of a node with only the role broker, and frees its id for the next such node. */
   readonly 'retire-node': { readonly id: number; readonly uuid: string };
   readonly 'remove-node': { readonly id: number; readonly expected: Expected };
   /** The other nodes are lost for good: `node` goes on alone, as the cluster `id`. */
@@ -93,7 +93,7 @@ interface SpecialCommands {
   readonly 'clear-tenant': Delete<'tenant'>;
   /** Writes the rule only if its tenant has no rule about that kind of resource. It needs feature level 13. */
   readonly 'put-closing-rule': { readonly value: ValueByKind['acl-rule'] };
-  /** Allocates the id. With `hasBlocks`, which needs feature level 9, the stream keeps its partitions in blocks (base/stream-ids.ts). */
+  /** Allocates the id. With `hasBlocks`, the stream keeps its partitions in blocks (base/stream-ids.ts). */
   readonly 'create-stream': { readonly stream: StreamWish; readonly hasBlocks?: boolean | undefined };
   readonly 'change-stream': { readonly stream: StreamWish; readonly expected: Expected };
   /** Offsets of consumers in it go with it. */
@@ -124,7 +124,7 @@ interface SpecialCommands {
     readonly version: number;
     /** The revision of the subject whose versions the schema was compared with. */
     readonly expected: Expected;
-    /** The time of the change. It is 0 below feature level 6, here and in `retire-schemas`. */
+    /** The time of the change. It is 0 in logs before format 15, here and in `retire-schemas`. */
     readonly atMs: number;
   };
   /** Hides versions, or removes those that are hidden. The version 0 means the whole subject. */

@@ -85,9 +85,9 @@ export interface UserValue {
   readonly comment: string;
   /** For enhanced authentication, one for each mechanism: `SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey`. */
   readonly scram: readonly string[];
-  /** Absent if the user has none, so that nodes below feature level 6 can read the record. Build it with `rolesField`. */
+  /** Absent if the user has none. Build it with `rolesField`. */
   readonly roles?: readonly string[] | undefined;
-  /** Absent if the user has none, so that nodes below feature level 10 can read the record. It may have expired. */
+  /** Absent if the user has none. It may have expired. */
   readonly oldPassword?: OldPassword | undefined;
 }
 

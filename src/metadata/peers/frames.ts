@@ -22,7 +22,7 @@ import { WireWriter } from '../../wire/writer.js';
     ping             9          pong 10
     text             length u16 | UTF-8
 
-  Versions before 0.10 neither send nor read the end of the hello. A pong before the welcome says that another process has the node's stream.
+  A pong before the welcome says that another process has the node's stream.
 */
 
 export const PROTOCOL_VERSION = 1;

@@ -10,12 +10,12 @@ import type { ClusterPlan } from '../formation/ports.js';
     acceptor             <-- hello                <-- proof, then packets         The acceptor may send a refusal instead of either.
 
     message => "RMQL" kind:u8 length:u16 body                                     Numbers are little-endian.
-    hello   => version_min:u16 version_max:u16 from:u32 to:u32 nonce:32 cluster_id:text uuid:text [incarnation:text]
+    hello   => version_min:u16 version_max:u16 from:u32 to:u32 nonce:32 cluster_id:text uuid:text incarnation:text
     proof   => HMAC-SHA256 by the token over the sender's role, both hellos, and the keying material of TLS
     refusal => code:u8
     text    => length:u8 UTF-8
 
-  Later versions may append fields to the hello. Versions before 0.10 send no incarnation.
+  Later versions may append fields to the hello.
 */
 const MAGIC = Buffer.from('RMQL');
 const HEAD_BYTES = 7;
@@ -207,6 +207,6 @@ function decodeHello(body: Buffer): Hello {
     to: body.readUInt32LE(8),
     clusterId: body.toString('utf8', TEXTS_AT + 1, uuidAt),
     uuid: body.toString('utf8', uuidAt + 1, incarnationAt),
-    incarnation: incarnationAt === body.length ? '' : body.toString('utf8', incarnationAt + 1, endOfText(incarnationAt)),
+    incarnation: body.toString('utf8', incarnationAt + 1, endOfText(incarnationAt)),
   };
 }

@@ -34,7 +34,7 @@ export class DepartedBrokers {
     this.#live = live;
   }
 
-  /** Takes the departures that another thread announces, because a thread that has just started has not seen them. Older versions send none. */
+  /** Takes the departures that another thread announces, because a thread that has just started has not seen them. */
   onAnnounced(departures: unknown): void {
     if (!Array.isArray(departures)) return;
     const nowMs = this.#clock.monotonicMs();

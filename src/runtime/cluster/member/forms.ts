@@ -28,7 +28,7 @@ export interface Vitals {
   readonly speed: 'normal' | 'strained' | 'slow';
   /** The free space above `journal.free_space_min`, so 0 on a full disk. Null from all threads but the first. */
   readonly roomBytes: number | null;
-  /** All of the free space. Only the first thread sends it, from version 0.11 on. */
+  /** All of the free space. Only the first thread sends it. */
   readonly freeBytes?: number | undefined;
 }
 
@@ -44,13 +44,13 @@ export interface ThreadState {
   readonly linked: readonly number[];
   readonly addresses: readonly ListenerAddress[];
   readonly lanes: readonly LaneAnnouncement[];
-  /** The number of lanes by which its shards find the log groups. Main threads and versions before 0.10 do not send it. */
+  /** The number of lanes by which its shards find the log groups. Main threads do not send it. */
   readonly laneCount?: number;
   /** How far the split to `laneCount` has got; absent once every lane has begun. */
   readonly split?: SplitProgress | undefined;
-  /** The lanes whose copies on this thread wait for a repair. Main threads and versions before 0.10 do not send it. */
+  /** The lanes whose copies on this thread wait for a repair. Main threads do not send it. */
   readonly damaged?: readonly number[];
-  /** The lanes whose copies on this thread lack the room for what their leaders send. Versions before 0.11 do not send it. */
+  /** The lanes whose copies on this thread lack the room for what their leaders send. Main threads do not send it. */
   readonly outOfRoom?: readonly number[];
   /** The lanes whose copies this thread is filling, and whether each fill is slower than its lane. Only its own node reads it. */
   readonly fills?: readonly (readonly [lane: number, isTooSlow: boolean])[];
@@ -58,7 +58,7 @@ export interface ThreadState {
   readonly departed?: unknown;
   /** The thread's arrival clock. */
   readonly clockUs: number;
-  /** Only the shard threads of journal nodes send it, from version 0.10 on. */
+  /** Only the shard threads of journal nodes send it. */
   readonly vitals?: Vitals | undefined;
 }
 

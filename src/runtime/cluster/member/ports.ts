@@ -15,7 +15,7 @@ export interface CopyReport {
   /** The progress of a copy that is being filled; both are 0 for any other. */
   readonly copiedBytes: number;
   readonly totalBytes: number;
-  /** Why the copy does not catch up. Versions before 0.11 do not report it. */
+  /** Why the copy does not catch up. */
   readonly obstacle?: CopyObstacle | undefined;
 }
 
@@ -29,9 +29,9 @@ export interface LaneReport {
   readonly isServing: boolean;
   /** The size of the lane's segments on the leader. */
   readonly bytes: number;
-  /** The size of its open segments and its table, which a split copies. Versions before 0.11 do not report it. */
+  /** The size of its open segments and its table, which a split copies. */
   readonly openBytes?: number | undefined;
-  /** The bytes that the leader has written in this term. Versions before 0.10 do not report them. */
+  /** The bytes that the leader has written in this term. */
   readonly writtenBytes?: number | undefined;
   readonly copies: readonly CopyReport[];
 }

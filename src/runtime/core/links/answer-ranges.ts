@@ -1,6 +1,6 @@
 import type { Appended } from '../../../broker/topics/publish/appended.js';
 
-/** A range has three words: its first ticket, the number of its tickets, and their outcome. It crosses between nodes from level 8 on. */
+/** A range has three words: its first ticket, the number of its tickets, and their outcome. It crosses between nodes. */
 export const RANGE_WORDS = 3;
 export const RANGE_TICKETS_MAX = 65_536;
 

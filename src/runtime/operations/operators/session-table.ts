@@ -11,8 +11,7 @@ import type { AskedNode } from './answers/answerer.js';
 
     setting   scope 0, key "formation.session.<hash of the cookie>"   the session as JSON (admin/http/session-record.ts)
 
-  Older versions already reserve these keys. They replicate the records without using them, refuse to write them over gRPC, and leave
-  them out of a restore, so no feature level is needed.
+  The keys are reserved, so gRPC refuses to write them, and nodes leave them out of a restore, so no feature level is needed.
 */
 
 /** The outcomes of a write that another node was ahead of. */

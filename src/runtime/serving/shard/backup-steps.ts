@@ -31,17 +31,17 @@ export type BackupAnswer = { readonly result: BackupSteps[BackupStep] } | Backup
 
 export interface BackupRefusal {
   readonly refusal: string;
-  /** Another snapshot would fail in the same way. Older nodes do not say. */
+  /** Another snapshot would fail in the same way. */
   readonly isFinal?: boolean;
 }
 
 export interface BackupAsk {
-  /** `BACKUP/ATTEMPT`. Older nodes send no attempt. */
+  /** `BACKUP/ATTEMPT`. */
   readonly id: string;
   readonly step: BackupStep;
-  /** It comes with `renew`. An older node ignores it, and sends everything. */
+  /** It comes with `renew`. */
   readonly held?: HeldPortion;
-  /** `read` may return several items. Older nodes neither ask for that nor do it. */
+  /** `read` may return several items. Nodes of 0.11 return one at a time without it. */
   readonly takesMany?: boolean;
 }
 

@@ -5,7 +5,7 @@ import type { ClusterDirectory } from '../../cluster/member/directory-port.js';
 /**
  * The node that runs a bridge for the whole cluster: the one that leads the home of its name if that is a broker, or else the lowest broker.
  * If that node lacks the bridge, it is the lowest broker that has it.
- * @param hasBridge answers undefined for a node of an earlier version, which runs the bridge only if it is the first choice.
+ * @param hasBridge answers undefined for a node that has not published its bridges, which runs the bridge only if it is the first choice.
  * @returns null while the home has no leader. Nothing should change then.
  */
 export function bridgeHostOf(

@@ -2,7 +2,7 @@ import { ObjectError, type ObjectPage, type ObjectStore } from '../../../storage
 
 /*
   The claims in the store (see claims.ts). Each identity has a folder of them, so a new identity begins without any. A claim is created and
-  never replaced, and the highest number counts. Older versions do not look into these folders.
+  never replaced, and the highest number counts.
 
     claims/IDENTITY/NUMBER    {"format":1,"chain":"<random, the same in all claims of the folder>","token":"<random>"}
 */

@@ -10,8 +10,7 @@ import { type Claim, isSameClaim } from './claim-objects.js';
 
     setting   scope 0, key "formation.store-claims"   [{"chain":"...","number":7,"token":"..."}, ...], oldest first
 
-  Older versions already reserve this key. They replicate the record without using it, refuse to write it over gRPC, and leave it out of
-  a restore, so no feature level is needed.
+  The key is reserved, so gRPC refuses to write it, and nodes leave it out of a restore, so no feature level is needed.
 */
 
 /** A node with a wrong URL has a chain of its own, which must not displace that of the other nodes. All must fit into a setting. */

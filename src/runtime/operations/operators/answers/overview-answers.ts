@@ -117,7 +117,7 @@ async function readRates(node: AskedNode, ask: RatesAsk): Promise<RatesAnswer> {
   const [eldest] = bodies.toSorted(([, left], [, right]) => measuredSteps(right) - measuredSteps(left));
   if (eldest !== undefined && measuredSteps(eldest[1]) > measuredSteps(own)) {
     const older = await node.others.askOne(eldest[0], RATE_COPIES, ask).catch((error: unknown) => {
-      if (error instanceof BrokerError) return { copies: [] }; // It has just stopped, or runs an earlier version.
+      if (error instanceof BrokerError) return { copies: [] }; // It has just stopped.
       throw error;
     });
     for (const [id, copy] of older.copies) histories.set(id, withCopy(histories.get(id), copy));
