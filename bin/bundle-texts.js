@@ -12,6 +12,7 @@ const ALL_IMPORTS = Symbol('all imports');
 
 /** Modules that are loaded when their first function is called: not every run needs them, and to make the schema of settings takes longer than robust-ctl has. */
 const LATE = {
+  'src/broker/topics/rewrite/expression.ts': ['re2js'],
   'src/launcher/ctl/command-tree.ts': ALL_IMPORTS,
   'src/ctl.ts': ['./runtime/core/data-directory/journal-check.js', './runtime/operations/operators/answers/all-answers.js'],
   'src/launcher/ctl/mqtt/subscribe.ts': ['./subscriber.js'],

@@ -45,7 +45,7 @@ async function bundle() {
   const { writeLicences } = require('./licences.js');
   const { bundleDashboard } = require('./dashboard.js');
   const { bundleLibrary } = require('./library.js');
-  const { bundleMongoDb, MONGODB_IMPORTS } = require('./mongodb-bundle.js');
+  const { bundlePackages, PACKAGE_IMPORTS } = require('./package-bundles.js');
   const before = fs.existsSync(BUNDLES) ? fs.readdirSync(BUNDLES) : [];
   let outputs;
   let inputs;
@@ -62,7 +62,7 @@ async function bundle() {
       target: 'node26',
       external: NOT_BUNDLED,
       supported: { 'dynamic-import': false },
-      plugins: [TEXTS, MONGODB_IMPORTS],
+      plugins: [TEXTS, PACKAGE_IMPORTS],
       alias: { 'readable-stream': 'node:stream' }, // A copy of what Node has: much to load, for one class.
       banner: { js: "'use strict';" },
       // Whitespace and comments are a quarter of a bundle. Lines stay short, because Node prints the line of an uncaught error.
@@ -78,7 +78,7 @@ async function bundle() {
     });
     outputs = metafile.outputs;
     files = outputFiles;
-    const otherInputs = await Promise.all([bundleDashboard(), bundleLibrary(BUNDLES), bundleMongoDb(BUNDLES)]);
+    const otherInputs = await Promise.all([bundleDashboard(), bundleLibrary(BUNDLES), bundlePackages(BUNDLES)]);
     inputs = [...Object.keys(metafile.inputs), ...otherInputs.flat()];
   } catch {
     return false; // It has said why.
@@ -96,8 +96,7 @@ async function bundle() {
 async function writeOutput({ path: file, contents }) {
   if (!file.endsWith('.map')) return fs.promises.writeFile(file, contents);
   const gzip = require('node:util').promisify(require('node:zlib').gzip);
-  const map = require('./small-map.js').shrinkMap(Buffer.from(contents).toString());
-  return fs.promises.writeFile(`${file}.gz`, await gzip(map, { level: 6 }));
+  return fs.promises.writeFile(`${file}.gz`, await gzip(contents, { level: 6 }));
 }
 
 /** `bench/robust-bench/main.ts` is robust-bench. */

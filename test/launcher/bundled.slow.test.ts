@@ -124,8 +124,7 @@ test('bundled: a stack names the lines of the sources, also where a line of the 
     const file = require('node:path').resolve('out/all.js');
     const installed = path.resolve('moved/all.js'); // Cached code names the place where it was built.
     fs.mkdirSync('moved');
-    const { shrinkMap } = require(${JSON.stringify(join(ROOT, 'bin/small-map.js'))});
-    fs.writeFileSync(installed + '.map.gz', zlib.gzipSync(shrinkMap(fs.readFileSync(file + '.map', 'utf8'))));
+    fs.writeFileSync(installed + '.map.gz', zlib.gzipSync(fs.readFileSync(file + '.map')));
     require('./bin/stacks.js').nameSources(installed);
     try { require(file); } catch (error) { console.log(error.stack); }`;
   const lines = (await run('-e', program)).split('\n');
