@@ -24,6 +24,14 @@ test('expression: finds the first match, and of those at one place the one that 
     ['\\u0041\\x42\\t?', 'ABx'],
     ['.', '\u{1f600}x'],
     ['(a|b|)c', 'dc'],
+    ['$', 'a'],
+    ['.+', 'a\rb'],
+    ['\\s+', 'a\u00a0 b'],
+    ['[^]+[]?', 'a\nb'],
+    ['[\\S\\d]+', ' a1 '],
+    ['(a){0}(b)', 'ab'],
+    ['^((?:[^/]*/?)*)$', 'a/b/c'],
+    ['a{1000}', 'a'.repeat(1000)],
   ];
   for (const [pattern, text] of cases) {
     const expected = new RegExp(pattern, 'u').exec(text);
