@@ -19,7 +19,7 @@ export const LOCAL_COMMANDS: readonly string[] = ['journal verify', 'journal rep
 
 const folder = mkdtempSync(join(tmpdir(), 'robustmq-remote-'));
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
-const pair = developmentPair(folder, Date.now());
+const pair = await developmentPair(folder, Date.now());
 export const CA_FILE: string = authorityPathOf(folder);
 
 /** By data directory. A stopped broker keeps its last options, so that a command finds its port closed. */

@@ -81,6 +81,6 @@ export class SettingsInForce {
     supervisor.postToAll({ kind: 'settings', settings, listeners: handOvers, tls });
     if (storageConfig !== null) storage?.takeConfig(storageConfig);
     watch.onSettings();
-    listeners.certificates.provideDevelopment(Date.now());
+    await listeners.certificates.provideDevelopment(Date.now());
   }
 }

@@ -76,7 +76,7 @@ test('oidc: a provider that hangs, floods, redirects or has another issuer is na
 test('oidc: a provider with a private CA is trusted only with that CA', async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'robustmq-oidc-'));
   context.after(() => rmSync(folder, { recursive: true }));
-  const provider = await startProvider(context, developmentPair(folder, Date.now()));
+  const provider = await startProvider(context, await developmentPair(folder, Date.now()));
   await assert.rejects(ssoOf(provider).begin(null), /cannot be used.*certificate/);
   assert.ok((await ssoOf(provider, `ca=${authorityPathOf(folder)}`).begin(null)).url.startsWith(`${provider.issuer}/auth?`));
 });

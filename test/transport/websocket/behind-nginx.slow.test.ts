@@ -43,7 +43,7 @@ function fromManual(word: string): string {
 /** Returns its port. */
 async function startNginx(context: TestContext, folder: string, brokerPort: number): Promise<number> {
   const port = await freePort();
-  const { cert, key } = developmentPair(join(folder, 'authority'), Date.now());
+  const { cert, key } = await developmentPair(join(folder, 'authority'), Date.now());
   writeFileSync(join(folder, 'app.pem'), cert);
   writeFileSync(join(folder, 'app.key'), key);
   writeFileSync(join(folder, 'index.html'), '<!doctype html><meta charset="utf-8"><script src="mqtt.min.js"></script>');

@@ -16,7 +16,7 @@ import {
 } from '../../../settings/listeners.js';
 import type { Settings } from '../../../settings/schema.js';
 import { chooseTlsEngine } from '../../../transport/tls/choose-engine.js';
-import type { TlsMaterial } from '../../../transport/tls/material.js';
+import type { KeyPair, TlsMaterial } from '../../../transport/tls/material.js';
 import { type CertificateTerm, faultOfTerm, termsOf } from './certificate-terms.js';
 import { checkMaterial } from './check-material.js';
 import { trialPair } from './development-authority.js';
@@ -88,9 +88,10 @@ export async function doubtsOfHandshakes(settings: Settings): Promise<Doubt[]> {
   const doubts = new Map<string, Doubt>();
   const add = (path: string, what: string, refusesClients: boolean): void => void doubts.set(what, doubtOf(path, what, refusesClients));
   const protocolEngine = chooseTlsEngine(runtime.tls_engine, runtime.transport === 'node' ? 'node' : 'native').kind;
-  const development = trialPair(Date.now());
+  let development: KeyPair | null = null;
   for (const listener of [...listenersOf(settings), ...httpTlsOf(http), ...managementTlsOf(settings)]) {
     if (!isTlsKind(listener.kind)) continue;
+    if (listener.cert === '') development ??= await trialPair(Date.now());
     const pathOf = (key: HandshakeDoubt['key'] | 'ca'): string => {
       const isShared = key !== 'psk_file' && listener[key] !== '' && listener[key] === tls[key];
       return `${isShared ? 'tls' : tableOfListener(mqtt, listener)}.${key}`;

@@ -1,11 +1,11 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
-import { isIPv4 } from 'node:net';
+import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { makeDurableDirectory, writeDurableFile } from '../../../base/durable-file.js';
 import type { KeyPair } from '../../../transport/tls/material.js';
-import { signCertificate } from './certificate.js';
+import type { CertificateTerms } from './issue-certificate.js';
 
 /*
   Certificates for a broker that has none: an authority that is made once, in data_path/secrets, and a certificate of it for this
@@ -19,7 +19,7 @@ const SERVER_MS = 397 * DAY_MS;
 const RENEW_MS = 30 * DAY_MS;
 /** Clocks differ. */
 const BACKDATE_MS = 3_600_000;
-const LOOPBACK = [Uint8Array.of(127, 0, 0, 1), Uint8Array.of(...new Uint8Array(15), 1)] as const;
+const LOCAL_NAMES = ['localhost', '127.0.0.1', '::1'];
 
 const CA_CERT = 'development-ca.pem';
 const CA_KEY = 'development-ca.key';
@@ -36,24 +36,24 @@ export function authorityPathOf(dataPath: string): string {
 }
 
 /** Certificate and key of this machine, from its files or made now. */
-export function developmentPair(dataPath: string, nowMs: number): KeyPair {
+export async function developmentPair(dataPath: string, nowMs: number): Promise<KeyPair> {
   const folder = secretsPathOf(dataPath);
   const authority = readPair(folder, CA_CERT, CA_KEY);
   const server = readPair(folder, SERVER_CERT, SERVER_KEY);
   if (authority !== null && server !== null && isGood(server, authority, nowMs))
     return { cert: server.cert + authority.cert, key: server.key };
-  const made = make(folder, authority, nowMs);
+  const made = await make(folder, authority, nowMs);
   return { cert: made.server.cert + made.authority.cert, key: made.server.key };
 }
 
 /** Returns a certificate with the same type of key, for trial handshakes. No file is read or written. */
-export function trialPair(nowMs: number): KeyPair {
+export async function trialPair(nowMs: number): Promise<KeyPair> {
   const { publicKey, privateKey } = newKeys();
-  const terms = { subject: 'localhost', publicKey, signingKey: privateKey, hostNames: ['localhost'], addresses: [] };
+  const terms = { commonName: 'localhost', publicKey, signingKey: privateKey, names: [{ type: 'dns', value: 'localhost' }] } as const;
   const validity = { notBefore: new Date(nowMs - BACKDATE_MS), notAfter: new Date(nowMs + DAY_MS) };
-  const authority = new X509Certificate(signCertificate({ ...terms, ...validity, authority: null }));
+  const authority = await issue({ ...terms, ...validity, authority: null });
   return {
-    cert: signCertificate({ ...terms, ...validity, authority }),
+    cert: await issue({ ...terms, ...validity, authority }),
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
   };
 }
@@ -81,36 +81,46 @@ function hostNameHere(): string {
   return /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(name) ? name : 'localhost';
 }
 
-function make(folder: string, known: KeyPair | null, nowMs: number): { authority: KeyPair; server: KeyPair } {
+async function make(folder: string, known: KeyPair | null, nowMs: number): Promise<{ authority: KeyPair; server: KeyPair }> {
   const isUsable = known !== null && Date.parse(new X509Certificate(known.cert).validTo) > nowMs + SERVER_MS;
   makeDurableDirectory(folder, 0o700);
   chmodSync(folder, 0o700);
-  const authority = isUsable ? known : makeAuthority(folder, nowMs);
-  return { authority, server: makeServer(folder, authority, nowMs) };
+  const authority = isUsable ? known : await makeAuthority(folder, nowMs);
+  return { authority, server: await makeServer(folder, authority, nowMs) };
 }
 
-function makeAuthority(folder: string, nowMs: number): KeyPair {
+async function makeAuthority(folder: string, nowMs: number): Promise<KeyPair> {
   const { publicKey, privateKey } = newKeys();
-  const cert = signCertificate({
-    subject: `RobustMQ development CA of ${hostNameHere()}`,
-    ...{ publicKey, authority: null, signingKey: privateKey, hostNames: [], addresses: [] },
+  const cert = await issue({
+    commonName: `RobustMQ development CA of ${hostNameHere()}`,
+    publicKey,
+    authority: null,
+    signingKey: privateKey,
+    names: [],
     notBefore: new Date(nowMs - BACKDATE_MS),
     notAfter: new Date(nowMs + AUTHORITY_MS),
   });
   return writePair(folder, CA_CERT, CA_KEY, cert, privateKey);
 }
 
-function makeServer(folder: string, authority: KeyPair, nowMs: number): KeyPair {
+async function makeServer(folder: string, authority: KeyPair, nowMs: number): Promise<KeyPair> {
   const { publicKey, privateKey } = newKeys();
   const name = hostNameHere();
-  const cert = signCertificate({
-    ...{ subject: name, publicKey, authority: new X509Certificate(authority.cert), signingKey: createPrivateKey(authority.key) },
+  const cert = await issue({
+    commonName: name,
+    publicKey,
+    authority: authority.cert,
+    signingKey: createPrivateKey(authority.key),
     notBefore: new Date(nowMs - BACKDATE_MS),
     notAfter: new Date(nowMs + SERVER_MS),
-    hostNames: [...new Set(isIPv4(name) ? ['localhost'] : ['localhost', name])],
-    addresses: isIPv4(name) ? [...LOOPBACK, Uint8Array.from(name.split('.').map(Number))] : LOOPBACK,
+    names: [...new Set([...LOCAL_NAMES, name])].map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
   });
   return writePair(folder, SERVER_CERT, SERVER_KEY, cert, privateKey);
+}
+
+async function issue(terms: CertificateTerms): Promise<string> {
+  const { issueCertificate } = await import('./issue-certificate.js');
+  return await issueCertificate(terms);
 }
 
 function newKeys(): { publicKey: KeyObject; privateKey: KeyObject } {

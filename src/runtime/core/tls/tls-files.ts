@@ -71,6 +71,9 @@ export class TlsFiles {
   #onPeersChanged: (files: PeerFiles) => void = () => {};
   /** The pair of the development authority; null until it is needed and there. */
   #development: KeyPair | null = null;
+  /** Whether the listeners have yet to load that pair. */
+  #isDevelopmentNew = false;
+  #preparing: Promise<void> | null = null;
 
   /** @throws BrokerError RMQ-1038 if a file that the settings name is not good. */
   constructor(
@@ -130,17 +133,31 @@ export class TlsFiles {
     return [...this.#entries.flatMap(({ terms }) => terms), ...this.#peerTerms];
   }
 
-  /** Has a certificate made, or read, for the listeners that have none, and made anew when it nears its end. */
-  provideDevelopment(nowMs: number): void {
+  /** Reads or makes the certificate for the listeners that have none, and renews it near its end. It does not reject. */
+  prepareDevelopment(nowMs: number): Promise<void> {
     const isGood = this.#development !== null && nowMs < renewalOf(this.#development);
-    if (!this.#needsDevelopment || isGood) return;
+    if (!this.#needsDevelopment || isGood) return Promise.resolve();
+    this.#preparing ??= developmentPair(this.#dataPath, nowMs)
+      .then((pair) => {
+        this.#development = pair;
+        this.#isDevelopmentNew = true;
+      })
+      .catch((error: unknown) => this.#onNoDevelopment(error))
+      .finally(() => {
+        this.#preparing = null;
+      });
+    return this.#preparing;
+  }
+
+  /** Prepares that certificate, and puts it in force. It does not reject. */
+  async provideDevelopment(nowMs: number): Promise<void> {
+    await this.prepareDevelopment(nowMs);
+    if (!this.#isDevelopmentNew) return;
+    this.#isDevelopmentNew = false;
     try {
-      this.#development = developmentPair(this.#dataPath, nowMs);
       for (const { definition, files } of this.#entries) if (definition.cert === '') files.load();
     } catch (error) {
-      this.#log.error('tls.development', 'no development certificate: TLS listeners without a certificate refuse all connections', {
-        error,
-      });
+      this.#onNoDevelopment(error);
     }
   }
 
@@ -155,7 +172,11 @@ export class TlsFiles {
   /** Every few seconds. Files that changed are read when they have rested from one look to the next: they are written one by one. */
   look(nowMs: number): void {
     for (const [name, files] of this.#renewable) if (files.look()) this.#renew(name, files);
-    this.provideDevelopment(nowMs);
+    void this.provideDevelopment(nowMs);
+  }
+
+  #onNoDevelopment(error: unknown): void {
+    this.#log.error('tls.development', 'no development certificate: TLS listeners without a certificate refuse all connections', { error });
   }
 
   get #needsDevelopment(): boolean {
