@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
-import type { CustomFetch, CustomFetchOptions } from 'openid-client';
+import type { CustomFetch } from 'openid-client';
+import { Agent, errors, request } from 'undici';
 import { BrokerError, describeError, systemCodeOf } from '../../base/errors.js';
 import { sharedLookup } from '../../base/host-lookups.js';
 import { strictPem } from '../../base/pem-file.js';
@@ -15,47 +14,33 @@ const RESPONSE_BYTES_MAX = 1024 * 1024;
  */
 export function providerFetch({ ca, timeout }: OidcSettings): CustomFetch {
   const deadline = AbortSignal.timeout(timeout);
-  return async (address, options) => {
+  return async (address, { method, headers, body }) => {
     const url = new URL(address);
+    let dispatcher: Agent | undefined;
     try {
       if (!isConfidentialUrl(url)) throw new Error('the endpoint does not use HTTPS');
-      return await readResponse(await send(url, options, ca, deadline));
+      // The file is read each time, because it may be renewed in place.
+      const trusted = ca === '' ? undefined : strictPem(await readFile(ca), 'certificate');
+      const connect = { ca: trusted, lookup: sharedLookup, signal: deadline, timeout: 0 };
+      dispatcher = new Agent({ connect, allowH2: false, maxResponseSize: RESPONSE_BYTES_MAX });
+      const response = await request(url, { method, headers, body: body?.toString() ?? null, dispatcher, signal: deadline });
+      const bytes = await response.body.bytes();
+      const status = response.statusCode;
+      const type = String(response.headers['content-type'] ?? '');
+      // OAuth's own errors have the status 400 or 401 (RFC 6749 §5.2), and the library reads them. Some providers send them with 403.
+      const isRead = [200, 400, 401].includes(status) || (status === 403 && type.startsWith('application/json'));
+      if (!isRead) throw new Error(`HTTP status ${status}`);
+      return new Response(bytes, { status, headers: { 'content-type': type } });
     } catch (cause) {
-      const why = deadline.aborted ? `no response within ${timeout} ms` : describeError(cause) || systemCodeOf(cause);
+      const why = deadline.aborted ? `no response within ${timeout} ms` : reasonOf(cause);
       throw new BrokerError('RMQ-1060', `(${url.origin}${url.pathname}: ${why})`, { cause });
+    } finally {
+      await dispatcher?.destroy();
     }
   };
 }
 
-async function send(
-  url: URL,
-  { method, headers, body }: CustomFetchOptions,
-  caPath: string,
-  signal: AbortSignal,
-): Promise<IncomingMessage> {
-  // The file is read each time, because it may be renewed in place.
-  const ca = caPath === '' ? undefined : strictPem(await readFile(caPath), 'certificate');
-  const request = url.protocol === 'https:' ? httpsRequest : httpRequest;
-  return await new Promise((resolve, reject) => {
-    request(url, { method, headers, signal, ca, agent: false, lookup: sharedLookup }, resolve)
-      .on('error', reject)
-      .on('close', () => reject(new Error('the connection was closed without a response')))
-      .end(body?.toString());
-  });
-}
-
-async function readResponse(response: IncomingMessage): Promise<Response> {
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of response) {
-    bytes += chunk.length;
-    if (bytes > RESPONSE_BYTES_MAX) throw new Error('the response is larger than 1 MiB');
-    chunks.push(chunk);
-  }
-  const status = response.statusCode ?? 0;
-  const type = response.headers['content-type'] ?? '';
-  // OAuth's own errors have the status 400 or 401 (RFC 6749 §5.2), and the library reads them. Some providers send them with 403.
-  const isRead = [200, 400, 401].includes(status) || (status === 403 && type.startsWith('application/json'));
-  if (!isRead) throw new Error(`HTTP status ${status}`);
-  return new Response(Buffer.concat(chunks), { status, headers: { 'content-type': type } });
+function reasonOf(error: unknown): string {
+  if (error instanceof errors.ResponseExceededMaxSizeError) return 'the response is larger than 1 MiB';
+  return describeError(error) || systemCodeOf(error);
 }

@@ -46,7 +46,7 @@ test('proxy: a refused tunnel to the store or to STS is reported without the pas
   const proxy = await mockServer(t, (_, response) => response.end());
   proxy.server.on('connect', (_, socket) => socket.on('error', () => {}).end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n'));
   const options = { url: KEYS.url, endpoint: `https://${direct.host}`, proxy: `http://ann:hunter2@${proxy.host}` };
-  const refusal = /the proxy http:\/\/127\.0\.0\.1:\d+ opened no tunnel: it answered 407/;
+  const refusal = /tunnel to 127\.0\.0\.1:\d+ via http:\/\/127\.0\.0\.1:\d+\/?: HTTP\/1\.1 407/;
   await failsWith(read(await openStore(t, { ...KEYS, ...options }), 'a'), 'unavailable', refusal);
   const file = join(temporaryFolder(t), 'token');
   writeFileSync(file, 'web');
