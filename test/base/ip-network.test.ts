@@ -5,7 +5,7 @@ import { containsAddress, networkKey, parseAddress, parseNetwork } from '../../s
 import { SeededRandom } from '../../src/base/random.js';
 import { TEST_SEED } from '../seed.js';
 
-test('ip-network: addresses of both families become words; mapped ones are those of IPv4, zones are left out', () => {
+test('ip-network: addresses of both families are read; mapped ones are those of IPv4, zones are left out', () => {
   const rows = [
     ['10.1.2.3', 4, [0x0a010203]],
     ['255.255.255.255', 4, [0xffffffff]],
@@ -17,9 +17,18 @@ test('ip-network: addresses of both families become words; mapped ones are those
     ['fe80::1%eth0', 6, [0xfe800000, 0, 0, 1]],
     ['::ffff:10.1.2.3', 4, [0x0a010203]],
     ['::ffff:a01:203', 4, [0x0a010203]],
+    ['::10.1.2.3', 6, [0, 0, 0, 0x0a010203]],
     ['64:ff9b::10.1.2.3', 6, [0x0064ff9b, 0, 0, 0x0a010203]],
   ] as const;
-  for (const [text, family, words] of rows) assert.deepEqual(parseAddress(text), { family, words }, text);
+  for (const [text, family, words] of rows) {
+    const address = parseAddress(text);
+    assert.equal(address?.kind(), `ipv${family}`, text);
+    assert.equal(
+      Buffer.from(address.toByteArray()).toString('hex'),
+      words.map((word) => word.toString(16).padStart(8, '0')).join(''),
+      text,
+    );
+  }
 });
 
 test('ip-network: what is no address and no network is null', () => {
@@ -30,14 +39,19 @@ test('ip-network: what is no address and no network is null', () => {
 });
 
 test('ip-network: bits behind the prefix do not count, and keys are one for one network', () => {
-  assert.deepEqual(parseNetwork('10.255.1.2/9'), { family: 4, words: [0x0a800000], bits: 9 });
-  assert.deepEqual(parseNetwork('::ffff:10.1.2.3/104'), { family: 4, words: [0x0a000000], bits: 8 });
-  assert.deepEqual(parseNetwork('0.0.0.0/0'), { family: 4, words: [0], bits: 0 });
+  const keyOf = (text: string): string => {
+    const { address, bits } = parseNetwork(text) ?? assert.fail(text);
+    return networkKey(address, bits);
+  };
+  assert.equal(keyOf('10.255.1.2/9'), keyOf('10.128.0.0/9'));
+  assert.equal(keyOf('::ffff:10.1.2.3/104'), keyOf('10.0.0.0/8'));
+  assert.equal(keyOf('9.9.9.9/0'), keyOf('0.0.0.0/0'));
+  assert.equal(new Set(['10.0.0.0/8', '10.0.0.0/9', '10.128.0.0/9', '0.0.0.0/0', '::/0'].map(keyOf)).size, 5);
   const address = parseAddress('2001:db8:1:2::5');
   const network = parseNetwork('2001:db8::/33');
   assert.ok(address !== null && network !== null);
-  assert.equal(networkKey(address, 33), networkKey(network, 33));
-  assert.notEqual(networkKey(address, 48), networkKey(network, 48));
+  assert.equal(networkKey(address, 33), networkKey(network.address, 33));
+  assert.notEqual(networkKey(address, 48), networkKey(network.address, 48));
 });
 
 test('ip-network: networks of IPv6 hold no address of IPv4, and the other way round', () => {

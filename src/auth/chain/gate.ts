@@ -113,5 +113,5 @@ export class Gate {
 /** One customer has a whole /64 of IPv6, and can come from each of its addresses. */
 function partyOf(address: string): string {
   const parsed = parseAddress(address);
-  return parsed === null ? address : networkKey(parsed, parsed.family === 4 ? 32 : 64);
+  return parsed === null ? address : networkKey(parsed, parsed.kind() === 'ipv4' ? 32 : 64);
 }

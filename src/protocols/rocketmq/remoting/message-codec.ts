@@ -111,10 +111,7 @@ function transactionIdOf(message: StoredMessage): string {
 
 /** Anything but an IP address gives 0.0.0.0. */
 function addressBytesOf(address: string): Uint8Array {
-  const words = parseAddress(address)?.words ?? [0];
-  const bytes = Buffer.allocUnsafe(4 * words.length);
-  for (const [at, word] of words.entries()) bytes.writeUInt32BE(word, 4 * at);
-  return bytes;
+  return Uint8Array.from(parseAddress(address)?.toByteArray() ?? [0, 0, 0, 0]);
 }
 
 function writeLong(bytes: Buffer, value: number, at: number): number {
