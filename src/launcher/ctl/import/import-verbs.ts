@@ -47,7 +47,7 @@ const EMQX: Verb = verb<ImportFlags & { readonly etc?: string }>({
   ],
   run: async (call, [path], flags) => {
     const { planEmqx } = await import('./emqx/emqx-plan.js');
-    return await runImport(call, planEmqx(path, flags.etc ?? null, flags.tenant, Date.now()), flags);
+    return await runImport(call, await planEmqx(path, flags.etc ?? null, flags.tenant, Date.now()), flags);
   },
 });
 

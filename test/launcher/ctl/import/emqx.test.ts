@@ -18,10 +18,10 @@ import { ImportPlan, type PlannedUser, ruleText } from '../../../../src/launcher
 import { EMQX_EXPORT, type Files, findingsOf, folderWith } from './folders.js';
 
 const NOW_MS = Date.UTC(2025, 0, 1);
-const UNPACKED = Object.fromEntries(readExport(EMQX_EXPORT));
+const UNPACKED = Object.fromEntries(await readExport(EMQX_EXPORT));
 
 /** The folder is both the unpacked export and EMQX's configuration directory. */
-function planOf(context: TestContext, files: Files): ImportPlan {
+function planOf(context: TestContext, files: Files): Promise<ImportPlan> {
   const folder = folderWith(context, { ...UNPACKED, 'cluster.hocon': '', 'emqx.conf': '', 'acl.conf': '', ...files });
   return planEmqx(folder, folder, 'default', NOW_MS);
 }
@@ -30,8 +30,8 @@ function rulesOf(plan: ImportPlan): string[] {
   return [...plan.rules.values()].map(ruleText);
 }
 
-test('import emqx: an archive gives its users and current bans, and the report names the rest without secrets', () => {
-  const plan = planEmqx(EMQX_EXPORT, null, 'default', NOW_MS);
+test('import emqx: an archive gives its users and current bans, and the report names the rest without secrets', async () => {
+  const plan = await planEmqx(EMQX_EXPORT, null, 'default', NOW_MS);
   assert.deepEqual([...plan.users.keys()].sort(), ['ann', 'eve', 'jörg', 'root', 'sam']);
   assert.deepEqual([...plan.bans].map(([key, { untilMs }]) => `${key} ${untilMs}`).sort(), [
     'address 2001:db8:0:0:0:0:0:1 4102444800000',
@@ -73,7 +73,7 @@ test('import emqx: each hash algorithm accepts the old password and no other', (
   assert.equal(userOf('name = sha256', 'abcd'), undefined);
 });
 
-test('import emqx: no_match follows the precedence of the files and the default of the version', (context) => {
+test('import emqx: no_match follows the precedence of the files and the default of the version', async (context) => {
   const [allow, deny] = ['authorization.no_match = allow', 'authorization { no_match: "deny" } // closed'];
   const cases: [Files, string][] = [
     [{}, 'allow'],
@@ -83,10 +83,10 @@ test('import emqx: no_match follows the precedence of the files and the default 
     [{ 'cluster.hocon': allow, 'emqx.conf': Buffer.from(`\ufeff# closed\r${deny}\r\n`, 'utf16le') }, 'deny'],
   ];
   for (const [files, permission] of cases)
-    assert.deepEqual(rulesOf(planOf(context, files)), [`${permission} publish and subscribe on "#" for all clients`]);
+    assert.deepEqual(rulesOf(await planOf(context, files)), [`${permission} publish and subscribe on "#" for all clients`]);
 });
 
-test('import emqx: a rule that cannot be expressed is lost if it allows, and wider access if it denies', (context) => {
+test('import emqx: a rule that cannot be expressed is lost if it allows, and wider access if it denies', async (context) => {
   const rest = [
     'all, publish, ["$delayed/#"]',
     '{zone, "a"}, all, ["a"]',
@@ -95,7 +95,7 @@ test('import emqx: a rule that cannot be expressed is lost if it allows, and wid
     '{ipaddr, "x"}, all, ["a"]',
   ];
   for (const text of rest) {
-    const plan = planOf(context, { 'acl.conf': `{allow, ${text}}.\n{deny, ${text}}.` });
+    const plan = await planOf(context, { 'acl.conf': `{allow, ${text}}.\n{deny, ${text}}.` });
     assert.equal(plan.rules.size, 1);
     assert.match(findingsOf(plan, 'lost'), /acl.conf:1: an allowing rule is left out/);
     assert.match(findingsOf(plan, 'wider'), /acl.conf:2: a denying rule is left out/);
@@ -106,11 +106,11 @@ test('import emqx: a rule that cannot be expressed is lost if it allows, and wid
     [{ 'emqx.conf': 'listeners.tcp.default.mountpoint = "${username}/"' }, /default.mountpoint/],
     [{ 'emqx.conf': 'authentication = [{backend = built_in_database, user_id_type = clientid}]' }, /can use any identifier/],
   ];
-  for (const [files, message] of cases) assert.match(findingsOf(planOf(context, files), 'wider'), message);
+  for (const [files, message] of cases) assert.match(findingsOf(await planOf(context, files), 'wider'), message);
 });
 
-test('import emqx: a denial of everything also holds against a later rule for $SYS', (context) => {
-  const plan = planOf(context, { 'acl.conf': '{deny, {user, <<"eve">>}, all, all}. {allow, all, subscribe, ["$SYS/brokers"]}.' });
+test('import emqx: a denial of everything also holds against a later rule for $SYS', async (context) => {
+  const plan = await planOf(context, { 'acl.conf': '{deny, {user, <<"eve">>}, all, all}. {allow, all, subscribe, ["$SYS/brokers"]}.' });
   assert.equal(rulesOf(plan)[1], 'deny publish and subscribe on "$SYS/#" for user "eve"');
 });
 
@@ -119,7 +119,7 @@ test('import emqx: only simple regular expressions become patterns', () => {
   assert.deepEqual(expressions.map(globOfExpression), ['a', '*a*', 'a*', '*a.b?', 'a?*b$*', null, null, null, null, null]);
 });
 
-test('import emqx: damaged or incomplete input is refused with its place', (context) => {
+test('import emqx: damaged or incomplete input is refused with its place', async (context) => {
   const cases: [Files, RegExp][] = [
     [{ 'acl.conf': '\n{deny, all}' }, /acl.conf:2: expected a full stop/],
     [{ 'acl.conf': '{deny, all, all, [“a”]}.' }, /U\+201C/],
@@ -129,18 +129,25 @@ test('import emqx: damaged or incomplete input is refused with its place', (cont
     [{ 'emqx.conf': 'a { b = 1' }, /but the file ends/],
     [{ 'mnesia/emqx_acl': UNPACKED['mnesia/emqx_acl'].subarray(0, -1) }, /emqx_acl: the table is damaged near byte \d+/],
   ];
-  for (const [files, message] of cases) assert.throws(() => planOf(context, files), message);
+  for (const [files, message] of cases) await assert.rejects(planOf(context, files), message);
   const archive = readFileSync(EMQX_EXPORT);
   const folder = folderWith(context, {
     ...UNPACKED,
     'cluster.hocon': '',
     zip: archive.subarray(0, 900),
     tar: gunzipSync(archive).subarray(0, 1024),
+    header: gunzipSync(archive).fill('x', 0, 8),
     json: '{}',
   });
-  const messages = { zip: /damaged or incomplete/, tar: /damaged at byte 1024/, json: /EMQX 4/, '.': /does not contain acl.conf/ };
+  const messages = {
+    zip: /damaged or incomplete/,
+    tar: /not a complete tar archive/,
+    header: /the archive is damaged/,
+    json: /EMQX 4/,
+    '.': /does not contain acl.conf/,
+  };
   for (const [name, message] of Object.entries(messages))
-    assert.throws(() => planEmqx(join(folder, name), null, 'default', NOW_MS), message);
+    await assert.rejects(planEmqx(join(folder, name), null, 'default', NOW_MS), message);
 });
 
 test('import emqx: no changed byte of a table crashes the reader', () => {
@@ -154,7 +161,7 @@ test('import emqx: no changed byte of a table crashes the reader', () => {
   }
 });
 
-test('import emqx: the rules of the rule engine are named with the way to move them', (context) => {
-  const plan = planOf(context, { 'emqx.conf': 'rule_engine.rules.hot.sql = "SELECT * FROM t"' });
+test('import emqx: the rules of the rule engine are named with the way to move them', async (context) => {
+  const plan = await planOf(context, { 'emqx.conf': 'rule_engine.rules.hot.sql = "SELECT * FROM t"' });
   assert.match(findingsOf(plan, 'lost'), /these rules are not imported: hot; .*robust-ctl rule test/);
 });

@@ -14,9 +14,9 @@ const CONFINING =
 const NOT_CONFINING = ['', 'false', 'disabled', 'allow all'];
 
 /** Translates an archive of `emqx ctl data export`. @throws BrokerError RMQ-1036. */
-export function planEmqx(path: string, etcPath: string | null, tenant: string, nowMs: number): ImportPlan {
+export async function planEmqx(path: string, etcPath: string | null, tenant: string, nowMs: number): Promise<ImportPlan> {
   const plan = new ImportPlan('EMQX', tenant);
-  const files = readExport(path);
+  const files = await readExport(path);
   const exported = (name: string): HoconObject => parseHocon(decodeText(files.get(name) ?? Buffer.alloc(0), name), name);
   const majorVersion = Number.parseInt(textAt(exported('META.hocon'), 'version') ?? '', 10);
   if (majorVersion !== 5 && majorVersion !== 6) throw inputError('META.hocon', 'only exports of EMQX 5 and 6 are supported');

@@ -1,16 +1,19 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, normalize } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { gunzipSync } from 'node:zlib';
-import { systemCodeOf } from '../../../../base/errors.js';
+import { extract } from 'tar-stream';
+import { describeError, systemCodeOf } from '../../../../base/errors.js';
 import { INPUT_BYTES_MAX, inputError, isDirectory, namesIn, readBytes } from '../input-files.js';
 
 const META = 'META.hocon';
-const BLOCK_BYTES = 512;
+/** A tar archive ends with two blocks of zeros. */
+const END_MARK = Buffer.alloc(1024);
 const EXPORT_AGAIN = 'Use the archive that `emqx ctl data export` writes in EMQX 5.1 or later';
 
 /** Returns the files of an export by their paths in it, such as `mnesia/emqx_acl`. Nothing is unpacked to the disk. */
-export function readExport(path: string): ReadonlyMap<string, Buffer> {
-  const files = isDirectory(path) ? readDirectory(path) : readTar(unzipped(path), path);
+export async function readExport(path: string): Promise<ReadonlyMap<string, Buffer>> {
+  const files = isDirectory(path) ? readDirectory(path) : await readTar(unzipped(path), path);
   const roots = [...files.keys()].filter((name) => name.split('/').at(-1) === META).map((name) => name.slice(0, -META.length));
   if (roots.length !== 1) throw inputError(path, `an export of EMQX has one ${META}, but this has ${roots.length}`, EXPORT_AGAIN);
   const [root] = roots;
@@ -36,22 +39,20 @@ function unzipped(path: string): Buffer {
   }
 }
 
-/** Reads the regular files of a POSIX ustar archive, which ends with a block of zeros. */
-function readTar(bytes: Buffer, path: string): Map<string, Buffer> {
+/** Returns the regular files of an archive. */
+async function readTar(bytes: Buffer, path: string): Promise<Map<string, Buffer>> {
+  // The library accepts an archive that is cut off between two files, in which a table would be overlooked.
+  if (!bytes.subarray(-END_MARK.length).equals(END_MARK)) throw inputError(path, 'the file is not a complete tar archive', EXPORT_AGAIN);
   const files = new Map<string, Buffer>();
-  for (let at = 0; bytes[at] !== 0;) {
-    const field = (offset: number, length: number): string => bytes.toString('utf8', at + offset, at + offset + length).split('\0')[0];
-    const size = Number.parseInt(field(124, 12), 8);
-    const start = at + BLOCK_BYTES;
-    if (field(257, 5) !== 'ustar' || !(size >= 0 && start + size <= bytes.length))
-      throw inputError(path, at === 0 ? 'the file is not a tar archive' : `the archive is damaged at byte ${at}`, EXPORT_AGAIN);
-    const type = field(156, 1);
-    const content = bytes.subarray(start, start + size);
-    // A table whose name is cut off would be overlooked.
-    if (type === 'L' || (type === 'x' && content.includes(' path=')))
-      throw inputError(path, 'the archive has extended file names', 'Unpack it first');
-    if (type === '0' || type === '') files.set(join(field(345, 155), field(0, 100)), content);
-    at = start + Math.ceil(size / BLOCK_BYTES) * BLOCK_BYTES;
+  const archive = extract();
+  archive.end(bytes);
+  try {
+    for await (const entry of archive) {
+      const content = await buffer(entry);
+      if (entry.header.type === 'file') files.set(normalize(entry.header.name), content);
+    }
+  } catch (error) {
+    throw inputError(path, `the archive is damaged: ${describeError(error)}`, EXPORT_AGAIN);
   }
   return files;
 }
