@@ -53,9 +53,8 @@ export function parseJson(json: string | Uint8Array, subject = 'the payload'): V
 
 function reasonOf(json: string | Uint8Array, error: unknown): string {
   if (json.length === 0) return 'it is empty';
-  const start = typeof json === 'string' ? json.slice(0, 4) : String.fromCharCode(...json.subarray(0, 4));
-  if (/^(?:\xff\xfe|\xfe\xff|[\s -~]\0[\s -~]\0|\0[\s -~]\0[\s -~])/.test(start)) return 'it is encoded in UTF-16, and JSON must be UTF-8';
-  return error instanceof SyntaxError ? error.message : 'it is not UTF-8 text';
+  const hasZeros = typeof json === 'string' ? json.includes('\0') : json.includes(0);
+  return error instanceof SyntaxError && !hasZeros ? error.message : 'it is not UTF-8 text';
 }
 
 /** Also checks the limits. @returns null if doubles hold all numbers. */

@@ -1,17 +1,16 @@
-/*
-  Text of files that people edit, as editors save them: UTF-8 with or without a byte order mark, and UTF-16 with one (Notepad's "Unicode",
-  what PowerShell's `>` writes). Anything else has no mark, so nobody can tell what its letters are.
-*/
+import { legacyHookDecode } from '@exodus/bytes/encoding-lite.js';
 
-/** Stands where bytes were no letter of UTF-8. */
-const UNREADABLE = '\ufffd';
+/* The one place where the bytes of a user's file become text. */
 
-/** Without a byte order mark. What is not UTF-8 is there as U+FFFD: ask `isReadable` before such text is taken for a name or a password. */
+/**
+ * Reads UTF-8, or the encoding that a byte order mark names, and drops the mark. Other bytes become U+FFFD, so ask `isReadable` before the
+ * text is taken for a name or a password.
+ */
 export function textOf(bytes: Uint8Array): string {
-  const encoding = bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding).decode(bytes);
+  return legacyHookDecode(bytes);
 }
 
+/** Whether the bytes were text. A file in another encoding has undecodable bytes or zeros. */
 export function isReadable(text: string): boolean {
-  return !text.includes(UNREADABLE);
+  return !text.includes('\ufffd') && !text.includes('\0');
 }

@@ -123,7 +123,7 @@ function secretInFile(path: string, at: string, reading: Reading): string {
     const code = systemCodeOf(error);
     return refused(code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'permission denied' : code);
   }
-  if (!isReadable(text) || text.includes('\0')) return refused('the file is not UTF-8 text: save it as UTF-8');
+  if (!isReadable(text)) return refused('the file is not UTF-8 text: save it as UTF-8');
   const lines = text.split(/\r\n|\r|\n/).filter((line) => line.trim() !== '');
   if (lines.length === 0) return refused('the file is empty');
   if (at.startsWith('connectors.secrets.') && lines[0].startsWith('-----BEGIN ')) return lines.join('\n');

@@ -43,9 +43,9 @@ test('exact JSON: __proto__ is data and the last duplicate counts, whatever numb
 test('exact JSON: a byte order mark is skipped, and other faults are named', () => {
   assert.deepEqual([parseJson('\ufeff[1]'), parseJson(Buffer.from('\ufeff[1]'))], [[1], [1]]);
   const cases: readonly (readonly [string | Uint8Array, RegExp])[] = [
-    [Buffer.from('\ufeff{}', 'utf16le'), /UTF-16/],
-    [Buffer.from('{}', 'utf16le'), /UTF-16/],
-    [Buffer.from('{}', 'utf16le').swap16(), /UTF-16/],
+    [Buffer.from('\ufeff{}', 'utf16le'), /not UTF-8/],
+    [Buffer.from('{}', 'utf16le'), /not UTF-8/],
+    [Buffer.from('{}', 'utf16le').swap16(), /not UTF-8/],
     [Buffer.from('"süß"', 'latin1'), /not UTF-8/],
     ['', /empty/],
     ['{12345678901234567890:1}', /not JSON/],

@@ -132,7 +132,7 @@ test('rules: a mistake is named with its line and column', () => {
     ["SELECT regex_match(topic, '(?=a)') FROM t", 1, 27, /no lookaround/],
     ['SELECT payload.a[0] FROM t', 1, 18, /index 1/],
     ['SELECT CASE WHEN true THEN 1 FROM t', 1, 30, /WHEN, ELSE or END/],
-    [Buffer.from('SELECT', 'utf16le').toString(), 1, 2, /UTF-16/],
+    [Buffer.from('SELECT', 'utf16le').toString(), 1, 2, /not UTF-8/],
   ];
   for (const [sql, line, column, message] of cases) assert.throws(() => compileRule(sql), { line, column, message }, sql);
   assert.throws(() => rowsOf('SELECT\n  1 + abs(payload.x) FROM t'), {

@@ -2,7 +2,7 @@ import { isUtf8 } from 'node:buffer';
 import type { RequestListener } from 'node:http';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import { JsonTooLarge, parseBoundedJson, parseJsonLists } from '../../base/bounded-json.js';
-import { textOf } from '../../base/file-text.js';
+import { isReadable, textOf } from '../../base/file-text.js';
 import type { Logger } from '../../base/logger.js';
 import { hasLocalName, isLocalRequest } from '../http/local-request.js';
 import { NO_SCHEMA_COMPILERS } from '../http/no-schema-compilers.js';
@@ -148,10 +148,11 @@ async function jsonOf({ body, headers }: FastifyRequest, { path }: ManagementRou
   if (!(body instanceof Uint8Array) || body.length === 0) return {};
   if (headers['content-type']?.startsWith('multipart/') === true)
     throw badRequest('Send the JSON as the body of the request, not as a form');
-  const isMarked = body[0] >= 0xfe;
-  if (!isMarked && !isUtf8(body)) throw badRequest('The body is not UTF-8');
+  const text = textOf(body);
+  // Valid UTF-8 may contain U+FFFD itself.
+  if (!isReadable(text) && !isUtf8(body)) throw badRequest('The body is not UTF-8');
   try {
-    return path.startsWith('/definitions') ? await parseJsonLists(textOf(body)) : parseBoundedJson(textOf(body));
+    return path.startsWith('/definitions') ? await parseJsonLists(text) : parseBoundedJson(text);
   } catch (error) {
     if (error instanceof JsonTooLarge) throw badRequest(`The body is ${error.message}`);
     throw badRequest(`The body is not valid JSON: ${error instanceof Error ? error.message : error}`);

@@ -7,9 +7,8 @@ export function parseDefinitionsFile(text: string, fileName: string): unknown {
     const line = at < 0 ? '' : `, line ${text.slice(0, at).split(/\r\n|\r|\n/).length}`;
     return new BrokerError('RMQ-1036', `(${fileName}${line}: ${why})`, { cure });
   };
-  if (text.includes('\u0000')) throw refuse('the file is binary, or UTF-16 without a byte order mark', -1, 'Save the file as UTF-8');
   // A name with other letters than were meant would create another queue.
-  if (!isReadable(text)) throw refuse('the file is not UTF-8', text.indexOf('\ufffd'), 'Save the file as UTF-8');
+  if (!isReadable(text)) throw refuse('the file is not UTF-8 text', text.indexOf('\ufffd'), 'Save the file as UTF-8');
   try {
     return JSON.parse(text);
   } catch (error) {

@@ -149,7 +149,10 @@ function cellOf<Cell>(column: Column<Cell>, value: Value, row: Row): Cell | null
 function withoutColumn({ fields }: Row): BadValue {
   const names = Object.keys(fields).slice(0, SHOWN_FIELDS_MAX);
   if (names.length === 0) return new BadValue('the message has no fields, and the table has no column "payload"');
-  if (names.join() === PLAIN_FIELD) return new BadValue('the message is a single value, and the table has no column "value" or "payload"');
+  if (names.join() === PLAIN_FIELD) {
+    const what = fields[PLAIN_FIELD] instanceof Uint8Array ? 'is not UTF-8 text' : 'is a single value';
+    return new BadValue(`the message ${what}, and the table has no column "value" or "payload"`);
+  }
   return new BadValue(`the table has no column for any of the fields ${names.map((name) => JSON.stringify(name.slice(0, 64))).join(', ')}`);
 }
 

@@ -9,8 +9,6 @@ export const PLAIN_FIELD = 'value';
 
 const OPENING_BRACE = 0x7b;
 const QUOTE = 0x22;
-/** An object in UTF-16, which the parser refuses with that cause. */
-const UTF_16_START = /^(?:\xff\xfe\{\0|\xfe\xff\0\{|\{\0"\0|\0\{\0")/;
 const JSON_START = /^\s*(?:[[{"\d-]|true|false|null|$)/;
 const DOCUMENT_START = /^\s*(?:\{|\[\s*[[{"]|$)/;
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
@@ -19,7 +17,6 @@ const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 export function valueOfPayload(payload: string | Uint8Array): Value {
   if (typeof payload !== 'string') {
     if (payload[0] === OPENING_BRACE && payload[1] === QUOTE) return parseJson(payload);
-    if (UTF_16_START.test(String.fromCharCode(...payload.subarray(0, 4)))) return parseJson(payload);
     return isUtf8(payload) ? valueOfPayload(textOf(payload)) : payload;
   }
   if (!JSON_START.test(payload)) return payload;

@@ -58,8 +58,7 @@ function askOf([subject, path]: readonly string[], flags: SchemaFlags): SchemaAs
   if (bytes.length > FILE_BYTES_MAX)
     throw new BrokerError('RMQ-1036', `(${path} is too large for a schema)`, { cure: 'Split it with --reference' });
   const schema = decodeText(bytes, path);
-  if (!isReadable(schema) && !isUtf8(bytes))
-    throw new BrokerError('RMQ-1036', `(${path} is neither UTF-8 nor UTF-16)`, { cure: 'Save it as UTF-8' });
+  if (!isReadable(schema) && !isUtf8(bytes)) throw new BrokerError('RMQ-1036', `(${path} is not UTF-8 text)`, { cure: 'Save it as UTF-8' });
   return { tenant: flags.tenant, subject, schema, type: flags.type ?? typeOf(path, schema), references: flags.reference ?? [] };
 }
 

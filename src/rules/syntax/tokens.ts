@@ -30,7 +30,7 @@ const HINTS: readonly (readonly [RegExp, string])[] = [
   [/[‘’“”`]/, `only the straight quotes ' and " are allowed`],
   [/[&|!]/, 'write AND, OR and NOT for conditions, and + to join strings'],
   [/%/, 'write mod for a remainder'],
-  [/[\0\ufffd]/, 'the rule is not UTF-8 text; it may have been saved as UTF-16'],
+  [/[\0\ufffd]/, 'the rule is not UTF-8 text'],
 ];
 
 export function mistakeAt(sql: string, at: number, what: string): RuleMistake {

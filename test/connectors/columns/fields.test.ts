@@ -49,7 +49,7 @@ test('fields: a plain payload is the field value, but a damaged document is refu
   assert.deepEqual([toJson('21.5', select('21.5')), toJson('ON', select('ON')), toJson('1', select('"1"'))], ['21.5', '"ON"', '"1"']);
   for (const text of ['{"temp":2', ' [{"a"', '']) assert.throws(() => select(text), /not JSON/);
   assert.throws(() => select(Buffer.from('{"unit":"°C"}', 'latin1')), /not UTF-8/);
-  assert.throws(() => select(Buffer.from('\ufeff{"a":1}', 'utf16le')), /UTF-16/);
+  assert.throws(() => cellsReader(columnsOf('a'))(select(Buffer.from('\ufeff{"a":1}', 'utf16le'))), /not UTF-8/);
   assert.throws(() => cellsReader(columnsOf('temp'))(select('ON')), /no column "value" or "payload"/);
 });
 

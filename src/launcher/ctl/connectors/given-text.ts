@@ -25,8 +25,7 @@ export function sqlOf({ sql, sqlFile }: SqlFlags): string | undefined {
 export function textIn(path: string): string {
   const text = fileText(path).replace(/\r\n?/g, '\n').replace(/\n+$/, '');
   const where = path === '-' ? 'standard input' : path;
-  if (!isReadable(text) || text.includes('\0'))
-    throw new BrokerError('RMQ-1049', `(${where} is neither UTF-8 nor UTF-16 with a byte order mark)`, { cure: 'Save the file as UTF-8' });
+  if (!isReadable(text)) throw new BrokerError('RMQ-1049', `(${where} is not UTF-8 text)`, { cure: 'Save the file as UTF-8' });
   if (text === '') throw new BrokerError('RMQ-1049', `(${where} is empty)`);
   return text;
 }

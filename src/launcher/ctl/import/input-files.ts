@@ -44,7 +44,7 @@ export function readBytes(path: string): Buffer {
 /** Returns text with line feeds. Bytes that are not UTF-8 stay as U+FFFD, because they do no harm in a comment. */
 export function decodeText(bytes: Uint8Array, where: string): string {
   const text = textOf(bytes);
-  if (text.includes('\0')) throw inputError(where, 'the file is binary, UTF-32, or UTF-16 without a byte order mark', 'Save it as UTF-8');
+  if (text.includes('\0')) throw inputError(where, 'the file is not UTF-8 text', 'Save it as UTF-8');
   // Files that were joined together have a byte order mark at the start of each part.
   return text.replace(/\r\n?/g, '\n').replace(/^\ufeff+/gm, '');
 }

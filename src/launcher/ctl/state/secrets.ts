@@ -79,7 +79,7 @@ async function readSecrets(file: StateFile, entry: StateEntry, stored: ReadonlyM
       if ('env' in reference && !areEqual(reference, stored.get(key))) report(`${place} is not set`);
     } else if (value === '') report(`${place} is empty`);
     else if (value.length > SECRET_LENGTH_MAX) report(`${place} has more than ${SECRET_LENGTH_MAX} characters`);
-    else if (!isReadable(value) || value.includes('\0')) report(`${place} is not UTF-8`);
+    else if (!isReadable(value)) report(`${place} is not UTF-8`);
     else if (entry.kind === 'users' && /[\r\n]/.test(value)) report(`${place} contains a line end, but a password has only one line`);
     else secrets.values.set(key, value);
   }

@@ -44,7 +44,7 @@ export class SourceFile {
     const text = textOf(bytes)
       .replace(/\r*\n|\r/g, '\n')
       .replace(/^\ufeff+/gm, '');
-    if (text.includes('\0')) this.report(1, 'the file is binary, UTF-32, or UTF-16 without a byte order mark; save it as UTF-8');
+    if (text.includes('\0')) this.report(1, 'the file is not UTF-8 text; save it as UTF-8');
     this.stopIfInvalid();
     // The library's search for repeated keys takes quadratic time.
     const options = { lineCounter: this.#lines, prettyErrors: false, merge: true, stringKeys: true, uniqueKeys: false };

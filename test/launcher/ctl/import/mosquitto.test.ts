@@ -48,7 +48,7 @@ test('import mosquitto: a file that cannot be read with certainty is refused wit
   const cases: [Files, RegExp][] = [
     [{ acl: Buffer.from(SAMPLE.acl, 'latin1') }, /acl:1: the line is not UTF-8/],
     [{ passwd: Buffer.from(SAMPLE.passwd, 'latin1') }, /passwd:1: the line is not UTF-8/],
-    [{ acl: Buffer.from(SAMPLE.acl, 'utf16le') }, /without a byte order mark/],
+    [{ acl: Buffer.from(SAMPLE.acl, 'utf16le') }, /not UTF-8/],
     [{ acl: 'topic deny\u00a0vault' }, /acl:1: U\+00A0/],
     [{ acl: 'user ann\u00a0\n' }, /acl:1: U\+00A0/],
     [{ acl: 'topic read\tvault' }, /acl:1: Mosquitto reads the tab/],

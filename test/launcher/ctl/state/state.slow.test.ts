@@ -111,7 +111,7 @@ test('state: the file means the same however it was saved', async () => {
     assert.deepEqual(await run(first, 'state', 'diff', fileWith(content), '--prune'), { code: 0, out: 'No changes.\n', err: '' }, name);
   const refused = [
     [Buffer.from(EVERYTHING, 'latin1'), /state.yaml:4: .*Latin-1/],
-    [Buffer.from(EVERYTHING, 'utf16le'), /UTF-16 without a byte order mark/],
+    [Buffer.from(EVERYTHING, 'utf16le'), /not UTF-8/],
     [EVERYTHING.replaceAll('  ', '\t'), /state.yaml:3: .*with a tab/],
     [`\`\`\`yaml\n${EVERYTHING}`, /state.yaml:1: .*Markdown fence/],
     [EVERYTHING.replace(' ', '\u00a0'), /state.yaml:1: .*no-break space/],
