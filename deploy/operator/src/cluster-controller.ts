@@ -2,7 +2,7 @@ import type { Chart } from './chart.js';
 import { applyObjects } from './cluster-objects.js';
 import { type ClaimState, type ClusterState, hasFormed, liveMembers, weaknessOf } from './cluster-state.js';
 import { fingerprint } from './fingerprint.js';
-import { HttpError } from './https-json.js';
+import { HttpError } from './http-error.js';
 import type { Kubernetes, Reference } from './kubernetes.js';
 import { messageOf } from './log.js';
 import { CLAIM_PREFIX, LEAVING, type Observation, observe } from './observe.js';

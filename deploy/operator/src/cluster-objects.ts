@@ -1,6 +1,6 @@
 import type { Chart, Manifest } from './chart.js';
 import { fingerprint } from './fingerprint.js';
-import { nullIfAbsent } from './https-json.js';
+import { nullIfAbsent } from './http-error.js';
 import type { Kubernetes, Reference, Stored } from './kubernetes.js';
 import { messageOf } from './log.js';
 import { record } from './reporting.js';

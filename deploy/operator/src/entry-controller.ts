@@ -27,7 +27,7 @@ export class EntryController {
     const api = await this.#connect(cluster).catch(messageOf);
     // Of several resources for the same stream or user, the one that has been applied wins, and otherwise the oldest.
     const rankOf = ({ status, metadata }: StoredEntry): string =>
-      `${status?.applied ? 0 : 1} ${metadata.creationTimestamp} ${metadata.name}`;
+      `${status?.applied ? 0 : 1} ${new Date(metadata.creationTimestamp ?? 0).toISOString()} ${metadata.name}`;
     const owners = new Map(entries.toSorted((a, b) => (rankOf(a) < rankOf(b) ? 1 : -1)).map((entry) => [targetOf(entry), entry]));
     for (const entry of due) {
       const owner = owners.get(targetOf(entry));

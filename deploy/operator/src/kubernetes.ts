@@ -1,12 +1,10 @@
-import { Agent, type RequestOptions } from 'node:https';
-import type * as k8s from '@kubernetes/client-node';
-import { nullIfAbsent, requestJson } from './https-json.js';
+import * as k8s from '@kubernetes/client-node';
+import { HttpError, nullIfAbsent } from './http-error.js';
 import { API_VERSION, type Metadata, type RobustCluster, type Stream, type User } from './resources.js';
 
 const REQUEST_MS_MAX = 15_000;
-const PAGE_SIZE = '500';
+const FIELD_MANAGER = 'robustmq-operator';
 
-/** Responses are plain JSON, so the fields that these types declare as dates are strings. */
 interface Kinds {
   ConfigMap: k8s.V1ConfigMap;
   Event: k8s.CoreV1Event;
@@ -31,6 +29,11 @@ export interface Reference {
   readonly metadata: { readonly namespace: string; readonly name: string; readonly uid?: string };
 }
 
+interface Changes {
+  readonly metadata?: object;
+  readonly [field: string]: unknown;
+}
+
 /** All other kinds are in the core group. */
 const GROUPS: Partial<Record<Kind, string>> = {
   Lease: 'coordination.k8s.io/v1',
@@ -42,63 +45,87 @@ const GROUPS: Partial<Record<Kind, string>> = {
   User: API_VERSION,
 };
 
-/** The calls that the operator makes. The client library supplies credentials; its own requests have no deadline and no keep-alive. */
+/** The library has no call for a subresource of any kind of object. */
+class StatusApi extends k8s.KubernetesObjectApi {
+  protected override async specUriPath(spec: k8s.KubernetesObject): Promise<string> {
+    return `${await super.specUriPath(spec, 'patch')}/status`;
+  }
+}
+
+/** The calls that the operator makes, typed by kind. They reject with an HttpError if the API server refuses. */
 export class Kubernetes {
-  readonly #config: k8s.KubeConfig;
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 16 });
-  readonly #isLeader: () => boolean;
+  readonly #objects: k8s.KubernetesObjectApi;
+  readonly #statuses: StatusApi;
 
   /** @param isLeader keeps a process that was suspended beyond its lease from acting on what it saw before. */
   constructor(config: k8s.KubeConfig, isLeader: () => boolean = () => true) {
-    this.#isLeader = isLeader;
-    this.#config = config;
+    let dispatcher: ReturnType<k8s.RequestContext['getDispatcher']>;
+    const pre = async (request: k8s.RequestContext): Promise<k8s.RequestContext> => {
+      if (!isLeader()) throw new Error('the lease has expired');
+      // By itself the library sets no deadline, and opens a new connection for each request.
+      request.setSignal(AbortSignal.timeout(REQUEST_MS_MAX));
+      dispatcher ??= request.getDispatcher();
+      if (dispatcher !== undefined) request.setDispatcher(dispatcher);
+      request.setHeaderParam('User-Agent', FIELD_MANAGER);
+      return request;
+    };
+    const post = async (response: k8s.ResponseContext): Promise<k8s.ResponseContext> => {
+      if (response.httpStatusCode >= 300) throw new HttpError(response.httpStatusCode, await response.body.text());
+      return response;
+    };
+    const configuration = k8s.createConfiguration({
+      baseServer: new k8s.ServerConfiguration(config.getCurrentCluster()?.server ?? '', {}),
+      authMethods: { default: config },
+      promiseMiddleware: [{ pre, post }],
+    });
+    this.#objects = new k8s.KubernetesObjectApi(configuration);
+    this.#statuses = new StatusApi(configuration);
   }
 
   get<K extends Kind>(kind: K, namespace: string, name: string): Promise<Stored<K> | null> {
-    return this.#call<Stored<K>>('GET', pathOf({ kind, metadata: { namespace, name } })).catch(nullIfAbsent);
+    return this.#objects.read(headerOf({ kind, metadata: { namespace, name } })).catch(nullIfAbsent) as Promise<Stored<K> | null>;
   }
 
-  /** @param namespace is empty for all namespaces. */
+  /** Asks for no pages, because the library drops the token of the next page of custom resources. @param namespace is empty for all. */
   async list<K extends Kind>(kind: K, namespace: string, labelSelector = ''): Promise<Stored<K>[]> {
-    const all: Stored<K>[] = [];
-    let next = '';
-    do {
-      const query = new URLSearchParams({ labelSelector, limit: PAGE_SIZE, continue: next });
-      const page = await this.#call<{ items: Stored<K>[]; metadata: { continue?: string } }>(
-        'GET',
-        `${listPath(kind, namespace)}?${query}`,
-      );
-      for (const item of page.items) all.push({ ...item, kind });
-      next = page.metadata.continue ?? '';
-    } while (next !== '');
-    return all;
+    const version = GROUPS[kind] ?? 'v1';
+    const { items } = await this.#objects.list<Stored<K>>(
+      version,
+      kind,
+      namespace,
+      undefined,
+      undefined,
+      undefined,
+      undefined,
+      labelSelector,
+    );
+    return items.map((item) => ({ ...item, kind }));
   }
 
   create<T extends Reference>(object: T): Promise<Stored<T['kind']>> {
-    return this.#call('POST', listPath(object.kind, object.metadata.namespace), { apiVersion: GROUPS[object.kind] ?? 'v1', ...object });
+    return this.#objects.create<k8s.KubernetesObject>({ ...headerOf(object), ...object }) as Promise<Stored<T['kind']>>;
   }
 
   /** Server-side apply, which leaves the fields of other writers alone. */
   apply<T extends Reference>(object: T): Promise<Stored<T['kind']>> {
-    return this.#call('PATCH', `${pathOf(object)}?fieldManager=robustmq-operator&force=true`, object, 'application/apply-patch+yaml');
+    const strategy = k8s.PatchStrategy.ServerSideApply;
+    return this.#objects.patch<k8s.KubernetesObject>(object, undefined, undefined, FIELD_MANAGER, true, strategy) as Promise<
+      Stored<T['kind']>
+    >;
   }
 
   /** A merge patch. With `metadata.resourceVersion` in it, it fails if the object has changed. */
-  async patch(object: Reference, changes: object, subresource: '' | '/status' = ''): Promise<void> {
-    await this.#call('PATCH', pathOf(object) + subresource, changes, 'application/merge-patch+json');
+  async patch(object: Reference, changes: Changes, subresource: '' | '/status' = ''): Promise<void> {
+    const header = headerOf(object);
+    const patch = { ...header, ...changes, metadata: { ...header.metadata, ...changes.metadata } };
+    const api = subresource === '' ? this.#objects : this.#statuses;
+    await api.patch(patch, undefined, undefined, undefined, undefined, k8s.PatchStrategy.MergePatch);
   }
 
   /** Never deletes a newer object of the same name. */
   async delete(object: Reference, options: k8s.V1DeleteOptions = {}): Promise<void> {
-    await this.#call('DELETE', pathOf(object), { ...options, preconditions: { uid: object.metadata.uid } }).catch(nullIfAbsent);
-  }
-
-  async #call<T>(method: string, path: string, body?: object, type = 'application/json'): Promise<T> {
-    const options: RequestOptions = { method, headers: { 'content-type': type, 'user-agent': 'robustmq-operator' } };
-    await this.#config.applyToHTTPSOptions(options);
-    if (!this.#isLeader()) throw new Error('the lease has expired');
-    const url = `${this.#config.getCurrentCluster()?.server}${path}`;
-    return (await requestJson(url, { ...options, agent: this.#agent }, body, REQUEST_MS_MAX)) as T;
+    const body = { ...options, preconditions: { uid: object.metadata.uid } };
+    await this.#objects.delete(headerOf(object), undefined, undefined, undefined, undefined, undefined, body).catch(nullIfAbsent);
   }
 }
 
@@ -117,11 +144,6 @@ export function isReady({ status, metadata }: Stored<'Pod'>): boolean {
   return metadata.deletionTimestamp === undefined && status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
 }
 
-function listPath(kind: Kind, namespace: string): string {
-  const root = kind in GROUPS ? `/apis/${GROUPS[kind]}` : '/api/v1';
-  return `${root}${namespace === '' ? '' : `/namespaces/${encodeURIComponent(namespace)}`}/${kind.toLowerCase()}s`;
-}
-
-function pathOf({ kind, metadata }: Reference): string {
-  return `${listPath(kind, metadata.namespace)}/${encodeURIComponent(metadata.name)}`;
+function headerOf({ kind, metadata: { namespace, name } }: Reference): Reference & { apiVersion: string } {
+  return { apiVersion: GROUPS[kind] ?? 'v1', kind, metadata: { namespace, name } };
 }

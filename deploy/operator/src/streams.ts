@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type BrokerApi, entryPath } from './broker-api.js';
 import { fingerprint } from './fingerprint.js';
-import { nullIfAbsent } from './https-json.js';
+import { nullIfAbsent } from './http-error.js';
 import { nameInBroker, type Stream } from './resources.js';
 
 const STREAM = z.object({ partitions: z.int(), storage: z.string(), filters: z.array(z.string()), settings: z.unknown() });

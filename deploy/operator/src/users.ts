@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { type BrokerApi, entryPath } from './broker-api.js';
 import { fingerprint } from './fingerprint.js';
-import { nullIfAbsent } from './https-json.js';
+import { nullIfAbsent } from './http-error.js';
 import { type Kubernetes, secretText } from './kubernetes.js';
 import { nameInBroker, ownerReferenceTo, type User } from './resources.js';
 

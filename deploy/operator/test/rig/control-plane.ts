@@ -3,8 +3,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { KubeConfig } from '@kubernetes/client-node/dist/config.js';
-import { requestJson } from '../../src/https-json.js';
+import { KubeConfig } from '@kubernetes/client-node';
+import { Agent, request as send } from 'undici';
+import { HttpError } from '../../src/http-error.js';
 import { Kubernetes } from '../../src/kubernetes.js';
 import { eventually, run } from './processes.js';
 
@@ -18,6 +19,8 @@ const TOKEN = randomUUID();
 const CONTROLLERS = 'statefulset,deployment,replicaset,garbagecollector,disruption,serviceaccount,pvc-protection';
 
 const config = new KubeConfig();
+// The client needs the address at once, and the credentials only when the server has made its certificate.
+config.loadFromClusterAndUser({ name: 'test', server: SERVER, skipTLSVerify: false }, { name: 'test' });
 const children: ChildProcess[] = [];
 const certificate = (): Buffer => readFileSync(join(FOLDER, 'certs/apiserver.crt'));
 
@@ -75,8 +78,16 @@ export function kubeconfigFor(token: string): string {
   });
 }
 
-export function request(method: string, path: string, body?: object): Promise<unknown> {
-  return requestJson(SERVER + path, { method, ca: certificate(), headers: { authorization: `Bearer ${TOKEN}` } }, body, 30_000);
+export async function request(method: string, path: string, body?: object): Promise<unknown> {
+  const response = await send(SERVER + path, {
+    method,
+    headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json' },
+    body: body && JSON.stringify(body),
+    dispatcher: new Agent({ connect: { ca: certificate() } }),
+    signal: AbortSignal.timeout(30_000),
+  });
+  if (response.statusCode >= 300) throw new HttpError(response.statusCode, await response.body.text());
+  return await response.body.json();
 }
 
 export function kubectl(args: readonly string[], input?: string): Promise<string> {

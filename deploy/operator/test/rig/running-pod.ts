@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { V1HTTPGetAction, V1Probe } from '@kubernetes/client-node';
-import { requestJson } from '../../src/https-json.js';
+import { Agent, request as probe } from 'undici';
 import type { Stored } from '../../src/kubernetes.js';
 import { messageOf } from '../../src/log.js';
 import { commandOf, containerOf } from './container-spec.js';
@@ -134,10 +134,13 @@ export class RunningPod {
   #get(action: V1HTTPGetAction | undefined, deadlineMs: number): Promise<boolean> {
     assert.equal(action?.scheme, 'HTTPS');
     const port = containerOf(this.pod).ports?.find(({ name }) => name === action.port)?.containerPort;
-    return requestJson(`https://${this.ip}:${port}${action.path}`, { rejectUnauthorized: false, agent: false }, undefined, deadlineMs).then(
-      () => true,
-      () => false,
-    );
+    const dispatcher = new Agent({ connect: { rejectUnauthorized: false, timeout: deadlineMs } });
+    return probe(`https://${this.ip}:${port}${action.path}`, { dispatcher, signal: AbortSignal.timeout(deadlineMs) })
+      .then(
+        ({ statusCode }) => statusCode < 300,
+        () => false,
+      )
+      .finally(() => dispatcher.destroy());
   }
 
   async #report(waitingReason: string | null): Promise<void> {
