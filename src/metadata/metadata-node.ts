@@ -19,7 +19,7 @@ import type { Refusal } from './peers/frames.js';
 import { hasPeerWithoutToken, peerAddresses, refusalOf } from './peers/known-peers.js';
 import { type PeerTls, PeerTransport } from './peers/peer-transport.js';
 import type { CatalogueReader } from './ports.js';
-import { Registration, type SelfDescription } from './registration.js';
+import { type Migration, Registration, type SelfDescription } from './registration.js';
 import { type ProposeAnswer, Requests } from './requests.js';
 import type { NodeIdentity } from './store/identity.js';
 import type { MetadataStore } from './store/metadata-store.js';
@@ -40,6 +40,7 @@ export interface MetadataNodeOptions {
   readonly firstPeers: ReadonlyMap<NodeId, string>;
   readonly self: Omit<SelfDescription, 'address'>;
   readonly zone: string;
+  readonly migration: Migration;
   /** The addresses of `metadata.peers` by name. They are tried for nodes that do not answer at the catalogue's addresses. */
   readonly namedPeers: ReadonlyMap<string, string>;
   readonly leaseMs: number;
@@ -141,7 +142,7 @@ export class MetadataNode {
     this.#driver.onWork = () => this.#wantTurn();
     this.#driver.onFatal = (error) => this.onFatal(new BrokerError('RMQ-1027', `(${error.message})`, { cause: error }));
     this.#driver.onLeader = (leader, term) => this.#onLeader(leader, term);
-    this.#registration = new Registration(this, options.zone, log);
+    this.#registration = new Registration(this, options.zone, options.migration, log);
     this.#leases = new BrokerLeases(options.leaseMs, (node) => !this.#canRejoin || this.#isReachable(node));
     this.#timer = setInterval(() => this.#onTick(), TICK_MS);
   }
@@ -191,7 +192,7 @@ export class MetadataNode {
   /** Whether this node is a broker without state, as far as its own catalogue says. */
   get hasLease(): boolean {
     const own = this.reader.get('node', { id: this.#identity.nodeId });
-    return own?.uuid === this.#identity.uuid && this.#canRejoin && hasLease(this.reader, own, this.#driver.configuration.voters);
+    return own?.uuid === this.#identity.uuid && this.#canRejoin && hasLease(own, this.#driver.configuration.voters);
   }
 
   /** Whether the leader has admitted this process. For the leader itself, any member counts. */
@@ -348,7 +349,7 @@ export class MetadataNode {
     if (this.#isStopped) return;
     if (this.#catalogue.compactSome(COMPACTED_PER_TICK)) this.onCompacted();
     if (this.isReplaying) return;
-    this.#registration.onTick();
+    this.#registration.takeStep();
     const isDue = this.#ticks % KEEP_TICKS === 0;
     // Each retirement takes two steps, and an autoscaler can stop many brokers at once.
     if (this.hasCommittedOwnTerm && (isDue || this.#isRetiring)) this.#keepMembers(isDue ? KEEP_TICKS * TICK_MS : 0);
@@ -362,6 +363,11 @@ export class MetadataNode {
     const expired = this.#leases.advance(this.reader, this.#driver.configuration.voters, passedMs);
     this.#isRetiring = expired.length > 0;
     takeMembershipStep(this, this.#driver, { votersMax, expired, isReachable: (id) => this.#isReachable(id) }, log);
+  }
+
+  /** See `Registration.takeStep`. */
+  takeRegistrationStep(): boolean {
+    return this.#registration.takeStep();
   }
 
   /** Proposes what encryption needs next. A step that fails is computed again later. @returns true while a step is in flight. */

@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { test } from 'node:test';
 import { encryptedBodyOf, encryptedText, encryptionKeyIdOf } from '../../src/base/encrypted-text.js';
 import { secretKeyIn, secretKeyText } from '../../src/base/secret-keys.js';
+import { PRODUCT_VERSION } from '../../src/base/version.js';
 import { Catalogue } from '../../src/metadata/catalogue/catalogue.js';
 import { encodeBatch } from '../../src/metadata/catalogue/command-codec.js';
 import type { Command } from '../../src/metadata/catalogue/commands.js';
@@ -34,7 +35,8 @@ class Cluster {
     },
   });
 
-  constructor(keys: readonly (readonly string[])[], version = '0.10.0') {
+  /** @param version by default several nodes have a version without generated keys. */
+  constructor(keys: readonly (readonly string[])[], version = keys.length === 1 ? PRODUCT_VERSION : '0.11.0') {
     this.catalogue.isReporting = true;
     this.apply([{ kind: 'initialise-cluster', id: randomUUID(), name: 'test', tokenHash: '', firstVoters: keys.length }]);
     for (const [at, own] of keys.entries()) {
@@ -107,9 +109,8 @@ test('encryption: a new cluster encrypts its first secret, with the length limit
   assert.throws(() => cluster.propose(putSecret(`${longest}x`)), /too long/);
 });
 
-test('encryption: it waits for older nodes and for a shared key, and says so', () => {
+test('encryption: it waits for a shared key, and says so', () => {
   for (const [cluster, reason] of [
-    [new Cluster([[OLD], [OLD]], '0.9.0'), /upgrade these nodes/],
     [new Cluster([[OLD], []]), /no encryption.key in common/],
     [new Cluster([[OLD], [NEW]]), /no encryption.key in common/],
   ] as const) {
