@@ -218,9 +218,7 @@ function* streamRequests({ entry, action, fields }: Change, value: StateValues['
   const { tenant, name } = entry;
   // Binding a schema creates the stream for invalid messages unless it exists.
   const phase = builtInSettingsOf(name) === null ? 'streams' : 'built-in-streams';
-  // Servers before 0.11 refuse a priority, and the others fill in the default.
-  const initial = Object.keys(value).filter((field) => field !== 'priority' || value.priority !== 0);
-  const sent = (action === 'create' ? initial : fields).filter((field) => field !== 'topic_configs');
+  const sent = (action === 'create' ? Object.keys(value) : fields).filter((field) => field !== 'topic_configs');
   // Without a size, either of these would end the default size limit of `mqtt`, although the file wants that limit.
   if (name === CATCH_ALL && (sent.includes('retention_time') || sent.includes('tier'))) sent.push('retention_bytes');
   const settings = Object.fromEntries(sent.map((field) => [field, shownField(entry, field)]));
