@@ -5,7 +5,7 @@ import type { Command, CommandOutcome } from '../../src/metadata/catalogue/comma
 import { encodeDelta } from '../../src/metadata/catalogue/delta-codec.js';
 import { RESOURCE_KINDS } from '../../src/metadata/catalogue/record-forms.js';
 import type { TopicConfig } from '../../src/metadata/catalogue/resources.js';
-import type { LegacyStreams } from '../../src/runtime/core/data-directory/legacy-streams.js';
+import type { LegacyStreams } from '../../src/runtime/core/migrations/legacy-streams.js';
 import { ThreadCatalogue } from '../../src/runtime/core/threads/thread-catalogue.js';
 import { StreamCatalogue, streamDefaults } from '../../src/runtime/operations/operators/stream-catalogue.js';
 import { firstCommands } from '../../src/runtime/serving/metadata/first-commands.js';

@@ -7,7 +7,7 @@ import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
 import { hasLanes, migrateJournal, openShape, readShape, shapeOfSettings } from '../core/data-directory/journal-shape.js';
-import { readLegacyStreams, setLegacyStreamsAside } from '../core/data-directory/legacy-streams.js';
+import { readLegacyStreams, setLegacyStreamsAside } from '../core/migrations/legacy-streams.js';
 import { levelIndexOf } from '../core/threads/port-logger.js';
 import { ThreadCells } from '../core/threads/thread-cells.js';
 import type { TlsFiles } from '../core/tls/tls-files.js';

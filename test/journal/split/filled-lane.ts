@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { SILENT_LOGGER } from '../../../src/base/logger.js';
-import { openLaneStore } from '../../../src/runtime/core/data-directory/lane-migration.js';
+import { openLaneStore } from '../../../src/runtime/core/data-directory/lane-store.js';
 import type { SegmentStore } from '../../../src/storage/ports.js';
 import { JournalRig } from '../log/rig.js';
 

@@ -22,7 +22,7 @@ const NO_ROOM = /^(ENOSPC|EDQUOT)$/;
 const NO_ROOM_CURE = 'Free some space on the disk of data_path, and start again';
 const LANE = /^lane-\d+$/;
 
-/** See src/ARCHITECTURE.md. */
+/** See ../migrations/README.md. */
 const FORMAT = 9;
 /** Format 9 with the Raft logs of a cluster. Only a member has it, so an older version still opens the directory of a node that is alone. */
 const FORMAT_OF_MEMBER = 10;
@@ -107,7 +107,8 @@ export function openShape(settings: Settings, legacy: JournalShape | null): Jour
 export async function migrateJournal(settings: Settings, shape: JournalShape, log: Logger): Promise<void> {
   const { data_path, journal } = settings;
   if ((readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0) >= FORMAT) return;
-  const { migrateLanes, openLaneStore } = await import('./lane-migration.js');
+  const { migrateLanes } = await import('../migrations/lane-migration.js');
+  const { openLaneStore } = await import('./lane-store.js');
   await migrateLanes({
     shape,
     openStore: (lane) => openLaneStore(join(data_path, 'journal', `lane-${lane}`), journal.flush_deadline, log),

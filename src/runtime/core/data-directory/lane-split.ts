@@ -12,7 +12,7 @@ import { QUARANTINE_FILE } from '../../../storage/lmdb/names.js';
 import { linkSegmentFiles } from '../../../storage/lmdb/shared-files.js';
 import { type SegmentStore, StoreError } from '../../../storage/ports.js';
 import { markAlone, markLevel, SPLIT_FOLDER } from './journal-shape.js';
-import { openLaneStore } from './lane-migration.js';
+import { openLaneStore } from './lane-store.js';
 import { findMissingFiles } from './segment-inventory.js';
 
 /*

@@ -13,7 +13,7 @@ import { MetadataStore } from '../../../metadata/store/metadata-store.js';
 import type { Settings } from '../../../settings/schema.js';
 import { markAlone } from '../../core/data-directory/journal-shape.js';
 import { keyFileOf } from '../../core/data-directory/key-file.js';
-import { commit, openLaneStore } from '../../core/data-directory/lane-migration.js';
+import { commit, openLaneStore } from '../../core/data-directory/lane-store.js';
 import { refusal } from './find-checkpoints.js';
 import type { RestorePlan } from './plan-restore.js';
 import { RESTORED_NODE_ID, type RestoredCatalogue } from './restored-catalogue.js';

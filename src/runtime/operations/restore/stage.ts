@@ -4,7 +4,7 @@ import { makeDurableDirectory } from '../../../base/durable-file.js';
 import { SILENT_LOGGER } from '../../../base/logger.js';
 import type { Settings } from '../../../settings/schema.js';
 import { writeShape } from '../../core/data-directory/journal-shape.js';
-import { openLaneStore } from '../../core/data-directory/lane-migration.js';
+import { openLaneStore } from '../../core/data-directory/lane-store.js';
 import { readIdentity } from '../../serving/storage/identity.js';
 import type { Archive, ArchiveItem } from '../backup/archive.js';
 import { damaged } from '../backup/frames.js';

@@ -6,8 +6,8 @@ import { type StreamWish, TENANT_DEFAULT } from '../../../metadata/catalogue/res
 import { putLevel } from '../../../metadata/feature-level.js';
 import { recordFitted } from '../../../metadata/fitted-defaults.js';
 import type { StreamDefaults } from '../../../metadata/grpc/ports.js';
-import type { LegacyStreams } from '../../core/data-directory/legacy-streams.js';
 import { evenPartitions, fittingBytes, type JournalSpace, type Writers } from '../../core/data-directory/stream-fit.js';
+import type { LegacyStreams } from '../../core/migrations/legacy-streams.js';
 import { RECORD_DEFAULT_PARTITIONS } from './default-partitions.js';
 
 const CATCH_ALL_ID = 1;

@@ -8,7 +8,7 @@ import type { NodeIdentity } from '../../../metadata/store/identity.js';
 import type { Settings } from '../../../settings/schema.js';
 import type { ClusterQuestion } from '../../cluster/formation/ports.js';
 import type { WitnessedChange } from '../../core/audit/audited-changes.js';
-import type { LegacyStreams } from '../../core/data-directory/legacy-streams.js';
+import type { LegacyStreams } from '../../core/migrations/legacy-streams.js';
 import type { Fault } from '../../core/threads/fault.js';
 import type { ThreadNotice } from '../../core/threads/worker.js';
 import type { PeerFiles } from '../../core/tls/read-material.js';

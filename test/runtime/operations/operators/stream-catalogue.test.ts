@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { hasLanes, openShape } from '../../../../src/runtime/core/data-directory/journal-shape.js';
-import { readLegacyStreams, setLegacyStreamsAside } from '../../../../src/runtime/core/data-directory/legacy-streams.js';
+import { readLegacyStreams, setLegacyStreamsAside } from '../../../../src/runtime/core/migrations/legacy-streams.js';
 import { STREAM_CHANGES_SCHEMA, STREAM_SCHEMA, type StreamSettings } from '../../../../src/settings/journal-schema.js';
 import { SETTINGS_SCHEMA } from '../../../../src/settings/schema.js';
 import { OneCatalogue } from '../../one-catalogue.js';

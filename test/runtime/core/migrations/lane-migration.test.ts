@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { pack, unpack } from 'msgpackr';
-import { SystemClock } from '../../src/base/clock.js';
-import { SILENT_LOGGER } from '../../src/base/logger.js';
-import { homeOf } from '../../src/broker/core/leadership/ports.js';
-import { MOVED_TABLES } from '../../src/broker/topics/sessions/lane-rows.js';
-import { formerGroupOfLane, groupsOfLane } from '../../src/journal/placement.js';
-import { ShardJournal } from '../../src/journal/shard-journal.js';
-import { migrateLanes } from '../../src/runtime/core/data-directory/lane-migration.js';
-import { MemoryDisk } from '../../src/storage/memory-disk.js';
-import { openMemoryStore } from '../../src/storage/memory-store.js';
-import { type SegmentStore, StoreError, type StoreFault, type WritableSegment } from '../../src/storage/ports.js';
+import { SystemClock } from '../../../../src/base/clock.js';
+import { SILENT_LOGGER } from '../../../../src/base/logger.js';
+import { homeOf } from '../../../../src/broker/core/leadership/ports.js';
+import { MOVED_TABLES } from '../../../../src/broker/topics/sessions/lane-rows.js';
+import { formerGroupOfLane, groupsOfLane } from '../../../../src/journal/placement.js';
+import { ShardJournal } from '../../../../src/journal/shard-journal.js';
+import { migrateLanes } from '../../../../src/runtime/core/migrations/lane-migration.js';
+import { MemoryDisk } from '../../../../src/storage/memory-disk.js';
+import { openMemoryStore } from '../../../../src/storage/memory-store.js';
+import { type SegmentStore, StoreError, type StoreFault, type WritableSegment } from '../../../../src/storage/ports.js';
 
 /* The rows of the lane groups of format 8 move to their homes, however often that is interrupted. */
 

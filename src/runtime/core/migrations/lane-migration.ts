@@ -3,13 +3,12 @@ import { BrokerError } from '../../../base/errors.js';
 import type { Logger } from '../../../base/logger.js';
 import { MOVED_TABLES, movedRows } from '../../../broker/topics/sessions/lane-rows.js';
 import { BLOCK, footerPrefix } from '../../../journal/keeper.js';
-import { checkEntry } from '../../../journal/log/entry.js';
 import { formerGroupOfLane, groupsOfLane, type JournalShape } from '../../../journal/placement.js';
 import type { GroupLog } from '../../../journal/ports.js';
 import { ShardJournal } from '../../../journal/shard-journal.js';
 import { isNoRoom } from '../../../storage/lmdb/files.js';
-import { openLmdbStore } from '../../../storage/lmdb/lmdb-store.js';
 import { type SegmentStore, StoreError, type TableChange } from '../../../storage/ports.js';
+import { commit } from '../data-directory/lane-store.js';
 
 /*
   Format 9 has no lane groups. Their rows are copied to groups with records before any shard starts (broker/topics/sessions/lane-rows.ts):
@@ -35,11 +34,6 @@ export interface LaneMigration {
   readonly noteFormat: () => void;
   readonly log: Logger;
   readonly commitBytes?: number;
-}
-
-/** @throws StoreError. */
-export function openLaneStore(directory: string, flushDeadlineMs: number, log: Logger): SegmentStore {
-  return openLmdbStore({ directory, flushDeadlineMs, log, isEntry: ({ group, index, bytes }) => checkEntry(bytes, group, index) === null });
 }
 
 /** @throws BrokerError RMQ-1019 on a full disk, otherwise RMQ-1018. Nothing is lost then, and the next start tries again. */
@@ -92,18 +86,6 @@ async function copyRows(journal: ShardJournal, { shape, log, commitBytes = COMMI
   }
   await commit(journal);
   return rows;
-}
-
-/** Resolves when all that was written is durable. @throws StoreError. */
-export async function commit(journal: ShardJournal): Promise<void> {
-  while (!journal.isDurable) {
-    if (journal.state !== 'writable') throw journal.fault ?? new StoreError('disk-full', 'the disk refused a write');
-    await new Promise<void>((resolve) => {
-      journal.onCommitted = () => resolve();
-      journal.onFailed = () => resolve();
-      journal.flush();
-    });
-  }
 }
 
 /** Nothing reads these rows any more, so a failure only leaves them behind. */

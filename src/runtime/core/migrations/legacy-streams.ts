@@ -6,7 +6,7 @@ import type { StreamDefinition } from '../../../broker/topics/streams/definition
 import { isStreamName } from '../../../broker/topics/streams/topic-name.js';
 import { type JournalShape, MEMORY_STREAMS_FROM } from '../../../journal/placement.js';
 import type { StreamId } from '../../../journal/ports.js';
-import { readJsonFile } from './json-file.js';
+import { readJsonFile } from '../data-directory/json-file.js';
 
 /* data_path/streams.json: where the streams were before there was a catalogue. It is read once, and set aside. */
 
