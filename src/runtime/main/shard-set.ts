@@ -244,7 +244,8 @@ export class ShardSet {
 
   /** The shards hear of a higher feature level only after this. A failure is no reason to end: the level keeps older versions out too. */
   #followLevel(): void {
-    if (this.#mode !== null && this.#mode.kind !== 'waiting') this.#tryToMarkLevel();
+    // A node that waits keeps its format, so that its former version can still open the directory.
+    if (this.#mode !== null && this.#options.membership?.formation.mode.kind !== 'waiting') this.#tryToMarkLevel();
   }
 
   #tryToMarkLevel(): void {
