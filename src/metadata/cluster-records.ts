@@ -5,18 +5,16 @@ import type { CatalogueReader } from './ports.js';
 
 /*
   What the catalogue says about nodes that form one broker. The records are JSON in the kind `setting`, under reserved keys that only nodes
-  may write. Every version can apply and store such a record, so a node that is not upgraded yet keeps running.
+  may write. Every version can apply and store such a record, so a new key needs no feature.
 
     of the cluster    formation.level      see base/features.ts
                       formation.union      the nodes are one broker
                       formation.placement  where the lanes are; see runtime/cluster/formation/placement-record.ts
-                      formation.census     `cluster unite` asks what the nodes have stored
                       formation.bridges    the node ids that bridges keep in their client identifiers
                       formation.session.*  the dashboard's sessions; see runtime/operations/operators/session-table.ts
                       formation.store-claims  the claims to the remote store; see runtime/serving/storage/claim-record.ts
                       formation.encryption-key  see encryption/generated-key.ts
     of a node         formation.profile    what the node says of itself
-                      formation.holdings   its answer to the census
                       formation.drained    it is leaving, and no lane has a copy on it any more
                       formation.keys       the ids of the encryption keys in its settings
                       formation.zone       the zone of a node with only the role meta, which has no profile
@@ -28,13 +26,11 @@ import type { CatalogueReader } from './ports.js';
 const PREFIX = 'formation.';
 export const SESSION_PREFIX: string = `${PREFIX}session.`;
 export const LEVEL_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}level` };
-export const CENSUS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}census` };
 export const PLACEMENT_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}placement` };
 export const STORE_CLAIMS_KEY: ResourceKey<'setting'> = { scope: 0, key: `${PREFIX}store-claims` };
 const UNION_KEY = { scope: 0, key: `${PREFIX}union` };
 const BRIDGES_KEY = { scope: 0, key: `${PREFIX}bridges` };
 const profileKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}profile` });
-const holdingsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}holdings` });
 const drainedKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}drained` });
 const keyIdsKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}keys` });
 const zoneKey = (scope: number): ResourceKey<'setting'> => ({ scope, key: `${PREFIX}zone` });
@@ -50,7 +46,7 @@ export interface Layout {
 export interface Union extends Layout {
   /** The number of lanes before the first split; absent until then. */
   readonly firstLanes?: number;
-  /** Set while the lanes split one after another to reach `lanes`. It needs feature level 12. */
+  /** Set while the lanes split one after another to reach `lanes`. */
   readonly split?: { readonly from: number; readonly begun: number } | undefined;
   /** The node whose journal became that of the cluster. */
   readonly founder: number;
@@ -62,9 +58,9 @@ export interface Profile {
   /** Empty until the node has opened its port. */
   readonly linkAddress: string;
   readonly zone: string;
-  /** The number of its shard threads. Versions before 0.10 do not publish it. */
+  /** The number of its shard threads. A profile that was stored before format 15 lacks it. */
   readonly threads?: number | undefined;
-  /** The names of the bridges in its settings. Versions before feature level 11 do not publish them. */
+  /** The names of the bridges in its settings. A profile that was stored before format 20 lacks them. */
   readonly bridges?: readonly string[] | undefined;
   /** The layout that the node would found, if it has a journal of its own as a separate broker. Null if it has none. */
   readonly ownJournal: Layout | null;
@@ -128,16 +124,6 @@ export function bridgeOwnersOf(reader: CatalogueReader): Map<string, string> {
 /** The command is refused if another node has written the record meanwhile. */
 export function putBridgeOwners(reader: CatalogueReader, owners: ReadonlyMap<string, string>): Command {
   return put(BRIDGES_KEY, { owners: Object.fromEntries(owners) }, reader.get('setting', BRIDGES_KEY)?.revision ?? 0);
-}
-
-/** Describes the data that a node has stored; empty if it has none. Null until the node has answered the census of this revision. */
-export function holdingsOf(reader: CatalogueReader, node: number, revision: number): string | null {
-  const { census, text } = fieldsOf(reader, holdingsKey(node));
-  return census === revision && typeof text === 'string' ? text : null;
-}
-
-export function putHoldings(node: number, census: number, text: string): Command {
-  return put(holdingsKey(node), { census, text }, null);
 }
 
 /** Whether a leaving node may not be removed yet, because lanes may have copies on it. */

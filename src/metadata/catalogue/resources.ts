@@ -85,9 +85,9 @@ export interface UserValue {
   readonly comment: string;
   /** For enhanced authentication, one for each mechanism: `SCRAM-SHA-256$iterations:salt$StoredKey:ServerKey`. */
   readonly scram: readonly string[];
-  /** Absent if the user has none, so that nodes below feature level 6 can read the record. Build it with `rolesField`. */
+  /** Absent if the user has none. Build it with `rolesField`. */
   readonly roles?: readonly string[] | undefined;
-  /** Absent if the user has none, so that nodes below feature level 10 can read the record. It may have expired. */
+  /** Absent if the user has none. It may have expired. */
   readonly oldPassword?: OldPassword | undefined;
 }
 
@@ -337,7 +337,7 @@ export interface ApiTokenValue {
   /** 0: never. */
   readonly endsAtMs: number;
   readonly comment: string;
-  /** One of `COMPATIBILITIES`. If it is absent or empty, `impliedCompatibility` applies. */
+  /** Version 0.11 stored it. It is kept for the codec, and has no effect. */
   readonly compatibility?: string | undefined;
 }
 

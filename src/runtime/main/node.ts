@@ -1,4 +1,4 @@
-import type { NodeQuestion } from '../../admin/questions/socket-verbs.js';
+import type { NodeQuestion } from '../../admin/questions/question.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShardId } from '../../broker/core/model.js';
 import { hasHadCredentials } from '../../metadata/ports.js';
@@ -7,7 +7,7 @@ import type { SettingsThread } from '../../settings/live-settings.js';
 import type { Settings } from '../../settings/schema.js';
 import type { SettingOrigins } from '../../settings/setting-rows.js';
 import { hasLanes, migrateJournal, openShape, readShape, shapeOfSettings } from '../core/data-directory/journal-shape.js';
-import { readLegacyStreams, setLegacyStreamsAside } from '../core/data-directory/legacy-streams.js';
+import { readLegacyStreams, setLegacyStreamsAside } from '../core/migrations/legacy-streams.js';
 import { levelIndexOf } from '../core/threads/port-logger.js';
 import { ThreadCells } from '../core/threads/thread-cells.js';
 import type { TlsFiles } from '../core/tls/tls-files.js';
@@ -56,7 +56,8 @@ export class RunningNode {
     const { settings, listeners } = node.#parts;
     const { data_path: dataPath } = settings.inForce;
     try {
-      await node.#startThreads();
+      // A script may read the development authority's file as soon as the start has ended.
+      await Promise.all([node.#startThreads(), listeners.certificates.prepareDevelopment(Date.now())]);
       await node.#connectorsOfSettings.check(given.connectors);
       await node.#connectorsOfSettings.apply();
       setLegacyStreamsAside(dataPath);
@@ -265,11 +266,7 @@ export class RunningNode {
       ...this.#parts,
       isServing: () => this.#stopped === null,
       ask: (question, ask, by) => this.query({ verb: 'ask', question, ask }, by),
-      control: {
-        send: (request, by) => this.query(request, by),
-        backup: (order, by) => this.backup(order, by),
-        streamOfId: (id) => this.#parts.metadata.catalogue.reader.streamOfId(id),
-      },
+      backup: (order, by) => this.backup(order, by),
     };
   }
 

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { BrokerError, systemCodeOf } from '../../../base/errors.js';
-import { FEATURES, formatOfLevel, LEVEL_MAX } from '../../../base/features.js';
+import { formatOfLevel, LEVEL_MAX } from '../../../base/features.js';
 import type { Logger } from '../../../base/logger.js';
 import type { JournalShape } from '../../../journal/placement.js';
 import type { Settings } from '../../../settings/schema.js';
@@ -22,7 +22,7 @@ const NO_ROOM = /^(ENOSPC|EDQUOT)$/;
 const NO_ROOM_CURE = 'Free some space on the disk of data_path, and start again';
 const LANE = /^lane-\d+$/;
 
-/** See src/ARCHITECTURE.md. */
+/** See ../migrations/README.md. */
 const FORMAT = 9;
 /** Format 9 with the Raft logs of a cluster. Only a member has it, so an older version still opens the directory of a node that is alone. */
 const FORMAT_OF_MEMBER = 10;
@@ -56,16 +56,6 @@ export function readShape(dataPath: string): (JournalShape & { readonly member?:
   return readJsonFile(pathOf(dataPath), SHAPE);
 }
 
-/** Whether the format keeps out the versions that cannot read a Raft log with borrowed files. An unreadable shape does not. */
-export function allowsBorrowedFiles(dataPath: string): boolean {
-  try {
-    return (readJsonFile(pathOf(dataPath), SHAPE)?.format ?? 0) >= formatOfLevel(FEATURES['borrowed-files'].level);
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error;
-    return false;
-  }
-}
-
 /** The shape of a new journal. */
 export function shapeOfSettings({ journal, runtime }: Settings): JournalShape {
   return { groups: journal.groups, groupLanes: runtime.shards, lanes: runtime.shards };
@@ -82,7 +72,7 @@ export function markAlone(settings: Settings, shape: JournalShape): void {
 }
 
 /**
- * Notes the format of a feature level from AMQP's on. That keeps out older versions, which would drop the messages that only this level has.
+ * Notes the format of a feature level. That keeps out older versions, which would drop the messages that only this level has.
  * @throws BrokerError RMQ-1018, or RMQ-1019 on a full disk.
  */
 export function markLevel(dataPath: string, level: number): void {
@@ -117,7 +107,8 @@ export function openShape(settings: Settings, legacy: JournalShape | null): Jour
 export async function migrateJournal(settings: Settings, shape: JournalShape, log: Logger): Promise<void> {
   const { data_path, journal } = settings;
   if ((readJsonFile(pathOf(data_path), SHAPE)?.format ?? 0) >= FORMAT) return;
-  const { migrateLanes, openLaneStore } = await import('./lane-migration.js');
+  const { migrateLanes } = await import('../migrations/lane-migration.js');
+  const { openLaneStore } = await import('./lane-store.js');
   await migrateLanes({
     shape,
     openStore: (lane) => openLaneStore(join(data_path, 'journal', `lane-${lane}`), journal.flush_deadline, log),
