@@ -52,7 +52,7 @@ export interface SaveRequest {
   /** How long to try to go on after each interruption. */
   readonly retryForMs: number;
   /** Sends an order of runtime/operations/backup/backup-order.ts to the broker, and yields the bytes of its response. */
-  readonly connect: (order: object | null) => AsyncIterable<Uint8Array>;
+  readonly connect: (order: object) => AsyncIterable<Uint8Array>;
   /** Waits before the next attempt. The backup ends if it rejects. */
   readonly onInterrupted: (why: string, waitMs: number) => Promise<void>;
   readonly onProgress: BackupProgress;

@@ -7,9 +7,9 @@ import { controlPathOf, LineBuffer, REQUEST_BYTES_MAX } from '../control-wire.js
 import type { NodeClient } from './node-client.js';
 
 /** Yields the bytes of a backup of a local or a remote broker. */
-export function backupOf(node: NodeClient, signal: AbortSignal, order: object | null): AsyncGenerator<Uint8Array> {
+export function backupOf(node: NodeClient, signal: AbortSignal, order: object): AsyncGenerator<Uint8Array> {
   if (node.remote === null) return receiveBackup(node.dataPath, signal, order);
-  const body = order === null ? '' : JSON.stringify(order);
+  const body = JSON.stringify(order);
   node.remote.announce();
   return node.remote.stream('/api/control/backup', { body, signal, silenceMsMax: BACKUP_SILENCE_MS_MAX });
 }

@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.js';
 import { lengthOf } from '../../../base/byte-pieces.js';
 import type { ArchiveItem, BackupHeader, BaseReference } from './archive.js';
-import { endBody, FrameWriter, SIGNATURE, STORED_SIGNATURE } from './frames.js';
+import { endBody, FrameWriter, STORED_SIGNATURE } from './frames.js';
 import { Holdings } from './holdings.js';
 import { encodeManifest, type Manifest } from './manifest.js';
 import type { BackupDraft } from './ports.js';
@@ -18,8 +18,6 @@ export class BackupWriter {
   header: BackupHeader | null = null;
   /** The catalogue of the latest pass. */
   catalogue: Uint8Array[] = [];
-  /** The backup of an older broker gets format 1, so that the broker's own version can restore it. */
-  format: 1 | 2 = 2;
   passes = 0;
   bytes = 0;
   objects = 0;
@@ -45,10 +43,6 @@ export class BackupWriter {
   /** Ends the backup after a complete pass. @returns the header of that pass. */
   async end(): Promise<BackupHeader> {
     assert(this.header !== null, 'a complete pass has a header');
-    if (this.format === 1) {
-      await this.#write(this.#frames.encode('end', []));
-      return this.header;
-    }
     const manifest = encodeManifest(this.holdings.manifest(this.header));
     await this.#write(this.#frames.encode('manifest', [manifest]));
     await this.#write(this.#frames.encode('end', [endBody(manifest)]));
@@ -56,7 +50,7 @@ export class BackupWriter {
   }
 
   async #beginPass(sent: BackupHeader): Promise<void> {
-    if (this.passes === 0) await this.#write([this.format === 1 ? SIGNATURE : STORED_SIGNATURE]);
+    if (this.passes === 0) await this.#write([STORED_SIGNATURE]);
     this.passes += 1;
     this.catalogue = [];
     this.header = { ...sent, id: this.#id, base: this.#base?.reference, expectedBytes: this.bytes + sent.expectedBytes };

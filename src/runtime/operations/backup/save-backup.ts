@@ -79,11 +79,6 @@ async function copyPasses(id: string, request: SaveRequest, base: Base | null, w
     try {
       return await copyPass(request, order, writer);
     } catch (error) {
-      // An older broker refuses the order, but can send a full backup.
-      if (attempt === 1 && base === null && codeOf(error) === 'RMQ-1015') {
-        writer.format = 1;
-        return await copyPass(request, null, writer);
-      }
       if (!(error instanceof Interruption)) throw error;
       if (attempt === 1 || writer.passes > order.resumes) [deadlineMs, retryMs] = [performance.now() + request.retryForMs, RETRY_MS_MIN];
       if (performance.now() >= deadlineMs || writer.passes >= PASSES_MAX) throw error;
@@ -93,13 +88,13 @@ async function copyPasses(id: string, request: SaveRequest, base: Base | null, w
   }
 }
 
-async function copyPass({ connect, onProgress }: SaveRequest, order: PassOrder | null, writer: BackupWriter): Promise<void> {
+async function copyPass({ connect, onProgress }: SaveRequest, order: PassOrder, writer: BackupWriter): Promise<void> {
   let isComplete = false;
   async function* received(): AsyncGenerator<Uint8Array> {
     try {
       yield* connect(order);
     } catch (error) {
-      const wasReached = writer.passes > 0 || (order?.attempt ?? 1) > 1;
+      const wasReached = writer.passes > 0 || order.attempt > 1;
       throw wasReached ? new Interruption(textOf(error)) : error;
     }
     if (!isComplete) throw new Interruption('the broker closed the connection; it may have stopped');
@@ -117,10 +112,6 @@ async function reportOutcome({ connect }: SaveRequest, order: OutcomeOrder): Pro
   } catch {
     // Only `backup-status` shows the outcome. A broker that has stopped, or an older one, does not change it.
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && 'code' in error ? error.code : null;
 }
 
 function textOf(error: unknown): string {
