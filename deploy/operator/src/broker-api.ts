@@ -26,6 +26,7 @@ export async function brokerApis(kubernetes: Kubernetes, cluster: RobustCluster)
   return (pod) => async (method, path, body) => {
     const ip = pod.status?.podIP;
     if (!ip) throw new Error('the pod has no address');
+    const deadlineMs = method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX;
     const options = {
       method,
       dispatcher,
@@ -33,9 +34,11 @@ export async function brokerApis(kubernetes: Kubernetes, cluster: RobustCluster)
       headers: { authorization: `Bearer ${token}`, ...(body && { 'content-type': 'application/json' }) },
       body: body && JSON.stringify(body),
       // The deadline covers the whole exchange, so a silent pod cannot hold up the operator.
-      signal: AbortSignal.timeout(method === 'GET' ? READ_MS_MAX : CHANGE_MS_MAX),
+      signal: AbortSignal.timeout(deadlineMs),
     };
-    const response = await request(`https://${isIPv6(ip) ? `[${ip}]` : ip}:${HTTP_PORT}${path}`, options);
+    const response = await request(`https://${isIPv6(ip) ? `[${ip}]` : ip}:${HTTP_PORT}${path}`, options).catch((cause: unknown) => {
+      throw options.signal.aborted ? new Error(`${ip} did not answer within ${deadlineMs} ms`, { cause }) : cause;
+    });
     if (response.statusCode >= 300) throw new HttpError(response.statusCode, await response.body.text());
     return await response.body.json();
   };
