@@ -28,7 +28,7 @@ const folder = mkdtempSync(join(tmpdir(), 'fleet-memory-'));
 const dataPath = join(folder, 'data');
 
 async function run(program: string, ...words: readonly string[]): Promise<void> {
-  await promisify(execFile)(join(BIN, program), words, { maxBuffer: Number.POSITIVE_INFINITY });
+  await promisify(execFile)(join(BIN, program), words, { cwd: folder, maxBuffer: Number.POSITIVE_INFINITY });
 }
 
 function writeForEachDevice(name: string, lineOf: (user: string) => string): string {
