@@ -207,6 +207,9 @@ export const SLOT_FAMILIES: readonly SlotFamily[] = [
     'Messages that sessions waited for, and for which mqtt.kept_bytes_max or its tenant limit had no room',
     COUNT.keptRefused,
   ),
+  single('robustmq_shared_subscriptions', 'gauge', 'Subscriptions that are shared', COUNT.sharedSubscriptions),
+  single('robustmq_stored_records', 'gauge', 'Records in the partitions that this node leads', COUNT.storedRecords),
+  single('robustmq_stored_bytes', 'gauge', 'Bytes in the partitions that this node leads', COUNT.storedBytes),
   single('robustmq_retained_messages', 'gauge', 'Retained messages', COUNT.retained),
 ];
 
