@@ -99,7 +99,10 @@ export function originOfBackup(version: string): SettingValue[] {
 
 /** The fields that a sink's definition is stored with. A sink that is not migrated yet stays so. @param stored null for a new sink. */
 export function migrationMarkOf(stored: ConnectorValue | null): object {
-  return { compatibility: stored === null ? CURRENT : STORED_SINK.safeParse(JSON.parse(stored.settings)).data?.compatibility };
+  if (stored === null) return { compatibility: CURRENT };
+  const sink = STORED_SINK.safeParse(JSON.parse(stored.settings)).data;
+  // A start can replace the options of a sink in the settings file before the migration has seen them.
+  return { compatibility: sink?.options.compatibility?.trim() ?? sink?.compatibility };
 }
 
 function sinkChangesOf(reader: CatalogueReader): Command[] {

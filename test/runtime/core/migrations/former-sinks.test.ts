@@ -192,3 +192,13 @@ test('former sinks: after a restore, `node resume` does not resume a paused one,
   const { pausedByUpgrade, compatibility } = JSON.parse(withEnabled(paused, true).settings);
   assert.deepEqual([pausedByUpgrade, compatibility], [undefined, '0.11']);
 });
+
+test('former sinks: a sink whose settings file drops the option before the migration still follows that version', () => {
+  const nodes = new Nodes('0.11.0', 1, 12);
+  const sink = { url: 'postgres://db/iot', origin: 'settings' };
+  nodes.put('sink', { ...sink, options: { compatibility: '0.9' }, compatibility: '0.11' });
+  nodes.put('sink', { ...sink, options: {}, ...migrationMarkOf(nodes.sink('sink')) });
+  assert.equal(hasFormerSinks(nodes.reader), true);
+  nodes.upgrade();
+  assert.deepEqual([nodes.sink('sink').isEnabled, storedDefinition(nodes.sink('sink')).options], [false, COLUMN_DEFAULTS]);
+});
