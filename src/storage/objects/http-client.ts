@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { slicesOf } from '../../base/byte-pieces.js';
 import { describeError, systemCodeOf } from '../../base/errors.js';
 import { sharedLookup } from '../../base/host-lookups.js';
+import { HttpProxy } from './http-proxy.js';
 import { type Dial, ObjectError } from './ports.js';
 
 /*
@@ -40,8 +41,6 @@ export interface HttpRequest {
 const TEXT_BYTES_MAX = 4 * 1024 * 1024;
 /** Servers close idle connections after five seconds or more. Closing first avoids sending a request into a closing connection. */
 const IDLE_MS_MAX = 4000;
-/** A request cannot be aborted before it has a connection, so opening a tunnel through a proxy has a limit of its own. */
-const TUNNEL_MS_MAX = 15_000;
 const IDLE_CONNECTIONS_MAX = 64;
 /** From this size on, the server may refuse a body before it is sent. Otherwise its refusal can be lost in a connection reset. */
 const EXPECT_BYTES_MIN = 1024 * 1024;
@@ -54,18 +53,15 @@ const QUOTED_LENGTH_MAX = 300;
 export class HttpClient {
   readonly #plain: http.Agent;
   readonly #secure: https.Agent;
+  readonly #proxy: HttpProxy | null;
 
   /** @param authorities PEM text, or the empty text for Node's own authorities. @param proxy a URL, or the empty text. */
   constructor(authorities: string, dial?: Dial, proxy = '') {
-    const options = {
-      keepAlive: true,
-      timeout: IDLE_MS_MAX,
-      maxFreeSockets: IDLE_CONNECTIONS_MAX,
-      lookup: sharedLookup,
-      ...(proxy !== '' && dial === undefined && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }),
-    };
+    const options = { keepAlive: true, timeout: IDLE_MS_MAX, maxFreeSockets: IDLE_CONNECTIONS_MAX, lookup: sharedLookup };
     this.#plain = new http.Agent(options);
     this.#secure = new https.Agent(authorities === '' ? options : { ...options, ca: authorities });
+    this.#proxy = proxy === '' || dial !== undefined ? null : new HttpProxy(proxy);
+    if (this.#proxy !== null) tunnelThrough(this.#proxy, this.#secure, authorities);
     if (dial === undefined) return;
     connectBy(dial, this.#plain, false);
     connectBy(dial, this.#secure, true);
@@ -85,8 +81,8 @@ export class HttpClient {
       };
       const outgoing =
         url.protocol === 'https:'
-          ? https.request(url, { method, headers, agent: this.#secure, timeout: TUNNEL_MS_MAX })
-          : http.request(url, { method, headers, agent: this.#plain });
+          ? https.request(url, { method, headers, agent: this.#secure })
+          : (this.#proxy?.request(url, method, headers, this.#plain) ?? http.request(url, { method, headers, agent: this.#plain }));
       return await complete(outgoing, request, expects, signal);
     } catch (cause) {
       if (cause instanceof ObjectError) throw cause;
@@ -100,6 +96,12 @@ export class HttpClient {
     this.#plain.destroy();
     this.#secure.destroy();
   }
+}
+
+/** Makes the agent open all its connections through the proxy. @returns the agent. */
+export function tunnelThrough(proxy: HttpProxy, agent: https.Agent, authorities: string): https.Agent {
+  connectBy((host, port) => proxy.connectTls(host, port, authorities), agent, true);
+  return agent;
 }
 
 function connectBy(dial: Dial, agent: http.Agent, isSecure: boolean): void {

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import https from 'node:https';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { HttpClient } from '../../../src/storage/objects/http-client.js';
 import { withoutOpenssl } from '../../harness/requirements.js';
 import { makeCertificates } from '../../metadata/grpc/certificates.js';
 import { failsWith, mockServer, openStore, patient, read, temporaryFolder } from './store-calls.js';
@@ -46,7 +47,7 @@ test('proxy: a refused tunnel to the store or to STS is reported without the pas
   const proxy = await mockServer(t, (_, response) => response.end());
   proxy.server.on('connect', (_, socket) => socket.on('error', () => {}).end('HTTP/1.1 407 Proxy Authentication Required\r\n\r\n'));
   const options = { url: KEYS.url, endpoint: `https://${direct.host}`, proxy: `http://ann:hunter2@${proxy.host}` };
-  const refusal = /tunnel to 127\.0\.0\.1:\d+ via http:\/\/127\.0\.0\.1:\d+\/?: HTTP\/1\.1 407/;
+  const refusal = /the proxy http:\/\/127\.0\.0\.1:\d+ opened no tunnel: it answered 407/;
   await failsWith(read(await openStore(t, { ...KEYS, ...options }), 'a'), 'unavailable', refusal);
   const file = join(temporaryFolder(t), 'token');
   writeFileSync(file, 'web');
@@ -61,4 +62,22 @@ test('proxy: after its answer that a name node is down, the next name node is as
   const store = await openStore(t, { url: `webhdfs://${down.host},${up.host}/store`, proxy: proxy.endpoint });
   await failsWith(read(store, 'a'), 'unavailable');
   assert.equal(String(await read(store, 'a')), 'bytes');
+});
+
+test('proxy: a read ends at its deadline if the store behind an open tunnel is silent', async (t) => {
+  const direct = await mockServer(t, () => {});
+  const proxy = await mockServer(t, () => {});
+  const closed = Promise.withResolvers();
+  proxy.server.on('connect', (_, socket) =>
+    socket
+      .resume()
+      .on('end', closed.resolve)
+      .on('end', () => socket.end())
+      .write('HTTP/1.1 200 OK\r\n\r\n'),
+  );
+  const client = new HttpClient('', undefined, proxy.endpoint);
+  t.after(() => client.close());
+  const request = { method: 'GET', url: new URL(`https://${direct.host}/a`), headers: {} } as const;
+  await assert.rejects(client.send(request, AbortSignal.timeout(300)));
+  await closed.promise;
 });

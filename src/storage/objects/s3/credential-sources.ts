@@ -5,6 +5,8 @@ import { fromIni } from '@aws-sdk/credential-provider-ini';
 import { fromTokenFile, fromWebToken } from '@aws-sdk/credential-provider-web-identity';
 import { parseKnownFiles } from '@smithy/core/config';
 import { fromInstanceMetadata } from '@smithy/credential-provider-imds';
+import { tunnelThrough } from '../http-client.js';
+import { HttpProxy } from '../http-proxy.js';
 import type { ObjectStoreOptions } from '../ports.js';
 
 /*
@@ -34,9 +36,7 @@ const LOGIN_KEYS = ['sso_session', 'sso_start_url', 'sso_account_id', 'sso_regio
 export async function findCredentials(options: ObjectStoreOptions, region: string): Promise<Credentials> {
   const { environment } = options;
   const endpoint = environment.AWS_ENDPOINT_URL_STS || environment.AWS_ENDPOINT_URL;
-  const viaProxy = options.proxy
-    ? { httpsAgent: new https.Agent({ proxyEnv: { HTTPS_PROXY: options.proxy }, timeout: REQUEST_MS_MAX }) }
-    : {};
+  const viaProxy = options.proxy ? { httpsAgent: tunnelThrough(new HttpProxy(options.proxy), new https.Agent(), '') } : {};
   const clientConfig = {
     region,
     defaultsMode: 'standard',
