@@ -45,8 +45,17 @@ const GROUPS: Partial<Record<Kind, string>> = {
   User: API_VERSION,
 };
 
+/** Reports a kind that the cluster lacks as "not found", as its API server would. */
+class ObjectApi extends k8s.KubernetesObjectApi {
+  protected override async resource(apiVersion: string, kind: string): Promise<k8s.V1APIResource> {
+    const resource = await super.resource(apiVersion, kind);
+    if (resource === undefined) throw new HttpError(404, `the cluster has no kind ${kind} in ${apiVersion}`);
+    return resource;
+  }
+}
+
 /** The library has no call for a subresource of any kind of object. */
-class StatusApi extends k8s.KubernetesObjectApi {
+class StatusApi extends ObjectApi {
   protected override async specUriPath(spec: k8s.KubernetesObject): Promise<string> {
     return `${await super.specUriPath(spec, 'patch')}/status`;
   }
@@ -78,7 +87,7 @@ export class Kubernetes {
       authMethods: { default: config },
       promiseMiddleware: [{ pre, post }],
     });
-    this.#objects = new k8s.KubernetesObjectApi(configuration);
+    this.#objects = new ObjectApi(configuration);
     this.#statuses = new StatusApi(configuration);
   }
 
