@@ -1,15 +1,20 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { runCtl } from '../../src/launcher/ctl/run.js';
 import type { Terminal } from '../../src/launcher/ctl/terminal.js';
 import { checkLane, lanesOnDisk } from '../../src/runtime/core/data-directory/journal-check.js';
 import { saveBackup } from '../../src/runtime/operations/backup/save-backup.js';
 import { IS_CTL_REMOTE } from '../harness/broker-process.js';
+import { ROOT } from '../source-files.js';
 
 /* robust-ctl in this process: quicker, where only what it says counts. */
 
 /** A broker by itself, or a node of a cluster. */
 interface Node {
   readonly dataPath: string;
+  /** The checkout that it runs. */
+  readonly build?: string;
 }
 
 export interface Ended {
@@ -24,6 +29,7 @@ export async function brokerOptions({ dataPath }: Node, args: readonly string[])
 }
 
 export async function run(broker: Node, ...args: string[]): Promise<Ended> {
+  if (broker.build !== undefined && broker.build !== ROOT) return await runOwnCtl(broker.build, [...args, '--data-path', broker.dataPath]);
   let [out, err] = ['', ''];
   const terminal: Terminal = {
     out: async (text) => {
@@ -49,6 +55,15 @@ export async function run(broker: Node, ...args: string[]): Promise<Ended> {
     terminal,
   });
   return { code, out, err: err.replace(/^Acting on https:.*\n/m, '') };
+}
+
+/** A broker of another version needs its own robust-ctl. */
+function runOwnCtl(build: string, args: readonly string[]): Promise<Ended> {
+  return new Promise((resolve) => {
+    const child = execFile(process.execPath, [join(build, 'bin/robust-ctl'), ...args], (_error, out, err) =>
+      resolve({ code: child.exitCode, out, err }),
+    );
+  });
 }
 
 /** --set would select a local broker, so a remote backup takes the settings of its object store from the environment. */

@@ -51,6 +51,7 @@ test('package: every part has the text of each of its licences', () => {
   const phrases: Readonly<Record<string, RegExp>> = {
     MIT: /Permission is hereby granted/,
     ISC: /Permission to use, copy, modify/,
+    '0BSD': /Permission to use, copy, modify/,
     'Apache-2.0': /TERMS AND CONDITIONS FOR USE/,
     'BSD-2-Clause': /Redistributions in binary form/,
     'BSD-3-Clause': /endorse or promote/,

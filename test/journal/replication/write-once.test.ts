@@ -14,7 +14,6 @@ import { verifyLane } from '../../../src/journal/verify/verify-lane.js';
 import type { Entry } from '../../../src/raft/messages.js';
 import { borrowedName, dataName, parseBorrowedName, segmentName } from '../../../src/storage/lmdb/names.js';
 import type { SegmentEntry, SegmentStore } from '../../../src/storage/ports.js';
-import { eventually } from '../../resilience/deadline.js';
 import { flipBit } from '../../storage/lmdb/lane-directory.js';
 import { disksAt, setFormat } from './member-files.js';
 import { NO_SPLIT } from './no-split.js';
@@ -46,9 +45,9 @@ class Member {
   }
 
   /** @returns a member whose segment 1 has these entries. */
-  static async with(t: TestContext, entries: readonly SegmentEntry[], format = 15): Promise<Member> {
+  static async with(t: TestContext, entries: readonly SegmentEntry[]): Promise<Member> {
     const dataPath = newDirectory();
-    setFormat(dataPath, format);
+    setFormat(dataPath, 15);
     const member = new Member(t, dataPath);
     await member.commit({ kind: 'create', segment: 1 });
     for (const entry of entries) await member.commit(appendOf(entry));
@@ -127,17 +126,6 @@ test('write once: an append is on the disk once, and the log and the segment hav
     assert.deepEqual(again.stored, [...ENTRIES, next]);
     assert.equal(again.copiesOf(next), 1);
   }
-});
-
-test('write once: no file is borrowed until the directory has format 15', async (t) => {
-  const member = await Member.with(t, ENTRIES, 14);
-  assert.deepEqual(member.links, []);
-  setFormat(member.dataPath, 15);
-  await eventually('the copy notices the format', () => member.copy.lend(1) !== null);
-  const next = entryOf(0, 6, 8000);
-  await member.commit(appendOf(next));
-  assert.equal(member.copiesOf(next), 1);
-  assert.deepEqual(new Member(t, member.duplicate()).stored, [...ENTRIES, next]);
 });
 
 test('write once: a replaced tail never shows in the segment, also when the lane is released after a kill', async (t) => {

@@ -32,6 +32,7 @@ export class ShardRig {
       limits: this.limits,
       peers: { serve: () => {} },
       tenants: { facts: new Map() },
+      coordinators: { guestGroups: null },
     };
     this.context = context as unknown as ShardContext; // As far as it goes.
     journal.onCommitted = () => leadership.onCommitted();

@@ -28,7 +28,9 @@ function listen(broker: BrokerEngine, engine: LineEngine, path: string, take: (c
   const { transport, connections } = broker.context;
   const { originOf } = broker.context.access;
   // The runtime knows the origins of its own listeners only.
-  Object.assign(broker.context, { originOf: (id: ConnectionId) => (connections[id]?.protocol === engine.name ? ORIGIN : originOf(id)) });
+  Object.assign(broker.context.access, {
+    originOf: (id: ConnectionId) => (connections[id]?.protocol === engine.name ? ORIGIN : originOf(id)),
+  });
   const carried = new CarriedConnections(transport, engine.connectionOptions, (connection) => {
     take(connection);
     transport.submit();

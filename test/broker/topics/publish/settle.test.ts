@@ -35,7 +35,12 @@ function toldAfter(outcomes: readonly (readonly [packetId: number, outcome: Appe
     acknowledge: (receipt: Receipt) => told.push(`${partOf(receipt)} ${receipt.isUnheard ? 'unheard' : 'stored'}`),
     refuse: (receipt: Receipt, cause: number) => told.push(`${partOf(receipt)} ${cause === CAUSE.quotaExceeded ? 'full' : 'failed'}`),
   };
-  const parts = { publishes: { receipts: new Receipts(), staging: { release: () => {} } }, routes: { isEnabled: true }, counts: [] };
+  const parts = {
+    publishes: { receipts: new Receipts(), staging: { release: () => {} } },
+    flow: { throttle: { releaseAnswered: () => {} } },
+    routes: { isEnabled: true },
+    counts: [],
+  };
   const context = parts as unknown as ShardContext;
   const count = outcomes.length;
   const fields = { slab: { bytes }, length: bytes.length, count, waits: count, connection, ackQos: 1, mayBeUnheard: true };
