@@ -56,8 +56,7 @@ export class RunningNode {
     const { settings, listeners } = node.#parts;
     const { data_path: dataPath } = settings.inForce;
     try {
-      // A script may read the development authority's file as soon as the start has ended.
-      await Promise.all([node.#startThreads(), listeners.certificates.prepareDevelopment(Date.now())]);
+      await Promise.all([node.#startThreads(), listeners.certificates.prepareStart(Date.now())]);
       await node.#connectorsOfSettings.check(given.connectors);
       await node.#connectorsOfSettings.apply();
       setLegacyStreamsAside(dataPath);

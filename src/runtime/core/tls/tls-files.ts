@@ -133,8 +133,17 @@ export class TlsFiles {
     return [...this.#entries.flatMap(({ terms }) => terms), ...this.#peerTerms];
   }
 
+  /**
+   * A script may read the development authority's file as soon as the start has ended. A start does not wait for that file if only
+   * listeners with optional TLS use it, as in the broker of a test.
+   */
+  async prepareStart(nowMs: number): Promise<void> {
+    const isRequired = this.#entries.some(({ definition }) => definition.cert === '' && definition.takesPlainText !== true);
+    if (isRequired) await this.#prepareDevelopment(nowMs);
+  }
+
   /** Reads or makes the certificate for the listeners that have none, and renews it near its end. It does not reject. */
-  prepareDevelopment(nowMs: number): Promise<void> {
+  #prepareDevelopment(nowMs: number): Promise<void> {
     const isGood = this.#development !== null && nowMs < renewalOf(this.#development);
     if (!this.#needsDevelopment || isGood) return Promise.resolve();
     this.#preparing ??= developmentPair(this.#dataPath, nowMs)
@@ -151,7 +160,7 @@ export class TlsFiles {
 
   /** Prepares that certificate, and puts it in force. It does not reject. */
   async provideDevelopment(nowMs: number): Promise<void> {
-    await this.prepareDevelopment(nowMs);
+    await this.#prepareDevelopment(nowMs);
     if (!this.#isDevelopmentNew) return;
     this.#isDevelopmentNew = false;
     try {
