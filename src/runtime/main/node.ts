@@ -56,11 +56,13 @@ export class RunningNode {
     const { settings, listeners } = node.#parts;
     const { data_path: dataPath } = settings.inForce;
     try {
-      await Promise.all([node.#startThreads(), listeners.certificates.prepareStart(Date.now())]);
+      const needsCertificate = listeners.certificates.needsDevelopmentAtStart || !listeners.isAcceptingOnMain;
+      await Promise.all([node.#startThreads(), needsCertificate && listeners.certificates.prepareDevelopment(Date.now())]);
       await node.#connectorsOfSettings.check(given.connectors);
       await node.#connectorsOfSettings.apply();
       setLegacyStreamsAside(dataPath);
-      setImmediate(() => listeners.certificates.provideDevelopment(Date.now())); // Behind the start: clients that come before it is there wait.
+      // Clients that come before the shards have it wait.
+      if (needsCertificate) setImmediate(() => listeners.certificates.provideDevelopment(Date.now()));
       await definitions?.apply(node.#facts);
       listeners.http?.serve({ access: adminAccess(node.#facts), dataPath, log, clock: node.#parts.shards.cluster.clock });
       listeners.management.serve(async () => (await import('./management-options.js')).managementOptions(node.#facts, log));

@@ -276,7 +276,10 @@ function startStorage(
 /** What the metadata thread and the files of certificates say goes to the other threads. */
 function wireThreads(parts: NodeParts): void {
   const { metadata, membership, listeners, supervisor, auth, audit, shards, dealer, connectors, answers } = parts;
-  listeners.passTo((tag, descriptors, count) => dealer.deal(tag, descriptors, count));
+  listeners.passTo((tag, descriptors, count) => {
+    dealer.deal(tag, descriptors, count);
+    listeners.certificates.onAccepted(tag);
+  });
   listeners.certificates.onChanged = (tag, material) => {
     if (tag === HTTP_TAG || tag === MANAGEMENT_TAG) listeners.secureHttp();
     else supervisor.postToAll({ kind: 'tls', tag, material });

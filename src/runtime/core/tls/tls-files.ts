@@ -74,6 +74,8 @@ export class TlsFiles {
   /** Whether the listeners have yet to load that pair. */
   #isDevelopmentNew = false;
   #preparing: Promise<void> | null = null;
+  /** A client has come for that pair. If it could not be made then, `look` tries again. */
+  #hasMetClient = false;
 
   /** @throws BrokerError RMQ-1038 if a file that the settings name is not good. */
   constructor(
@@ -134,16 +136,22 @@ export class TlsFiles {
   }
 
   /**
-   * A script may read the development authority's file as soon as the start has ended. A start does not wait for that file if only
-   * listeners with optional TLS use it, as in the broker of a test.
+   * Whether a start makes the development certificate, whose authority a script may read at once. If only listeners with optional TLS use it,
+   * as in the broker of a test, it is made for their first connection or at the first `look`.
    */
-  async prepareStart(nowMs: number): Promise<void> {
-    const isRequired = this.#entries.some(({ definition }) => definition.cert === '' && definition.takesPlainText !== true);
-    if (isRequired) await this.#prepareDevelopment(nowMs);
+  get needsDevelopmentAtStart(): boolean {
+    return this.#entries.some(({ definition }) => definition.cert === '' && definition.takesPlainText !== true);
+  }
+
+  /** Main has accepted connections for this listener. TLS clients wait until it has a certificate. */
+  onAccepted(tag: number): void {
+    if (this.#development !== null || this.#hasMetClient) return;
+    this.#hasMetClient = this.#entries.some(({ definition }) => definition.tag === tag && definition.cert === '');
+    if (this.#hasMetClient) void this.provideDevelopment(Date.now());
   }
 
   /** Reads or makes the certificate for the listeners that have none, and renews it near its end. It does not reject. */
-  #prepareDevelopment(nowMs: number): Promise<void> {
+  prepareDevelopment(nowMs: number): Promise<void> {
     const isGood = this.#development !== null && nowMs < renewalOf(this.#development);
     if (!this.#needsDevelopment || isGood) return Promise.resolve();
     this.#preparing ??= developmentPair(this.#dataPath, nowMs)
@@ -160,7 +168,7 @@ export class TlsFiles {
 
   /** Prepares that certificate, and puts it in force. It does not reject. */
   async provideDevelopment(nowMs: number): Promise<void> {
-    await this.#prepareDevelopment(nowMs);
+    await this.prepareDevelopment(nowMs);
     if (!this.#isDevelopmentNew) return;
     this.#isDevelopmentNew = false;
     try {

@@ -243,6 +243,10 @@ export class Listeners {
     this.#arrivals.passTo(deal);
   }
 
+  get isAcceptingOnMain(): boolean {
+    return this.#acceptor.kind === 'native';
+  }
+
   /** Connections that main could not accept; where shards accept, they count. */
   get acceptErrors(): number {
     return this.#counters[COUNTER.acceptErrors];
