@@ -1,4 +1,6 @@
-import { createPrivateKey, generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
+import { fork } from 'node:child_process';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
@@ -11,6 +13,8 @@ import type { CertificateTerms } from './issue-certificate.js';
   Certificates for a broker that has none: an authority that is made once, in data_path/secrets, and a certificate of it for this
   machine. Clients that are told to trust development-ca.pem can verify the broker.
 */
+
+type Issue = (terms: CertificateTerms) => Promise<string>;
 
 const DAY_MS = 86_400_000;
 const AUTHORITY_MS = 3650 * DAY_MS;
@@ -42,7 +46,7 @@ export async function developmentPair(dataPath: string, nowMs: number): Promise<
   const server = readPair(folder, SERVER_CERT, SERVER_KEY);
   if (authority !== null && server !== null && isGood(server, authority, nowMs))
     return { cert: server.cert + authority.cert, key: server.key };
-  const made = await make(folder, authority, nowMs);
+  const made = await withIssuer((issue) => make(issue, folder, authority, nowMs));
   return { cert: made.server.cert + made.authority.cert, key: made.server.key };
 }
 
@@ -51,10 +55,12 @@ export async function trialPair(nowMs: number): Promise<KeyPair> {
   const { publicKey, privateKey } = newKeys();
   const terms = { commonName: 'localhost', publicKey, signingKey: privateKey, names: [{ type: 'dns', value: 'localhost' }] } as const;
   const validity = { notBefore: new Date(nowMs - BACKDATE_MS), notAfter: new Date(nowMs + DAY_MS) };
-  const authority = await issue({ ...terms, ...validity, authority: null });
   return {
-    cert: await issue({ ...terms, ...validity, authority }),
-    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    cert: await withIssuer(async (issue) => {
+      const authority = await issue({ ...terms, ...validity, authority: null });
+      return await issue({ ...terms, ...validity, authority });
+    }),
+    key: privateKey,
   };
 }
 
@@ -81,15 +87,15 @@ function hostNameHere(): string {
   return /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(name) ? name : 'localhost';
 }
 
-async function make(folder: string, known: KeyPair | null, nowMs: number): Promise<{ authority: KeyPair; server: KeyPair }> {
+async function make(issue: Issue, folder: string, known: KeyPair | null, nowMs: number): Promise<{ authority: KeyPair; server: KeyPair }> {
   const isUsable = known !== null && Date.parse(new X509Certificate(known.cert).validTo) > nowMs + SERVER_MS;
   makeDurableDirectory(folder, 0o700);
   chmodSync(folder, 0o700);
-  const authority = isUsable ? known : await makeAuthority(folder, nowMs);
-  return { authority, server: await makeServer(folder, authority, nowMs) };
+  const authority = isUsable ? known : await makeAuthority(issue, folder, nowMs);
+  return { authority, server: await makeServer(issue, folder, authority, nowMs) };
 }
 
-async function makeAuthority(folder: string, nowMs: number): Promise<KeyPair> {
+async function makeAuthority(issue: Issue, folder: string, nowMs: number): Promise<KeyPair> {
   const { publicKey, privateKey } = newKeys();
   const cert = await issue({
     commonName: `RobustMQ development CA of ${hostNameHere()}`,
@@ -103,14 +109,14 @@ async function makeAuthority(folder: string, nowMs: number): Promise<KeyPair> {
   return writePair(folder, CA_CERT, CA_KEY, cert, privateKey);
 }
 
-async function makeServer(folder: string, authority: KeyPair, nowMs: number): Promise<KeyPair> {
+async function makeServer(issue: Issue, folder: string, authority: KeyPair, nowMs: number): Promise<KeyPair> {
   const { publicKey, privateKey } = newKeys();
   const name = hostNameHere();
   const cert = await issue({
     commonName: name,
     publicKey,
     authority: authority.cert,
-    signingKey: createPrivateKey(authority.key),
+    signingKey: authority.key,
     notBefore: new Date(nowMs - BACKDATE_MS),
     notAfter: new Date(nowMs + SERVER_MS),
     names: [...new Set([...LOCAL_NAMES, name])].map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
@@ -118,18 +124,33 @@ async function makeServer(folder: string, authority: KeyPair, nowMs: number): Pr
   return writePair(folder, SERVER_CERT, SERVER_KEY, cert, privateKey);
 }
 
-async function issue(terms: CertificateTerms): Promise<string> {
-  const { issueCertificate } = await import('./issue-certificate.js');
-  return await issueCertificate(terms);
+/** The library runs in a process of its own. In this one it would keep about 10 MiB, even after the end of a thread. */
+async function withIssuer<Result>(use: (issue: Issue) => Promise<Result>): Promise<Result> {
+  const entry = new URL('../../../../workers/certificate.js', import.meta.url);
+  const child = fork(entry, { execArgv: [], serialization: 'advanced', stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+  const ended = new AbortController();
+  child.on('exit', () => ended.abort()).on('error', (error) => ended.abort(error));
+  try {
+    return await use(async (terms) => {
+      child.send(terms);
+      const [pem] = await once(child, 'message', { signal: ended.signal });
+      return pem;
+    });
+  } finally {
+    if (child.connected) child.disconnect();
+  }
 }
 
-function newKeys(): { publicKey: KeyObject; privateKey: KeyObject } {
-  return generateKeyPairSync('ec', { namedCurve: 'P-256' });
+function newKeys(): { publicKey: string; privateKey: string } {
+  return generateKeyPairSync('ec', {
+    namedCurve: 'P-256',
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  });
 }
 
 /** The key first: a certificate without its key would be of no use. Each file is there whole or not at all. */
-function writePair(folder: string, certName: string, keyName: string, cert: string, privateKey: KeyObject): KeyPair {
-  const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
+function writePair(folder: string, certName: string, keyName: string, cert: string, key: string): KeyPair {
   writeDurableFile(join(folder, keyName), key);
   writeDurableFile(join(folder, certName), cert);
   return { cert, key };

@@ -1,16 +1,16 @@
 import 'reflect-metadata/lite'; // @peculiar/x509 needs it to load.
-import type { KeyObject } from 'node:crypto';
+import { createPrivateKey, createPublicKey } from 'node:crypto';
 import * as x509 from '@peculiar/x509';
 
-/* Issues the certificates of the development authority. The library takes long to load, so import this file only to issue one. */
+/* Issues the certificates of the development authority. Only workers/certificate.ts imports more than types from here. */
 
 export interface CertificateTerms {
   readonly commonName: string;
-  /** A key of P-256, as is the signing key. */
-  readonly publicKey: KeyObject;
+  /** A PEM key of P-256, as is the signing key. */
+  readonly publicKey: string;
   /** The PEM certificate of the signer. Null makes a self-signed authority for the certificates of servers. */
   readonly authority: string | null;
-  readonly signingKey: KeyObject;
+  readonly signingKey: string;
   readonly notBefore: Date;
   readonly notAfter: Date;
   /** The names and addresses under which clients may call the server. */
@@ -22,7 +22,7 @@ const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as con
 /** @returns the certificate as PEM. */
 export async function issueCertificate(terms: CertificateTerms): Promise<string> {
   const subject = new x509.Name([{ CN: [{ utf8String: terms.commonName }] }]);
-  const publicKey = terms.publicKey.export({ type: 'spki', format: 'der' });
+  const publicKey = createPublicKey(terms.publicKey).export({ type: 'spki', format: 'der' });
   const authority = terms.authority === null ? null : new x509.X509Certificate(terms.authority);
   const extensions =
     authority === null
@@ -43,7 +43,7 @@ export async function issueCertificate(terms: CertificateTerms): Promise<string>
     notBefore: terms.notBefore,
     notAfter: terms.notAfter,
     publicKey,
-    signingKey: terms.signingKey.toCryptoKey(ALGORITHM, false, ['sign']),
+    signingKey: createPrivateKey(terms.signingKey).toCryptoKey(ALGORITHM, false, ['sign']),
     signingAlgorithm: ALGORITHM,
     extensions: [...extensions, await x509.SubjectKeyIdentifierExtension.create(publicKey)],
   });
