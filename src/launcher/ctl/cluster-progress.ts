@@ -3,6 +3,7 @@ import type { LaneRow } from '../../admin/questions/cluster-lanes.js';
 import type { Done } from '../../admin/questions/question.js';
 import { BrokerError } from '../../base/errors.js';
 import { EXIT } from '../command-line.js';
+import { RemoteError } from '../control-client.js';
 import { askHealth, type ClusterHealth, lanesText } from './cluster-health.js';
 import { bytesText, json } from './columns.js';
 import { ProgressLine } from './progress-line.js';
@@ -52,11 +53,16 @@ export async function follow(call: RunCall, judge: (health: ClusterHealth) => Pr
     }
     return 'the change goes on in the background; `robust-ctl cluster status` shows it';
   } catch (error) {
-    if (ifStopped !== null && error instanceof BrokerError && STOPPED_CODES.includes(error.code)) return ifStopped;
+    if (ifStopped !== null && hasCode(error, STOPPED_CODES)) return ifStopped;
     throw error;
   } finally {
     line.clear();
   }
+}
+
+/** The error may be this program's or the server's. */
+function hasCode(error: unknown, codes: readonly string[]): boolean {
+  return (error instanceof BrokerError || error instanceof RemoteError) && codes.includes(error.code);
 }
 
 /** The threads of a node restart when it joins, and end one after another when it is removed. */
@@ -66,7 +72,7 @@ async function askPatiently({ node, terminal }: RunCall): Promise<ClusterHealth>
     try {
       return await askHealth(node);
     } catch (error) {
-      const isUnavailable = error instanceof BrokerError && ['RMQ-1024', 'RMQ-1029', 'RMQ-1055'].includes(error.code);
+      const isUnavailable = hasCode(error, ['RMQ-1024', 'RMQ-1029', 'RMQ-1055']);
       if (!isUnavailable || terminal.signal.aborted || performance.now() >= untilMs) throw error;
     }
     await pause(LOOK_MS, terminal.signal);
